@@ -2,6 +2,7 @@
 """Members under load whose disk is full or slow: the others go on, and nothing is lost."""
 
 import contextlib
+import errno
 import os
 import pathlib
 import shutil
@@ -15,7 +16,9 @@ from support.case import main
 from support.servers import wait_until
 
 FAILING_DISK = servers.ROOT / "test" / "conformance" / "failing_disk.c"
-DISK_BYTES = 4 << 20
+# Only ballast may fill a disk. The load writes on while a member has no space, a megabyte or two
+# per second, and must not fill those of the others before every deadline of the test is over.
+DISK_BYTES = 512 << 20
 SLOW_MS = 300
 # More than all clients of the load can have begun at a time.
 AHEAD = 20
@@ -27,9 +30,23 @@ def mounts_are_possible():
         stderr=subprocess.DEVNULL).returncode == 0
 
 
-@unittest.skipUnless(mounts_are_possible(), "mounting a small disk needs root")
+def fill(path):
+    """Makes a file that leaves not a page of its file system."""
+    with open(path, "wb") as file:
+        size, piece = 0, DISK_BYTES
+        while piece >= 4096:
+            try:
+                os.posix_fallocate(file.fileno(), size, piece)
+                size += piece
+            except OSError as error:
+                if error.errno != errno.ENOSPC:
+                    raise
+                piece //= 2
+
+
+@unittest.skipUnless(mounts_are_possible(), "mounting a disk needs root")
 class FullDisk(Trial):
-    """Each member's directory is a small file system of its own."""
+    """Each member's directory is a file system of its own."""
 
     settings = ("log.first_segment_bytes=64KiB", "log.segment_bytes=64KiB")
 
@@ -53,9 +70,7 @@ class FullDisk(Trial):
         """Meanwhile the others go on; afterwards the member has what it missed."""
         before = self.times(victim, "not_logging")
         ballast = self.disk(self.ensemble, victim) / "ballast"
-        with open(ballast, "wb", buffering=0) as file, contextlib.suppress(OSError):
-            while True:
-                file.write(b"\0" * 4096)
+        fill(ballast)
         wait_until(lambda: self.times(victim, "not_logging") > before, "the disk to be full")
         self.load.wait_for_progress()
         yield
