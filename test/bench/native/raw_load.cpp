@@ -5,6 +5,7 @@
 #include <chrono>
 #include <cstring>
 #include <memory>
+#include <span>
 #include <stdexcept>
 #include <vector>
 
@@ -20,6 +21,8 @@
 #include <capnp/rpc.capnp.h>
 #include <capnp/serialize.h>
 #include <coordination.capnp.h>
+
+#include "runtime/reactor/io_ring.hpp"
 
 namespace troupe::bench {
 namespace {
@@ -121,6 +124,23 @@ void send_all(connection& to) {
   }
 }
 
+/// As the load of ZooKeeper's protocol does, with which this one is compared: who sends one by one
+/// has less to send in the same time, wakes the server for each, and measures that.
+void send_together(reactor::io_ring* ring, std::span<const epoll_event> those) {
+  constexpr std::size_t worth_a_ring = 3;
+  const auto of = [those](std::size_t i) { return static_cast<connection*>(those[i].data.ptr); };
+  std::vector<reactor::io_ring::transfer> transfers;
+  if (ring && those.size() >= worth_a_ring) {
+    for (std::size_t i = 0; i < those.size(); ++i)
+      transfers.push_back({of(i)->socket, of(i)->output.data(), of(i)->output.size()});
+    ring->send(transfers);
+  }
+  for (std::size_t i = 0; i < transfers.size(); ++i)
+    of(i)->output.erase(0, static_cast<std::size_t>(std::max(transfers[i].result, 0L)));
+  for (std::size_t i = 0; i < those.size(); ++i)
+    send_all(*of(i));
+}
+
 /// Reads once, and calls `take` with the words of every whole message.
 template <class Take>
 void receive(connection& from, Take take) {
@@ -176,6 +196,7 @@ raw_result raw_load(std::uint16_t port, bool writes, unsigned connections, unsig
                     unsigned batch, double seconds) {
   std::vector<std::unique_ptr<connection>> all;
   const int poll = epoll_create1(EPOLL_CLOEXEC);
+  const auto ring = reactor::io_ring::make();
   raw_result result;
   for (unsigned i = 0; i < connections; ++i) {
     auto one = std::make_unique<connection>();
@@ -222,10 +243,7 @@ raw_result raw_load(std::uint16_t port, bool writes, unsigned connections, unsig
         one.output += one.calls[got.getAnswerId() - first_call];
       });
     }
-    // All at once, as the load of ZooKeeper's protocol does: who sends one by one wakes the server
-    // for each, and measures that.
-    for (int i = 0; i < count; ++i)
-      send_all(*static_cast<connection*>(ready[i].data.ptr));
+    send_together(ring.get(), std::span{ready}.first(static_cast<std::size_t>(std::max(count, 0))));
   }
   result.seconds = seconds;
   result.cpu_seconds = cpu_seconds() - cpu;

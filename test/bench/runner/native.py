@@ -40,8 +40,9 @@ def compare(server, port, kind, shape, timing):
     for _ in range(timing.rounds):
         native.append(native_load("native_bench", ("raw", port, kind, connections, 1, outstanding,
                                                    timing.duration_s))["per_second"])
+        # As many znodes as the native load has: one for each connection.
         classic.append(run_load(server, (kind, "--connections", connections, "--outstanding",
-                                         outstanding), warm_up=timing.warm_up_s,
+                                         outstanding), keys=connections, warm_up=timing.warm_up_s,
                                 duration=timing.duration_s)["per_second"])
     return statistics.median(native), statistics.median(classic)
 
