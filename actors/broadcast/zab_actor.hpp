@@ -1,9 +1,11 @@
 /// The broadcast of an ensemble.
 #pragma once
 
+#include <atomic>
 #include <cstdint>
 #include <deque>
 #include <map>
+#include <memory>
 #include <optional>
 #include <string>
 #include <utility>
@@ -53,6 +55,8 @@ private:
   void schedule_tick();
   void tick_in_time();
   void tick();
+  void tell_core_the_time();
+  void serve_on();
   /// Lets the core do something, and carries out what it wants.
   template <class Step>
   void step(Step what);
@@ -181,6 +185,9 @@ private:
   zab::effect::serving serving_;
   bool serving_began_ = false;  ///< in this step
   monotonic_time serving_since_;
+  monotonic_time stepped_;  ///< when the core was last told the time
+  /// For `serving_changed`; a new one whenever this server begins to serve, null while it does not.
+  std::shared_ptr<std::atomic<monotonic_time>> serves_until_;
   std::size_t applying_ = 0;  ///< questions to the tree whether it has applied everything
   bool announced_ = false;    ///< gateways know that this server serves
   std::vector<role::broadcast::listener> listeners_;
@@ -191,7 +198,7 @@ private:
 template <class Step>
 void zab_actor::step(Step what) {
   if (!core_ || phase_ != phase::running) return;
-  core_->at(ports_.clock.now());
+  tell_core_the_time();
   what(*core_);
   carry_out();
   if (leaving_ && phase_ == phase::running && !core_->leads()) leave();

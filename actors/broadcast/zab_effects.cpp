@@ -110,10 +110,13 @@ void zab_actor::carry_out(effect::serving& wanted) {
   serving_began_ = wanted.serves;
   if (wanted.serves) {
     serving_since_ = ports_.clock.now();
+    serves_until_ = std::make_shared<std::atomic<monotonic_time>>();
+    serve_on();
     ++applying_;
     tree_.send(role::tree::load{role::storage::recovery::committed{}});
     return;
   }
+  serves_until_.reset();
   unresolved_.leader_lost();
   announced_ = false;
   for (const auto& one : listeners_)

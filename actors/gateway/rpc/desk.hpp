@@ -110,7 +110,7 @@ public:
   [[nodiscard]] bool has_turn() const noexcept { return turn_pending_ || streams_.has_turn(); }
   desk_turn take_turn();
 
-  [[nodiscard]] bool serving() const noexcept { return serving_.serving; }
+  [[nodiscard]] bool serving() const noexcept { return serving_.serves_at(now_); }
   [[nodiscard]] const role::broadcast::serving_changed& server() const noexcept { return serving_; }
   [[nodiscard]] zxid applied() const noexcept { return known_applied_; }
   /// The newest zxid that sessions may know of.

@@ -222,7 +222,8 @@ void gateway_actor::log_closing(const connection& one) {
 // ---------------------------------------------------------------- events of sockets
 
 void gateway_actor::bytes_arrived(connection& on, std::string_view bytes) {
-  if (!turn_scheduled_) read_clocks();  // one reading will do for all that arrives together
+  // The process may have stood still since the last bytes, so only the wall clock can be spared.
+  turn_scheduled_ ? board_.at(ports_.clock.now()) : read_clocks();
   board_.receive(on, bytes);
   schedule_turn();
 }

@@ -251,7 +251,7 @@ void switchboard::identities_changed(connection& from) {
 // ------------------------------------------------------------------ sessions
 
 void switchboard::connect(connection& from, connect_request request) {
-  if (serving_.serving) return admit(from, request);
+  if (takes_requests()) return admit(from, request);
   // Rather than being refused, clients wait for a server that starts, up to handshake_timeout.
   arrivals_.push_back({from.number(), std::move(request)});
 }
@@ -291,6 +291,7 @@ void switchboard::on(const role::broadcast::serving_changed& message) {
       one->close("the tree of this server was replaced as a whole");
     mark(*one);  // their requests waited
   }
+  if (!takes_requests()) return;
   for (auto& one : std::exchange(arrivals_, {})) {
     auto* from = find(one.connection);
     if (!from || from->state() != connection::phase::connecting) continue;

@@ -88,6 +88,7 @@ public:
 
   /// Says what time it is in what follows.
   void at(monotonic_time now, wall_time wall) noexcept { now_ = now, wall_ = wall; }
+  void at(monotonic_time now) noexcept { now_ = now; }
 
   void receive(connection& from, std::string_view bytes);
   void input_ended(connection& from);
@@ -153,7 +154,7 @@ private:
   void flush(connection& to) override;
   void identities_changed(connection& from) override;
   [[nodiscard]] zxid applied() const override { return applied_; }
-  [[nodiscard]] bool takes_requests() const override { return serving_.serving; }
+  [[nodiscard]] bool takes_requests() const override { return serving_.serves_at(now_); }
   [[nodiscard]] gateway_counters& counters() override { return counters_; }
 
   /// Whether only one client has been heard of lately, or nobody has read anything.

@@ -200,6 +200,7 @@ void rpc_link::read() {
   switch (got.what) {
   case status::done:
     owner_.received(got.bytes);
+    board_.at(clock_.now());  // the process may have stood still, and not serve any more
     if (why_.empty())
       input_.push({buffer.data(), got.bytes});
     else

@@ -2,13 +2,16 @@
 /// logs and replicates them, and delivers what is committed to its own server's tree.
 #pragma once
 
+#include <atomic>
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include <troupe/base/session_claim.hpp>
+#include <troupe/base/time.hpp>
 #include <troupe/roles/handle.hpp>
 #include <troupe/roles/tree.hpp>
 
@@ -28,6 +31,16 @@ struct serving_changed {
   /// The tree was replaced as a whole since the last time: watches are gone, and outcomes of writes
   /// may never come. Clients have to begin anew.
   bool replaced = false;
+  /// Until when `serving` may be believed; null: until the next message. The broadcast moves it on
+  /// while it runs. A process that stood still finds its clients' requests before its broadcast
+  /// finds that the ensemble has gone on, and any answer would tell them that their sessions live.
+  /// Once this time has passed, a message follows that the server does not serve. Any thread.
+  std::shared_ptr<const std::atomic<monotonic_time>> valid_until = {};
+
+  /// Whether what clients have sent until `now` may be answered.
+  [[nodiscard]] bool serves_at(monotonic_time now) const noexcept {
+    return serving && (!valid_until || now <= valid_until->load(std::memory_order_relaxed));
+  }
 };
 using listener = handle<serving_changed>;
 

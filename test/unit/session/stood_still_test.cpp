@@ -1,0 +1,146 @@
+// A member whose process stood still, and that is cut off when it goes on. The others are about to
+// end the sessions of its clients, so no answer may tell those that they have their full timeout.
+#include <catch2/catch.hpp>
+
+#include <array>
+#include <chrono>
+#include <cstdint>
+#include <string>
+
+#include <kj/common.h>
+
+#include <troupe/sdk/log.hpp>
+
+#include "test/support/wire.hpp"
+#include "test/unit/rpc/roaming_client.hpp"
+
+using namespace troupe;
+using namespace troupe::test;
+using namespace std::chrono_literals;
+
+namespace {
+
+/// A connection to a member's ZooKeeper gateway that keeps all that it is sent.
+class zookeeper_line {
+public:
+  zookeeper_line(testing::sim_ensemble& world, std::uint32_t member) {
+    reading_ = world.world()
+                   .network()
+                   .connect("client", world.server(member).host(), 2181)
+                   .then([this](kj::Own<kj::AsyncIoStream> made) {
+                     stream_ = kj::mv(made);
+                     return read();
+                   })
+                   .eagerlyEvaluate(nullptr);
+    REQUIRE(world.run_until([this] { return stream_.get() != nullptr; }, 1s));
+  }
+
+  void open(std::uint64_t session = 0, const std::string& password = std::string(16, '\0')) {
+    say(wire_writer{}.int32(0).int64(0).int32(40'000).int64(session).text(password).boolean(false));
+  }
+  void ping() { say(wire_writer{}.int32(-2).int32(11)); }
+
+  std::string heard;
+
+private:
+  void say(const wire_writer& what) {
+    said_ = what.frame();
+    writing_ = stream_->write(said_.data(), said_.size()).eagerlyEvaluate(nullptr);
+  }
+  kj::Promise<void> read() {
+    return stream_->tryRead(buffer_.data(), 1, buffer_.size())
+        .then([this](std::size_t got) -> kj::Promise<void> {
+          if (got == 0) return kj::READY_NOW;
+          heard.append(buffer_.data(), got);
+          return read();
+        });
+  }
+
+  kj::Own<kj::AsyncIoStream> stream_;
+  std::array<char, 256> buffer_{};
+  std::string said_;
+  kj::Promise<void> reading_ = nullptr, writing_ = nullptr;
+};
+
+/// `sync_limit` is 500 ms here.
+struct ensemble_with_a_sleeper : testing::sim_ensemble {
+  ensemble_with_a_sleeper(std::uint64_t seed, bool leads)
+      : sim_ensemble(seed, {.components = "  clients: { type: gateway.zookeeper }\n"
+                                          "  native: { type: gateway.rpc }\n"}) {
+    sdk::log::set_level(sdk::log::level::none);
+    REQUIRE(start());
+    sleeper = leads ? *leader() : *leader() % 3 + 1;
+  }
+  ~ensemble_with_a_sleeper() { sdk::log::set_level(sdk::log::level::info); }
+
+  /// What the others say at first waits for it, and so does what clients send at the end.
+  template <class F>
+  void stands_still(nanoseconds length, F clients_send) {
+    pause(sleeper);
+    run_for(length / 2);
+    isolate(sleeper);
+    run_for(length / 2 - 10ms);
+    clients_send();
+    run_for(10ms);
+    server(sleeper).resume();
+    run_for(2s);
+  }
+
+  std::uint32_t sleeper = 0;
+};
+
+}  // namespace
+
+TEST_CASE("a member that stood still for sync_limit answers a ping only when it has a leader",
+          "[simulation]") {
+  const auto seed = GENERATE(range<std::uint64_t>(1, 6));
+  const bool leads = GENERATE(true, false), for_long = GENERATE(true, false);
+  CAPTURE(seed, leads, for_long);
+  ensemble_with_a_sleeper world{seed, leads};
+  zookeeper_line client{world, world.sleeper};
+  client.open();
+  world.run_for(1s);
+  REQUIRE(!client.heard.empty());
+  client.heard.clear();
+  world.stands_still(for_long ? 5s : 200ms, [&] { client.ping(); });
+  CHECK(client.heard.empty() == for_long);
+  REQUIRE(world.heal());
+  CHECK(world.run_until([&] { return !client.heard.empty(); }, 1s));
+}
+
+TEST_CASE("a leader that stood still for sync_limit lets nobody go on with a session",
+          "[simulation]") {
+  const auto seed = GENERATE(range<std::uint64_t>(1, 6));
+  CAPTURE(seed);
+  ensemble_with_a_sleeper world{seed, true};
+  zookeeper_line first{world, world.sleeper}, second{world, world.sleeper};
+  first.open();
+  world.run_for(100ms);
+  wire_reader granted{std::string_view{first.heard}.substr(12)};
+  const auto session = granted.int64();
+  const auto password = granted.text();
+  world.stands_still(2s, [&] { second.open(session, password); });
+  CHECK(second.heard.empty());
+  REQUIRE(world.heal());
+  world.run_for(100ms);
+  CHECK(second.heard == first.heard);
+}
+
+TEST_CASE("a member that stood still for sync_limit renews no lease of a native client",
+          "[simulation]") {
+  const auto seed = GENERATE(range<std::uint64_t>(1, 6));
+  const bool leads = GENERATE(true, false), for_long = GENERATE(true, false);
+  CAPTURE(seed, leads, for_long);
+  ensemble_with_a_sleeper world{seed, leads};
+  auto go = kj::newPromiseAndFulfiller<void>();
+  roaming_client client{world, "client", world.sleeper - 1, [&](api::Session::Client session) {
+                          return go.promise.then([session]() mutable {
+                            return session.keepAliveRequest().send().ignoreResult();
+                          });
+                        }};
+  REQUIRE(world.run_until([&] { return client.connections() == 1; }, 1s));
+  world.stands_still(for_long ? 5s : 200ms, [&] { go.fulfiller->fulfill(); });
+  CHECK(client.done() != for_long);
+  REQUIRE(world.heal());
+  CHECK(world.run_until([&] { return client.done(); }, 1s));
+}
