@@ -52,6 +52,9 @@ components:
     # that serves them syncs small batches itself, without waking another; 0s: never. (duration,
     # from 0s to 10ms)
     reactor_sync: 2ms
+    # The log is written past the page cache (O_DIRECT) where the file system allows it. Either
+    # way every batch is synced. (true or false)
+    direct_writes: true
     # How often space is looked for again when the disk is full. (duration, from 1ms to 1h)
     space_retry: 1s
     # What a start does with a damaged history: it stops and says what it found; or puts it aside

@@ -51,6 +51,10 @@ std::vector<sdk::option_spec> wal_options() {
                      "another; 0s: never.")
           .by_default(2ms)
           .between(0s, 10ms),
+      spec::boolean("direct_writes",
+                    "The log is written past the page cache (O_DIRECT) where the file system "
+                    "allows it. Either way every batch is synced.")
+          .by_default(true),
       spec::duration("space_retry", "How often space is looked for again when the disk is full.")
           .by_default(1s)
           .between(1ms, 1h),
@@ -77,6 +81,7 @@ wal_settings settings_of(const sdk::option_values& options) {
   settings.snapshots_kept = static_cast<std::size_t>(options.integer("snapshots_kept"));
   settings.slow_sync = options.duration("slow_sync");
   settings.reactor_sync = options.duration("reactor_sync");
+  settings.direct_writes = options.boolean("direct_writes");
   settings.space_retry = options.duration("space_retry");
   settings.damage = options.text("damage") == "replace" ? on_damage::replace : on_damage::stop;
   return settings;

@@ -34,6 +34,7 @@ struct wal_settings {
   nanoseconds space_retry = std::chrono::seconds{1};
   nanoseconds reactor_sync = std::chrono::milliseconds{2};
   on_damage damage = on_damage::stop;
+  bool direct_writes = true;
 };
 
 /// What a worker's job has brought, to be used on the actor's own thread and turn.

@@ -126,7 +126,8 @@ void wal_actor::use_opened(opened& found) {
   log_recovered(facts);
   instance_ = facts.identity.instance;
   epochs_ = facts.epochs;
-  writer_ = std::make_shared<log_writer>(ports_.disk, instance_, facts.log.end, facts.log.last);
+  writer_ = std::make_shared<log_writer>(ports_.disk, instance_, facts.log.end, facts.log.last,
+                                         settings_.direct_writes);
   keeper_ = std::make_shared<housekeeper>(ports_.disk, instance_, settings_.snapshots_kept);
   reader_ = std::make_shared<log_reader>(ports_.disk, instance_);
   if (facts.snapshot) keeper_->trust(*facts.snapshot);

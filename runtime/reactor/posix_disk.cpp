@@ -8,11 +8,13 @@
 #include <unistd.h>
 
 #include <algorithm>
-#include <array>
 #include <cerrno>
 #include <cstdio>
 #include <cstring>
+#include <optional>
 #include <utility>
+
+#include "runtime/reactor/direct_writer.hpp"
 
 namespace troupe::reactor {
 namespace {
@@ -76,14 +78,6 @@ private:
   int fd_;
 };
 
-/// Zeros leave in pieces, so that a sync of another file never waits for more than one.
-constexpr std::uint64_t zeros_at_once = 256 * 1024;
-/// What direct writes have to begin and end at; no usual device asks for more.
-constexpr std::uint64_t direct_block = 4096;
-/// Not const, so that it takes room neither in the program's file nor, as nobody writes to it, in
-/// memory.
-alignas(direct_block) constinit std::array<std::byte, zeros_at_once> zeros{};
-
 class posix_file final : public sdk::file {
 public:
   posix_file(descriptor fd, std::string path) : fd_(std::move(fd)), path_(std::move(path)) {}
@@ -114,11 +108,21 @@ public:
     return {};
   }
 
+  io_status write_uncached(std::uint64_t offset, std::span<const std::byte> bytes) override {
+    if (!uncached_) uncached_.emplace(fd_.get());
+    const auto wrote = uncached_->write(offset, bytes);
+    if (wrote.error != 0) return error("write", path_, wrote.error);
+    return write_at(offset + wrote.bytes, bytes.subspan(wrote.bytes));
+  }
+
   io_status write_zeros(std::uint64_t offset, std::uint64_t size) override {
     const auto end = offset + size;
-    if (offset % direct_block == 0) offset = write_zeros_directly(offset, end);
-    while (offset < end) {
-      const auto bytes = std::span{zeros}.first(std::min(zeros_at_once, end - offset));
+    // Not by `uncached_`: a segment of the log grows on one thread while another writes to it.
+    const auto wrote = direct_writer{fd_.get()}.write_zeros(offset, size);
+    if (wrote.error != 0) return error("write", path_, wrote.error);
+    const auto zeros = direct_writer::zeros();
+    for (offset += wrote.bytes; offset < end;) {
+      const auto bytes = zeros.first(std::min<std::uint64_t>(zeros.size(), end - offset));
       if (auto bad = write_at(offset, bytes)) return bad;
       if (auto bad = write_back(offset, bytes.size())) return bad;
       offset += bytes.size();
@@ -157,27 +161,9 @@ public:
   }
 
 private:
-  /// Past the page cache, which would cost five times the processor time. Returns how far it came:
-  /// what a file system does not take this way, or fails to, is left to writes that say why.
-  std::uint64_t write_zeros_directly(std::uint64_t offset, std::uint64_t end) const {
-    if ((::fcntl(fd_.get(), F_GETFL) & O_ACCMODE) == O_RDONLY) return offset;
-    // A descriptor of its own: others write to the same file, and not in whole blocks.
-    const auto again = "/proc/self/fd/" + std::to_string(fd_.get());
-    const descriptor direct{
-        uninterrupted([&] { return ::open(again.c_str(), O_WRONLY | O_DIRECT | O_CLOEXEC); })};
-    if (direct.get() < 0) return offset;
-    while (end - offset >= direct_block) {
-      const auto size = std::min(zeros_at_once, (end - offset) / direct_block * direct_block);
-      const auto n = uninterrupted(
-          [&] { return ::pwrite(direct.get(), zeros.data(), size, static_cast<off_t>(offset)); });
-      if (n <= 0 || static_cast<std::uint64_t>(n) % direct_block != 0) break;
-      offset += static_cast<std::uint64_t>(n);
-    }
-    return offset;
-  }
-
   const descriptor fd_;
   const std::string path_;
+  std::optional<direct_writer> uncached_;
 };
 
 class posix_lock final : public sdk::directory_lock {

@@ -1,7 +1,7 @@
 /* Preloaded into the server, so that its disk fails as real disks do; see test_failing_disk.py.
  *
- * FAILING_SYNC=N: the Nth fdatasync of a log file in this process reports EIO, and what was
- * written before it is gone from the file. As with a real kernel the next one succeeds.
+ * FAILING_SYNC=N: the Nth fdatasync of a log file in this process reports EIO, and the file has
+ * what it had before the last write. As with a real kernel the next one succeeds.
  *
  * FULL_WHILE=PATH: while PATH exists, a write that would make its file longer finds no space.
  *
@@ -10,6 +10,7 @@
 #define _GNU_SOURCE
 #include <dlfcn.h>
 #include <errno.h>
+#include <fcntl.h>
 #include <limits.h>
 #include <poll.h>
 #include <stdatomic.h>
@@ -24,10 +25,11 @@ typedef int (*sync_function)(int);
 
 /* The server writes and syncs a batch on one thread, so this is what the sync is for. */
 static _Thread_local struct {
-  int fd;
+  int fd; /* for reading and writing through the cache, which the server's own may not be */
   off_t offset;
-  size_t length;
-} last_write = {-1, 0, 0};
+  ssize_t length;
+  void* before;
+} last_write = {-1, 0, 0, NULL};
 
 static void* original(const char* name) {
   void* found = dlsym(RTLD_NEXT, name);
@@ -50,31 +52,34 @@ static int finds_space(int fd, size_t length, off_t offset) {
   return fstat(fd, &facts) == 0 && offset + (off_t)length <= facts.st_size;
 }
 
+static void note_what_is_overwritten(int fd, size_t length, off_t offset) {
+  char link[64];
+  snprintf(link, sizeof link, "/proc/self/fd/%d", fd);
+  if (last_write.fd >= 0) close(last_write.fd);
+  last_write.fd = open(link, O_RDWR | O_CLOEXEC);
+  last_write.offset = offset;
+  last_write.before = realloc(last_write.before, length + 1);
+  last_write.length = pread(last_write.fd, last_write.before, length, offset);
+}
+
 ssize_t pwrite(int fd, const void* bytes, size_t length, off_t offset) {
   if (!finds_space(fd, length, offset)) {
     errno = ENOSPC;
     return -1;
   }
-  const ssize_t written = ((write_function)original("pwrite"))(fd, bytes, length, offset);
-  if (written > 0) {
-    last_write.fd = fd;
-    last_write.offset = offset;
-    last_write.length = (size_t)written;
-  }
-  return written;
+  if (getenv("FAILING_SYNC") && is_log_file(fd)) note_what_is_overwritten(fd, length, offset);
+  return ((write_function)original("pwrite"))(fd, bytes, length, offset);
 }
 
 ssize_t pwrite64(int fd, const void* bytes, size_t length, off64_t offset) {
   return pwrite(fd, bytes, length, offset);
 }
 
-static void drop_last_write(int fd) {
-  if (last_write.fd != fd) return;
-  void* nothing = calloc(1, last_write.length);
-  if (!nothing) abort();
-  if (((write_function)original("pwrite"))(fd, nothing, last_write.length, last_write.offset) < 0)
+static void drop_last_write(void) {
+  if (last_write.length < 0 ||
+      ((write_function)original("pwrite"))(last_write.fd, last_write.before,
+                                           (size_t)last_write.length, last_write.offset) < 0)
     abort();
-  free(nothing);
 }
 
 static void wait_as_slow_disks_do(int fd) {
@@ -88,7 +93,7 @@ int fdatasync(int fd) {
   static atomic_int calls;
   const char* failing = getenv("FAILING_SYNC");
   if (failing && is_log_file(fd) && atomic_fetch_add(&calls, 1) + 1 == atoi(failing)) {
-    drop_last_write(fd);
+    drop_last_write();
     errno = EIO;
     return -1;
   }

@@ -16,8 +16,9 @@ constexpr std::size_t most_kept_bytes = 1024 * 1024;
 
 }  // namespace
 
-log_writer::log_writer(sdk::disk& disk, std::uint64_t instance, position end, history_point last)
-    : disk_(disk), instance_(instance), end_(end), last_(last) {}
+log_writer::log_writer(sdk::disk& disk, std::uint64_t instance, position end, history_point last,
+                       bool direct)
+    : disk_(disk), instance_(instance), direct_(direct), end_(end), last_(last) {}
 
 void log_writer::begin_segment(const prepared_segment& next) {
   TROUPE_CHECK(next.number > end_.segment, "segment numbers only grow");
@@ -55,7 +56,8 @@ sdk::io_status log_writer::write_out() {
   // A page that is not written whole would have to be read first, unless it is in the cache.
   const auto whole = std::min((end + page - 1) / page * page, capacity_);
   if (whole > end) buffer_.resize(buffer_.size() + (whole - end));
-  if (auto bad = file_->write_at(end_.offset, std::as_bytes(std::span{buffer_}))) return bad;
+  const auto write = direct_ ? &sdk::file::write_uncached : &sdk::file::write_at;
+  if (auto bad = (*file_.*write)(end_.offset, std::as_bytes(std::span{buffer_}))) return bad;
   if (auto bad = file_->sync()) return bad;
   end_.offset = end;
   if (buffer_.capacity() > most_kept_bytes) std::string{}.swap(buffer_);

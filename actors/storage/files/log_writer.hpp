@@ -16,8 +16,9 @@ namespace troupe::storage {
 class log_writer {
 public:
   /// Goes on after what a start has found. Nothing is ever added to an old segment: the first
-  /// batch begins a new one.
-  log_writer(sdk::disk& disk, std::uint64_t instance, position end, history_point last);
+  /// batch begins a new one. `direct`: it writes past the system's cache where it can.
+  log_writer(sdk::disk& disk, std::uint64_t instance, position end, history_point last,
+             bool direct = true);
 
   /// Writes and syncs. After a failure nothing may be written any more: what became of the bytes
   /// cannot be known.
@@ -37,6 +38,7 @@ private:
 
   sdk::disk& disk_;
   const std::uint64_t instance_;
+  const bool direct_;
   position end_;
   history_point last_;
   std::shared_ptr<sdk::file> file_;

@@ -6,7 +6,11 @@
 #include <filesystem>
 #include <set>
 
+#include <fcntl.h>
+#include <sys/mman.h>
 #include <unistd.h>
+
+#include <kj/io.h>
 
 #include <troupe/testing/sim_disk.hpp>
 
@@ -60,9 +64,50 @@ void check_zeros(disk& any) {
   REQUIRE_FALSE(any.remove("zeros"));
 }
 
+/// Batches as the log writes them: each behind the one before, filled up to the end of a page but
+/// for those that end the file. Somebody reads meanwhile, also what is not written yet.
+void check_uncached(disk& any) {
+  constexpr std::size_t page = 4096, size = 2 << 20;
+  auto file = any.open("log", disk::mode::create);
+  REQUIRE(file);
+  REQUIRE_FALSE((*file)->write_zeros(0, size));
+  const auto reader = any.open("log", disk::mode::read);
+  REQUIRE(reader);
+  std::string wanted;
+  char letter = 'a';
+  const auto append = [&](std::size_t bytes, bool fills_up) {
+    CAPTURE(wanted.size(), bytes);
+    const auto offset = wanted.size();
+    wanted.append(bytes, letter++);
+    auto whole = wanted;
+    if (fills_up) whole.resize((wanted.size() + page - 1) / page * page);
+    REQUIRE_FALSE((*file)->write_uncached(offset, std::as_bytes(std::span{whole}).subspan(offset)));
+    whole.resize(size);
+    CHECK(bool{read(**reader, 0, size) == whole});
+  };
+  for (const std::size_t bytes : {100, 1, 3995, 4096, 5000, 300, 600 * 1024, 7, 256 * 1024, 9})
+    append(bytes, true);
+  append(5000, false);
+  append(10, true);
+  append(10, true);
+  REQUIRE_FALSE(any.remove("log"));
+}
+
+/// Whether the first page of a file is in the system's cache.
+bool is_cached(const std::string& path) {
+  const kj::AutoCloseFd fd{::open(path.c_str(), O_RDONLY)};
+  void* const mapped = ::mmap(nullptr, 1, PROT_READ, MAP_SHARED, fd, 0);
+  REQUIRE(mapped != MAP_FAILED);
+  unsigned char there = 0;
+  REQUIRE(::mincore(mapped, 1, &there) == 0);
+  ::munmap(mapped, 1);
+  return (there & 1) != 0;
+}
+
 /// What both disks must do alike.
 void check_contract(disk& any) {
   check_zeros(any);
+  check_uncached(any);
   REQUIRE_FALSE(any.make_directory("a/b"));
   REQUIRE_FALSE(any.make_directory("a/b"));
   CHECK(any.open("a/missing", disk::mode::read).error().code == ENOENT);
@@ -114,9 +159,26 @@ TEST_CASE("the real and the simulated disk keep the same contract", "[disk]") {
     const temporary_directory in_memory{"/dev/shm"};
     reactor::posix_disk other{in_memory.path};
     check_zeros(other);
+    check_uncached(other);
   }
   testing::sim_disk simulated{1};
   check_contract(simulated);
+}
+
+TEST_CASE("what is written past the cache is not in it", "[disk]") {
+  const temporary_directory directory;
+  reactor::posix_disk real{directory.path};
+  const auto file = real.open("log", disk::mode::create);
+  REQUIRE(file);
+  REQUIRE_FALSE((*file)->write_zeros(0, 8192));
+  // A file system in memory has nothing but the cache.
+  const bool always = is_cached(real.full_path("log"));
+  const std::string bytes(4096, 'x');
+  REQUIRE_FALSE((*file)->write_uncached(0, std::as_bytes(std::span{bytes})));
+  REQUIRE_FALSE((*file)->write_uncached(96, std::as_bytes(std::span{bytes}).subspan(96)));
+  CHECK(is_cached(real.full_path("log")) == always);
+  REQUIRE_FALSE(write(**file, 0, bytes));
+  CHECK(is_cached(real.full_path("log")));
 }
 
 TEST_CASE("the real disk's errors say operation, path, reason and what to do", "[disk]") {
