@@ -58,7 +58,7 @@ class Killed(unittest.TestCase):
 
     def test_sessions_of_followers_stay(self):
         """The leader hears of the sessions of others: nobody expires who is there."""
-        leader = self.ensemble.leader()
+        leader = self.ensemble.wait()
         follower = next(number for number in self.ensemble.ports if number != leader)
         witness = self.member_client(leader)
         owner = KazooClient(self.ensemble.hosts_of(follower), timeout=1.0)
@@ -104,7 +104,7 @@ class Killed(unittest.TestCase):
 
     def test_expired_at_the_leader(self):
         """A session that has ended is refused at a member that has not heard of it yet."""
-        leader = self.ensemble.leader()
+        leader = self.ensemble.wait()
         late = next(number for number in self.ensemble.ports if number != leader)
         witness = self.member_client(leader)
         gone = wire.Wire.open(self.ensemble.address(late), timeout_ms=1000)

@@ -105,7 +105,7 @@ class Three(EnsembleCase):
         self.everybody_serves("three")
 
     def test_one_is_lost(self):
-        self.survives(self.ensemble.leader(), name="one")
+        self.survives(self.ensemble.wait(), name="one")
 
     def test_two_are_too_many(self):
         self.stops_without(1, 2)
@@ -119,7 +119,7 @@ class Five(EnsembleCase):
         self.everybody_serves("five")
 
     def test_two_are_lost(self):
-        leader = self.ensemble.leader()
+        leader = self.ensemble.wait()
         self.survives(leader, leader % 5 + 1, name="two")
 
 
@@ -136,7 +136,7 @@ class Observers(EnsembleCase):
 
     def test_observers_do_not_count(self):
         """Three of five are left, but only one of them votes."""
-        leader = self.ensemble.leader()
+        leader = self.ensemble.wait()
         self.stops_without(leader, leader % 3 + 1)
 
 
@@ -148,7 +148,7 @@ class ThreeSites(EnsembleCase):
         self.everybody_serves("sites")
 
     def test_a_site_is_lost(self):
-        leader = self.ensemble.leader()
+        leader = self.ensemble.wait()
         first = (leader - 1) // 3 * 3 + 1
         self.survives(first, first + 1, first + 2, name="site")
 
@@ -166,7 +166,7 @@ class Shown(EnsembleCase):
     file = "observers.yaml"
 
     def setUp(self):
-        self.leader = self.ensemble.leader()
+        self.leader = self.ensemble.wait()
         self.follower = self.leader % 3 + 1
         self.http = {number: self.ensemble.http(number) for number in self.ensemble.running}
         wait_until(lambda: self.ensemble.mntr(self.leader).get("learners") == "4", "all learners")
@@ -238,7 +238,9 @@ class Shown(EnsembleCase):
             status = self.http[number].json("/status")
             self.assertEqual((status["mode"], status["leader"], status["phase"]),
                              (self.ensemble.mode(number), str(self.leader), "broadcast"))
-        self.assertIn("5 synced observer, lag 0", self.http[self.leader].json("/status")["learners"])
+        wait_until(lambda: "5 synced observer, lag 0"
+                   in self.http[self.leader].json("/status")["learners"],
+                   "the observer, for which no commit waits, to have everything")
         shown = {name: [int(value) for value in samples.values()]
                  for name, (_, _, samples) in self.http[self.leader].metrics().items()
                  if name.startswith("troupe_broadcast_")}

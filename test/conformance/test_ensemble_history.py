@@ -62,7 +62,7 @@ class History(unittest.TestCase):
         reader.sync("/")
         self.assertEqual(sorted(reader.get_children("/all")), names)
         # It counts again: nothing can be committed without it now.
-        ensemble.end(next(n for n in ensemble.ports if n not in (victim, ensemble.leader())))
+        ensemble.end(next(n for n in ensemble.ports if n not in (victim, ensemble.wait())))
         ensemble.wait()
         self.client(ensemble.hosts_of(victim)).create("/counted")
 
@@ -138,21 +138,21 @@ class History(unittest.TestCase):
         self.alone(ensemble, 3, ["more"])
 
     def test_leader_hands_over(self):
-        ensemble = self.made()
+        # A leader gives handing over up after half of it, which one slow sync could take.
+        ensemble = self.made(["broadcast.sync_limit=10s"])
         leader = ensemble.start_all()
         others = [number for number in ensemble.ports if number != leader]
         client = self.client(ensemble.hosts_of(*others))
         client.create("/all")
+        before = {number: len(ensemble.log_path(number).read_text()) for number in others}
         began = time.monotonic()
         self.assertEqual(ensemble.end(leader, signal.SIGTERM), 0)
         self.write(client, ["after"])
         print(f"a write after the leader's SIGTERM: {(time.monotonic() - began) * 1000:.0f} ms")
         next_leader = ensemble.wait()
-        log = ensemble.log_path(next_leader).read_text()
+        log = ensemble.log_path(next_leader).read_text()[before[next_leader]:]
         self.assertIn('leader_lost reason="it says: the server stops"', log)
-        # Nobody had to be elected: the last election is that of the start.
-        self.assertEqual(log.count("election_begins"), 1, log)
-
+        self.assertNotIn("election_begins", log)
 
     def test_leader_restarts_while_another_member_is_down(self):
         """Nobody can lead until it is back. So nobody tries, and there is an election at once."""

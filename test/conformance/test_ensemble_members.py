@@ -38,7 +38,7 @@ class Members(unittest.TestCase):
             ensemble.files[number] = later
             ensemble.start(number)
             ensemble.wait()
-        self.assertEqual(ensemble.mntr(ensemble.leader())["quorum_size"], "4")
+        self.assertEqual(ensemble.mntr(ensemble.wait())["quorum_size"], "4")
         self.assertEqual([number for number, mode in ensemble.modes().items()
                           if mode == "observer"], [5])
         # Of four voters three are a majority, and no fewer: so member 4 counts.

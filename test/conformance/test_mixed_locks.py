@@ -50,13 +50,14 @@ class Store(example_store.Store):
     def before_answer(self, part, name):
         if part == "begin" and name == self._held:
             self._held = None
+            go = self._go  # the next `hold` may come before this thread waits
             self._in.set()
-            self._go.wait(ALL_DONE_S)
+            go.wait(ALL_DONE_S)
 
     def hold(self, name):
         """Returns when `name` is in the middle of a turn."""
         self._in.clear()
-        self._go.clear()
+        self._go = threading.Event()
         self._held = name
         if not self._in.wait(ALL_DONE_S):
             raise AssertionError(f"{name} never got its turn: {self.writes[-10:]}")
@@ -212,7 +213,7 @@ class MixedLocks(unittest.TestCase):
         for name in contest.processes:
             # The leader's power goes in the middle of a turn: it goes on, and nobody else begins.
             store.hold(name)
-            leader = self.ensemble.leader()
+            leader = self.ensemble.wait()
             self.ensemble.end(leader)
             self.ensemble.wait()
             store.let_go()

@@ -57,11 +57,20 @@ class Partitions(Trial):
             self.load.wait_for_progress()
 
     def hide_from_clients(self, victim):
-        """The members notice nothing."""
-        leader = self.ensemble.wait()
-        with self.apart((victim, "clients")):
-            self.load.wait_for_progress()
-        self.assertEqual(self.ensemble.leader(), leader)
+        """The members notice nothing. If the machine held them up, it is tried again."""
+        for _ in range(3):
+            pauses = self.pauses()
+            leader = self.ensemble.wait()
+            with self.apart((victim, "clients")):
+                self.load.wait_for_progress()
+            now = self.ensemble.wait()
+            if self.pauses() == pauses:
+                break
+        self.assertEqual(now, leader)
+
+    def pauses(self):
+        return sum(self.ensemble.log_path(one).read_text().count("stood_still")
+                   for one in self.ensemble.ports)
 
     def test_leader_isolated(self):
         for _ in range(rounds(1)):

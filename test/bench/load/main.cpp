@@ -58,10 +58,14 @@ void measure(engine& loop, workload& load, const options& wishes, report& result
   const auto began = clock_ns();
   const auto end =
       wishes.count > 0 || load.ends_by_itself() ? ~0ULL : began + nanoseconds(wishes.duration_s);
-  loop.run(end, [&] {
-    return interrupted != 0 || (wishes.count > 0 && loop.operations() >= wishes.count) ||
-           load.exhausted();
-  });
+  const auto has_done = [&](std::uint64_t count) {
+    return interrupted != 0 || (count > 0 && loop.operations() >= count) || load.exhausted();
+  };
+  loop.run(end, [&] { return has_done(wishes.count); });
+  // One slow sync can take all of a short time, and there are no figures without an operation.
+  if (end != ~0ULL) {
+    loop.run(clock_ns() + nanoseconds(wishes.stall_s), [&] { return has_done(1); });
+  }
   result.seconds = static_cast<double>(clock_ns() - began) / 1e9;
   result.operations = loop.operations();
   result.latencies = loop.latencies();

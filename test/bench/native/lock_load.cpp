@@ -15,6 +15,8 @@
 
 #include <troupe/client/lock.hpp>
 
+#include "counting.hpp"
+
 namespace {
 
 namespace client = troupe::client;
@@ -100,13 +102,11 @@ int main(int count, char** words) {
   };
   const auto turns = [&] { return sum([](const turn_taker& one) { return one.turns(); }); };
   timer.afterDelay(kj::SECONDS / 2).wait(io.waitScope);
-  const auto before = turns();
-  timer.afterDelay(static_cast<std::int64_t>(seconds * 1e3) * kj::MILLISECONDS).wait(io.waitScope);
-  const auto done = turns() - before;
+  const auto got = troupe::bench::count_for(io, seconds, turns);
   for (auto& one : all)
     one->leave().wait(io.waitScope);
   const auto failed = sum([](const turn_taker& one) { return one.failed(); });
-  std::cout << "{\"turns_per_second\": " << static_cast<double>(done) / seconds
-            << ", \"failed\": " << failed << "}" << std::endl;
-  return failed == 0 && done > 0 ? 0 : 1;
+  std::cout << "{\"turns_per_second\": " << got.per_second() << ", \"failed\": " << failed << "}"
+            << std::endl;
+  return failed == 0 && got.done > 0 ? 0 : 1;
 }

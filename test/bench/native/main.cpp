@@ -16,6 +16,7 @@
 
 #include <troupe/client/session.hpp>
 
+#include "test/bench/native/counting.hpp"
 #include "test/bench/native/raw_load.hpp"
 
 namespace {
@@ -122,15 +123,13 @@ int main(int count, char** arguments) {
     return sum;
   };
   timer.afterDelay(kj::SECONDS / 2).wait(io.waitScope);
-  const auto before = total();
   const auto cpu = cpu_seconds();
-  timer.afterDelay(static_cast<std::int64_t>(seconds * 1e3) * kj::MILLISECONDS).wait(io.waitScope);
-  const auto done = total() - before;
+  const auto got = troupe::bench::count_for(io, seconds, total);
   std::uint64_t failed = 0;
   for (const auto& one : workers)
     failed += one->failed();
-  std::cout << "{\"per_second\": " << static_cast<double>(done) / seconds
-            << ", \"failed\": " << failed << ", \"load_cpu_us_per_op\": "
-            << (cpu_seconds() - cpu) * 1e6 / static_cast<double>(done) << "}" << std::endl;
+  std::cout << "{\"per_second\": " << got.per_second() << ", \"failed\": " << failed
+            << ", \"load_cpu_us_per_op\": "
+            << (cpu_seconds() - cpu) * 1e6 / static_cast<double>(got.done) << "}" << std::endl;
   return failed == 0 ? 0 : 1;
 }

@@ -223,12 +223,15 @@ raw_result raw_load(std::uint16_t port, bool writes, unsigned connections, unsig
   const std::chrono::duration<double> counted{seconds};
   const auto warm = clock::now() + std::chrono::duration_cast<clock::duration>(
                                        std::min(counted, std::chrono::duration<double>{1}));
-  const auto end = warm + std::chrono::duration_cast<clock::duration>(counted);
   bool counting = false;
   double cpu = 0;
-  for (auto now = clock::now(); now < end; now = clock::now()) {
+  auto now = clock::now(), began = now;
+  // One slow sync can take all of a short time.
+  for (; !counting || now - began < counted || result.done + result.failed == 0;
+       now = clock::now()) {
     if (!counting && now >= warm) {
       counting = true;
+      began = now;
       result = {};
       cpu = cpu_seconds();
     }
@@ -245,7 +248,7 @@ raw_result raw_load(std::uint16_t port, bool writes, unsigned connections, unsig
     }
     send_together(ring.get(), std::span{ready}.first(static_cast<std::size_t>(std::max(count, 0))));
   }
-  result.seconds = seconds;
+  result.seconds = std::chrono::duration<double>{now - began}.count();
   result.cpu_seconds = cpu_seconds() - cpu;
   for (auto& one : all)
     close(one->socket);

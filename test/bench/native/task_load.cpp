@@ -203,7 +203,10 @@ int main(int count, char** arguments) {
   const auto before = all.accepted;
   const auto cpu = cpu_seconds();
   const auto begun = timer.now();
-  run_for(duration);
+  // One slow sync can take all of a short time.
+  do
+    run_for(duration);
+  while (all.accepted == before && failure.empty() && timer.now() - begun < 60 * kj::SECONDS);
   const auto seconds = static_cast<double>((timer.now() - begun) / kj::MILLISECONDS) / 1e3;
   const auto tasks = static_cast<double>(all.accepted - before) / 2;
   loops.clear();

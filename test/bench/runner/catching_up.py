@@ -34,10 +34,10 @@ class Others:
     def pids(self):
         return ",".join(one.pids for one in self._members)
 
-    def wait_for_connections(self):
-        """Returns when the load has begun."""
+    def wait_for_connections(self, load):
+        """Returns when the load has begun; on a machine that stood still it may be over by then."""
         deadline = time.monotonic() + START_DEADLINE_S
-        while sum(map(connections_of, self._members)) < CONNECTIONS:
+        while sum(map(connections_of, self._members)) < CONNECTIONS and not load.done():
             if time.monotonic() > deadline:
                 raise BenchError(f"{self.kind}: the load does not connect")
             time.sleep(0.02)  # polling
@@ -62,7 +62,7 @@ def while_it_returns(others, member, duration_s):
     """The same while the member comes back, and the seconds that this took."""
     with concurrent.futures.ThreadPoolExecutor() as pool:
         load = pool.submit(paced, others, duration_s)
-        others.wait_for_connections()
+        others.wait_for_connections(load)
         began = time.monotonic()
         member.spawn()
         member.wait_for_service(began + START_DEADLINE_S)

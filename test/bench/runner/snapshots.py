@@ -1,6 +1,7 @@
 """Whether taking a snapshot of a million znodes delays another client's writes."""
 
 import concurrent.futures
+import contextlib
 
 from .servers import BenchError, Troupe
 from .workloads import run_load
@@ -12,8 +13,12 @@ OFTEN = {"log.snapshot_transactions": 20_000, "log.snapshot_log_bytes": "1TiB"}
 
 def snapshots_of(server):
     """The snapshots that exist, by name and time."""
-    return {(path.name, path.stat().st_mtime_ns) for path in server.data.rglob("*snapshot*")
-            if path.is_file()}
+    found = set()
+    for path in server.data.rglob("*snapshot*"):
+        with contextlib.suppress(FileNotFoundError):  # the server renames and removes them
+            if path.is_file():
+                found.add((path.name, path.stat().st_mtime_ns))
+    return found
 
 
 def writes_under_load(server, duration_s):

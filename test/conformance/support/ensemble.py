@@ -132,14 +132,15 @@ class Ensemble:
     def wait(self, *only):
         """For a leader among those who run, or `only` some of them, and for all of these to serve;
         returns it."""
-        def complete():
-            modes = [self.mode(number) for number in only or self._processes]
-            return modes.count("leader") == 1 and None not in modes
+        def leader_of_all():
+            modes = {number: self.mode(number) for number in only or self._processes}
+            leaders = [number for number, mode in modes.items() if mode == "leader"]
+            return len(leaders) == 1 and None not in modes.values() and leaders[0]
         try:
-            wait_until(complete, "one leader, and the others following it", START_DEADLINE_S)
+            return wait_until(leader_of_all, "one leader, and the others following it",
+                              START_DEADLINE_S)
         except AssertionError as gave_up:
             raise AssertionError(f"{gave_up}: {self.modes()}\n{self.tails()}") from gave_up
-        return self.leader()
 
     def log_path(self, number):
         return pathlib.Path(self.folder, f"{number}.log")
