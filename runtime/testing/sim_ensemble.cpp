@@ -157,6 +157,8 @@ struct sim_ensemble::state {
       const auto now = world.now();
       if (now >= end) return false;
       const auto until = std::max(next_due(end), now + 1us);
+      // Time only jumps to a timer, and while all members are down or paused there is no other.
+      const auto then = world.timers().after(until - now, [] {});
       world.run_until([&] { return done() || world.now() >= until; }, until - now);
     }
     return true;

@@ -40,6 +40,7 @@ struct process {
   reactor::run_queue queue;
   sdk::ports ports;
   std::unique_ptr<compose::deployment> deployment;
+  sdk::timer waking;  ///< of its timers, after a pause
   bool ready = false;
   bool ended = false;
 };
@@ -64,6 +65,7 @@ struct simulation::world {
 
   const std::uint64_t seed;
   prng random;
+  prng wake_orders{~seed};  ///< whether input or timers come first after a pause
   system_config config;
   caf::actor_system system;
   kj::TimerImpl timer{kj::origin<kj::TimePoint>()};
@@ -120,6 +122,7 @@ public:
   void pause() override {
     if (!running() || paused_) return;
     paused_ = true;
+    process_->waking.reset();
     process_->timer.pause();
     world_.network.pause(host_);
   }
@@ -127,7 +130,11 @@ public:
   void resume() override {
     if (!std::exchange(paused_, false)) return;
     world_.network.resume(host_);
-    process_->timer.resume();
+    // A real reactor mostly finds its sockets before its timers; what was held back arrives in no
+    // time, but after everything that is ready now.
+    if (world_.wake_orders.chance(1, 2)) return process_->timer.resume();
+    process_->waking =
+        world_.timers.after(nanoseconds{1}, [&timer = process_->timer] { timer.resume(); });
   }
 
   [[nodiscard]] bool paused() const override { return paused_; }

@@ -112,6 +112,19 @@ TEST_CASE("sim_ensemble: the same seed does the same", "[testing]") {
   CHECK(story() == story());
 }
 
+TEST_CASE("sim_ensemble: as much time passes as is asked for, also if nobody runs", "[testing]") {
+  const quiet here;
+  sim_ensemble ensemble{1};
+  REQUIRE(ensemble.start());
+  const auto began = ensemble.world().now();
+  ensemble.run_for(7ms);
+  REQUIRE(ensemble.world().now() - began == 7ms);
+  for (const std::uint32_t member : {1, 2, 3})
+    ensemble.crash(member);
+  ensemble.run_for(1min);
+  CHECK(ensemble.world().now() - began == 1min + 7ms);
+}
+
 TEST_CASE("sim_ensemble: a wrong component is said as troupe check does", "[testing]") {
   CHECK_THROWS_WITH((sim_ensemble{1, {.components = "  more: { type: nothing }\n"}}),
                     Catch::Contains("nothing"));
