@@ -97,7 +97,8 @@ private:
   /// Resumes that wait for the leader's word, for a leader, or for the key of passwords, by the
   /// token of the claim. Bounded by the connections of the gateways.
   std::map<std::uint64_t, role::session::resume> waiting_;
-  std::uint64_t last_claim_ = 0;
+  /// Counted from the clock: a leader may still answer what this server asked before a restart.
+  std::uint64_t last_claim_ = static_cast<std::uint64_t>(clock_.now().since_start.count());
   /// Claims that came before this server knew that it leads.
   std::deque<role::broadcast::claims_asked> early_claims_;
   /// Claims, this server's too, that wait until the history has another timeout for their session,

@@ -30,6 +30,13 @@ TEST_CASE(
   CHECK(world.answer(3, true).empty());  // never asked
 }
 
+TEST_CASE("sessions: an answer to what a follower asked before its restart finds nobody") {
+  session_world world{server_mode::follower, true, 1s};
+  world.open(7, 4s);
+  REQUIRE(world.resume(7, 100).size() == 1);
+  CHECK(world.answer(1, false).empty());  // the first question of a process that started at 0
+}
+
 TEST_CASE("sessions: a follower that lags believes its leader, in both directions") {
   session_world world{server_mode::observer};
   world.open(7, 4s);

@@ -99,7 +99,8 @@ private:
 struct session_world : troupe::test::loop_world {
   explicit session_world(
       role::broadcast::server_mode mode = role::broadcast::server_mode::standalone,
-      bool has_secret = true) {
+      bool has_secret = true, nanoseconds started = {}) {
+    pause(started);
     sdk::log::set_level(sdk::log::level::none);
     around = sdk::spawn_pinned<neighbours>(queue, expired, told, ensemble, meanwhile, most_at_once);
     for (const auto id : {2U, 3U})
