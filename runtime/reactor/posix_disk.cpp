@@ -117,7 +117,7 @@ public:
 
   io_status write_zeros(std::uint64_t offset, std::uint64_t size) override {
     const auto end = offset + size;
-    // Not by `uncached_`: a segment of the log grows on one thread while another writes to it.
+    // Not by `uncached_`: a segment that waits for its turn shall hold one descriptor only.
     const auto wrote = direct_writer{fd_.get()}.write_zeros(offset, size);
     if (wrote.error != 0) return error("write", path_, wrote.error);
     const auto zeros = direct_writer::zeros();

@@ -14,6 +14,7 @@
 
 #include <troupe/testing/sim_disk.hpp>
 
+#include "actors/storage/files/log_writer.hpp"
 #include "actors/storage/files/recovery.hpp"
 #include "runtime/reactor/posix_disk.hpp"
 
@@ -104,6 +105,13 @@ bool is_cached(const std::string& path) {
   return (there & 1) != 0;
 }
 
+/// A file system in memory has nothing but the cache, and some others write through it anyway.
+bool can_pass_cache(const std::string& new_file) {
+  alignas(4096) const char page[4096] = {};
+  const kj::AutoCloseFd fd{::open(new_file.c_str(), O_WRONLY | O_CREAT | O_DIRECT, 0600)};
+  return fd.get() >= 0 && ::write(fd, page, sizeof page) > 0 && !is_cached(new_file);
+}
+
 /// What both disks must do alike.
 void check_contract(disk& any) {
   check_zeros(any);
@@ -165,20 +173,22 @@ TEST_CASE("the real and the simulated disk keep the same contract", "[disk]") {
   check_contract(simulated);
 }
 
-TEST_CASE("what is written past the cache is not in it", "[disk]") {
+TEST_CASE("the log is not in the system's cache, unless direct_writes is off", "[disk]") {
   const temporary_directory directory;
   reactor::posix_disk real{directory.path};
-  const auto file = real.open("log", disk::mode::create);
+  auto file = real.open("log", disk::mode::create);
   REQUIRE(file);
   REQUIRE_FALSE((*file)->write_zeros(0, 8192));
-  // A file system in memory has nothing but the cache.
-  const bool always = is_cached(real.full_path("log"));
-  const std::string bytes(4096, 'x');
-  REQUIRE_FALSE((*file)->write_uncached(0, std::as_bytes(std::span{bytes})));
-  REQUIRE_FALSE((*file)->write_uncached(96, std::as_bytes(std::span{bytes}).subspan(96)));
-  CHECK(is_cached(real.full_path("log")) == always);
-  REQUIRE_FALSE(write(**file, 0, bytes));
-  CHECK(is_cached(real.full_path("log")));
+  const bool direct = GENERATE(true, false);
+  storage::log_writer writer{real, 7, {}, {}, direct};
+  storage::batch next;
+  next.next = storage::prepared_segment{1, 8192, std::move(*file)};
+  for (const std::uint32_t counter : {1, 2}) {
+    next.txns = {{zxid{std::uint64_t{1} << 32 | counter}, blob{std::string_view{"a body"}}}};
+    REQUIRE(writer.commit(next));
+    next.next.reset();
+  }
+  CHECK(is_cached(real.full_path("log")) != (direct && can_pass_cache(real.full_path("probe"))));
 }
 
 TEST_CASE("the real disk's errors say operation, path, reason and what to do", "[disk]") {
