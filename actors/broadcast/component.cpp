@@ -86,9 +86,12 @@ std::vector<sdk::option_spec> zab_options() {
 /// A lease that is not renewed in time is never held; one that outlives the patience of those who
 /// wait for its end keeps every new leader from being established.
 std::vector<sdk::option_problem> check_zab(const sdk::option_values& options) {
-  const auto lease = options.duration("lease");
-  if (lease == 0s) return {};
   std::vector<sdk::option_problem> problems;
+  if (options.duration("ping_interval") >= options.duration("sync_limit"))
+    problems.push_back({"ping_interval", "members would give each other up between two pings",
+                        "make it shorter than sync_limit; a tenth of that is usual"});
+  const auto lease = options.duration("lease");
+  if (lease == 0s) return problems;
   if (zab::usable(lease) < 2 * options.duration("ping_interval"))
     problems.push_back({"lease",
                         "the lease would run out between two pings: a tenth of it is kept for "

@@ -1,9 +1,7 @@
 #include "actors/broadcast/zab_actor.hpp"
 
 #include <algorithm>
-#include <chrono>
 #include <string>
-#include <utility>
 
 #include <caf/system_messages.hpp>
 
@@ -199,7 +197,7 @@ void zab_actor::begin_if_known() {
 
 /// By a message: what a tick leads to may end this actor, which needs a message to end in.
 void zab_actor::schedule_tick() {
-  tick_timer_ = ports_.timers.after(settings_.ping_interval / 4,
+  tick_timer_ = ports_.timers.after(tick_interval(),
                                     [me = self<handle<zab_tick>>()] { me.send(zab_tick{}); });
 }
 
@@ -214,33 +212,13 @@ void zab_actor::tick_in_time() {
 
 void zab_actor::tick() {
   early_tick_timer_.reset();
-  step([](zab::member& core) { core.tick(); });
+  step([this](zab::member& core) {
+    resign_if_stood_still(core);
+    core.tick();
+  });
   log_again_if_possible();
   leave_if_too_much_waits();
   if (phase_ == phase::running) schedule_tick();
-}
-
-/// Who was silent for `sync_limit` has been given up by the others. What they said before waits in
-/// the sockets, and would make this server believe for as long again that it is still with them.
-void zab_actor::tell_core_the_time() {
-  const auto now = ports_.clock.now();
-  const auto pause = now - std::exchange(stepped_, now);
-  core_->at(now);
-  if (!serves_until_) return;
-  if (pause <= settings_.sync_limit) return serve_on();
-  log::warning("stood_still",
-               {{"for_ms", std::chrono::duration_cast<milliseconds>(pause).count()},
-                {"effect", "this server looks for its leader anew; its clients wait"},
-                {"do", "find out what stopped the process or its machine, or raise sync_limit"}});
-  serves_until_.reset();
-  core_->resign("it stood still for sync_limit");
-}
-
-/// A little longer than the pause that ends it: gateways on other threads read the clock at other
-/// moments, and must not wait for a message that never comes.
-void zab_actor::serve_on() {
-  serves_until_->store(stepped_ + settings_.sync_limit + settings_.ping_interval / 4,
-                       std::memory_order_relaxed);
 }
 
 /// A leader hands over first, so that another has everything that was proposed here, and leads at

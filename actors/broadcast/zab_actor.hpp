@@ -55,8 +55,7 @@ private:
   void schedule_tick();
   void tick_in_time();
   void tick();
-  void tell_core_the_time();
-  void serve_on();
+  [[nodiscard]] nanoseconds tick_interval() const noexcept { return settings_.ping_interval / 4; }
   /// Lets the core do something, and carries out what it wants.
   template <class Step>
   void step(Step what);
@@ -112,6 +111,13 @@ private:
   /// The log has discarded what it had no space for, all after `last`; it gets it again.
   void log_again(zxid last);
   void leave_if_too_much_waits();
+
+  // zab_pauses.cpp
+  [[nodiscard]] nanoseconds longest_pause() const noexcept;
+  void begin_watching_pauses();
+  /// Before every step: moves `serves_until_` on, unless the last step is too long ago.
+  void note_time(monotonic_time now);
+  void resign_if_stood_still(zab::member& core) const;
 
   // zab_sessions.cpp
   void carry_out(zab::effect::session_claims& wanted);
@@ -188,6 +194,7 @@ private:
   monotonic_time stepped_;  ///< when the core was last told the time
   /// For `serving_changed`; a new one whenever this server begins to serve, null while it does not.
   std::shared_ptr<std::atomic<monotonic_time>> serves_until_;
+  bool stood_still_ = false;  ///< since then
   std::size_t applying_ = 0;  ///< questions to the tree whether it has applied everything
   bool announced_ = false;    ///< gateways know that this server serves
   std::vector<role::broadcast::listener> listeners_;
@@ -198,7 +205,8 @@ private:
 template <class Step>
 void zab_actor::step(Step what) {
   if (!core_ || phase_ != phase::running) return;
-  tell_core_the_time();
+  note_time(ports_.clock.now());
+  core_->at(stepped_);
   what(*core_);
   carry_out();
   if (leaving_ && phase_ == phase::running && !core_->leads()) leave();

@@ -110,8 +110,7 @@ void zab_actor::carry_out(effect::serving& wanted) {
   serving_began_ = wanted.serves;
   if (wanted.serves) {
     serving_since_ = ports_.clock.now();
-    serves_until_ = std::make_shared<std::atomic<monotonic_time>>();
-    serve_on();
+    begin_watching_pauses();
     ++applying_;
     tree_.send(role::tree::load{role::storage::recovery::committed{}});
     return;

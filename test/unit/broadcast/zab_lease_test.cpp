@@ -1,6 +1,7 @@
 // What a leader answers without asking, and who waits for the end of that.
 #include <catch2/catch.hpp>
 
+#include "actors/broadcast/component.hpp"
 #include "test/unit/broadcast/zab_script.hpp"
 
 namespace troupe::broadcast::zab {
@@ -213,6 +214,21 @@ TEST_CASE("zab: an old leader's lease is over before a newer one can be establis
     CHECK_FALSE((old.core.look_around().holds_lease && next.core.leads()));
   }
   CHECK(next.core.leads());
+}
+
+TEST_CASE("zab: times that do not fit together are refused, and the option is named") {
+  const auto type = zab_type();
+  const auto refused = [&](const char* option, nanoseconds value) {
+    auto options = sdk::option_values::defaults_of(type.options);
+    options.set(option, value);
+    const auto problems = type.check(options);
+    return problems.size() == 1 && problems.front().option == option;
+  };
+  CHECK_FALSE(refused("lease", 1s));
+  CHECK(refused("lease", 400ms));  // pings come every 200 ms
+  CHECK(refused("lease", 2s));     // sync_limit
+  CHECK_FALSE(refused("ping_interval", 1s));
+  CHECK(refused("ping_interval", 2s));
 }
 
 }  // namespace troupe::broadcast::zab

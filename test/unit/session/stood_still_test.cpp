@@ -5,9 +5,8 @@
 #include <array>
 #include <chrono>
 #include <cstdint>
+#include <iterator>
 #include <string>
-
-#include <kj/common.h>
 
 #include <troupe/sdk/log.hpp>
 
@@ -62,11 +61,13 @@ private:
   kj::Promise<void> reading_ = nullptr, writing_ = nullptr;
 };
 
+constexpr const char* gateways = "  clients: { type: gateway.zookeeper }\n"
+                                 "  native: { type: gateway.rpc }\n";
+
 /// `sync_limit` is 500 ms here.
 struct ensemble_with_a_sleeper : testing::sim_ensemble {
   ensemble_with_a_sleeper(std::uint64_t seed, bool leads)
-      : sim_ensemble(seed, {.components = "  clients: { type: gateway.zookeeper }\n"
-                                          "  native: { type: gateway.rpc }\n"}) {
+      : sim_ensemble(seed, {.components = gateways}) {
     sdk::log::set_level(sdk::log::level::none);
     REQUIRE(start());
     sleeper = leads ? *leader() : *leader() % 3 + 1;
@@ -89,28 +90,38 @@ struct ensemble_with_a_sleeper : testing::sim_ensemble {
   std::uint32_t sleeper = 0;
 };
 
+struct pause_of {
+  bool leader;
+  milliseconds length;
+  bool answers;  ///< afterwards, until it notices that it is cut off
+};
+constexpr pause_of pauses[] = {{true, 200ms, true},
+                               {true, 5s, false},
+                               {false, 100ms, true},
+                               {false, 400ms, false},
+                               {false, 5s, false}};
+
 }  // namespace
 
-TEST_CASE("a member that stood still for sync_limit answers a ping only when it has a leader",
+TEST_CASE("a member that stood still for long answers a ping only when it has a leader",
           "[simulation]") {
-  const auto seed = GENERATE(range<std::uint64_t>(1, 6));
-  const bool leads = GENERATE(true, false), for_long = GENERATE(true, false);
-  CAPTURE(seed, leads, for_long);
+  const auto seed = GENERATE(range<std::uint64_t>(1, 9));
+  const auto [leads, length, answers] = GENERATE(from_range(std::begin(pauses), std::end(pauses)));
+  CAPTURE(seed, leads, length.count());
   ensemble_with_a_sleeper world{seed, leads};
   zookeeper_line client{world, world.sleeper};
   client.open();
   world.run_for(1s);
   REQUIRE(!client.heard.empty());
   client.heard.clear();
-  world.stands_still(for_long ? 5s : 200ms, [&] { client.ping(); });
-  CHECK(client.heard.empty() == for_long);
+  world.stands_still(length, [&] { client.ping(); });
+  CHECK(client.heard.empty() != answers);
   REQUIRE(world.heal());
   CHECK(world.run_until([&] { return !client.heard.empty(); }, 1s));
 }
 
-TEST_CASE("a leader that stood still for sync_limit lets nobody go on with a session",
-          "[simulation]") {
-  const auto seed = GENERATE(range<std::uint64_t>(1, 6));
+TEST_CASE("a leader that stood still for long lets nobody go on with a session", "[simulation]") {
+  const auto seed = GENERATE(range<std::uint64_t>(1, 9));
   CAPTURE(seed);
   ensemble_with_a_sleeper world{seed, true};
   zookeeper_line first{world, world.sleeper}, second{world, world.sleeper};
@@ -126,11 +137,10 @@ TEST_CASE("a leader that stood still for sync_limit lets nobody go on with a ses
   CHECK(second.heard == first.heard);
 }
 
-TEST_CASE("a member that stood still for sync_limit renews no lease of a native client",
-          "[simulation]") {
-  const auto seed = GENERATE(range<std::uint64_t>(1, 6));
-  const bool leads = GENERATE(true, false), for_long = GENERATE(true, false);
-  CAPTURE(seed, leads, for_long);
+TEST_CASE("a member that stood still for long renews no lease of a native client", "[simulation]") {
+  const auto seed = GENERATE(range<std::uint64_t>(1, 9));
+  const auto [leads, length, answers] = GENERATE(from_range(std::begin(pauses), std::end(pauses)));
+  CAPTURE(seed, leads, length.count());
   ensemble_with_a_sleeper world{seed, leads};
   auto go = kj::newPromiseAndFulfiller<void>();
   roaming_client client{world, "client", world.sleeper - 1, [&](api::Session::Client session) {
@@ -139,8 +149,28 @@ TEST_CASE("a member that stood still for sync_limit renews no lease of a native 
                           });
                         }};
   REQUIRE(world.run_until([&] { return client.connections() == 1; }, 1s));
-  world.stands_still(for_long ? 5s : 200ms, [&] { go.fulfiller->fulfill(); });
-  CHECK(client.done() != for_long);
+  world.stands_still(length, [&] { go.fulfiller->fulfill(); });
+  CHECK(client.done() == answers);
   REQUIRE(world.heal());
   CHECK(world.run_until([&] { return client.done(); }, 1s));
+}
+
+TEST_CASE("the only voter goes on in its epoch however long it stood still", "[simulation]") {
+  sdk::log::set_level(sdk::log::level::none);
+  testing::sim_ensemble world{1, {.members = 1, .components = gateways}};
+  REQUIRE(world.start());
+  zookeeper_line client{world, 1};
+  client.open();
+  world.run_for(100ms);
+  client.heard.clear();
+  world.pause(1);
+  world.run_for(5s);
+  REQUIRE(world.heal());
+  world.run_for(1s);
+  REQUIRE(world.client(1).create("/after") == error_code::ok);
+  client.ping();
+  world.run_for(100ms);
+  // Behind its length and xid, a reply has the newest zxid.
+  CHECK(zxid{wire_reader{std::string_view{client.heard}.substr(8)}.int64()}.epoch() == 1);
+  sdk::log::set_level(sdk::log::level::info);
 }
