@@ -63,7 +63,7 @@ class Partitions(Trial):
             leader = self.ensemble.wait()
             with self.apart((victim, "clients")):
                 self.load.wait_for_progress()
-            now = self.ensemble.wait()
+            now = self.ensemble.leader()
             if self.pauses() == pauses:
                 break
         self.assertEqual(now, leader)
