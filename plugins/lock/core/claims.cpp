@@ -2,22 +2,33 @@
 
 #include <algorithm>
 #include <limits>
-#include <tuple>
+#include <utility>
 
 namespace locks {
 
 namespace {
 
+/// A claim whose name is still in the list of children: cheap to sort.
+struct unsorted {
+  std::string* name;
+  claim_name parsed;
+};
+
 /// A writer's own read claim copies its number and comes right after it.
-auto place_of(const claim& one) {
-  return std::tuple{one.parsed.sequence, one.parsed.kind == claim_kind::read,
-                    std::string_view{one.name}};
+bool comes_before(const unsorted& a, const unsorted& b) {
+  if (a.parsed.sequence != b.parsed.sequence) return a.parsed.sequence < b.parsed.sequence;
+  const auto place = [](const unsorted& one) {
+    return std::pair{one.parsed.kind == claim_kind::read, std::string_view{*one.name}};
+  };
+  return place(a) < place(b);
 }
 
 }  // namespace
 
 std::string below(std::string_view path, std::string_view name) {
-  std::string whole{path};
+  std::string whole;
+  whole.reserve(path.size() + 1 + name.size());
+  whole += path;
   whole += '/';
   whole += name;
   return whole;
@@ -25,10 +36,11 @@ std::string below(std::string_view path, std::string_view name) {
 
 answer_or_refusal<claims> claims::read(troupe::tree_view& tree, dialect how, std::string_view path,
                                        std::optional<claim_kind> kind) {
-  claims found;
-  found.path_ = path;
-  for (auto& name : tree.children(path)) {
-    auto parsed = parse_claim(how, name);
+  auto names = tree.children(path);
+  std::vector<unsorted> line;
+  line.reserve(names.size());
+  for (auto& name : names) {
+    const auto parsed = parse_claim(how, name);
     if (!parsed)
       return refusal{refusal_kind::foreign_node, below(path, name) +
                                                      " is no claim in the mount's dialect: delete "
@@ -37,10 +49,14 @@ answer_or_refusal<claims> claims::read(troupe::tree_view& tree, dialect how, std
       return refusal{refusal_kind::wrong_kind, std::string{path} + " is used as a lock of kind " +
                                                    std::string{to_string(parsed->kind)} + " by " +
                                                    name};
-    found.all_.push_back({std::move(name), std::move(*parsed), false});
+    line.push_back({&name, *parsed});
   }
-  std::sort(found.all_.begin(), found.all_.end(),
-            [](const claim& a, const claim& b) { return place_of(a) < place_of(b); });
+  std::sort(line.begin(), line.end(), [](auto& a, auto& b) { return comes_before(a, b); });
+  claims found;
+  found.path_ = path;
+  found.all_.reserve(line.size());
+  for (const auto& one : line)
+    found.all_.push_back({std::move(*one.name), one.parsed, false});
   found.mark_holders();
   return found;
 }

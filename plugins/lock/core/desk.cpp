@@ -169,7 +169,8 @@ std::vector<std::string> desk::to_withdraw(const call& one) const {
   for (const auto& lock : one.locks) {
     auto node = below(lock.path, lock.name);
     const auto name = parse_claim(rules_.how, lock.name);
-    if (name && one.ids.contains(name->id) && !has_company(node)) nodes.push_back(std::move(node));
+    if (name && one.ids.contains(std::string{name->id}) && !has_company(node))
+      nodes.push_back(std::move(node));
   }
   return nodes;
 }

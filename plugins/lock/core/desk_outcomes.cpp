@@ -205,7 +205,7 @@ void desk::begin_waiting(call_number number) {
   for (const auto& lock : one.locks) {
     locks_[lock.path].calls.insert(number);
     if (lock.held) continue;
-    if (const auto name = parse_claim(rules_.how, lock.name)) one.ids.insert(name->id);
+    if (const auto name = parse_claim(rules_.how, lock.name)) one.ids.emplace(name->id);
     graph_.waits(number, std::get<acquire_ask>(one.ask).who, lock.path, lock.name);
     graph_.holds(lock.path, rules_.how, lock.holders);
   }

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 #include <charconv>
+#include <cstring>
 
 #include "core/party.hpp"
 
@@ -10,7 +11,6 @@ namespace locks {
 
 namespace {
 
-constexpr std::size_t id_digits = 32;
 constexpr std::string_view protection = "_c_";
 constexpr std::string_view lease_mark = "-lease-";
 
@@ -30,9 +30,16 @@ constexpr std::array marks{
     mark{dialect::native, claim_kind::read, "-read-"},
 };
 
-bool is_hex(char c) noexcept { return (c >= '0' && c <= '9') || (c >= 'a' && c <= 'f'); }
-/// The lengths of an id's parts, if there are dashes between them.
-constexpr std::array<std::size_t, 5> id_parts{8, 4, 4, 4, 12};
+/// Looks at all of them, which the compiler does many at a time.
+bool is_hexadecimal(const id_digits& id) noexcept {
+  std::uint8_t others = 0;
+  for (const auto c : id.digits) {
+    const std::uint8_t no_digit = static_cast<std::uint8_t>(c - '0') > 9;
+    const std::uint8_t no_letter = static_cast<std::uint8_t>(c - 'a') > 5;
+    others |= no_digit & no_letter;
+  }
+  return others == 0;
+}
 
 /// Ten digits, and a sign before them once the counter has overflowed.
 std::optional<std::int32_t> parse_sequence(std::string_view text) {
@@ -45,26 +52,34 @@ std::optional<std::int32_t> parse_sequence(std::string_view text) {
 }
 
 /// Takes the id off the front of `name`, with or without dashes; nothing if there is none.
-std::optional<std::string> take_id(std::string_view& name) {
-  const bool dashed = name.size() > id_parts[0] && name[id_parts[0]] == '-';
-  const auto length = dashed ? id_digits + id_parts.size() - 1 : id_digits;
+std::optional<id_digits> take_id(std::string_view& name) {
+  id_digits id;
+  const bool dashed = name.size() > 8 && name[8] == '-';
+  const auto length = id.digits.size() + (dashed ? 4 : 0);
   if (name.size() < length) return std::nullopt;
-  std::string id(id_digits, '0');
-  std::size_t from = 0, to = 0;
-  for (const auto size : id_parts) {
-    if (dashed && from > 0 && name[from++] != '-') return std::nullopt;
-    name.copy(id.data() + to, size, from);
-    from += size;
-    to += size;
+  const auto take = [&](std::size_t to, std::size_t from, std::size_t size) {
+    std::memcpy(id.digits.data() + to, name.data() + from, size);
+  };
+  if (dashed) {  // 8-4-4-4-12
+    if (name[13] != '-' || name[18] != '-' || name[23] != '-') return std::nullopt;
+    take(0, 0, 8);
+    take(8, 9, 4);
+    take(12, 14, 4);
+    take(16, 19, 4);
+    take(20, 24, 12);
+  } else {
+    take(0, 0, id.digits.size());
   }
-  if (!std::all_of(id.begin(), id.end(), is_hex)) return std::nullopt;
+  if (!is_hexadecimal(id)) return std::nullopt;
   name.remove_prefix(length);
   return id;
 }
 
 /// What stands before the mark: the id, dressed as the dialect has it.
 std::string dressed(dialect how, std::string_view id) {
+  constexpr std::size_t longest_name = 64;
   std::string text;
+  text.reserve(longest_name);
   if (how == dialect::curator) text = protection;
   for (std::size_t i = 0; i < id.size(); ++i) {
     if (how == dialect::curator && (i == 8 || i == 12 || i == 16 || i == 20)) text.push_back('-');
@@ -73,7 +88,7 @@ std::string dressed(dialect how, std::string_view id) {
   return text;
 }
 
-std::optional<std::string> undress(dialect how, std::string_view& name) {
+std::optional<id_digits> undress(dialect how, std::string_view& name) {
   if (how == dialect::curator) {
     if (!name.starts_with(protection)) return std::nullopt;
     name.remove_prefix(protection.size());
@@ -117,7 +132,7 @@ std::optional<claim_name> parse_claim(dialect how, std::string_view name) {
     if (one.how != how || !name.starts_with(one.text)) continue;
     const auto sequence = parse_sequence(name.substr(one.text.size()));
     if (!sequence) return std::nullopt;
-    return claim_name{one.kind, *sequence, std::move(*id)};
+    return claim_name{one.kind, *sequence, *id};
   }
   return std::nullopt;
 }
@@ -159,7 +174,7 @@ std::optional<std::string> parse_lease(dialect how, std::string_view name) {
                         : name.starts_with(lease_mark) &&
                               parse_sequence(name.substr(lease_mark.size())).has_value();
   if (!fits) return std::nullopt;
-  return id;
+  return std::string{*id};
 }
 
 }  // namespace locks

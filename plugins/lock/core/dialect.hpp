@@ -1,6 +1,7 @@
 /// How the nodes below a lock are named, so that clients of other makes take part in it.
 #pragma once
 
+#include <array>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -31,11 +32,21 @@ claim_kind spoken(dialect how, claim_kind kind) noexcept;
 /// Whether two claims may stand below one lock. Curator's recipes each know only their own marker.
 bool fit_together(dialect how, claim_kind a, claim_kind b) noexcept;
 
+/// The 32 hexadecimal digits in a node's name. No string, which would be on the heap: each decision
+/// about a lock takes the names of its whole line apart.
+struct id_digits {
+  std::array<char, 32> digits{};
+  operator std::string_view() const noexcept { return {digits.data(), digits.size()}; }
+  bool operator==(std::string_view other) const noexcept {
+    return other == std::string_view{*this};
+  }
+};
+
 /// A node's name, taken apart.
 struct claim_name {
   claim_kind kind = claim_kind::mutex;
   std::int32_t sequence = 0;  ///< its place: the smaller, the earlier
-  std::string id;             ///< 32 hexadecimal digits: who made it
+  id_digits id;               ///< who made it
 };
 
 /// Nothing if the name is foreign to the dialect.

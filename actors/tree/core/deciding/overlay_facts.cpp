@@ -51,21 +51,28 @@ std::vector<std::string> overlay::children_of(std::string_view path) const {
   const auto known = nodes_.find(path);
   const pending_node* const pending = known == nodes_.end() ? nullptr : known->get();
   if (pending && !pending->view.exists) return {};
-  // The list of a few nodes in flight, each with what becomes of it.
-  absl::flat_hash_map<std::string_view, bool> differences;
-  for (const auto* one = pending ? pending->first_child : nullptr; one; one = one->next_sibling)
-    differences.emplace(base_name(one->path), one->view.exists);
-  std::vector<std::string_view> names;  // which are sorted with less effort
+  // Views are sorted with less effort than strings. A node in flight comes before the committed one
+  // of its name, and says what becomes of it.
+  constexpr std::size_t few_in_flight = 4;
+  enum class source { deleted, pending, committed };
+  std::vector<std::pair<std::string_view, source>> all;
   const auto& nodes = committed_.nodes();
   if (const node* const parent = committed_.find(path)) {
-    names.reserve(static_cast<std::size_t>(nodes.num_children(*parent)) + differences.size());
+    all.reserve(static_cast<std::size_t>(nodes.num_children(*parent)) + few_in_flight);
     for (const node* n = nodes.first_child(*parent); n; n = nodes.next_sibling(*n))
-      if (!differences.contains(n->name())) names.emplace_back(n->name());
+      all.emplace_back(n->name(), source::committed);
   }
-  for (const auto& [name, exists] : differences)
-    if (exists) names.emplace_back(name);
-  std::sort(names.begin(), names.end());
-  return {names.begin(), names.end()};
+  for (const auto* one = pending ? pending->first_child : nullptr; one; one = one->next_sibling)
+    all.emplace_back(base_name(one->path), one->view.exists ? source::pending : source::deleted);
+  std::sort(all.begin(), all.end());
+  std::vector<std::string> names;
+  names.reserve(all.size());
+  for (std::size_t i = 0; i < all.size(); ++i) {
+    const bool overruled =
+        all[i].second == source::committed && i > 0 && all[i - 1].first == all[i].first;
+    if (!overruled && all[i].second != source::deleted) names.emplace_back(all[i].first);
+  }
+  return names;
 }
 
 }  // namespace troupe::tree
