@@ -117,7 +117,8 @@ public:
   }
 
   kj::Promise<void> keep_alive(bool released) override {
-    auto request = session_.keepAliveRequest();
+    auto request = session_.keepAliveRequest(
+        capnp::MessageSize{capnp::sizeInWords<api::Session::KeepAliveParams>(), 0});
     request.setReleased(released);
     return request.send().ignoreResult();
   }
@@ -136,7 +137,7 @@ public:
       return all;
     });
   }
-  capnp::Capability::Client recipe(const std::string& mount) override {
+  kj::Promise<capnp::Capability::Client> recipe(const std::string& mount) override {
     auto request = session_.recipeRequest();
     request.setMount(mount.c_str());
     return request.send().then([mount](auto&& response) -> capnp::Capability::Client {

@@ -78,8 +78,8 @@ public:
   virtual kj::Promise<void> keep_alive(bool released) = 0;
   virtual kj::Promise<problem> authenticate(const credential& who) = 0;
   virtual kj::Promise<std::vector<identity>> identities() = 0;
-  /// What is mounted there. Its calls fail if that is nothing.
-  virtual capnp::Capability::Client recipe(const std::string& mount) = 0;
+  /// What is mounted there. Fails if that is nothing.
+  virtual kj::Promise<capnp::Capability::Client> recipe(const std::string& mount) = 0;
   /// Dropping the promise gives the stream up.
   virtual kj::Promise<stream_opening> stream(const stream_wish& what,
                                              std::weak_ptr<stream_host> told) = 0;

@@ -1,5 +1,6 @@
 #include "runtime/client/codec/gathering_stream.hpp"
 
+#include <algorithm>
 #include <utility>
 
 namespace troupe::client::codec {
@@ -10,11 +11,6 @@ constexpr std::size_t most_waiting = 256 * 1024;
 /// Events that a callback of the application may be away from the answer that it is about. Not
 /// `evalLast`: on a reactor that always has something to do, that would never come.
 constexpr int turns = 8;
-
-kj::Promise<void> after_turns(int count) {
-  return count == 0 ? kj::Promise<void>{kj::READY_NOW}
-                    : kj::evalLater([count] { return after_turns(count - 1); });
-}
 
 }  // namespace
 
@@ -27,6 +23,29 @@ gathering_stream::~gathering_stream() noexcept {
   const auto failed = kj::runCatchingExceptions(
       [this] { const auto last = to_->write(waiting_.data(), waiting_.size()); });
   static_cast<void>(failed);  // then the connection is lost, and the server knows
+}
+
+kj::Promise<std::size_t> gathering_stream::tryRead(void* buffer, std::size_t least,
+                                                   std::size_t most) {
+  auto* const to = static_cast<char*>(buffer);
+  const auto taken = take_ahead(to, most);
+  if (taken >= least) return taken;
+  if (most - taken >= room_.size())
+    return to_->tryRead(to + taken, least - taken, most - taken).then([taken](std::size_t more) {
+      return taken + more;
+    });
+  return to_->tryRead(room_.data(), least - taken, room_.size())
+      .then([this, to, most, taken](std::size_t got) {
+        ahead_ = std::span{room_}.first(got);
+        return taken + take_ahead(to + taken, most - taken);
+      });
+}
+
+std::size_t gathering_stream::take_ahead(char* to, std::size_t most) {
+  const auto size = std::min(most, ahead_.size());
+  std::copy_n(ahead_.begin(), size, to);
+  ahead_ = ahead_.subspan(size);
+  return size;
 }
 
 kj::Promise<void> gathering_stream::write(const void* buffer, std::size_t size) {
@@ -43,16 +62,29 @@ kj::Promise<void> gathering_stream::write(kj::ArrayPtr<const kj::ArrayPtr<const 
 kj::Promise<void> gathering_stream::written() {
   KJ_IF_MAYBE (why, failed_) return kj::cp(*why);
   if (!std::exchange(busy_, true)) {
-    sending_ = after_turns(turns)
-                   .then([this] { return send(); })
-                   .catch_([this](kj::Exception&& why) {
-                     failed_ = kj::cp(why);
-                     kj::throwRecoverableException(kj::mv(why));
-                   })
-                   .fork();
+    turns_left_ = turns;
+    turn_.arm();
   }
-  if (waiting_.size() > most_waiting) return sending_.addBranch();
-  return kj::READY_NOW;
+  if (waiting_.size() <= most_waiting) return kj::READY_NOW;
+  if (turns_left_ > 0) begin_sending();
+  return sending_.addBranch();
+}
+
+void gathering_stream::count_down() {
+  if (turns_left_ == 1) return begin_sending();
+  if (turns_left_ == 0) return;
+  --turns_left_;
+  turn_.arm();
+}
+
+void gathering_stream::begin_sending() {
+  turns_left_ = 0;
+  sending_ = kj::evalNow([this] { return send(); })
+                 .catch_([this](kj::Exception&& why) {
+                   failed_ = kj::cp(why);
+                   kj::throwRecoverableException(kj::mv(why));
+                 })
+                 .fork();
 }
 
 /// Until nothing waits.

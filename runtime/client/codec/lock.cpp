@@ -198,9 +198,13 @@ struct locks::state {
                                            put(params.initWho(), terms);
                                            fill(params);
                                          });
-             return calls->ask(one, [at = at, calls = calls, told_by = losses,
-                                     one](codec::recipe_answer&& answer) mutable {
-               return taken<Results>(at, *calls, told_by, *one, answer.getOutcome().getResults());
+             // A lease that goes at the end of the caller's callback is dropped first. Else who
+             // asks again from there would be told that it has the lock, and never give it up.
+             return kj::evalLater([this_at = at, by = calls, told_by = losses, one]() mutable {
+               return by->ask(one, [at = kj::mv(this_at), by, told_by,
+                                    one](codec::recipe_answer&& answer) mutable {
+                 return taken<Results>(at, *by, told_by, *one, answer.getOutcome().getResults());
+               });
              });
            })
         .catch_([](kj::Exception&& why) {

@@ -121,10 +121,24 @@ kj::Promise<recipe_calls::response> recipe_calls::send(attempt& one) {
   if (connection_ == nullptr) return KJ_EXCEPTION(DISCONNECTED, "the connection is lost");
   one.again |= one.sent_in != 0 && one.sent_in != generation_;
   one.sent_in = generation_;
-  auto mount = mounts_.find(one.call->mount());
-  if (mount == mounts_.end())
-    mount = mounts_.emplace(one.call->mount(), connection_->recipe(one.call->mount())).first;
-  return one.call->send(mount->second, now(), one.wait, one.takes_back);
+  auto& mount = reach(one.call->mount());
+  if (mount.known) return one.call->send(*mount.known, now(), one.wait, one.takes_back);
+  // All who wait go on right after it is known, so no later call comes before them.
+  return mount.asked.addBranch().then([this, call = one.call, wait = one.wait,
+                                       back = one.takes_back](capnp::Capability::Client&& to) {
+    if (host_ == nullptr) kj::throwFatalException(over());
+    return call->send(kj::mv(to), now(), wait, back);
+  });
+}
+
+recipe_calls::reached_mount& recipe_calls::reach(const std::string& mount) {
+  if (const auto found = mounts_.find(mount); found != mounts_.end()) return found->second;
+  auto asked = connection_->recipe(mount).then(
+      [this, mount, in = generation_](capnp::Capability::Client&& what) {
+        if (connection() == in) mounts_.at(mount).known.emplace(what);
+        return kj::mv(what);
+      });
+  return mounts_.emplace(mount, reached_mount{asked.fork()}).first->second;
 }
 
 /// Mostly the events before it were told, and all is done here: every promise in between takes a

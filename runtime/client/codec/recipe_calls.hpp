@@ -107,6 +107,13 @@ public:
 
 private:
   class cancellation;
+  /// What is mounted somewhere, in one connection. No capability that stands for its promise: every
+  /// call of such a one is copied and queued, also long after the answer has come.
+  struct reached_mount {
+    kj::ForkedPromise<capnp::Capability::Client> asked;
+    std::optional<capnp::Capability::Client> known = {};
+  };
+  reached_mount& reach(const std::string& mount);
   void taskFailed(kj::Exception&& error) override;
   [[nodiscard]] std::shared_ptr<const void> wish_for(const std::shared_ptr<attempt>& one);
   kj::Promise<response> answer_to(const std::shared_ptr<attempt>& one);
@@ -124,9 +131,9 @@ private:
 
   recipe_host* host_;  ///< null: the session is over
   std::string why_over_;
-  codec::connection* connection_ = nullptr;                  ///< null: none
-  std::uint64_t generation_ = 0;                             ///< counts connections
-  std::map<std::string, capnp::Capability::Client> mounts_;  ///< in this connection
+  codec::connection* connection_ = nullptr;      ///< null: none
+  std::uint64_t generation_ = 0;                 ///< counts connections
+  std::map<std::string, reached_mount> mounts_;  ///< in this connection
   std::vector<std::weak_ptr<recipe_grant>> grants_;
   std::size_t grants_limit_ = 64;  ///< above it, those that are gone are forgotten
   /// Given up in this connection, and not known to have been heard of.

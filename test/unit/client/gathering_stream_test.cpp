@@ -70,3 +70,41 @@ TEST_CASE("gathering stream: who writes to a lost connection is told") {
   w.wait.poll();
   CHECK_THROWS(stream.write("more", 4).wait(w.wait));
 }
+
+TEST_CASE("gathering stream: what is read ahead comes in order, in pieces of any size") {
+  world w;
+  gathering_stream stream{kj::mv(w.pipe.ends[0])};
+  std::string sent;
+  for (int i = 0; sent.size() < 20'000; ++i)
+    sent += std::to_string(i) + ' ';
+  const auto sending = w.pipe.ends[1]
+                           ->write(sent.data(), sent.size())
+                           .then([&] { w.pipe.ends[1]->shutdownWrite(); })
+                           .eagerlyEvaluate(nullptr);
+  std::string got;
+  const auto read = [&](std::size_t size) {
+    std::string piece(size, '?');
+    piece.resize(stream.tryRead(piece.data(), size, size).wait(w.wait));
+    got += piece;
+    return piece.size();
+  };
+  for (const std::size_t size : {8, 300, 8, 1732, 1, 5000, 8, 2047, 2048, 0, 8})
+    CHECK(read(size) == size);
+  const auto left = sent.size() - got.size();
+  CHECK(read(left + 1) == left);
+  CHECK(got == sent);
+  CHECK(read(8) == 0);
+}
+
+TEST_CASE("gathering stream: who writes much waits until it has left") {
+  world w;
+  gathering_stream stream{kj::mv(w.pipe.ends[0])};
+  world::put(stream, "first ");
+  const std::string much(300 * 1024, 'x');
+  auto written = stream.write(much.data(), much.size());
+  CHECK_FALSE(written.poll(w.wait));
+  std::string got(6 + much.size(), '?');
+  w.pipe.ends[1]->read(got.data(), got.size()).wait(w.wait);
+  written.wait(w.wait);
+  CHECK(bool{got == "first " + much});
+}

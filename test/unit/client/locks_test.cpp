@@ -40,6 +40,34 @@ TEST_CASE("client locks: one holds, one waits, tokens grow") {
   world.until_claims(0);
 }
 
+TEST_CASE("client locks: the first calls of a connection are made in order") {
+  lock_world world{27};
+  // Some while the mount is asked for, some when it is known.
+  std::vector<kj::Promise<acquired>> asked;
+  std::vector<std::string> owners;
+  for (int i = 0; i < 40; ++i) {
+    owners.push_back(std::to_string(i));
+    asked.push_back(world.acquire(owners.back().c_str()));
+    world.sim.run_for(100us);
+  }
+  world.until_claims(owners.size());
+  const auto line = world.wait(world.locks->claims("/locks/a")).claims;
+  for (std::size_t i = 0; i < line.size(); ++i)
+    CHECK(line[i].data == "of " + owners[i]);
+}
+
+TEST_CASE("client locks: who asks again in the callback that has the lease gives the lock up") {
+  lock_world world{28};
+  world.claims();  // the mount is known from now on
+  zxid first;
+  auto again = world.wait(world.acquire("one").then([&](acquired&& one) {
+    first = one.got.token();
+    return world.acquire("one");
+  }));
+  REQUIRE(again.why.ok());
+  CHECK(again.got.token() > first);
+}
+
 TEST_CASE("client locks: the longest wait that there is does not end by itself") {
   lock_world world{26};
   auto first = world.wait(world.acquire("one"));

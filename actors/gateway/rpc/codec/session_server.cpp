@@ -94,7 +94,8 @@ kj::Promise<void> released(std::shared_ptr<link_context> link, int turns) {
 }  // namespace
 
 kj::Promise<void> session_server::keepAlive(KeepAliveContext context) {
-  context.getResults().setZxid(link_->live().touch(number_).value);
+  const capnp::MessageSize size{capnp::sizeInWords<api::Session::KeepAliveResults>(), 0};
+  context.getResults(size).setZxid(link_->live().touch(number_).value);
   if (!context.getParams().getReleased()) return kj::READY_NOW;
   // Nobody was heard meanwhile.
   return released(link_, turns_of_a_cancellation).then([this, context]() mutable {
