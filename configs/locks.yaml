@@ -8,6 +8,10 @@ node:
   id: 1
   data_dir: ./data
 
+# Who waits for a lock waits for the server, too: it stays awake for the holder's next word. That
+# takes a processor while locks are handed on all the time; leave it out where there is none to spare.
+runtime: { busy_poll: 200us }
+
 plugins: [ lock ]
 
 components:

@@ -27,6 +27,7 @@ runtime:
   reactors: 1             # threads that run components, from 1 to 256
   scheduling: normal      # or batch, where servers and their clients share processors
   io_uring: true          # many clients' messages in one system call, where Linux allows it
+  busy_poll: 0us          # how long reactors wait for a message before they sleep; at most 1ms
 
 plugins: @plugins@# shared libraries with more component types
 

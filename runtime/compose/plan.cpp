@@ -49,6 +49,7 @@ plan make_plan(const config::deployment_file& file, const sdk::catalog& types,
   result.reactors = static_cast<std::size_t>(file.reactors);
   result.batch = file.batch;
   result.io_uring = file.io_uring;
+  result.busy_poll = file.busy_poll;
   std::vector<wiring> members;
   for (const auto& entry : file.components) {
     members.push_back({&entry, find_type(entry, types, file.plugins_broken, errors), {}});

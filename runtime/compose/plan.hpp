@@ -1,5 +1,6 @@
 #pragma once
 
+#include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <map>
@@ -34,7 +35,9 @@ struct plan {
   /// Servers and clients share processors: while there are many clients, reactors that are woken
   /// let whoever runs on theirs finish.
   bool batch = false;
-  bool io_uring = true;                        ///< Reactors may use it, where the kernel lets them.
+  bool io_uring = true;  ///< Reactors may use it, where the kernel lets them.
+  std::chrono::nanoseconds busy_poll{
+      0};  ///< How long reactors look for a message before they sleep.
   std::vector<plugin::loaded_plugin> plugins;  ///< In file order.
   /// The catalog with the types of the plugins; null without plugins.
   std::shared_ptr<const sdk::catalog> types;

@@ -91,13 +91,27 @@ private:
     const auto* runtime = root_.find("runtime");
     if (runtime == nullptr) return;
     if (!expect_shape(runtime->value, shape::mapping, "runtime", errors_)) return;
-    refuse_unknown_keys(runtime->value, {"reactors", "scheduling", "io_uring"}, "runtime", errors_);
+    refuse_unknown_keys(runtime->value, {"reactors", "scheduling", "io_uring", "busy_poll"},
+                        "runtime", errors_);
     if (const auto* reactors = runtime->value.find("reactors"))
       file_.reactors =
           read_integer(reactors->value, "runtime.reactors", 1, max_reactors, max_reactors, errors_);
     if (const auto* scheduling = runtime->value.find("scheduling"))
       read_scheduling(scheduling->value);
     if (const auto* io_uring = runtime->value.find("io_uring")) read_io_uring(io_uring->value);
+    if (const auto* window = runtime->value.find("busy_poll")) read_busy_poll(window->value);
+  }
+
+  void read_busy_poll(const located_value& window) {
+    if (!expect_shape(window, shape::scalar, "runtime.busy_poll", errors_)) return;
+    const auto read = parse_duration(window.text);
+    if (!read.value)
+      errors_.error(window.where, "runtime.busy_poll: " + read.problem.message, read.problem.hint);
+    else if (*read.value > std::chrono::milliseconds{1})
+      errors_.error(window.where, "runtime.busy_poll is longer than 1ms",
+                    "it saves only the time to wake up, which is below 100us");
+    else
+      file_.busy_poll = *read.value;
   }
 
   void read_io_uring(const located_value& wanted) {

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <chrono>
 #include <cstdint>
 #include <string>
 #include <utility>
@@ -40,8 +41,9 @@ struct deployment_file {
   std::int64_t node_id = 0;
   std::string data_dir;
   std::int64_t reactors = 1;
-  bool batch = false;    ///< `runtime.scheduling`
-  bool io_uring = true;  ///< `runtime.io_uring`
+  bool batch = false;                     ///< `runtime.scheduling`
+  bool io_uring = true;                   ///< `runtime.io_uring`
+  std::chrono::nanoseconds busy_poll{0};  ///< `runtime.busy_poll`
   std::vector<plugin_entry> plugins;
   /// A plugin could not be read or loaded (which is reported): types may be missing because of it.
   bool plugins_broken = false;

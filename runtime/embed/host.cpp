@@ -6,7 +6,7 @@ namespace troupe::embed {
 namespace {
 
 reactor::reactor_settings settings_of(const compose::plan& what) {
-  return {what.batch, what.io_uring};
+  return {what.batch, what.io_uring, what.busy_poll};
 }
 
 }  // namespace

@@ -2,16 +2,18 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
 #include <memory>
+#include <optional>
 #include <span>
 
 struct io_uring;
 
 namespace troupe::reactor {
 
-/// Linux's io_uring, used only for what can be done at once: nothing is left under way. Where a
-/// server has many small messages for many clients, entering the kernel for each of them costs as
-/// much as what it does there. Use it on the thread that made it.
+/// Linux's io_uring, used only for what is done when the call returns: nothing stays under way.
+/// Where a server has many small messages for many clients, entering the kernel for each of them
+/// costs as much as what it does there. Use it on the thread that made it.
 class io_ring {
 public:
   /// Null where the kernel is too old for it, or forbids it, as in most containers.
@@ -30,6 +32,11 @@ public:
   /// Each as a recv(2), or a send(2), that does not wait and raises no signal.
   void receive(std::span<transfer> all) { run(all, false); }
   void send(std::span<transfer> all) { run(all, true); }
+
+  /// As pwritev2(2) with RWF_DSYNC, and -errno for -1; but for the first millisecond this thread
+  /// polls instead of sleeping. Nothing if the kernel did not take it.
+  std::optional<long> write_and_sync(int file, std::uint64_t offset,
+                                     std::span<const std::byte> bytes);
 
 private:
   explicit io_ring(std::unique_ptr<::io_uring> ring) noexcept;

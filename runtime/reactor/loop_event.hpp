@@ -17,9 +17,11 @@ public:
   explicit loop_event(std::function<void()> run) : run_(std::move(run)) {}
   ~loop_event() noexcept {}  // NOLINT: KJ's base may throw, and must not here
 
-  /// Breadth first, and never last: KJ runs what is armed last in reverse order. Arming an armed
+  /// Breadth first, and not last: KJ runs what is armed last in reverse order. Arming an armed
   /// event does nothing.
   void arm() { armBreadthFirst(); }
+  /// For when the loop has nothing else to do.
+  void arm_last() { armLast(); }
 
 private:
   kj::Maybe<kj::Own<kj::_::Event>> fire() override {

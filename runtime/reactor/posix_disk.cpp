@@ -14,6 +14,7 @@
 #include <optional>
 #include <utility>
 
+#include "runtime/reactor/busy_poll.hpp"
 #include "runtime/reactor/direct_writer.hpp"
 
 namespace troupe::reactor {
@@ -97,6 +98,7 @@ public:
   }
 
   io_status write_at(std::uint64_t offset, std::span<const std::byte> bytes) override {
+    synced_ = false;
     for (std::size_t done = 0; done < bytes.size();) {
       const auto n = uninterrupted([&] {
         return ::pwrite(fd_.get(), bytes.data() + done, bytes.size() - done,
@@ -108,14 +110,21 @@ public:
     return {};
   }
 
-  io_status write_uncached(std::uint64_t offset, std::span<const std::byte> bytes) override {
+  io_status write_through(std::uint64_t offset, std::span<const std::byte> bytes) override {
     if (!uncached_) uncached_.emplace(fd_.get());
-    const auto wrote = uncached_->write(offset, bytes);
+    // The ring syncs only what it writes.
+    auto* const ring = synced_ ? busy_poll::ring_of_this_thread() : nullptr;
+    synced_ = false;
+    const auto wrote = uncached_->write(offset, bytes, ring);
     if (wrote.error != 0) return error("write", path_, wrote.error);
-    return write_at(offset + wrote.bytes, bytes.subspan(wrote.bytes));
+    synced_ = wrote.durable;
+    if (synced_) return {};
+    if (auto bad = write_at(offset + wrote.bytes, bytes.subspan(wrote.bytes))) return bad;
+    return sync();
   }
 
   io_status write_zeros(std::uint64_t offset, std::uint64_t size) override {
+    synced_ = false;
     const auto end = offset + size;
     // Not by `uncached_`: a segment that waits for its turn shall hold one descriptor only.
     const auto wrote = direct_writer{fd_.get()}.write_zeros(offset, size);
@@ -133,6 +142,7 @@ public:
   io_status sync() override {
     // Not retried after EINTR: whatever a failed fdatasync dropped, a second one would not report.
     if (::fdatasync(fd_.get()) != 0) return error("sync", path_);
+    synced_ = true;
     return {};
   }
 
@@ -148,6 +158,7 @@ public:
   }
 
   io_status truncate(std::uint64_t size) override {
+    synced_ = false;
     if (uninterrupted([&] { return ::ftruncate(fd_.get(), static_cast<off_t>(size)); }) != 0) {
       return error("truncate", path_);
     }
@@ -164,6 +175,7 @@ private:
   const descriptor fd_;
   const std::string path_;
   std::optional<direct_writer> uncached_;
+  bool synced_ = false;  ///< nothing was changed since the last sync
 };
 
 class posix_lock final : public sdk::directory_lock {

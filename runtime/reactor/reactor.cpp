@@ -45,12 +45,11 @@ reactor::reactor(caf::actor_system& system, sdk::disk& disk, const reactor_setti
     : io_(kj::setupAsyncIo()), socket_provider_(io_.unixEventPort, *io_.lowLevelProvider),
       provider_(kj::newAsyncIoProvider(socket_provider_)), wake_fd_(make_wake_fd()),
       wake_observer_(io_.unixEventPort, wake_fd_, kj::UnixEventPort::FdObserver::OBSERVE_READ),
-      scheduling_(let_others_finish), workers_([this] { wake(); }),
+      shares_processors_(how.shares_processors), scheduling_(let_others_finish),
+      polling_(io_.unixEventPort, clock_, how.busy_poll, how.io_uring),
+      workers_([this] { wake(); }),
       timers_(io_.provider->getTimer(), kj::systemPreciseMonotonicClock()),
-      sockets_(io_.unixEventPort, how.io_uring,
-               how.shares_processors
-                   ? [this](std::size_t others) { scheduling_.served(others, clock_.now()); }
-                   : std::function<void(std::size_t)>{}),
+      sockets_(io_.unixEventPort, how.io_uring, [this](std::size_t others) { served(others); }),
       queue_(system, [this] { wake(); }), ports_{clock_,
                                                  entropy_,
                                                  timers_,
@@ -80,10 +79,16 @@ void reactor::wake() noexcept {
   [[maybe_unused]] const auto written = ::write(wake_fd_, &one, sizeof one);
 }
 
+void reactor::served(std::size_t others) {
+  polling_.stirred();
+  if (shares_processors_) scheduling_.served(others, clock_.now());
+}
+
 kj::Promise<void> reactor::watch_wake_ups() {
   return wake_observer_.whenBecomesReadable().then([this] {
     std::uint64_t count = 0;
     [[maybe_unused]] const auto got = ::read(wake_fd_, &count, sizeof count);
+    polling_.stirred();
     queue_.take_foreign();
     workers_.deliver();
     return watch_wake_ups();

@@ -7,6 +7,7 @@
 #include <kj/async-io.h>
 #include <kj/async-unix.h>
 
+#include "runtime/reactor/busy_poll.hpp"
 #include "runtime/reactor/crowd_policy.hpp"
 #include "runtime/reactor/loop_timers.hpp"
 #include "runtime/reactor/run_queue.hpp"
@@ -21,6 +22,8 @@ struct reactor_settings {
   bool shares_processors = false;
   /// Where the kernel has it: many messages of sockets in one system call.
   bool io_uring = true;
+  /// How long it looks for the next message before it sleeps.
+  nanoseconds busy_poll{0};
 };
 
 /// The event loop of the thread that constructs it, with the real machine behind its ports.
@@ -50,6 +53,7 @@ public:
 
 private:
   kj::Promise<void> watch_wake_ups();
+  void served(std::size_t others);
 
   kj::AsyncIoContext io_;
   socket_provider socket_provider_;
@@ -57,7 +61,9 @@ private:
   kj::AutoCloseFd wake_fd_;
   kj::UnixEventPort::FdObserver wake_observer_;
   system_clock clock_;
+  const bool shares_processors_;
   crowd_policy scheduling_;
+  busy_poll polling_;
   system_entropy entropy_;
   worker_threads workers_;
   loop_timers timers_;

@@ -56,9 +56,13 @@ sdk::io_status log_writer::write_out() {
   // A page that is not written whole would have to be read first, unless it is in the cache.
   const auto whole = std::min((end + page - 1) / page * page, capacity_);
   if (whole > end) buffer_.resize(buffer_.size() + (whole - end));
-  const auto write = direct_ ? &sdk::file::write_uncached : &sdk::file::write_at;
-  if (auto bad = (*file_.*write)(end_.offset, std::as_bytes(std::span{buffer_}))) return bad;
-  if (auto bad = file_->sync()) return bad;
+  const auto bytes = std::as_bytes(std::span{buffer_});
+  if (direct_) {
+    if (auto bad = file_->write_through(end_.offset, bytes)) return bad;
+  } else {
+    if (auto bad = file_->write_at(end_.offset, bytes)) return bad;
+    if (auto bad = file_->sync()) return bad;
+  }
   end_.offset = end;
   if (buffer_.capacity() > most_kept_bytes) std::string{}.swap(buffer_);
   return {};

@@ -62,7 +62,7 @@ TEST_CASE("settings replace what the file says", "[compose]") {
       types, "  log: { type: storage.memory }\n  c: { type: peer.tcp, members: { 1: \"a:1\" } }\n",
       {"node.id=9", "node.data_dir=/x=y", "log.type=storage.wal", "log.segment_bytes=1MiB",
        "log.segment_bytes=2MiB", "c.members.2=[::1]:7", "log.on=1", "runtime.reactors=4",
-       "runtime.scheduling=batch", "runtime.io_uring=false"});
+       "runtime.scheduling=batch", "runtime.io_uring=false", "runtime.busy_poll=50us"});
   INFO(result.errors);
   REQUIRE(result.value);
   CHECK(result.value->node_id == 9);
@@ -70,6 +70,7 @@ TEST_CASE("settings replace what the file says", "[compose]") {
   CHECK(result.value->reactors == 4);
   CHECK(result.value->batch);
   CHECK_FALSE(result.value->io_uring);
+  CHECK(result.value->busy_poll == std::chrono::microseconds{50});
   CHECK(result.value->find("log")->options.bytes("segment_bytes") == 2U << 20);
   CHECK(result.value->find("log")->reactor == 1);
   CHECK(result.value->find("c")->options.addresses("members").at(2) == sdk::address{"::1", 7});

@@ -2,12 +2,19 @@
 #include <catch2/catch.hpp>
 
 #include <cerrno>
+#include <csignal>
 #include <cstdlib>
 #include <filesystem>
+#include <optional>
 #include <set>
+#include <vector>
 
 #include <fcntl.h>
+#include <linux/fiemap.h>
+#include <linux/fs.h>
+#include <sys/ioctl.h>
 #include <sys/mman.h>
+#include <sys/resource.h>
 #include <unistd.h>
 
 #include <kj/io.h>
@@ -16,7 +23,9 @@
 
 #include "actors/storage/files/log_writer.hpp"
 #include "actors/storage/files/recovery.hpp"
+#include "runtime/reactor/busy_poll.hpp"
 #include "runtime/reactor/posix_disk.hpp"
+#include "runtime/reactor/system_ports.hpp"
 
 namespace troupe {
 namespace {
@@ -82,7 +91,7 @@ void check_uncached(disk& any) {
     wanted.append(bytes, letter++);
     auto whole = wanted;
     if (fills_up) whole.resize((wanted.size() + page - 1) / page * page);
-    REQUIRE_FALSE((*file)->write_uncached(offset, std::as_bytes(std::span{whole}).subspan(offset)));
+    REQUIRE_FALSE((*file)->write_through(offset, std::as_bytes(std::span{whole}).subspan(offset)));
     whole.resize(size);
     CHECK(bool{read(**reader, 0, size) == whole});
   };
@@ -111,6 +120,28 @@ bool can_pass_cache(const std::string& new_file) {
   const kj::AutoCloseFd fd{::open(new_file.c_str(), O_WRONLY | O_CREAT | O_DIRECT, 0600)};
   return fd.get() >= 0 && ::write(fd, page, sizeof page) > 0 && !is_cached(new_file);
 }
+
+/// Whether a page that was written has no place on the device yet, and so cannot be durable. Not
+/// all file systems tell.
+bool is_only_in_memory(const std::string& path, std::uint64_t offset) {
+  const kj::AutoCloseFd fd{::open(path.c_str(), O_RDONLY)};
+  std::vector<std::uint64_t> room((sizeof(fiemap) + sizeof(fiemap_extent)) / sizeof(std::uint64_t));
+  auto* const map = reinterpret_cast<fiemap*>(room.data());
+  map->fm_start = offset;
+  map->fm_length = 4096;
+  map->fm_extent_count = 1;
+  return ::ioctl(fd, FS_IOC_FIEMAP, map) == 0 && map->fm_mapped_extents == 1 &&
+         (map->fm_extents[0].fe_flags & FIEMAP_EXTENT_DELALLOC) != 0;
+}
+
+/// While it lasts, this thread waits for disks as a reactor does that polls.
+struct polling_thread {
+  kj::UnixEventPort port;
+  kj::EventLoop loop{port};
+  kj::WaitScope scope{loop};
+  reactor::system_clock clock;
+  reactor::busy_poll polling{port, clock, std::chrono::microseconds{100}, true};
+};
 
 /// What both disks must do alike.
 void check_contract(disk& any) {
@@ -171,6 +202,72 @@ TEST_CASE("the real and the simulated disk keep the same contract", "[disk]") {
   }
   testing::sim_disk simulated{1};
   check_contract(simulated);
+}
+
+TEST_CASE("the real disk keeps the contract for a reactor that polls", "[disk]") {
+  const polling_thread here;
+  const temporary_directory directory;
+  reactor::posix_disk real{directory.path};
+  check_uncached(real);
+  if (!std::filesystem::exists("/dev/shm")) return;
+  const temporary_directory in_memory{"/dev/shm"};
+  reactor::posix_disk other{in_memory.path};
+  check_uncached(other);
+}
+
+TEST_CASE("what is written through is durable with all that was written before", "[disk]") {
+  std::optional<polling_thread> here;
+  if (GENERATE(true, false)) here.emplace();
+  const temporary_directory directory;
+  reactor::posix_disk real{directory.path};
+  auto file = real.open("log", disk::mode::create);
+  REQUIRE(file);
+  const std::string page(4096, 'x');
+  REQUIRE_FALSE((*file)->write_through(0, std::as_bytes(std::span{page})));
+  REQUIRE_FALSE(write(**file, 1 << 20, page));
+  REQUIRE_FALSE((*file)->write_through(4096, std::as_bytes(std::span{page})));
+  CHECK_FALSE(is_only_in_memory(real.full_path("log"), 1 << 20));
+}
+
+TEST_CASE("a write with a sync in it that falls short is an error, and is not gone on with",
+          "[disk]") {
+  const polling_thread here;
+  const temporary_directory directory;
+  reactor::posix_disk real{directory.path};
+  auto file = real.open("log", disk::mode::create);
+  REQUIRE(file);
+  REQUIRE_FALSE((*file)->write_zeros(0, 4 * 4096));
+  const std::string pages(2 * 4096, 'x');
+  REQUIRE_FALSE((*file)->write_through(0, std::as_bytes(std::span{pages})));
+  const bool by_ring =
+      reactor::busy_poll::ring_of_this_thread() && can_pass_cache(real.full_path("probe"));
+  rlimit before{};
+  REQUIRE(::getrlimit(RLIMIT_FSIZE, &before) == 0);
+  const rlimit three_pages{3 * 4096, before.rlim_max};
+  const auto handler = std::signal(SIGXFSZ, SIG_IGN);
+  ::setrlimit(RLIMIT_FSIZE, &three_pages);
+  const auto failed = (*file)->write_through(pages.size(), std::as_bytes(std::span{pages}));
+  ::setrlimit(RLIMIT_FSIZE, &before);
+  std::signal(SIGXFSZ, handler);
+  REQUIRE(failed);
+  // Who writes the rest by itself is told of the limit.
+  if (by_ring) CHECK(failed->code == EIO);
+}
+
+TEST_CASE("what a ring writes to a file is durable, or it says why not", "[disk]") {
+  const auto ring = reactor::io_ring::make();
+  if (!ring) {
+    WARN("this kernel does not allow io_uring");
+    return;
+  }
+  const temporary_directory directory;
+  const auto path = directory.path + "/log";
+  const std::string page(4096, 'x');
+  const kj::AutoCloseFd fd{::open(path.c_str(), O_WRONLY | O_CREAT, 0600)};
+  CHECK(ring->write_and_sync(fd, 0, std::as_bytes(std::span{page})) == 4096);
+  CHECK_FALSE(is_only_in_memory(path, 0));
+  const kj::AutoCloseFd to_read{::open(path.c_str(), O_RDONLY)};
+  CHECK(ring->write_and_sync(to_read, 0, std::as_bytes(std::span{page})) == -EBADF);
 }
 
 TEST_CASE("the log is not in the system's cache, unless direct_writes is off", "[disk]") {

@@ -39,12 +39,13 @@ public:
   virtual io_result<std::size_t> read_at(std::uint64_t offset, std::span<std::byte> into) = 0;
   /// Writes all of `bytes`, extending the file if needed.
   virtual io_status write_at(std::uint64_t offset, std::span<const std::byte> bytes) = 0;
-  /// As `write_at`, for a file that is written from front to back and is seldom read, such as a
-  /// log: past the system's cache where that is possible, which costs less. It is where `bytes` end
-  /// at a multiple of 4096, and begin at one or within the last 4096 bytes of the call before;
-  /// nothing else may have changed those.
-  virtual io_status write_uncached(std::uint64_t offset, std::span<const std::byte> bytes) {
-    return write_at(offset, bytes);
+  /// As `write_at` and then `sync`, for a file that is written from front to back and is seldom
+  /// read, such as a log: past the system's cache where that is possible, which costs less. It is
+  /// where `bytes` end at a multiple of 4096, and begin at one or within the last 4096 bytes of the
+  /// call before; nothing else may have changed those. Every error counts as one of `sync`.
+  virtual io_status write_through(std::uint64_t offset, std::span<const std::byte> bytes) {
+    if (auto bad = write_at(offset, bytes)) return bad;
+    return sync();
   }
   /// Writes zeros, extending the file if needed, for content that comes later: the device has them
   /// when this returns, and they take no room in its cache if that can be avoided. They are durable
