@@ -113,6 +113,7 @@ private:
   void leave_if_too_much_waits();
 
   // zab_pauses.cpp
+  [[nodiscard]] nanoseconds longest_unnoticed() const noexcept;
   [[nodiscard]] nanoseconds longest_pause() const noexcept;
   void begin_watching_pauses();
   /// Before every step: moves `serves_until_` on, unless the last step is too long ago.

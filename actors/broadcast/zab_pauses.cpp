@@ -10,9 +10,11 @@
 
 namespace troupe::broadcast {
 
-/// The pause and the time in which this server notices that it is cut off must together be less
-/// than what a leader allows for: `timeout.min` of sessions, twice `sync_limit` by default. A
-/// leader has more time, because the next one begins to count only when it is elected.
+/// What a leader allows for: a pause, and then the time in which a server notices that it is cut
+/// off.
+nanoseconds zab_actor::longest_unnoticed() const noexcept { return 2 * settings_.sync_limit; }
+
+/// A leader has more time, because the next one begins to count only when it is elected.
 nanoseconds zab_actor::longest_pause() const noexcept {
   return serving_.leads ? settings_.sync_limit : settings_.sync_limit / 2;
 }

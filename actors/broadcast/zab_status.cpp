@@ -49,11 +49,11 @@ role::broadcast::serving_changed zab_actor::serving() const {
   } else if (serves) {
     mode = settings_.voters.is_voter(server_) ? server_mode::follower : server_mode::observer;
   }
-  return {serves,       mode,
-          leads,        core_ ? core_->log().committed() : zxid{},
-          server_,      recovered_end_ ? recovered_end_->start_number : 0,
-          serves,       false,
-          serves_until_};
+  return {serves,        mode,
+          leads,         core_ ? core_->log().committed() : zxid{},
+          server_,       recovered_end_ ? recovered_end_->start_number : 0,
+          serves,        false,
+          serves_until_, longest_unnoticed()};
 }
 
 role::broadcast::inspection zab_actor::look_around(std::uint64_t token) {

@@ -82,10 +82,11 @@ void session_actor::start() {
 void session_actor::serving_changed(const role::broadcast::serving_changed& message) {
   using role::broadcast::server_mode;
   const bool begins = message.leading && !leading_;
+  unnoticed_ = std::max<nanoseconds>(shortest_, message.unnoticed);
   if (serving_ && !message.serving) {
     // What was told lately may have been lost with the leader. And if this one led, and was cut
     // off, the next leader may have begun before. The next word counts again.
-    const auto lately = deadlines_.heard_since(clock_.now() - shortest_);
+    const auto lately = deadlines_.heard_since(clock_.now() - unnoticed_);
     heard_.insert(heard_.end(), lately.begin(), lately.end());
   }
   serving_ = message.serving;

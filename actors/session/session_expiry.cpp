@@ -82,7 +82,7 @@ void session_actor::expire_unheard(const role::broadcast::inspection& around) {
     // If the server is not known, because this leader is new, it may be any.
     return hearsay_.until(owner.server, asked_, gone);
   };
-  close_all(deadlines_.expire(asked_, heard_until, shortest_));
+  close_all(deadlines_.expire(asked_, heard_until, unnoticed_));
 }
 
 void session_actor::close_all(const std::vector<session_id>& expired) {

@@ -255,3 +255,25 @@ TEST_CASE("client session: an ensemble loses one member after the other, the ses
     CHECK(world.session->id() == id);
   }
 }
+
+TEST_CASE("client session: at a member that is cut off it is lost before others see it end") {
+  // `sync_limit` is 2 s: for so long that member answers, twice the session's timeout.
+  client_world world{GENERATE(range<std::uint64_t>(1, 4)), 3};
+  const auto member = GENERATE(0U, 1U, 2U);
+  const auto servers = world.how.servers;
+  world.how.servers = {servers[member]};
+  world.open(1s);
+  REQUIRE(world.run(client_world::create("/held", "", node_kind::ephemeral)).ok());
+  const auto holder = std::move(world.session);
+  world.how.servers = {servers[(member + 1) % 3]};
+  world.open(20s);
+  for (const auto other : {(member + 1) % 3, (member + 2) % 3}) {
+    const auto one = "s" + std::to_string(member + 1), two = "s" + std::to_string(other + 1);
+    world.sim.network().cut(one, two);
+    world.sim.network().cut(two, one);
+  }
+  for (int i = 0; i < 400 && world.run(read_op{get_data_op{"/held"}}).ok(); ++i)
+    world.sim.run_for(50ms);
+  REQUIRE(world.run(read_op{get_data_op{"/held"}}).why.what == fault::no_node);
+  CHECK(holder->state() == session_state::lost);
+}

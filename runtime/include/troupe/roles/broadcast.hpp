@@ -36,6 +36,8 @@ struct serving_changed {
   /// finds that the ensemble has gone on, and any answer would tell them that their sessions live.
   /// Once this time has passed, a message follows that the server does not serve. Any thread.
   std::shared_ptr<const std::atomic<monotonic_time>> valid_until = {};
+  /// For so long a member of this ensemble may go on serving after the others have lost it.
+  nanoseconds unnoticed{0};
 
   /// Whether what clients have sent until `now` may be answered.
   [[nodiscard]] bool serves_at(monotonic_time now) const noexcept {
