@@ -17,7 +17,8 @@ set(CMAKE_CXX_FLAGS_RELEASE "-O2 -g1 -DNDEBUG")
 # Without -D_GLIBCXX_ASSERTIONS: CAF 0.17.6 dereferences an empty shared_ptr whenever it spawns a
 # function without arguments. The null check of UBSan is off below for the same reason; a null
 # pointer that is really used still ends in AddressSanitizer's report.
-set(CMAKE_CXX_FLAGS_DEBUG "-O1 -g1 -fno-omit-frame-pointer")
+# -Og compiles a fifth faster than -O1, and this build is the longest part of all tests.
+set(CMAKE_CXX_FLAGS_DEBUG "-Og -g1 -fno-omit-frame-pointer")
 
 # Not -Wnon-virtual-dtor and -Woverloaded-virtual: every implementation of a KJ or Cap'n Proto
 # interface trips over them. (-Wall has -Wdelete-non-virtual-dtor, which finds the real mistake.)

@@ -1,8 +1,11 @@
 /// A reactor that looks for the next message for a while before it sleeps.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <memory>
+#include <optional>
+#include <span>
 
 #include <kj/async-unix.h>
 
@@ -38,7 +41,26 @@ private:
   std::uint32_t next_rest_ = 0;  ///< if the window goes by in vain
 };
 
-/// Keeps a loop from sleeping as its policy says. Waking a processor takes 20 to 40 µs in a virtual
+/// Whether the processor can be spared for polling. Who sleeps interrupts others when it is woken;
+/// who polls and gives way to one that always has work waits for all of its turn, some
+/// milliseconds. So after that nobody polls for a while, and for twice as long if it happens again
+/// at once.
+class spare_processor {
+public:
+  static constexpr nanoseconds shortest_absence = std::chrono::milliseconds{2};
+  static constexpr nanoseconds longest_absence = std::chrono::seconds{10};
+
+  /// The thread has let others run, from `begin` to `end`.
+  void gave_way(monotonic_time begin, monotonic_time end) noexcept;
+  [[nodiscard]] bool is_there(monotonic_time now) const noexcept { return now >= back_at_; }
+
+private:
+  monotonic_time back_at_;
+  nanoseconds absence_{0};
+  std::uint64_t quick_returns_ = 0;  ///< since the last slow one
+};
+
+/// Keeps a loop from sleeping as those two say. Waking a processor takes 20 to 40 µs in a virtual
 /// machine, and some of it from whoever sends: where clients wait for each other, as at a lock,
 /// that is in every turn. Timers and all descriptors of the loop are served meanwhile, and whoever
 /// else wants the processor gets it.
@@ -48,20 +70,26 @@ public:
   busy_poll(kj::UnixEventPort& port, sdk::clock& clock, nanoseconds window, bool io_uring);
   ~busy_poll() noexcept;
 
-  /// By which the calling thread waits for a disk without sleeping; null unless it polls and can.
-  static io_ring* ring_of_this_thread() noexcept;
+  /// That of the calling thread, if it can wait for a disk without sleeping now; else null.
+  static busy_poll* for_the_disk() noexcept;
+  /// As that of `io_ring`; it polls for the first millisecond. Only of `for_the_disk`.
+  std::optional<long> write_and_sync(int file, std::uint64_t offset,
+                                     std::span<const std::byte> bytes);
 
   /// A message has come: from a client, or from another thread.
   void stirred();
 
 private:
   void poll();
+  /// Lets others run. Whether to go on polling.
+  bool give_way();
 
   kj::UnixEventPort& port_;
   sdk::clock& clock_;
   const bool wanted_;
   const std::unique_ptr<io_ring> ring_;
   poll_policy policy_;
+  spare_processor processor_;
   loop_event idle_{[this] { poll(); }};
 };
 

@@ -10,7 +10,7 @@
 #include <cstring>
 #include <utility>
 
-#include "runtime/reactor/io_ring.hpp"
+#include "runtime/reactor/busy_poll.hpp"
 
 namespace troupe::reactor {
 namespace {
@@ -48,9 +48,9 @@ direct_writer::outcome direct_writer::write_blocks(std::uint64_t offset,
 }
 
 /// What has a sync in it is never tried again, nor gone on with: that would not tell what was lost.
-direct_writer::outcome direct_writer::write_and_sync(io_ring& ring, std::uint64_t offset,
+direct_writer::outcome direct_writer::write_and_sync(busy_poll& awake, std::uint64_t offset,
                                                      std::span<const std::byte> blocks) {
-  const auto written = ring.write_and_sync(fd_, offset, blocks);
+  const auto written = awake.write_and_sync(fd_, offset, blocks);
   if (!written) return write_blocks(offset, blocks);
   if (*written < 0) return {0, static_cast<int>(-*written)};
   if (static_cast<std::size_t>(*written) < blocks.size()) return {0, EIO};
@@ -58,10 +58,10 @@ direct_writer::outcome direct_writer::write_and_sync(io_ring& ring, std::uint64_
 }
 
 direct_writer::outcome direct_writer::write(std::uint64_t offset, std::span<const std::byte> bytes,
-                                            io_ring* ring) {
+                                            busy_poll* awake) {
   std::size_t head = offset % block;
-  // Whether the file system takes direct writes at all is found out without a ring.
-  if (!kept_ || head + bytes.size() > piece) ring = nullptr;
+  // Whether the file system takes direct writes at all is found out by an ordinary one.
+  if (!kept_ || head + bytes.size() > piece) awake = nullptr;
   const bool knows_head = std::exchange(kept_, std::nullopt) == offset - head || head == 0;
   if (fd_ < 0 || bytes.empty() || !knows_head || (offset + bytes.size()) % block != 0) return {};
   if (!room_) room_ = std::make_unique_for_overwrite<room>();
@@ -72,7 +72,7 @@ direct_writer::outcome direct_writer::write(std::uint64_t offset, std::span<cons
     std::memcpy(room_->bytes + head, bytes.data() + done, filled - head);
     const auto at = offset + done - head;
     const std::span blocks{room_->bytes, filled};
-    const auto wrote = ring ? write_and_sync(*ring, at, blocks) : write_blocks(at, blocks);
+    const auto wrote = awake ? write_and_sync(*awake, at, blocks) : write_blocks(at, blocks);
     if (wrote.bytes < filled) return {done, wrote.error};
     durable = wrote.durable;
   }

@@ -9,7 +9,7 @@
 
 namespace troupe::reactor {
 
-class io_ring;
+class busy_poll;
 
 /// Writes whole blocks of a file straight to the device. The page cache would clear a new page for
 /// each, copy into it, and find it again at the sync: for a batch of the log that costs up to eight
@@ -38,8 +38,9 @@ public:
 
   /// Takes bytes that end with a block, and begin with one or within the last one of the call
   /// before. Then the beginning of that block is written again, as that call has left it.
-  /// With a ring, bytes that leave in one piece are synced as well, and this thread stays awake.
-  outcome write(std::uint64_t offset, std::span<const std::byte> bytes, io_ring* ring = nullptr);
+  /// With `awake`, bytes that leave in one piece are synced as well, and this thread does not
+  /// sleep.
+  outcome write(std::uint64_t offset, std::span<const std::byte> bytes, busy_poll* awake = nullptr);
   /// Takes the whole blocks of a range that begins with one.
   outcome write_zeros(std::uint64_t offset, std::uint64_t size);
 
@@ -52,7 +53,7 @@ private:
   };
   /// Of whole blocks, at aligned addresses.
   outcome write_blocks(std::uint64_t offset, std::span<const std::byte> blocks);
-  outcome write_and_sync(io_ring& ring, std::uint64_t offset, std::span<const std::byte> blocks);
+  outcome write_and_sync(busy_poll& awake, std::uint64_t offset, std::span<const std::byte> blocks);
 
   int fd_ = -1;                        ///< none if the file system does not take direct writes
   std::unique_ptr<room> room_;         ///< made when it is needed

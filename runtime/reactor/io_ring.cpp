@@ -1,13 +1,11 @@
 #include "runtime/reactor/io_ring.hpp"
 
 #include <liburing.h>
-#include <sched.h>
 #include <sys/socket.h>
 #include <sys/uio.h>
 
 #include <algorithm>
 #include <cerrno>
-#include <chrono>
 #include <climits>
 #include <utility>
 
@@ -16,8 +14,6 @@ namespace {
 
 constexpr unsigned most_at_once = 64;
 constexpr long not_done = LONG_MIN;
-/// Beside a longer wait for the disk, the time to wake up is nothing.
-constexpr std::chrono::milliseconds longest_poll{1};
 
 /// Without the ring.
 long transfer_alone(const io_ring::transfer& one, bool out) {
@@ -91,22 +87,20 @@ void io_ring::run_together(std::span<transfer> some, bool out) {
 }
 
 std::optional<long> io_ring::write_and_sync(int file, std::uint64_t offset,
-                                            std::span<const std::byte> bytes) {
+                                            std::span<const std::byte> bytes,
+                                            const std::function<bool()>& polls) {
   if (!works_) return std::nullopt;
   auto* const entry = io_uring_get_sqe(ring_.get());
   io_uring_prep_write(entry, file, bytes.data(), static_cast<unsigned>(bytes.size()), offset);
   entry->rw_flags = RWF_DSYNC;
   works_ = io_uring_submit(ring_.get()) == 1;
   if (!works_) return std::nullopt;
-  const auto until = std::chrono::steady_clock::now() + longest_poll;
   // Whatever fails here: the bytes are the kernel's until it has answered.
   while (io_uring_cq_ready(ring_.get()) == 0) {
-    if (std::chrono::steady_clock::now() < until) {
-      ::sched_yield();  // the kernel's threads have a part in it
+    if (polls())
       io_uring_get_events(ring_.get());
-    } else {
+    else
       io_uring_submit_and_wait(ring_.get(), 1);
-    }
   }
   io_uring_cqe* done = nullptr;
   io_uring_peek_cqe(ring_.get(), &done);

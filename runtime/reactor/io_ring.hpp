@@ -3,6 +3,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <span>
@@ -33,10 +34,11 @@ public:
   void receive(std::span<transfer> all) { run(all, false); }
   void send(std::span<transfer> all) { run(all, true); }
 
-  /// As pwritev2(2) with RWF_DSYNC, and -errno for -1; but for the first millisecond this thread
-  /// polls instead of sleeping. Nothing if the kernel did not take it.
+  /// As pwritev2(2) with RWF_DSYNC, and -errno for -1; but as long as `polls` says so, this thread
+  /// looks again and again instead of sleeping. Nothing if the kernel did not take it.
   std::optional<long> write_and_sync(int file, std::uint64_t offset,
-                                     std::span<const std::byte> bytes);
+                                     std::span<const std::byte> bytes,
+                                     const std::function<bool()>& polls);
 
 private:
   explicit io_ring(std::unique_ptr<::io_uring> ring) noexcept;

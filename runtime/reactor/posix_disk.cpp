@@ -112,10 +112,10 @@ public:
 
   io_status write_through(std::uint64_t offset, std::span<const std::byte> bytes) override {
     if (!uncached_) uncached_.emplace(fd_.get());
-    // The ring syncs only what it writes.
-    auto* const ring = synced_ ? busy_poll::ring_of_this_thread() : nullptr;
+    // That way syncs only what it writes.
+    auto* const awake = synced_ ? busy_poll::for_the_disk() : nullptr;
     synced_ = false;
-    const auto wrote = uncached_->write(offset, bytes, ring);
+    const auto wrote = uncached_->write(offset, bytes, awake);
     if (wrote.error != 0) return error("write", path_, wrote.error);
     synced_ = wrote.durable;
     if (synced_) return {};

@@ -62,6 +62,37 @@ TEST_CASE("reactor: it hardly polls for messages that come seldom, and does agai
   CHECK(one.waits(50us) == 50us);
 }
 
+TEST_CASE("reactor: it does not poll beside somebody who always has work") {
+  using reactor::spare_processor;
+  spare_processor processor;
+  monotonic_time now{10s};
+  const auto gives_way = [&](nanoseconds time) {
+    processor.gave_way(now, now + time);
+    now = now + time;
+  };
+  const auto absence = [&] {
+    const auto begin = now;
+    while (!processor.is_there(now))
+      now = now + 1ms;
+    return now - begin;
+  };
+  gives_way(50us);  // to a client
+  CHECK(absence() == 0ms);
+  for (const auto wanted : {2ms, 4ms, 8ms}) {
+    gives_way(3ms);
+    CHECK(absence() == wanted);
+  }
+  for (int i = 0; i < 100; ++i)
+    gives_way(3ms);
+  CHECK(absence() == spare_processor::longest_absence);
+
+  // The other one is gone, and the machine stands still for a moment.
+  for (int i = 0; i < 1000; ++i)
+    gives_way(1us);
+  gives_way(3ms);
+  CHECK(absence() == spare_processor::shortest_absence);
+}
+
 TEST_CASE("reactor: while it polls, timers go off and other threads are heard") {
   polling_reactor one{1h};  // it never sleeps
   auto& ports = one.loop.ports();
@@ -109,12 +140,12 @@ TEST_CASE("reactor: only the thread of one that polls waits for the disk awake")
   using reactor::busy_poll;
   {
     const polling_reactor one{100us};
-    CHECK((busy_poll::ring_of_this_thread() != nullptr) == (reactor::io_ring::make() != nullptr));
-    const reactor::io_ring* of_another = nullptr;
-    std::thread{[&] { of_another = busy_poll::ring_of_this_thread(); }}.join();
+    CHECK((busy_poll::for_the_disk() != nullptr) == (reactor::io_ring::make() != nullptr));
+    const busy_poll* of_another = nullptr;
+    std::thread{[&] { of_another = busy_poll::for_the_disk(); }}.join();
     CHECK(of_another == nullptr);
   }
-  CHECK(busy_poll::ring_of_this_thread() == nullptr);
+  CHECK(busy_poll::for_the_disk() == nullptr);
   const polling_reactor sleeps{0us};
-  CHECK(busy_poll::ring_of_this_thread() == nullptr);
+  CHECK(busy_poll::for_the_disk() == nullptr);
 }

@@ -25,7 +25,6 @@
 #include "actors/storage/files/recovery.hpp"
 #include "runtime/reactor/busy_poll.hpp"
 #include "runtime/reactor/posix_disk.hpp"
-#include "runtime/reactor/system_ports.hpp"
 
 namespace troupe {
 namespace {
@@ -139,7 +138,11 @@ struct polling_thread {
   kj::UnixEventPort port;
   kj::EventLoop loop{port};
   kj::WaitScope scope{loop};
-  reactor::system_clock clock;
+  /// So that it does not matter what else the machine has to do.
+  struct standing_clock final : sdk::clock {
+    monotonic_time now() const override { return {}; }
+    wall_time wall() const override { return {}; }
+  } clock;
   reactor::busy_poll polling{port, clock, std::chrono::microseconds{100}, true};
 };
 
@@ -240,7 +243,7 @@ TEST_CASE("a write with a sync in it that falls short is an error, and is not go
   const std::string pages(2 * 4096, 'x');
   REQUIRE_FALSE((*file)->write_through(0, std::as_bytes(std::span{pages})));
   const bool by_ring =
-      reactor::busy_poll::ring_of_this_thread() && can_pass_cache(real.full_path("probe"));
+      reactor::busy_poll::for_the_disk() && can_pass_cache(real.full_path("probe"));
   rlimit before{};
   REQUIRE(::getrlimit(RLIMIT_FSIZE, &before) == 0);
   const rlimit three_pages{3 * 4096, before.rlim_max};
@@ -264,10 +267,11 @@ TEST_CASE("what a ring writes to a file is durable, or it says why not", "[disk]
   const auto path = directory.path + "/log";
   const std::string page(4096, 'x');
   const kj::AutoCloseFd fd{::open(path.c_str(), O_WRONLY | O_CREAT, 0600)};
-  CHECK(ring->write_and_sync(fd, 0, std::as_bytes(std::span{page})) == 4096);
+  const auto polls = [awake = GENERATE(true, false)] { return awake; };
+  CHECK(ring->write_and_sync(fd, 0, std::as_bytes(std::span{page}), polls) == 4096);
   CHECK_FALSE(is_only_in_memory(path, 0));
   const kj::AutoCloseFd to_read{::open(path.c_str(), O_RDONLY)};
-  CHECK(ring->write_and_sync(to_read, 0, std::as_bytes(std::span{page})) == -EBADF);
+  CHECK(ring->write_and_sync(to_read, 0, std::as_bytes(std::span{page}), polls) == -EBADF);
 }
 
 TEST_CASE("the log is not in the system's cache, unless direct_writes is off", "[disk]") {
