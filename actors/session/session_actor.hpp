@@ -85,8 +85,8 @@ private:
   const server_id server_;
   const nanoseconds tick_;
   const milliseconds shortest_, longest_;
-  nanoseconds unnoticed_{
-      0};  ///< for so long a member that is cut off may go on answering its clients
+  /// For so long a member that is cut off may go on answering its clients.
+  nanoseconds unnoticed_{0};
 
   id_generator ids_;
   deadlines deadlines_;

@@ -36,8 +36,8 @@ struct plan {
   /// let whoever runs on theirs finish.
   bool batch = false;
   bool io_uring = true;  ///< Reactors may use it, where the kernel lets them.
-  std::chrono::nanoseconds busy_poll{
-      0};  ///< How long reactors look for a message before they sleep.
+  /// How long reactors look for a message before they sleep.
+  std::chrono::nanoseconds busy_poll{0};
   std::vector<plugin::loaded_plugin> plugins;  ///< In file order.
   /// The catalog with the types of the plugins; null without plugins.
   std::shared_ptr<const sdk::catalog> types;

@@ -109,7 +109,7 @@ private:
       errors_.error(window.where, "runtime.busy_poll: " + read.problem.message, read.problem.hint);
     else if (*read.value > std::chrono::milliseconds{1})
       errors_.error(window.where, "runtime.busy_poll is longer than 1ms",
-                    "it saves only the time to wake up, which is below 100us");
+                    "write 200us, or 0us for none: it saves only the time to wake up");
     else
       file_.busy_poll = *read.value;
   }
