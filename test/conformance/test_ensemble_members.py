@@ -32,7 +32,8 @@ class Members(unittest.TestCase):
         later.write_text(shipped.read_text().replace("observers: [ 4, 5 ]", "observers: [ 5 ]"))
         client = self.client(ensemble.hosts)
         client.create("/round", b"begins")
-        for number in ensemble.running:
+        leader = ensemble.wait()
+        for number in sorted(ensemble.running, key=lambda one: one == leader):
             self.assertEqual(ensemble.end(number, signal.SIGTERM), 0)
             client.retry(client.set, "/round", str(number).encode())
             ensemble.files[number] = later

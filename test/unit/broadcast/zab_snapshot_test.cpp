@@ -69,6 +69,23 @@ TEST_CASE("zab: whom the leader names leads without an election") {
     CHECK(it.hears(one, leave{"it stops", two}) == "serve no more");
     CHECK(it.core.leader_id() == two);
   }
+  SECTION("but takes part in one, too, if the others do not come") {
+    it.core.link_up(three);
+    const auto named = GENERATE(two, three);
+    it.hears(one, leave{"it stops", named});
+    const auto ticks = [&](nanoseconds after) {
+      it.core.at(monotonic_time{1s} + after);
+      it.core.tick();
+      return it.does();
+    };
+    const auto patience = settings{}.ping_interval / 2;
+    CHECK(ticks(patience - 1ms).empty());
+    CHECK(ticks(patience) == "look");
+    CHECK(ticks(patience + 1ms).empty());
+    CHECK(it.core.leader_id() == named);
+    it.core.elected(one);
+    CHECK(it.core.leader_id() == one);
+  }
   SECTION("unless it would have to wait for the one that leaves") {
     CHECK(it.hears(one, leave{"it stops", two}) == "serve no more, look");
   }

@@ -73,6 +73,7 @@ void member::end_role() {
     if (other->distrusts_tree()) doubts_ = std::max(doubts_, doubt::tree);
   }
   role_.emplace<looking>();
+  elect_after_.reset();
   if (led) out_.emplace_back(effect::stop_leading{});
   if (served) out_.emplace_back(effect::serving{false, false});
 }
@@ -100,8 +101,21 @@ void member::look_when_at_rest() {
   if (!here || here->told || !at_rest() || now_ < look_after_) return;
   const auto named = std::exchange(successor_, std::nullopt);
   // It may be long ago that it was named, if the disk held this server up.
-  if (named && (*named == fixed_.self || links_.contains(*named))) return start_role(*named);
+  if (named && (*named == fixed_.self || links_.contains(*named))) {
+    if (!for_good_) elect_after_ = now_ + fixed_.ping_interval / 2;
+    return start_role(*named);
+  }
   here->told = true;
+  tell_election();
+}
+
+/// Not everybody may have heard of a successor, or have a link to it. Those elect, and may need
+/// this server's vote, as its successor needs them. The role goes on meanwhile, so that a successor
+/// that is only slow loses nothing: it has everything, and is usually the one that is elected.
+void member::elect_if_succession_stalls() {
+  if (serves()) elect_after_.reset();
+  if (!elect_after_ || now_ < *elect_after_ || !at_rest()) return;
+  elect_after_.reset();
   tell_election();
 }
 
@@ -310,6 +324,7 @@ void member::tick() {
   with<leader>([](leader& one) { return one.tick(); });
   if (for_good_ && *for_good_ != fixed_.self)
     with<leader>([this](leader& one) { return one.lead_for(*for_good_); });
+  elect_if_succession_stalls();
   look_when_at_rest();
 }
 

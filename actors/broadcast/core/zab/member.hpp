@@ -103,6 +103,7 @@ private:
   /// The election is told once the disk is at rest, so that the history that is told to others is
   /// the durable one.
   void look_when_at_rest();
+  void elect_if_succession_stalls();
   void tell_election();
   /// Whether those who can be reached are a quorum with this server, and without `gone`.
   [[nodiscard]] bool has_quorum_without(server_id gone) const;
@@ -137,6 +138,8 @@ private:
   std::optional<server_id> for_good_;   ///< is elected, and nobody else ever will be
   std::size_t writes_ = 0;              ///< of epochs, and cuts, that are not durable yet
   bool has_space_ = true;
+  /// Of a role that began without an election: when that is asked after all, unless it serves.
+  std::optional<monotonic_time> elect_after_;
   zxid due_;                  ///< was committed at `due_since_`, and is to become durable here
   monotonic_time due_since_;  ///< when that was noted
   bool disk_lags_ = false;    ///< it has not for `sync_limit`
