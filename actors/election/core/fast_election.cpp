@@ -28,6 +28,11 @@ void fast_election::link_down(server_id peer, monotonic_time now) {
   statements_.erase(peer);
   verdicts_.erase(peer);
   ballots_.erase(peer);
+  // The broadcast notices that only if it had a link of its own already.
+  if (stage_ == stage::decided && vote_.leader == peer) {
+    stage_ = stage::looking;
+    return begin_next_round(now);
+  }
   if (stage_ != stage::looking) return;
   if (vote_.leader == peer) return forget_candidate(now);
   if (lose_license()) return begin_next_round(now);

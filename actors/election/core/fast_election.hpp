@@ -61,8 +61,8 @@ enum class stage : std::uint8_t {
 /// dead. The wait for better votes is skipped when everybody who can be reached was heard. And
 /// until its broadcast has settled, a server that has decided goes on telling its vote, so that
 /// others come to the same decision: whoever hears that a quorum has decided, the elected one among
-/// it, joins at once, also if it would have preferred another. It looks again if it hears that its
-/// leader does, or that its leader prefers another; and if it was elected itself, when no quorum
+/// it, joins at once, also if it would have preferred another. It looks again if its leader does,
+/// prefers another, or cannot be reached any more; and if it was elected itself, when no quorum
 /// wants that any more. If a quorum without it has settled with another leader meanwhile, it is
 /// told so, and joins.
 ///

@@ -109,10 +109,14 @@ bool fast_election::gives_up(server_id from, const notification& heard) const {
 }
 
 /// Whether this server was elected itself, and no quorum wants that any more after this: somebody
-/// better came before those who voted for this server had decided. It would wait for them in vain.
+/// better came before those who voted for this server had decided, or they have begun anew since.
+/// It would wait for them in vain.
 bool fast_election::loses_support(server_id from, const notification& heard) {
-  if (vote_.leader != self_ || !counts(from) || heard.round != round_) return false;
-  ballots_.insert_or_assign(from, ballot_of(heard));
+  if (vote_.leader != self_ || !counts(from) || heard.round < round_) return false;
+  if (heard.round == round_)
+    ballots_.insert_or_assign(from, ballot_of(heard));
+  else if (heard.stance == stance::looking || heard.choice.leader != self_)
+    ballots_.erase(from);
   return !is_quorum(support());
 }
 

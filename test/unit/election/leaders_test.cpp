@@ -239,10 +239,31 @@ TEST_CASE("election: who was elected itself looks again when no quorum wants it 
   of_five.pass(wait);
   REQUIRE(of_five.decided);
   of_five.hear(1, looking(1, for_(5)));
-  of_five.hear(2, looking(2, for_(5)));  // what it says in another round is another election's
+  of_five.hear(2, decided(2, for_(4)));           // it has joined from a later round
   CHECK(of_five.core.stage() == stage::decided);  // three are left
   of_five.hear(3, looking(1, for_(5)));
   CHECK(of_five.core.stage() == stage::looking);
+}
+
+TEST_CASE("election: who was elected itself looks again when its quorum has begun anew",
+          "[election]") {
+  one_server s{3, 3};
+  s.look();
+  s.hear(1, looking(1, for_(3)));
+  CHECK(s.hear(2, looking(1, for_(3))).back() == "elected 3 in round 1");
+  s.hear(1, looking(2, for_(1)));
+  CHECK(s.core.stage() == stage::decided);  // two are left
+  s.hear(2, looking(2, for_(2)));
+  CHECK(s.core.stage() == stage::looking);
+  CHECK(s.core.round() == 2);
+}
+
+TEST_CASE("election: who has decided looks again when its leader cannot be reached", "[election]") {
+  one_server s{1, 3};
+  s.look();
+  s.hear(2, looking(1, for_(3)));
+  CHECK(s.hear(3, looking(1, for_(3))).back() == "elected 3 in round 1");
+  CHECK(s.link_down(3) == lines{"to 2: looks 2 for 1@1.5"});
 }
 
 TEST_CASE("election: who was elected itself joins the leader that a quorum has settled with",

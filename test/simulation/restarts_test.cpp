@@ -1,0 +1,114 @@
+// Members end and start again, as in a rolling restart that is in a hurry. Their links tell of it
+// at once, so nobody has a reason to wait for a time limit.
+#include <catch2/catch.hpp>
+
+#include <chrono>
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include <troupe/sdk/log.hpp>
+#include <troupe/testing/sim_ensemble.hpp>
+
+#include "test/simulation/world.hpp"
+
+using namespace troupe;
+using namespace std::chrono_literals;
+
+namespace {
+
+/// Less than `sync_limit`, the shortest of the limits, which is 500 ms here.
+constexpr nanoseconds patience = 450ms;
+constexpr int bursts = 8;
+
+class restarts {
+public:
+  explicit restarts(std::uint64_t seed)
+      : world_(seed, {.members = 3 + static_cast<std::uint32_t>(seed % 3)}) {}
+
+  std::vector<std::string> run() {
+    REQUIRE(world_.start());
+    for (int burst = 0; burst < bursts; ++burst) {
+      for (auto steps = 1 + below(4); steps > 0; --steps)
+        step();
+      if (!serves_soon()) {
+        // Never to serve again is not excused.
+        REQUIRE(world_.run_until([this] { return majority_serves(); }));
+        return {"no majority serves in time after" + story_};
+      }
+      story_ += " (served)";
+      // So that histories differ. Whether it is done in time does not matter here.
+      (void)world_.client(*world_.leader()).create("/" + std::to_string(burst));
+    }
+    return {};
+  }
+
+private:
+  std::uint64_t below(std::uint64_t bound) { return world_.world().random().below(bound); }
+
+  template <class Holds>
+  bool majority(Holds holds, std::uint32_t without = 0) {
+    std::uint32_t count = 0;
+    for (std::uint32_t member = 1; member <= world_.size(); ++member)
+      if (member != without && holds(member)) ++count;
+    return 2 * count > world_.size();
+  }
+  bool majority_serves() {
+    return world_.leader() &&
+           majority([this](std::uint32_t member) { return world_.client(member).connected(); });
+  }
+
+  bool serves_soon() {
+    const auto serves = [this] { return majority_serves(); };
+    // A leader that has lost its majority gives it `sync_limit` to come back, on purpose.
+    if (const auto left_alone = world_.leader(); left_alone && !serves())
+      (void)world_.run_until([&] { return serves() || world_.leader() != left_alone; }, 1s);
+    return world_.run_until(serves, patience);
+  }
+
+  /// One member starts or ends, the leader more often than others; a majority keeps running.
+  void step() {
+    world_.run_for(nanoseconds{below(std::uint64_t{100'000} << below(10))});
+    const auto runs = [this](std::uint32_t member) { return world_.server(member).running(); };
+    const auto any = static_cast<std::uint32_t>(1 + below(world_.size()));
+    auto who = below(2) == 0 ? world_.leader().value_or(any) : any;
+    if (!majority(runs, who))
+      while (runs(who))
+        who = who % world_.size() + 1;
+    story_ += runs(who) ? end(who) : start(who);
+    story_ += std::to_string(who);
+  }
+  const char* start(std::uint32_t who) {
+    world_.restart(who);
+    return " start ";
+  }
+  const char* end(std::uint32_t who) {
+    if (below(3) == 0) {
+      world_.crash(who);
+      return " kill ";
+    }
+    world_.server(who).stop();
+    REQUIRE(world_.run_until([&] { return !world_.server(who).running(); }));
+    return " stop ";
+  }
+
+  testing::sim_ensemble world_;
+  std::string story_;
+};
+
+}  // namespace
+
+// One seed in some thousands is late for good reasons: its disks are slow several times in a row,
+// or a member that was down for long is dialled only after `dial_retry`. A missing rule costs more.
+TEST_CASE("simulation: restarts do not make a majority wait for a time limit") {
+  constexpr std::uint64_t seeds = 600;
+  auto excused = test::only_seed() ? 0 : 2 + test::seed_count(seeds) / 1000;
+  if (!test::only_seed()) sdk::log::set_level(sdk::log::level::none);
+  test::for_each_seed(seeds, [&](std::uint64_t seed) {
+    auto violations = restarts{seed}.run();
+    if (violations.empty() || excused == 0) return violations;
+    --excused;
+    return std::vector<std::string>{};
+  });
+  sdk::log::set_level(sdk::log::level::info);
+}
