@@ -19,6 +19,8 @@ namespace {
 
 /// Less than `sync_limit`, the shortest of the limits, which is 500 ms here.
 constexpr nanoseconds patience = 450ms;
+/// Less than `init_limit`, 2 s. One that is not needed may be dialled late, and tries less often.
+constexpr nanoseconds patience_with_each = 1500ms;
 constexpr int bursts = 8;
 
 class restarts {
@@ -36,6 +38,8 @@ public:
         REQUIRE(world_.run_until([this] { return majority_serves(); }));
         return {"no majority serves in time after" + story_};
       }
+      if (below(4) == 0 && !world_.run_until([this] { return all_serve(); }, patience_with_each))
+        return {"a member that runs does not serve in time after" + story_};
       story_ += " (served)";
       // So that histories differ. Whether it is done in time does not matter here.
       (void)world_.client(*world_.leader()).create("/" + std::to_string(burst));
@@ -56,6 +60,12 @@ private:
   bool majority_serves() {
     return world_.leader() &&
            majority([this](std::uint32_t member) { return world_.client(member).connected(); });
+  }
+
+  bool all_serve() {
+    for (std::uint32_t member = 1; member <= world_.size(); ++member)
+      if (world_.server(member).running() && !world_.client(member).connected()) return false;
+    return majority_serves();
   }
 
   bool serves_soon() {

@@ -126,7 +126,11 @@ TEST_CASE("zab: who has no space does not stand for election") {
   SECTION("when it was about to follow") {
     it.promises();
     it.core.space_changed(false);
-    CHECK(it.does().empty());  // it does not even look
+    it.core.tick();
+    CHECK(it.does() == "look");
+    CHECK_FALSE(it.wanted<effect::look>()->eligible);
+    it.core.tick();
+    CHECK(it.does().empty());
   }
   it.core.space_changed(true);
   CHECK(it.does() == "look");
@@ -164,6 +168,22 @@ TEST_CASE("ensemble: who was started without space logs, and counts, when there 
   REQUIRE(ensemble.run_until([&] { return ensemble.client(victim).connected(); }));
   ensemble.crash(1);
   CHECK(ensemble.client(victim).create("/counts") == error_code::ok);
+}
+
+TEST_CASE("ensemble: who is elected, and then cannot write its epoch, is not elected again") {
+  sdk::log::set_level(sdk::log::level::none);
+  testing::sim_ensemble ensemble{GENERATE(range<std::uint64_t>(1, 6)), {.members = 5}};
+  REQUIRE(ensemble.start());
+  const auto leader = *ensemble.leader();
+  const std::uint32_t favourite = leader == 5 ? 4 : 5;
+  ensemble.run_for(1s);
+  SECTION("for lack of space") {
+    auto& disk = ensemble.server(favourite).disk();
+    disk.set_capacity(disk.used_bytes());
+  }
+  SECTION("because its disk hangs") { ensemble.server(favourite).slow_workers(100h); }
+  ensemble.crash(leader);
+  CHECK(ensemble.run_until([&] { return ensemble.leader().has_value(); }, 4s));
 }
 
 TEST_CASE("ensemble: who cannot log leaves when too much waits for that, and the others go on") {

@@ -74,6 +74,7 @@ void member::end_role() {
   }
   role_.emplace<looking>();
   elect_after_.reset();
+  if (served) stands_ = false;
   if (led) out_.emplace_back(effect::stop_leading{});
   if (served) out_.emplace_back(effect::serving{false, false});
 }
@@ -110,8 +111,8 @@ void member::look_when_at_rest() {
 }
 
 /// Not everybody may have heard of a successor, or have a link to it. Those elect, and may need
-/// this server's vote, as its successor needs them. The role goes on meanwhile, so that a successor
-/// that is only slow loses nothing: it has everything, and is usually the one that is elected.
+/// this server's vote, as its successor needs them. The role goes on meanwhile, because the
+/// successor may only be slow: it has everything, and is usually the one that is elected.
 void member::elect_if_succession_stalls() {
   if (serves()) elect_after_.reset();
   if (!elect_after_ || now_ < *elect_after_ || !at_rest()) return;
@@ -122,9 +123,16 @@ void member::elect_if_succession_stalls() {
 void member::tell_election() {
   // Who has claimed an epoch and is no member has lost the history that it claimed.
   const bool whole = epochs_.member || epochs_.current == 0;
-  out_.emplace_back(effect::look{
-      epochs_.current, log_.last(), doubts_ == doubt::none && whole && has_space_,
-      epochs_.member && doubts_ != doubt::history, epochs_.founds() && doubts_ == doubt::none});
+  stands_ = doubts_ == doubt::none && whole && at_rest();
+  out_.emplace_back(effect::look{epochs_.current, log_.durable(), stands_,
+                                 epochs_.member && doubts_ != doubt::history,
+                                 epochs_.founds() && doubts_ == doubt::none});
+}
+
+/// A role has ended before this server served, and its disk is full or hangs. The election would go
+/// on offering it, and others would choose it again and again.
+void member::stand_down_if_held_up() {
+  if (stands_ && std::holds_alternative<looking>(role_) && !at_rest()) tell_election();
 }
 
 // ------------------------------------------------------------------ inputs
@@ -325,6 +333,7 @@ void member::tick() {
   if (for_good_ && *for_good_ != fixed_.self)
     with<leader>([this](leader& one) { return one.lead_for(*for_good_); });
   elect_if_succession_stalls();
+  stand_down_if_held_up();
   look_when_at_rest();
 }
 

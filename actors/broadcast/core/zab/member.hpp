@@ -105,6 +105,7 @@ private:
   void look_when_at_rest();
   void elect_if_succession_stalls();
   void tell_election();
+  void stand_down_if_held_up();
   /// Whether those who can be reached are a quorum with this server, and without `gone`.
   [[nodiscard]] bool has_quorum_without(server_id gone) const;
   [[nodiscard]] bool at_rest() const noexcept {
@@ -138,6 +139,7 @@ private:
   std::optional<server_id> for_good_;   ///< is elected, and nobody else ever will be
   std::size_t writes_ = 0;              ///< of epochs, and cuts, that are not durable yet
   bool has_space_ = true;
+  bool stands_ = false;  ///< for election, as that was told last; until a role has served
   /// Of a role that began without an election: when that is asked after all, unless it serves.
   std::optional<monotonic_time> elect_after_;
   zxid due_;                  ///< was committed at `due_since_`, and is to become durable here

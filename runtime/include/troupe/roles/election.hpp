@@ -29,7 +29,9 @@ struct attach {
 };
 
 /// This server has no leader, or no longer: begin an election. Again after every `elected` that led
-/// nowhere within the broadcast's own time, and when what it says has changed.
+/// nowhere within the broadcast's own time, and when this server can lead no more, or can again.
+/// Also while it tries a successor that a leader has named, if that takes long. Whoever tries a
+/// leader may get a newer history than it has told here: the broadcast sees to that.
 struct look {
   /// The epoch whose history this server has completely: what is on disk, never what was promised.
   std::uint32_t current_epoch = 0;
