@@ -21,6 +21,7 @@ namespace {
 constexpr nanoseconds patience = 450ms;
 /// Less than `init_limit`, 2 s. One that is not needed may be dialled late, and tries less often.
 constexpr nanoseconds patience_with_each = 1500ms;
+constexpr nanoseconds patience_with_a_disk = 6s;
 constexpr int bursts = 8;
 
 class restarts {
@@ -47,6 +48,26 @@ public:
     return {};
   }
 
+  /// One disk fills up or hangs in the midst of it, for good. That may take time limits to notice,
+  /// but then the others are a majority that needs no healing.
+  std::vector<std::string> run_with_a_bad_disk() {
+    REQUIRE(world_.start());
+    for (auto steps = below(4); steps > 0; --steps)
+      step();
+    pause();
+    const auto any = static_cast<std::uint32_t>(1 + below(world_.size()));
+    ill_ = below(2) == 0 ? world_.size() : any;  // of equal histories the last one's is preferred
+    story_ += spoil(world_.server(ill_)) + std::to_string(ill_);
+    for (std::uint32_t member = 1; member <= world_.size(); ++member)
+      world_.restart(member);
+    for (auto steps = below(4); steps > 0; --steps)
+      step();
+    world_.run_for(patience_with_a_disk);
+    if (majority_serves() && world_.client(*world_.leader()).create("/a") == error_code::ok)
+      return {};
+    return {"the healthy majority does not serve after" + story_};
+  }
+
 private:
   std::uint64_t below(std::uint64_t bound) { return world_.world().random().below(bound); }
 
@@ -54,7 +75,7 @@ private:
   bool majority(Holds holds, std::uint32_t without = 0) {
     std::uint32_t count = 0;
     for (std::uint32_t member = 1; member <= world_.size(); ++member)
-      if (member != without && holds(member)) ++count;
+      if (member != without && member != ill_ && holds(member)) ++count;
     return 2 * count > world_.size();
   }
   bool majority_serves() {
@@ -76,15 +97,18 @@ private:
     return world_.run_until(serves, patience);
   }
 
+  void pause() { world_.run_for(nanoseconds{below(std::uint64_t{100'000} << below(10))}); }
+
   /// One member starts or ends, the leader more often than others; a majority keeps running.
   void step() {
-    world_.run_for(nanoseconds{below(std::uint64_t{100'000} << below(10))});
+    pause();
     const auto runs = [this](std::uint32_t member) { return world_.server(member).running(); };
     const auto any = static_cast<std::uint32_t>(1 + below(world_.size()));
     auto who = below(2) == 0 ? world_.leader().value_or(any) : any;
     if (!majority(runs, who))
-      while (runs(who))
+      for (std::uint32_t member = 1; member <= world_.size() && runs(who); ++member)
         who = who % world_.size() + 1;
+    if (runs(who) && !majority(runs, who)) return;
     story_ += runs(who) ? end(who) : start(who);
     story_ += std::to_string(who);
   }
@@ -93,7 +117,7 @@ private:
     return " start ";
   }
   const char* end(std::uint32_t who) {
-    if (below(3) == 0) {
+    if (below(3) == 0 || who == ill_) {
       world_.crash(who);
       return " kill ";
     }
@@ -102,7 +126,17 @@ private:
     return " stop ";
   }
 
+  const char* spoil(testing::sim_server& one) {
+    if (below(2) == 0) {
+      one.slow_workers(100h);
+      return " hang ";
+    }
+    one.disk().set_capacity(one.disk().used_bytes());
+    return " fill ";
+  }
+
   testing::sim_ensemble world_;
+  std::uint32_t ill_ = 0;  ///< whose disk is bad; it counts for no majority
   std::string story_;
 };
 
@@ -120,5 +154,11 @@ TEST_CASE("simulation: restarts do not make a majority wait for a time limit") {
     --excused;
     return std::vector<std::string>{};
   });
+  sdk::log::set_level(sdk::log::level::info);
+}
+
+TEST_CASE("simulation: a healthy majority serves beside a disk that stays full, or hangs") {
+  if (!test::only_seed()) sdk::log::set_level(sdk::log::level::none);
+  test::for_each_seed(300, [](std::uint64_t seed) { return restarts{seed}.run_with_a_bad_disk(); });
   sdk::log::set_level(sdk::log::level::info);
 }
