@@ -142,8 +142,9 @@ private:
 
 }  // namespace
 
-// One seed in some thousands is late for good reasons: its disks are slow several times in a row,
-// or a member that was down for long is dialled only after `dial_retry`. A missing rule costs more.
+// One seed in some thousands is late all the same: its disks are slow several times in a row, a
+// member that was down for long is dialled only after `dial_retry`, or an election takes a follower
+// from a successor in the moment when that is established. A missing rule costs one in a hundred.
 TEST_CASE("simulation: restarts do not make a majority wait for a time limit") {
   constexpr std::uint64_t seeds = 600;
   auto excused = test::only_seed() ? 0 : 2 + test::seed_count(seeds) / 1000;
