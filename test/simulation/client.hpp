@@ -49,6 +49,8 @@ public:
     /// Decides when the server said that the session has expired, which nobody had asked for. If
     /// empty, that may not be earlier than a timeout after the client was heard.
     std::function<void(session_id, monotonic_time heard, milliseconds timeout)> on_expired = {};
+    /// Whether a leader has decided that the session expires, which may not be committed yet.
+    std::function<bool(session_id)> is_given_up;
   };
   using on_answer = std::function<void(const answer&)>;
 
@@ -116,6 +118,7 @@ private:
   void take_packet(const std::string& bytes);
   void take_handshake(wire_reader in);
   void session_is_gone();
+  void answered(monotonic_time sent);
   void take_event(wire_reader in, zxid at);
   void take_reply(wire_reader in, std::int32_t xid, zxid at, std::int32_t error);
   void read_body(const request& what, wire_reader& in, answer& out);

@@ -123,12 +123,20 @@ void sim_client::check_watch(const std::string& path, bool there, zxid mzxid, co
 
 // ------------------------------------------------------------------ replies
 
+/// What a partition held up for the whole timeout may arrive between the decision that the session
+/// expires and its commit, and is answered. It was not there to be heard in time.
+void sim_client::answered(monotonic_time sent) {
+  const bool too_late = world_.now() - heard_ >= granted_;
+  if (too_late && how_.is_given_up && how_.is_given_up(session_)) return;
+  heard_ = std::max(heard_, sent);
+}
+
 void sim_client::take_reply(wire_reader in, std::int32_t xid, zxid at, std::int32_t error) {
   if (xid == -2) {
     if (pings_.empty()) {
       violation("a ping that nobody sent was answered");
     } else {
-      heard_ = std::max(heard_, pings_.front());
+      answered(pings_.front());
       pings_.pop_front();
     }
     return;
@@ -140,7 +148,7 @@ void sim_client::take_reply(wire_reader in, std::int32_t xid, zxid at, std::int3
   }
   auto what = std::move(pending_.front());
   pending_.pop_front();
-  heard_ = std::max(heard_, what.sent);
+  answered(what.sent);
   if (at < seen_) violation("the zxid of a reply went back");
   const bool synced = what.type == sync_type && error == 0;
   const bool binds = what.write != no_write || !how_.reads_may_be_old || synced;

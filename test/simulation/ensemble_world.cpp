@@ -57,6 +57,7 @@ void ensemble_world::make_clients() {
     how.on_expired = [this](session_id session, monotonic_time heard, milliseconds timeout) {
       watch_.check_expired(session, heard, timeout);
     };
+    how.is_given_up = [this](session_id session) { return watch_.is_given_up(session); };
     clients_.push_back(std::make_unique<busy_client>(simulation_, history_, how));
     if (i == 1) clients_.back()->only_read();
     clients_.back()->start();
