@@ -123,6 +123,14 @@ void ensemble_watch::expires(session_id session, server_id who) {
   expiries_[session] = {who, now_(), members_[who].leads_since};
 }
 
+bool ensemble_watch::is_given_up(session_id session) const {
+  const auto found = expiries_.find(session);
+  if (found == expiries_.end()) return false;
+  const auto by = members_.find(found->second.leader);
+  return by != members_.end() && by->second.leads &&
+         by->second.leads_since == found->second.leads_since;
+}
+
 void ensemble_watch::check_expired(session_id session, monotonic_time heard, milliseconds timeout) {
   const auto found = expiries_.find(session);
   if (found == expiries_.end()) {

@@ -49,8 +49,9 @@ public:
   void paused(server_id who);
   void resumed(server_id who);
 
-  /// Whether some leader has decided that the session expires.
-  [[nodiscard]] bool is_given_up(session_id session) const { return expiries_.contains(session); }
+  /// Whether a leader has decided that the session expires, and has led ever since: else the
+  /// decision may be lost, and the session live on.
+  [[nodiscard]] bool is_given_up(session_id session) const;
   /// A client was told that its session has expired.
   void check_expired(session_id session, monotonic_time heard, milliseconds timeout);
   /// So much of what a client says, a member may not have told the leader when it stops.

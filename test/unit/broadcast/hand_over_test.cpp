@@ -26,11 +26,10 @@ struct split_ensemble : testing::sim_ensemble {
   }
   ~split_ensemble() { sdk::log::set_level(sdk::log::level::info); }
 
-  /// `member` starts again, and has no link to any of `those`.
-  void restart_without(std::uint32_t member, const std::vector<std::uint32_t>& those) {
+  /// `member` starts again, and has no link to `other`.
+  void restart_without(std::uint32_t member, std::uint32_t other) {
     crash(member);
-    for (const auto other : those)
-      world().network().part(server(member).host(), server(other).host());
+    world().network().part(server(member).host(), server(other).host());
     restart(member);
     run_for(3s);
   }
@@ -51,7 +50,7 @@ struct split_ensemble : testing::sim_ensemble {
 
 TEST_CASE("a successor does not wait for a member that never heard of it") {
   split_ensemble it{GENERATE(range<std::uint64_t>(1, 6)), 3};
-  it.restart_without(it.others[0], {it.leaving});
+  it.restart_without(it.others[0], it.leaving);
   it.stop_leader();
   CHECK(it.has_leader_within(300ms));
 }
@@ -60,7 +59,7 @@ TEST_CASE("a member does not wait for a successor that has begun an election ins
   split_ensemble it{GENERATE(range<std::uint64_t>(1, 6)), 5};
   const auto named = it.others[3];
   it.crash(it.others[0]);
-  it.restart_without(named, {it.others[1]});
+  it.restart_without(named, it.others[1]);
   it.stop_leader();
   it.run_for(20ms);
   it.world().network().heal(it.server(named).host(), it.server(it.others[1]).host());
