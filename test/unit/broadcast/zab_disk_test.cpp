@@ -137,6 +137,27 @@ TEST_CASE("zab: who has no space does not stand for election") {
   CHECK(it.wanted<effect::look>()->eligible);
 }
 
+TEST_CASE("zab: a leader that gives up withdraws from the election if its disk hangs") {
+  script it{one};
+  it.leads();
+  it.core.proposed(2, {txn(2, 1)});
+  it.core.resign("it is asked to");
+  it.does();
+  it.core.tick();
+  CHECK(it.does().empty());  // any disk takes its time
+  SECTION("until that has everything") {
+    it.core.at(monotonic_time{4s});
+    it.core.tick();
+    REQUIRE(it.does() == "alarm, look");
+    CHECK_FALSE(it.wanted<effect::look>()->eligible);
+    it.core.tick();
+    CHECK(it.does().empty());
+  }
+  SECTION("and not if it is only at work") {}
+  REQUIRE(it.persists(zxid::of(2, 1)) == "look");
+  CHECK(it.wanted<effect::look>()->eligible);
+}
+
 TEST_CASE("zab: what is committed but not durable stays in memory") {
   history log{zxid{}, 0};
   const encoded_txn both[] = {txn(2, 1), txn(2, 2)};
@@ -184,6 +205,24 @@ TEST_CASE("ensemble: who is elected, and then cannot write its epoch, is not ele
   SECTION("because its disk hangs") { ensemble.server(favourite).slow_workers(100h); }
   ensemble.crash(leader);
   CHECK(ensemble.run_until([&] { return ensemble.leader().has_value(); }, 4s));
+}
+
+TEST_CASE("ensemble: a leader that has given up with a disk that hangs keeps nobody waiting") {
+  sdk::log::set_level(sdk::log::level::none);
+  testing::sim_ensemble ensemble{GENERATE(range<std::uint64_t>(1, 6))};
+  REQUIRE(ensemble.start());
+  const auto leader = *ensemble.leader();
+  ensemble.server(leader).slow_workers(100h);
+  // More than it would write by itself.
+  REQUIRE(ensemble.client(leader).create("/large", std::string(500'000, 'x')) == error_code::ok);
+  const std::uint32_t others[] = {leader % 3 + 1, (leader + 1) % 3 + 1};
+  for (const auto other : others)
+    ensemble.crash(other);
+  REQUIRE(ensemble.run_until([&] { return !ensemble.leader(); }));
+  for (const auto other : others)
+    ensemble.restart(other);
+  REQUIRE(ensemble.run_until([&] { return ensemble.leader().has_value(); }, 10s));
+  CHECK(ensemble.leader() != leader);
 }
 
 TEST_CASE("ensemble: who cannot log leaves when too much waits for that, and the others go on") {

@@ -74,7 +74,8 @@ void member::end_role() {
   }
   role_.emplace<looking>();
   elect_after_.reset();
-  if (served) stands_ = false;
+  role_ended_ = now_;
+  if (served) stands_ = led;
   if (led) out_.emplace_back(effect::stop_leading{});
   if (served) out_.emplace_back(effect::serving{false, false});
 }
@@ -129,10 +130,17 @@ void member::tell_election() {
                                  epochs_.founds() && doubts_ == doubt::none});
 }
 
-/// A role has ended before this server served, and its disk is full or hangs. The election would go
-/// on offering it, and others would choose it again and again.
+/// A role has ended, and the disk is full or hangs. The election would go on offering this server,
+/// or saying that it leads, and others would come to it again and again.
 void member::stand_down_if_held_up() {
-  if (stands_ && std::holds_alternative<looking>(role_) && !at_rest()) tell_election();
+  if (!stands_ || !std::holds_alternative<looking>(role_) || at_rest()) return;
+  if (has_space_) {
+    if (now_ - role_ended_ < fixed_.ping_interval) return;  // it may only be at work
+    out_.emplace_back(effect::alarm{
+        "disk_lags", "this server still waits for its disk; until that is done, it neither leads "
+                     "nor follows"});
+  }
+  tell_election();
 }
 
 // ------------------------------------------------------------------ inputs
