@@ -77,8 +77,8 @@ void desk::identify(std::uint64_t session, identities who) {
   work();
 }
 
-void desk::submit(std::uint64_t session, std::vector<operation>&& operations,
-                  std::unique_ptr<pending_batch> asked) {
+template <class Operations>
+void desk::start_all(std::uint64_t session, Operations& all, std::unique_ptr<pending_batch> asked) {
   auto* const from = find(session);
   if (!from) return;
   heard(*from);
@@ -86,33 +86,64 @@ void desk::submit(std::uint64_t session, std::vector<operation>&& operations,
   auto& made = *asked;
   made.place = from->batches.size();
   from->batches.push_back(std::move(asked));
-  // These are large, and resizing would make all of each zero first.
-  made.result.outcomes.assign(operations.size(), outcome{});
   // One more, so that it is not finished while it begins.
-  made.missing = operations.size() + 1;
-  counters_.outstanding += operations.size() + 1;
-  for (std::uint32_t i = 0; i < operations.size(); ++i)
-    start(*from, made, i, std::move(operations[i]));
+  made.missing = all.size() + 1;
+  counters_.outstanding += all.size() + 1;
+  for (std::uint32_t i = 0; i < all.size(); ++i) {
+    slot expected;
+    expected.of = &made;
+    expected.index = i;
+    if (from->ended)
+      settle(*from, expected, {applied_, ended_as(*from->ended)});
+    else
+      start(*from, std::move(expected), all[i]);
+  }
   made.result.at = std::max(made.result.at, applied_);
   misses_one_less(*from, made);
 }
 
-void desk::start(member& from, pending_batch& of, std::uint32_t index, operation&& op) {
-  slot expected;
-  expected.of = &of;
-  expected.index = index;
-  if (from.ended) return settle(from, expected, {applied_, ended_as(*from.ended)});
+void desk::submit(std::uint64_t session, std::vector<operation>&& operations,
+                  std::unique_ptr<pending_batch> asked) {
+  // These are large, and resizing would make all of each zero first.
+  asked->result.outcomes.assign(operations.size(), outcome{});
+  start_all(session, operations, std::move(asked));
+}
+
+void desk::submit(std::uint64_t session, std::span<const plain_operation> operations,
+                  std::unique_ptr<pending_batch> asked) {
+  for (const auto& one : operations)
+    asked->result.plain.emplace_back().of = one.what;
+  start_all(session, operations, std::move(asked));
+}
+
+void desk::start(member& from, slot&& expected, const plain_operation& op) {
+  switch (op.what) {
+  case plain_operation::kind::get:
+    read(from, std::move(expected)) = get_data_op{std::string{op.path}, false};
+    return;
+  case plain_operation::kind::exists:
+    read(from, std::move(expected)) = exists_op{std::string{op.path}, false};
+    return;
+  case plain_operation::kind::set_data:
+    return write(from, std::move(expected),
+                 set_data_op{std::string{op.path}, blob{op.data}, op.version}, op.request_id);
+  }
+}
+
+void desk::start(member& from, slot&& expected, operation& op) {
   if (auto* const known = std::get_if<problem>(&op.what))
     return settle(from, expected, {applied_, std::move(*known)});
   if (auto* const writes = std::get_if<write_op>(&op.what))
     return write(from, std::move(expected), std::move(*writes), op.request_id);
   expected.barrier = barrier_for(op.how_new);
   if (op.how_new.what == freshness::kind::at_least) expected.wanted = op.how_new.wanted;
-  if (auto* const reads = std::get_if<read_op>(&op.what))
-    return read(from, std::move(expected), std::move(*reads));
+  if (auto* const reads = std::get_if<read_op>(&op.what)) {
+    read(from, std::move(expected)) = std::move(*reads);
+    return;
+  }
   expected.listed = std::make_unique<list_op>(std::get<list_op>(std::move(op.what)));
-  read_op names = get_children_op{expected.listed->path, false};
-  read(from, std::move(expected), std::move(names));
+  get_children_op names{expected.listed->path, false};
+  read(from, std::move(expected)) = std::move(names);
 }
 
 void desk::write(member& from, slot&& expected, write_op&& op, std::uint64_t request_id) {
@@ -132,17 +163,22 @@ void desk::write(member& from, slot&& expected, write_op&& op, std::uint64_t req
   work();
 }
 
-void desk::read(member& from, slot&& expected, read_op&& op) {
+read_op& desk::read(member& from, slot&& expected) {
   ++counters_.reads;
   hint_.read(now_);
   // What comes behind this in the session waits for the same, so that outcomes stay in order.
   from.newest_write = std::max(from.newest_write, expected.barrier);
   expected.sequence = next_sequence();
   expect_as_many(turn_.reads.requests, last_turn_.reads);
-  turn_.reads.requests.push_back(
-      {expected.sequence, from.newest_write, from.number, from.session, from.who, std::move(op)});
+  auto& request = turn_.reads.requests.emplace_back();
+  request.sequence = expected.sequence;
+  request.after = from.newest_write;
+  request.connection = from.number;
+  request.session = from.session;
+  request.who = from.who;
   from.slots.push(std::move(expected));
   work();
+  return request.op;
 }
 
 /// The sync that has to be waited for; zero if none.

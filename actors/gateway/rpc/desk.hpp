@@ -8,6 +8,7 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <span>
 #include <utility>
 #include <vector>
 
@@ -81,6 +82,9 @@ public:
   void open(session_wish wish, std::unique_ptr<opening_sink> sink);
   /// Moves from the operations; their list stays with the caller.
   void submit(std::uint64_t session, std::vector<operation>&& operations,
+              std::unique_ptr<pending_batch> asked);
+  /// The same, of plain ones.
+  void submit(std::uint64_t session, std::span<const plain_operation> operations,
               std::unique_ptr<pending_batch> asked);
   /// The client is there. Gives what `told` does.
   zxid touch(std::uint64_t session);
@@ -189,9 +193,13 @@ private:
   void remove(member& one);
   // desk.cpp
   void heard(const member& one);
-  void start(member& from, pending_batch& of, std::uint32_t index, operation&& op);
+  template <class Operations>
+  void start_all(std::uint64_t session, Operations& all, std::unique_ptr<pending_batch> asked);
+  void start(member& from, slot&& expected, operation& op);
+  void start(member& from, slot&& expected, const plain_operation& op);
   void write(member& from, slot&& expected, write_op&& op, std::uint64_t request_id);
-  void read(member& from, slot&& expected, read_op&& op);
+  /// Gives the place for what is to be read.
+  [[nodiscard]] read_op& read(member& from, slot&& expected);
   std::uint64_t barrier_for(const freshness& how_new);
   // desk_streams.cpp
   void begin_stream(std::uint64_t session, stream_wish&& wish, std::unique_ptr<stream_sink> sink);
@@ -208,7 +216,8 @@ private:
   void complete(member& from, slot&& expected, zxid at, read_result&& result);
   void listed(member& from, slot&& expected, zxid at, read_result&& names);
   void settle(member& from, const slot& expected, outcome&& what);
-  void settled(member& from, const slot& expected);
+  void settle_plain(member& from, const slot& expected, zxid at, const stat& facts, blob&& data);
+  void settled(member& from, pending_batch& of, zxid at, std::size_t bytes);
   void misses_one_less(member& from, pending_batch& of);
   static std::unique_ptr<pending_batch> take_batch(member& from, const pending_batch& which);
   void hold(member& one, std::size_t more);

@@ -72,19 +72,28 @@ desk::slot desk::take_slot(member& from, std::uint64_t sequence) {
 
 /// The batch is gone if this was the last that it missed.
 void desk::settle(member& from, const slot& expected, outcome&& what) {
-  expected.of->result.outcomes[expected.index] = std::move(what);
-  settled(from, expected);
+  auto& result = expected.of->result;
+  generalise(result);
+  const auto& placed = result.outcomes[expected.index] = std::move(what);
+  settled(from, *expected.of, placed.at, size_of(placed));
+}
+
+/// The same, of a batch that is still plain.
+void desk::settle_plain(member& from, const slot& expected, zxid at, const stat& facts,
+                        blob&& data) {
+  auto& placed = expected.of->result.plain[expected.index];
+  placed.at = at;
+  placed.stat = facts;
+  placed.data = std::move(data);
+  settled(from, *expected.of, at, size_of(placed));
 }
 
 /// The same, of an outcome that is in its place.
-void desk::settled(member& from, const slot& expected) {
-  auto& result = expected.of->result;
-  const auto& what = result.outcomes[expected.index];
-  const auto bytes = size_of(what);
-  result.at = std::max(result.at, what.at);
-  result.bytes += bytes;
+void desk::settled(member& from, pending_batch& of, zxid at, std::size_t bytes) {
+  of.result.at = std::max(of.result.at, at);
+  of.result.bytes += bytes;
   hold(from, bytes);
-  misses_one_less(from, *expected.of);
+  misses_one_less(from, of);
 }
 
 void desk::misses_one_less(member& from, pending_batch& of) {
@@ -129,7 +138,10 @@ void desk::deliver(role::tree::write_reply& item) {
     return one.error == error_code::session_moved;
   });
   if (moved) end(from, session_end::moved);
-  settle(from, expected, {item.zxid, std::move(item.results)});
+  if (succeeded && item.results.size() == 1 && !expected.of->result.plain.empty())
+    settle_plain(from, expected, item.zxid, item.results.front().stat, {});
+  else
+    settle(from, expected, {item.zxid, std::move(item.results)});
   leave_if_answered(from);
 }
 
@@ -137,6 +149,10 @@ void desk::deliver(role::tree::read_reply& item) {
   auto* const from = find(item.connection);
   if (!from) return;
   auto expected = take_slot(*from, item.sequence);
+  if (item.result.error == error_code::ok && !expected.of->result.plain.empty()) {
+    settle_plain(*from, expected, item.zxid, item.result.stat, std::move(item.result.data));
+    return leave_if_answered(*from);
+  }
   if (!unfinished_part(item.result)) {
     complete(*from, std::move(expected), item.zxid, std::move(item.result));
     return leave_if_answered(*from);
@@ -198,7 +214,7 @@ void desk::complete(member& from, slot&& expected, zxid at, read_result&& result
   auto& shown = expected.of->result.outcomes[expected.index];
   shown.at = at;
   shown.what = std::move(result);
-  settled(from, expected);
+  settled(from, *expected.of, at, size_of(shown));
 }
 
 /// First the names have come, then, if they were asked for, the nodes of a page of them.
@@ -215,7 +231,8 @@ void desk::listed(member& from, slot&& expected, zxid at, read_result&& result) 
         nodes.items.emplace_back(get_data_op{(path == "/" ? path : path + "/") + name, false});
       shown = {at, std::move(page)};
       expected.barrier = 0;
-      return read(from, std::move(expected), std::move(nodes));
+      read(from, std::move(expected)) = std::move(nodes);
+      return;
     }
     shorten(page, settings_.most_reply_bytes);
     return settle(from, expected, {at, std::move(page)});

@@ -166,10 +166,11 @@ void gateway_actor::take_turn() {
   read_bytes_ = 0;
   desk_.at(ports_.clock.now());
   if (desk_.has_turn()) tell_others();
-  const auto changed = std::exchange(changed_, {});
-  write_together(changed);
+  in_turn_.clear();
+  in_turn_.swap(changed_);
+  write_together(in_turn_);
   std::size_t had_room = 0;
-  for (auto* const one : changed) {
+  for (auto* const one : in_turn_) {
     one->marked = false;
     const bool has_room = read_buffer().size() == most_read_bytes;
     advance(*one);

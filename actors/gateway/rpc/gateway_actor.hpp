@@ -139,6 +139,7 @@ private:
   std::vector<char> last_read_buffer_ = std::vector<char>(256 * 1024);  ///< of the turn before
   std::vector<std::uint64_t> answer_buffer_ = std::vector<std::uint64_t>(8 * 1024);
   std::vector<link*> changed_;            ///< with something to do
+  std::vector<link*> in_turn_;            ///< that do it now; valid only in `take_turn`
   std::vector<sdk::joint_write> writes_;  ///< of one turn, and whose they are
   std::vector<link*> writers_;
   kj::Own<kj::ConnectionReceiver> receiver_;

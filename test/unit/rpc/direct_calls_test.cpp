@@ -115,3 +115,37 @@ TEST_CASE("native calls: answers that wait for room are those of their own calls
     CHECK(std::string{got[1].getError().getPath().cStr()} == "/absent-" + std::to_string(i));
   }
 }
+
+TEST_CASE("native calls: plain operations keep their outcomes beside one that fails") {
+  rpc_world world{37, ", max_data_bytes: 32KiB, max_reply_bytes: 64KiB"};
+  const auto on = world.connect();
+  auto session = world.open(*on);
+  const std::string data(20'000, 'x');
+  world.submit(session, 1, [&](operations all) { create(all[0], "/a", data); });
+  SECTION("in the tree") {
+    const bool writes = GENERATE(false, true);
+    const auto done = world.submit(session, 6, [&](operations all) {
+      get(all[0], "/a");
+      set(all[1], "/a", "new");
+      all[2].initExists().setPath("/a");
+      writes ? set(all[3], "/missing", "x") : get(all[3], "/missing");
+      set(all[4], "/a", "newer");
+      get(all[5], "/a");
+    });
+    CHECK(text(done[0].getNode().getData()) == data);
+    CHECK(done[1].getStat().getVersion() == 1);
+    CHECK(done[2].getStat().getMzxid() == done[1].getZxid());
+    CHECK(done.error(3) == api::ErrorCode::NO_NODE);
+    CHECK(std::string{done[3].getError().getPath().cStr()} == "/missing");
+    CHECK(done[4].getStat().getVersion() == 2);
+    CHECK(text(done[5].getNode().getData()) == "newer");
+  }
+  SECTION("because the answer is full") {
+    const auto done = world.submit(session, 4, [](operations all) {
+      for (auto one : all)
+        get(one, "/a");
+    });
+    CHECK(text(done[0].getNode().getData()) == data);
+    CHECK(done.error(3) == api::ErrorCode::TOO_LARGE);
+  }
+}

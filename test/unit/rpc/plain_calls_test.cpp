@@ -21,6 +21,7 @@ namespace {
 
 using capnp::rpc::Message;
 using operations = capnp::List<api::Operation>::Builder;
+using kind = plain_operation::kind;
 using words = kj::Array<capnp::word>;
 
 template <class Fill>
@@ -58,23 +59,18 @@ finished_batch three_done(std::size_t size) {
   facts.data_length = 9;
   facts.num_children = 10;
   facts.pzxid = {11};
-  read_result read;
-  read.stat = facts;
-  write_result written;
-  written.stat = facts;
   finished_batch done;
   done.at = {30};
   done.events = 4;
-  done.outcomes.resize(3);
-  done.outcomes[1] = {{30}, std::vector<write_result>{written}};
-  done.outcomes[2] = {{29}, read};
-  read.data = blob{std::string(size, 'x')};
-  done.outcomes[0] = {{28}, std::move(read)};
+  done.plain = {{kind::get, {28}, facts, blob{std::string(size, 'x')}},
+                {kind::set_data, {30}, facts, {}},
+                {kind::exists, {29}, facts, {}}};
   return done;
 }
 
 /// The ordinary way.
-words answer_of(const finished_batch& done, const words& asked) {
+words answer_of(finished_batch done, const words& asked) {
+  generalise(done);
   capnp::FlatArrayMessageReader call{asked};
   capnp::MallocMessageBuilder message;
   auto answered = message.initRoot<Message>().initReturn();
@@ -116,16 +112,14 @@ TEST_CASE("native plain calls: reads and new data are read as they were written"
   REQUIRE(read_plain(message, link_limits{}, call));
   CHECK(call.question == 77);
   CHECK(call.target == 5);
-  CHECK(call.asked ==
-        std::vector{api::Operation::GET, api::Operation::SET_DATA, api::Operation::EXISTS});
-  REQUIRE(call.operations.size() == 3);
-  CHECK(std::get<get_data_op>(std::get<read_op>(call.operations[0].what)).path == "/one");
-  const auto& set = std::get<set_data_op>(std::get<write_op>(call.operations[1].what));
-  CHECK(set.path == "/two");
-  CHECK(set.data.view() == "data");
-  CHECK(set.version == 3);
-  CHECK(call.operations[1].request_id == 12);
-  CHECK(std::get<exists_op>(std::get<read_op>(call.operations[2].what)).path == "/");
+  const auto& all = call.operations;
+  REQUIRE(all.size() == 3);
+  CHECK((all[0].what == kind::get && all[0].path == "/one"));
+  CHECK((all[1].what == kind::set_data && all[1].path == "/two"));
+  CHECK(all[1].data == "data");
+  CHECK(all[1].version == 3);
+  CHECK(all[1].request_id == 12);
+  CHECK((all[2].what == kind::exists && all[2].path == "/"));
 }
 
 TEST_CASE("native plain calls: everything else is left to Cap'n Proto") {
@@ -170,16 +164,11 @@ TEST_CASE("native plain calls: damaged messages are read within their bounds") {
 
 TEST_CASE("native plain calls: answers are those of Cap'n Proto's builders, to the byte") {
   const auto asked = call_of(3, fill_three);
-  const std::vector kinds{api::Operation::GET, api::Operation::SET_DATA, api::Operation::EXISTS};
   for (const std::size_t size : {0, 1, 7, 8, 9, 128}) {
     auto done = three_done(size);
-    if (size == 1) std::get<read_result>(done.outcomes[0].what).data = blob{};
-    std::string made(plain_answer_bytes(done, kinds), '\0');
-    REQUIRE(!made.empty());
-    write_plain_answer(made.data(), 77, done, kinds);
+    if (size == 1) done.plain[0].data = blob{};
+    std::string made(plain_answer_bytes(done), '\0');
+    write_plain_answer(made.data(), 77, done);
     CHECK(made == bytes_of(answer_of(done, asked)));
   }
-  auto failed = three_done(1);
-  failed.outcomes[2].what = problem{};
-  CHECK(plain_answer_bytes(failed, kinds) == 0);
 }

@@ -84,21 +84,20 @@ public:
   /// The message is this call.
   operation_list begin(capnp::rpc::Call::Reader asked) {
     question_ = asked.getQuestionId();
+    is_unread_ = false;
     operations_ =
         asked.getParams().getContent().getAs<api::Session::SubmitParams>().getOperations();
     return operations_;
   }
   /// The same, of a plain one.
-  void begin(message_words message, plain_call& what) {
+  void begin(message_words message, std::uint32_t question) {
     keep(message);
-    question_ = what.question;
-    asked_.swap(what.asked);
+    question_ = question;
+    is_unread_ = true;
   }
   void answer(std::unique_ptr<batch> self) override {
-    const auto bytes =
-        result.bytes <= link_.limits->reply_bytes ? plain_answer_bytes(result, asked_) : 0;
-    if (bytes > 0)
-      write_plain_answer(calls_.room_(bytes), question_, result, asked_);
+    if (!result.plain.empty() && result.bytes <= link_.limits->reply_bytes)
+      write_plain_answer(calls_.room_(plain_answer_bytes(result)), question_, result);
     else
       write();
     forget();
@@ -109,17 +108,16 @@ public:
   void forget() {
     link_.outstanding_bytes -= message_.bytes();
     message_.clear();
-    asked_.clear();
+    result.plain.clear();
     result.outcomes.clear();
     result.bytes = 0;
     result.at = {};
-    if (result.outcomes.capacity() <= most_idle_outcomes) return;
-    asked_.shrink_to_fit();
-    result.outcomes.shrink_to_fit();
+    if (result.outcomes.capacity() + result.plain.capacity() > most_idle_outcomes) result = {};
   }
 
 private:
   void write() {
+    generalise(result);
     const auto words = expected_size(result).wordCount + words_beside_outcomes;
     const auto shared = link_.answer_buffer;
     if (words <= shared.size()) {
@@ -134,7 +132,7 @@ private:
   void build(capnp::MessageBuilder& into) {
     // Errors name paths of the call, and reading those counts against the limit of a message.
     const auto failed = kj::runCatchingExceptions([&] {
-      if (!asked_.empty()) begin(message().getCall());
+      if (is_unread_) begin(message().getCall());
       encode(begin_outcomes(into, question_), result, operations_, link_.limits->reply_bytes);
     });
     KJ_IF_MAYBE (error, failed)
@@ -147,7 +145,7 @@ private:
   message_copy message_;
   std::uint32_t question_ = 0;
   operation_list operations_;
-  std::vector<api::Operation::Which> asked_;  ///< of a plain one
+  bool is_unread_ = false;  ///< by Cap'n Proto's readers: there are no `operations_` yet
 };
 
 direct_calls::direct_calls(std::shared_ptr<link_context> link,
@@ -173,11 +171,9 @@ bool direct_calls::take_plain(message_words message) {
                             : nullptr;
   const bool taken = session && open_.insert(plain_.question);
   if (taken) {
-    next_call().begin(message, plain_);
-    session->run(std::move(plain_.operations), std::move(idle_));
+    next_call().begin(message, plain_.question);
+    session->run(plain_.operations, std::move(idle_));
   }
-  plain_.asked.clear();
-  plain_.operations.clear();
   if (plain_.operations.capacity() > most_idle_outcomes) plain_ = {};
   return taken;
 }

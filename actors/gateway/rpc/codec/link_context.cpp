@@ -31,7 +31,7 @@ std::shared_ptr<recipe_release> link_context::new_release() {
 }
 
 void link_context::answer(std::unique_ptr<batch> one) {
-  outstanding_operations -= one->result.outcomes.size();
+  outstanding_operations -= one->result.operations();
   if (board && waiting.empty() && has_room()) return answer_now(std::move(one));
   waiting_bytes += one->result.bytes;
   waiting.push(std::move(one));

@@ -1,5 +1,6 @@
 #include "actors/gateway/rpc/codec/message_queue.hpp"
 
+#include <algorithm>
 #include <cstdint>
 
 namespace troupe::rpc::codec {
@@ -61,6 +62,15 @@ message_words message_queue::pop() {
 void message_queue::find_next() {
   next_bytes_ = 0;
   if (rest_.size() < word_bytes) return;
+  // Nearly all have one segment, and come whole.
+  const auto size = (std::uint64_t{number_at(rest_, sizeof(std::uint32_t))} + 1) * word_bytes;
+  if (number_at(rest_, 0) == 0 && size <= std::min(rest_.size(), most_bytes_))
+    next_bytes_ = size;
+  else
+    find_unusual();
+}
+
+void message_queue::find_unusual() {
   const std::uint64_t segments = std::uint64_t{number_at(rest_, 0)} + 1;
   if (segments > most_segments) {
     problem_ = "no Cap'n Proto message: " + std::to_string(segments) + " segments";

@@ -34,6 +34,7 @@ public:
 
 private:
   void find_next();
+  [[gnu::cold]] void find_unusual();
   void copy_rest();
 
   const std::size_t most_bytes_;

@@ -3,13 +3,11 @@
 #include <algorithm>
 #include <bit>
 #include <cstring>
-#include <string>
 #include <string_view>
-#include <utility>
-#include <variant>
 
 #include <capnp/rpc.capnp.h>
 #include <capnp/serialize.h>
+#include <coordination.capnp.h>
 #include <kj/debug.h>
 
 #include "actors/gateway/rpc/codec/usual_message.hpp"
@@ -20,46 +18,39 @@ namespace {
 static_assert(std::endian::native == std::endian::little, "numbers are written as they are");
 
 using op = api::Operation;
+using kind = plain_operation::kind;
 using capnp::rpc::Message;
 
 constexpr std::size_t word_bytes = sizeof(capnp::word);
 
-/// Made where it stays until it is handed over: moving an operation asks each time what it is.
-template <class Any, class Op>
-operation made(Op what, std::uint64_t request_id) {
-  return {decltype(operation::what){std::in_place_type<Any>, std::move(what)}, {}, request_id};
-}
-
 /// False if it is not a plain one. `left` bytes may still be read: paths and data that are the same
 /// bytes many times must not make much out of little.
 bool read_operation(usual_message& message, usual_message::place from, std::size_t& left,
-                    plain_call& into) {
+                    plain_operation& into) {
   const auto numbers = message.numbers<op>(from);
   const auto which = numbers.which();
   const auto about = message.structure(from, 0);
-  const auto path = message.text(about, 0);
-  const auto data = which == op::SET_DATA ? message.data(about, 1) : std::string_view{};
-  const auto size = path.size() + data.size();
-  if (!message.usual() || size > left || !numbers.getFreshness().isLocal()) return false;
-  left -= size;
-  const auto id = numbers.getRequestId();
-  auto& all = into.operations;
+  into.path = message.text(about, 0);
   if (which == op::SET_DATA) {
-    const auto version = message.numbers<api::SetData>(about).getVersion();
-    all.push_back(made<write_op>(set_data_op{std::string{path}, blob{data}, version}, id));
+    into.what = kind::set_data;
+    into.data = message.data(about, 1);
+    into.version = message.numbers<api::SetData>(about).getVersion();
+    into.request_id = numbers.getRequestId();
   } else {
     if (which != op::GET && which != op::EXISTS) return false;
     if (message.numbers<api::WatchablePath>(about).getWatch()) return false;
-    all.push_back(which == op::GET ? made<read_op>(get_data_op{std::string{path}, false}, id)
-                                   : made<read_op>(exists_op{std::string{path}, false}, id));
+    into.what = which == op::GET ? kind::get : kind::exists;
   }
-  into.asked.push_back(which);
+  const auto size = into.path.size() + into.data.size();
+  if (!message.usual() || size > left || !numbers.getFreshness().isLocal()) return false;
+  left -= size;
   return true;
 }
 
 }  // namespace
 
-bool read_plain(message_words words, const link_limits& limits, plain_call& into) {
+/// In one piece, so that what `message` knows stays in registers.
+[[gnu::flatten]] bool read_plain(message_words words, const link_limits& limits, plain_call& into) {
   usual_message message{words};
   const auto root = message.root();
   if (!message.numbers<Message>(root).isCall()) return false;
@@ -75,11 +66,11 @@ bool read_plain(message_words words, const link_limits& limits, plain_call& into
   if (!message.usual() || all.count == 0 || all.count > limits.batch_operations) return false;
   into.question = numbers.getQuestionId();
   into.target = target.getImportedCap();
-  into.operations.reserve(all.count);
+  into.operations.clear();
   // No more than one znode may have, which is enough for most.
   auto left = std::min(message.bytes(), limits.data_bytes);
   for (std::uint32_t i = 0; i < all.count; ++i)
-    if (!read_operation(message, all[i], left, into)) return false;
+    if (!read_operation(message, all[i], left, into.operations.emplace_back())) return false;
   return true;
 }
 
@@ -125,8 +116,8 @@ constexpr std::size_t head_size = sizeof(head_words) / word_bytes;
 std::uint64_t pointer_to_struct(std::size_t distance, std::size_t data, std::size_t pointers) {
   return distance << 2 | data << 32 | pointers << 48;
 }
-std::uint64_t pointer_to_list(std::size_t distance, std::uint64_t kind, std::size_t count) {
-  return 1 | distance << 2 | kind << 32 | count << 35;
+std::uint64_t pointer_to_list(std::size_t distance, std::uint64_t of, std::size_t count) {
+  return 1 | distance << 2 | of << 32 | count << 35;
 }
 constexpr std::uint64_t of_bytes = 2, of_structs = 7;
 
@@ -151,46 +142,31 @@ const head_words& usual_head() {
   return usual;
 }
 
-/// Null if the operation failed, or its outcome has none.
-const stat* stat_of(const outcome& one) {
-  if (const auto* read = std::get_if<read_result>(&one.what))
-    return read->error == error_code::ok ? &read->stat : nullptr;
-  const auto* writes = std::get_if<std::vector<write_result>>(&one.what);
-  const bool done = writes && writes->size() == 1 && writes->front().error == error_code::ok;
-  return done ? &writes->front().stat : nullptr;
-}
-
 }  // namespace
 
-std::size_t plain_answer_bytes(const finished_batch& done, const std::vector<op::Which>& asked) {
-  if (asked.empty() || asked.size() != done.outcomes.size()) return 0;
-  auto words = head_size + asked.size() * (outcome_size + stat_size);
-  for (std::size_t i = 0; i < asked.size(); ++i) {
-    const auto& one = done.outcomes[i];
-    if (!stat_of(one)) return 0;
-    if (asked[i] == op::GET)
-      words += node_size + words_of(std::get<read_result>(one.what).data.view());
-  }
+std::size_t plain_answer_bytes(const finished_batch& done) {
+  auto words = head_size + done.plain.size() * (outcome_size + stat_size);
+  for (const auto& one : done.plain)
+    if (one.of == kind::get) words += node_size + words_of(one.data.view());
   return words * word_bytes;
 }
 
-void write_plain_answer(char* to, std::uint32_t question, const finished_batch& done,
-                        const std::vector<op::Which>& asked) {
+void write_plain_answer(char* to, std::uint32_t question, const finished_batch& done) {
+  const auto count = done.plain.size();
   const auto put = [to](std::size_t at, const auto& value) {
     std::memcpy(to + at * word_bytes, &value, sizeof value);
   };
-  auto place = head_size;                               // of the next outcome
-  auto next = head_size + asked.size() * outcome_size;  // what outcomes point to is behind them
-  for (std::size_t i = 0; i < asked.size(); ++i, place += outcome_size) {
-    const auto& one = done.outcomes[i];
+  auto place = head_size;                        // of the next outcome
+  auto next = head_size + count * outcome_size;  // what outcomes point to is behind them
+  for (std::size_t i = 0; i < count; ++i, place += outcome_size) {
+    const auto& one = done.plain[i];
     const auto distance = next - (place + outcome_size);
-    if (asked[i] == op::GET) {
-      const auto& data = std::get<read_result>(one.what).data;
-      const auto bytes = data.view();
+    if (one.of == kind::get) {
+      const auto bytes = one.data.view();
       const auto words = words_of(bytes);
       put(place, outcome_words{one.at.value, api::Outcome::NODE,
                                pointer_to_struct(distance, 0, node_size)});
-      put(next, node_words{data.is_null() ? 0 : pointer_to_list(1, of_bytes, bytes.size()),
+      put(next, node_words{one.data.is_null() ? 0 : pointer_to_list(1, of_bytes, bytes.size()),
                            pointer_to_struct(words, stat_size, 0)});
       next += node_size;
       bytes.copy(to + next * word_bytes, bytes.size());
@@ -199,7 +175,7 @@ void write_plain_answer(char* to, std::uint32_t question, const finished_batch& 
       put(place, outcome_words{one.at.value, api::Outcome::STAT,
                                pointer_to_struct(distance, stat_size, 0)});
     }
-    put(next, stat_words{*stat_of(one)});
+    put(next, stat_words{one.stat});
     next += stat_size;
   }
   auto head = usual_head();
@@ -207,8 +183,8 @@ void write_plain_answer(char* to, std::uint32_t question, const finished_batch& 
   head.answer_id = question;
   head.zxid = done.at.value;
   head.events = done.events;
-  head.each = pointer_to_list(0, of_structs, asked.size() * outcome_size);
-  head.tag = pointer_to_struct(asked.size(), outcome_size - 1, 1);
+  head.each = pointer_to_list(0, of_structs, count * outcome_size);
+  head.tag = pointer_to_struct(count, outcome_size - 1, 1);
   put(0, head);
 }
 

@@ -84,7 +84,7 @@ kj::Promise<rpc_link::read_result> rpc_link::tryReadMessage(kj::ArrayPtr<kj::Aut
   return kj::mv(promise.promise);
 }
 
-bool rpc_link::takes_calls() const noexcept {
+inline bool rpc_link::takes_calls() const noexcept {
   return why_.empty() && !paused_ && !draining_ && board_.serving();
 }
 
@@ -186,14 +186,13 @@ bool rpc_link::over_limits(unsigned shift) const noexcept {
          reached(context_->unsent_bytes, limits_.unsent_bytes) || !context_->waiting.empty();
 }
 
-bool rpc_link::takes_input() const noexcept {
+inline bool rpc_link::takes_input() const noexcept {
   if (input_ended_ || !socket_->may_read()) return false;
   if (!why_.empty()) return drained_bytes_ <= most_drained_bytes;
   return takes_calls() && input_.empty();
 }
 
 void rpc_link::read() {
-  if (!takes_input()) return;
   const auto buffer = owner_.read_buffer();
   if (buffer.empty()) return changed();
   const auto got = socket_->read(buffer);
@@ -216,7 +215,9 @@ void rpc_link::read() {
   }
 }
 
-void rpc_link::readable() { read(); }
+void rpc_link::readable() {
+  if (takes_input()) read();
+}
 
 // ------------------------------------------------------------------ output
 
@@ -309,30 +310,32 @@ void rpc_link::writable() {
 void rpc_link::advance() {
   context_->promised_bytes = 0;
   if (done_) return;
-  context_->answer_waiting();
-  if (context_->event_bytes > limits_.unsent_event_bytes && why_.empty()) {
-    end("does not take its events: more than max_unsent_event_bytes (" +
-            std::to_string(limits_.unsent_event_bytes) + ") wait for it",
-        true);
-  }
-  // The client comes back, and asks for its leases again by the calls that gave them.
-  if (context_->leases > 0 && context_->lease_era != context_->recipes->era() && why_.empty())
-    end("the recipe that its leases are of has begun anew, at another leader perhaps", false);
-  if (context_->dropped.lost() && why_.empty())
-    end("what it dropped may not be given back, because another server leads now; the client has "
-        "to make the calls again that gave it, and drop their answers",
-        false);
-  if (draining_ && context_->outstanding_operations == 0 && context_->waiting.empty() &&
-      why_.empty()) {
-    end("the server stops", false);
-  }
+  if (!context_->waiting.empty()) context_->answer_waiting();
+  if (why_.empty()) end_if_due();
   if (paused_ && !over_limits(1)) paused_ = false;
   hand_over();
   input_.keep_rest();
   if (output_ended_ && output_.empty()) finish_sending();
   const bool ended = own_side_ended_ && (input_ended_ || drained_bytes_ > most_drained_bytes);
   if (ended) done_ = true;
-  if (!done_) read();
+  if (!done_ && takes_input()) read();
+}
+
+void rpc_link::end_if_due() {
+  if (context_->event_bytes > limits_.unsent_event_bytes) {
+    end("does not take its events: more than max_unsent_event_bytes (" +
+            std::to_string(limits_.unsent_event_bytes) + ") wait for it",
+        true);
+  } else if (context_->leases > 0 && context_->lease_era != context_->recipes->era()) {
+    // The client comes back, and asks for its leases again by the calls that gave them.
+    end("the recipe that its leases are of has begun anew, at another leader perhaps", false);
+  } else if (context_->dropped.lost()) {
+    end("what it dropped may not be given back, because another server leads now; the client has "
+        "to make the calls again that gave it, and drop their answers",
+        false);
+  } else if (draining_ && context_->outstanding_operations == 0 && context_->waiting.empty()) {
+    end("the server stops", false);
+  }
 }
 
 void rpc_link::end(std::string why, bool warn) {

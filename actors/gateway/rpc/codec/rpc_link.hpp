@@ -62,6 +62,7 @@ private:
   void read();
   void append(kj::ArrayPtr<const kj::ArrayPtr<const capnp::word>> segments);
   char* room(std::size_t bytes);
+  void end_if_due();
   void hand_over();
   kj::Own<capnp::MessageReader> take_message();
   kj::Own<capnp::MessageReader> take(message_words message);

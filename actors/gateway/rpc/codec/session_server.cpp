@@ -56,6 +56,13 @@ void session_server::run(std::vector<operation>&& operations,
   board.submit(number_, std::move(operations), std::move(to));
 }
 
+void session_server::run(std::span<const plain_operation> operations,
+                         std::unique_ptr<link_context::batch> to) {
+  auto& board = link_->live();
+  link_->outstanding_operations += operations.size();
+  board.submit(number_, operations, std::move(to));
+}
+
 kj::Promise<finished_batch> session_server::run(std::vector<operation> operations) {
   auto promise = kj::newPromiseAndFulfiller<finished_batch>();
   run(std::move(operations), std::make_unique<promised_batch>(*link_, kj::mv(promise.fulfiller)));

@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <memory>
 #include <optional>
+#include <span>
 
 #include <coordination.capnp.h>
 
@@ -35,6 +36,7 @@ public:
 
   /// Does what was not called through the RPC system. The list stays with the caller.
   void run(std::vector<operation>&& operations, std::unique_ptr<link_context::batch> to);
+  void run(std::span<const plain_operation> operations, std::unique_ptr<link_context::batch> to);
   [[nodiscard]] bool has_watcher() const noexcept { return has_watcher_; }
   /// What the RPC system calls this capability, and so the client in its calls. The first counts.
   void exported_as(std::uint32_t number);

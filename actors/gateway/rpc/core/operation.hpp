@@ -4,6 +4,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <string>
+#include <string_view>
 #include <variant>
 #include <vector>
 
@@ -59,6 +60,26 @@ struct operation {
   std::uint64_t request_id = 0;  ///< of a write, for retries
 };
 
+/// What most operations are: reads without a watch of what is applied here, and new data. Those
+/// and their outcomes have forms of their own, because to make, move and destroy the general ones
+/// takes longer than to read a znode.
+struct plain_operation {
+  enum class kind : std::uint8_t { get, exists, set_data };
+  kind what = kind::get;
+  std::int32_t version = 0;  ///< of `set_data`, as are the next two
+  std::uint64_t request_id = 0;
+  std::string_view data;
+  std::string_view path;  ///< both stay with whoever asks
+};
+
+/// Of a plain operation that succeeded.
+struct plain_outcome {
+  plain_operation::kind of = plain_operation::kind::get;
+  zxid at;
+  troupe::stat stat;
+  blob data;  ///< of `get`
+};
+
 /// A page of children.
 struct name_page {
   std::vector<std::string> names;
@@ -79,8 +100,15 @@ struct finished_batch {
   zxid at;                   ///< the newest of all
   std::uint64_t events = 0;  ///< told to the session's watcher before
   std::vector<outcome> outcomes;
+  /// In their place, if all operations are plain and none has failed.
+  std::vector<plain_outcome> plain;
   std::size_t bytes = 0;  ///< of all outcomes, see `size_of`
+
+  [[nodiscard]] std::size_t operations() const noexcept { return outcomes.size() + plain.size(); }
 };
+
+/// Puts `outcomes` in the place of `plain` ones, if the batch has those.
+void generalise(finished_batch& batch);
 
 /// A watch that fired.
 struct event {

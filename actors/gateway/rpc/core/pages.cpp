@@ -78,4 +78,9 @@ std::size_t size_of(const outcome& one) {
   return entry_bytes;
 }
 
+std::size_t size_of(const plain_outcome& one) {
+  const bool written = one.of == plain_operation::kind::set_data;
+  return written ? 2 * entry_bytes : entry_bytes + one.data.size();
+}
+
 }  // namespace troupe::rpc

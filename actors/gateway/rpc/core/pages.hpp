@@ -20,5 +20,6 @@ void shorten(name_page& page, std::size_t most_bytes);
 
 /// Bytes that this takes in a reply, about.
 std::size_t size_of(const outcome& one);
+std::size_t size_of(const plain_outcome& one);
 
 }  // namespace troupe::rpc
