@@ -18,6 +18,7 @@ from runner.workloads import COMPARABLE, ENSEMBLE, PAIRED, disk_folder
 
 RESULTS = ROOT / "build" / "bench"
 SINGLE = {**ALONE, **NATIVE, **CATCHING_UP}
+MOST_STOLEN = 0.02
 
 
 def say(text):
@@ -70,6 +71,20 @@ def machine():
               if line.startswith("model name")]
     return {"processor": models[0] if models else platform.machine(),
             "processors": os.cpu_count(), "kernel": platform.release()}
+
+
+def processor_ticks():
+    """Of all processors since the machine's start: all, and those that its host took for others."""
+    ticks = [int(one) for one in pathlib.Path("/proc/stat").read_text().split()[1:9]]
+    return sum(ticks), ticks[7]
+
+
+def warn_if_disturbed(before):
+    """A virtual machine cannot be made idle from within."""
+    passed, stolen = (now - then for now, then in zip(processor_ticks(), before))
+    if stolen > MOST_STOLEN * passed:
+        say(f"bench: the host of this virtual machine took {stolen / passed:.0%} of its processors' "
+            "time, which changes ratios too; measure again later")
 
 
 def keep(folder, result):
@@ -150,6 +165,7 @@ def main():
     kinds = list(dict.fromkeys([*(wishes.only or ["troupe", "zookeeper"]), *bare]))
     timing = paired.Timing(wishes.quick, wishes.rounds)
     folder = disk_folder(wishes.data)
+    ticks = processor_ticks()
     try:
         comparable = list(run_paired([n for n in names if n in COMPARABLE], kinds, timing, folder,
                                      results)) if any(n in COMPARABLE for n in names) else []
@@ -157,6 +173,7 @@ def main():
     finally:
         shutil.rmtree(folder, ignore_errors=True)
     show(comparable, single, False)
+    warn_if_disturbed(ticks)
     if not all_hold(comparable, single):
         say("bench: not everything that must hold does; see FAILS above")
         return 1

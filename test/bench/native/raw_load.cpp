@@ -77,7 +77,7 @@ std::string call_bytes(std::uint32_t question, std::uint32_t session, bool creat
       call.initParams().getContent().initAs<api::Session::SubmitParams>().initOperations(batch);
   for (auto one : operations) {
     if (create) {
-      auto made = one.initCreate();
+      auto made = one.initCreateWithParents().initNode();
       made.setPath(path.c_str());
       made.initData(data_bytes);
     } else if (writes) {
@@ -200,7 +200,8 @@ raw_result raw_load(std::uint16_t port, bool writes, unsigned connections, unsig
   raw_result result;
   for (unsigned i = 0; i < connections; ++i) {
     auto one = std::make_unique<connection>();
-    const auto path = "/raw-" + std::to_string(i);
+    // As deep and as long as those of that load.
+    const auto path = "/bench-of-native-protocol/k" + std::to_string(10'000'000 + i);
     begin(*one, port, writes, path, calls, batch);
     one->output = first_time(one->output);
     send_all(*one);

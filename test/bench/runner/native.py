@@ -13,7 +13,7 @@ from .workloads import run_load
 
 # Connections, and operations outstanding on each: what is there at the same time is one call of the
 # native protocol, as clients of Troupe's library send it.
-SHAPES = ((1, 1), (64, 1), (64, 16))
+SHAPES = ((1, 1), (1, 16), (64, 1), (64, 16))
 
 
 def native_load(program, arguments, deadline_s=60.0):
