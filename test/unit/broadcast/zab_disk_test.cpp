@@ -148,7 +148,7 @@ TEST_CASE("zab: a leader that gives up withdraws from the election if its disk h
   SECTION("until that has everything") {
     it.core.at(monotonic_time{4s});
     it.core.tick();
-    REQUIRE(it.does() == "alarm, look");
+    REQUIRE(it.does() == "look");
     CHECK_FALSE(it.wanted<effect::look>()->eligible);
     it.core.tick();
     CHECK(it.does().empty());

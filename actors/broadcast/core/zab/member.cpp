@@ -74,7 +74,8 @@ void member::end_role() {
   }
   role_.emplace<looking>();
   elect_after_.reset();
-  role_ended_ = now_;
+  // Who has served has mostly left its disk something to do.
+  withdraw_at_ = served ? now_ + fixed_.ping_interval : now_;
   if (served) stands_ = led;
   if (led) out_.emplace_back(effect::stop_leading{});
   if (served) out_.emplace_back(effect::serving{false, false});
@@ -134,12 +135,12 @@ void member::tell_election() {
 /// or saying that it leads, and others would come to it again and again.
 void member::stand_down_if_held_up() {
   if (!stands_ || !std::holds_alternative<looking>(role_) || at_rest()) return;
-  if (has_space_) {
-    if (now_ - role_ended_ < fixed_.ping_interval) return;  // it may only be at work
-    out_.emplace_back(effect::alarm{
-        "disk_lags", "this server still waits for its disk; until that is done, it neither leads "
-                     "nor follows"});
-  }
+  if (has_space_ && now_ < withdraw_at_) return;
+  shared_.note(
+      "withdrawn",
+      has_space_
+          ? "this server waits for its disk; until that is done, it neither leads nor follows"
+          : "there is no space for its log");
   tell_election();
 }
 

@@ -139,8 +139,8 @@ private:
   std::optional<server_id> for_good_;   ///< is elected, and nobody else ever will be
   std::size_t writes_ = 0;              ///< of epochs, and cuts, that are not durable yet
   bool has_space_ = true;
-  bool stands_ = false;  ///< the election offers this server, or says that it leads
-  monotonic_time role_ended_;
+  bool stands_ = false;         ///< the election offers this server, or says that it leads
+  monotonic_time withdraw_at_;  ///< if the disk still holds this server up then
   /// Of a role that began without an election: when that is asked after all, unless it serves.
   std::optional<monotonic_time> elect_after_;
   zxid due_;                  ///< was committed at `due_since_`, and is to become durable here
