@@ -47,7 +47,7 @@ constexpr std::size_t most_of_a_batch = 4096;
 /// Nothing else can stop a decision that hangs, and as long as it does, this server is a leader
 /// that answers nobody. It is made again at the next one; here it is not, from now on.
 void end_process(sdk::disk& disk, const std::string& decision) {
-  const auto failed = hung_decisions::note(disk, decision);
+  const auto failed = sdk::hung_decisions::note(disk, decision);
   log::error("decision_hangs",
              {{"decision", decision},
               {"refused_from_now_on", failed ? "no: " + failed->message : "yes"},
@@ -65,10 +65,11 @@ tree_actor::tree_actor(caf::actor_config& config, sdk::reactor_unit& home,
       storage_(context.wire<storage::actor>("storage")), clock_(context.ports.clock),
       timers_(context.ports.timers), reap_interval_(context.options.duration("reap_interval")),
       reap_limit_(reap_limit(context.options)), tree_(options_of(context.options)),
-      hung_(context.ports.disk), watchdog_(context.options.duration("decision_watchdog"),
-                                           [&disk = context.ports.disk](const std::string& title) {
-                                             end_process(disk, title);
-                                           }),
+      hung_(context.ports.disk),
+      watchdog_(context.options.duration("decision_watchdog"),
+                [&disk = context.ports.disk](const auto& name, const auto& asked_by) {
+                  end_process(disk, sdk::title_of(name, asked_by));
+                }),
       all_metrics_(context.metrics), metrics_(*all_metrics_) {}
 
 caf::behavior tree_actor::make_behavior() {
@@ -202,7 +203,7 @@ std::variant<txn, verdict> tree_actor::prepare_one(role::tree::request& asked, w
   if (decide && decide->what)
     if (auto refusal = hung_.refusal_of(*decide->what)) decide->what = std::move(refusal);
   const auto keep = decide ? decide->what : nullptr;
-  std::optional<decision_watchdog::watched> watched;
+  std::optional<sdk::watchdog::watched> watched;
   if (keep) watched.emplace(watchdog_, keep->name(), keep->asked_by());
   return tree_.preparing().prepare({asked.origin, asked.session, std::move(asked.who),
                                     asked.request_id, std::move(asked.op), asked.since},

@@ -13,15 +13,15 @@
 #include <troupe/roles/storage.hpp>
 #include <troupe/roles/tree.hpp>
 #include <troupe/sdk/component_context.hpp>
+#include <troupe/sdk/hung_decisions.hpp>
 #include <troupe/sdk/log_budget.hpp>
+#include <troupe/sdk/watchdog.hpp>
 
 #include "actors/tree/codec/snapshot_codec.hpp"
 #include "actors/tree/codec/snapshot_stream.hpp"
 #include "actors/tree/core/snapshots/snapshot_loader.hpp"
 #include "actors/tree/core/tree.hpp"
 #include "actors/tree/courtesy.hpp"
-#include "actors/tree/decision_watchdog.hpp"
-#include "actors/tree/hung_decisions.hpp"
 #include "actors/tree/lane_outputs.hpp"
 #include "actors/tree/tree_metrics.hpp"
 
@@ -98,8 +98,8 @@ private:
   courtesy courtesy_{clock_};
 
   tree tree_;
-  const hung_decisions hung_;
-  decision_watchdog watchdog_;
+  const sdk::hung_decisions hung_;
+  sdk::watchdog watchdog_;
   sdk::log_budget complaints_{20, std::chrono::seconds{1}};
   role::tree::sequencer sequencer_;
   role::tree::session_listener sessions_;

@@ -49,7 +49,9 @@ recipe_actor::recipe_actor(caf::actor_config& config, reactor_unit& home,
       coordinator_(context.wire<coordinator::actor>("coordinator")),
       broadcast_(context.wire<role::broadcast::actor>("broadcast")),
       host_(context.wire<role::recipe::host>("host")), counters_(*context.metrics, mount_),
-      throttled_lines_(5, 1s) {}
+      throttled_lines_(5, 1s), hung_(context.ports.disk),
+      watchdog_(context.options.duration("watchdog"),
+                [this](const auto& what, const auto& asked_by) { end_process(what, asked_by); }) {}
 
 caf::behavior recipe_actor::make_behavior() {
   using namespace role;
@@ -226,7 +228,7 @@ void recipe_actor::report_status(std::uint64_t token) {
   if (methods_.contains({role::recipe::page_interface, 0})) facts.emplace_back("page", mount_);
   counters_.calls_open.set(calls_.size() + early_.size());
   counters_.decisions_open.set(deciding_.size());
-  add_facts(facts);
+  guarded("add_facts", [&] { add_facts(facts); });
   supervisor_.send(role::component::status_report{token, number_, std::move(facts)});
 }
 

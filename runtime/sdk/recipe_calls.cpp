@@ -1,8 +1,11 @@
-// Calls of a recipe's methods, and what becomes of what the recipe's own code throws.
+// Calls of a recipe's methods, and what becomes of what the recipe's own code throws,
+// or where it hangs.
 #include <algorithm>
 #include <cstddef>
+#include <cstdlib>
 #include <exception>
 #include <functional>
+#include <stdexcept>
 #include <string_view>
 #include <utility>
 
@@ -57,11 +60,35 @@ private:
 
 void recipe_actor::guarded(std::string_view what, const std::function<void()>& body) {
   try {
+    const watchdog::watched running{watchdog_, what, asked_by_};
     body();
   } catch (...) {
     fail("the recipe at " + mount_ + " threw in " + std::string{what} + ": " +
          text_of(std::current_exception()));
   }
+}
+
+std::string recipe_actor::title_of_call(const call_identity& which) const {
+  return title_of(context_.name + " at " + mount_, which);
+}
+
+/// Nothing else can stop it, and as long as it hangs, this server answers nobody.
+void recipe_actor::end_process(const std::string& what, const call_identity& asked_by) const {
+  std::string refused = "no: it was for no call";
+  if (asked_by.session) {
+    const auto failed = hung_decisions::note(context_.ports.disk, title_of_call(asked_by));
+    refused = failed ? "no: " + failed->message : "yes";
+  }
+  log::error("recipe_hangs",
+             {{"plugin", context_.plugin},
+              {"component", context_.name},
+              {"mount", mount_},
+              {"in", title_of(what, asked_by)},
+              {"refused_from_now_on", refused},
+              {"effect", "the process ends, so that another server leads"},
+              {"do", "repair or remove the plugin; if it was only slow, raise the option watchdog "
+                     "of this component"}});
+  std::abort();
 }
 
 void recipe_actor::serve(recipe_method what, handler how) {
@@ -139,6 +166,9 @@ void recipe_actor::run(const role::recipe::call& message) {
   called.calls.add();
   asked_by_ = identity_of(message);
   try {
+    if (!hung_.empty() && hung_.contains(title_of_call(asked_by_)))
+      throw std::runtime_error{"it hung for this call before, and ended the server"};
+    const watchdog::watched running{watchdog_, called.name, asked_by_};
     called.how({number, message.capability, message.session, message.who, message.params});
   } catch (const bad_call& wrong) {
     refuse(number, error_code::bad_arguments, called.name + ": " + wrong.what());

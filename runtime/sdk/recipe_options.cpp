@@ -1,10 +1,13 @@
 // What every recipe needs, and can be told by the deployment file.
+#include <chrono>
+
 #include <troupe/base/znode_path.hpp>
 #include <troupe/sdk/recipe.hpp>
 
 namespace troupe::sdk {
 
 namespace coordinator = role::coordinator;
+using namespace std::chrono_literals;
 
 std::vector<need> recipe_needs() {
   return {{"coordinator", {coordinator::name, coordinator::version}},
@@ -31,7 +34,13 @@ std::vector<option_spec> recipe_options() {
                                                 "which new ones are answered `throttled`.")
               .by_default(50'000)
               .between(1, 10'000'000)
-              .counted_in("decisions")};
+              .counted_in("decisions"),
+          option_spec::duration(
+              "watchdog", "A handler or timer of the recipe that takes longer is named in the "
+                          "log, and the process ends, so that another server leads; 0s: "
+                          "nobody watches.")
+              .by_default(10s)
+              .between(0s, 1h)};
 }
 
 std::vector<option_problem> check_recipe_options(const option_values& options) {

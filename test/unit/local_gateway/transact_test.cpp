@@ -1,9 +1,8 @@
-#include <sys/wait.h>
 #include <unistd.h>
 
-#include <csignal>
 #include <memory>
 
+#include "test/support/child_process.hpp"
 #include "test/unit/local_gateway/local_world.hpp"
 #include "test/unit/tree/decisions.hpp"
 
@@ -126,14 +125,7 @@ TEST_CASE("transact: a mount is guarded until its client takes that back", "[loc
 }
 
 TEST_CASE("transact: a decision that hangs is named, and ends its process", "[local_gateway]") {
-  int ends[2];
-  REQUIRE(pipe(ends) == 0);
-  const auto child = fork();
-  REQUIRE(child >= 0);
-  if (child == 0) {
-    (void)dup2(ends[1], STDERR_FILENO);
-    (void)dup2(ends[1], STDOUT_FILENO);
-    (void)std::signal(SIGABRT, SIG_DFL);  // the test's own handler would report it
+  const auto child = troupe::test::in_child([] {
     script one;
     one.then = [&](const std::string& word) {
       if (word == "attached") one.transact(1, std::make_shared<hanging_decision>());
@@ -141,22 +133,12 @@ TEST_CASE("transact: a decision that hangs is named, and ends its process", "[lo
     local_world all{{&one}, "", "storage.memory", {"tree.decision_watchdog=20ms"}};
     sdk::log::set_level(sdk::log::level::error);
     (void)all.until(one, "never");
-    _exit(0);
-  }
-  close(ends[1]);
-  std::string said;
-  char piece[4096];
-  for (ssize_t size = 0; (size = read(ends[0], piece, sizeof piece)) > 0;)
-    said.append(piece, static_cast<std::size_t>(size));
-  close(ends[0]);
-  int status = 0;
-  REQUIRE(waitpid(child, &status, 0) == child);
-  CHECK(WIFSIGNALED(status));
-  CHECK(WTERMSIG(status) == SIGABRT);
-  INFO(said);
-  CHECK(said.find("decision_hangs") != std::string::npos);
-  CHECK(said.find("test decision (session 0x7, request 5)") != std::string::npos);
-  CHECK(said.find("refused_from_now_on=yes") != std::string::npos);
+  });
+  INFO(child.said);
+  CHECK(child.aborted);
+  CHECK(child.says("decision_hangs"));
+  CHECK(child.says("test decision (session 0x7, request 5)"));
+  CHECK(child.says("refused_from_now_on=yes"));
 }
 
 }  // namespace troupe::local::test

@@ -1,7 +1,9 @@
 /// Recipes that misbehave harm their own calls only, and every mistake is told.
 #include <stdexcept>
 
-#include "actors/tree/hung_decisions.hpp"
+#include <troupe/sdk/hung_decisions.hpp>
+
+#include "test/support/child_process.hpp"
 #include "test/unit/testing/scripted_recipe.hpp"
 
 using namespace troupe;
@@ -39,6 +41,22 @@ create_op open_node(const std::string& path, std::string_view data = {}) {
 void goes_on(scripted_world& w) {
   CHECK(w.ask(grows).results.view() == "/odd/n0000000000");
   CHECK(w.ensemble.host().times_mounted(1, "/odd") == 1);
+}
+
+[[noreturn]] void hang_for_ever() {
+  for (;;)
+    pause();
+}
+
+/// What the server says when the recipe is called, once and again.
+child_outcome log_of(const recipe_script& script, const std::string& options = {}) {
+  return in_child([&] {
+    scripted_world w{script, 1, options};
+    sdk::log::set_level(sdk::log::level::warning);
+    w.begin(odd);
+    w.begin(odd);
+    w.ensemble.run_for(1s);
+  });
 }
 
 }  // namespace
@@ -279,8 +297,8 @@ TEST_CASE("bad recipe: a call whose decision hangs ends each server at most once
     }
     // What the watchdog does before it ends the process.
     const auto same = std::hash<std::string_view>{}({});
-    CHECK_FALSE(tree::hung_decisions::note(w.ensemble.server(leader).disk(),
-                                           tree::title_of("odd at /odd: hang", {{1}, same})));
+    CHECK_FALSE(sdk::hung_decisions::note(w.ensemble.server(leader).disk(),
+                                          sdk::title_of("odd at /odd: hang", {{1}, same})));
     w.ensemble.crash(leader);
     REQUIRE(w.ensemble.heal());
     ++ended;
@@ -290,4 +308,51 @@ TEST_CASE("bad recipe: a call whose decision hangs ends each server at most once
   hangs = false;
   w.begin(odd, *w.ensemble.leader(), session_id{2});
   CHECK(w.ensemble.run_until([&] { return hangs; }));
+}
+
+TEST_CASE("bad recipe: the log says where it failed, and for whom", "[recipe]") {
+  const auto thrown = log_of(with([](auto&, const auto&) { throw std::runtime_error("oh"); }));
+  CHECK_THAT(thrown.said,
+             Catch::Contains("recipe_call_failed plugin=") &&
+                 Catch::Contains("component=odd mount=/odd call=method1 session=0x1 reason=oh"));
+  const auto decided =
+      log_of(deciding([](auto&, const auto&) -> std::string { throw std::runtime_error("oh"); }));
+  CHECK_THAT(decided.said, Catch::Contains("decision_failed") && Catch::Contains("odd at /odd"));
+  const auto silent = log_of(with([](auto&, const auto&) {}), ", max_calls: 1");
+  CHECK_THAT(silent.said, Catch::Contains("recipe_throttled") &&
+                              Catch::Contains("mount=/odd session=0x1") &&
+                              Catch::Contains("max_calls"));
+}
+
+TEST_CASE("bad recipe: one that hangs outside of a decision is named, and ends its process",
+          "[recipe]") {
+  const auto named = [](const recipe_script& script, const std::string& where,
+                        const char* refused) {
+    const auto child = log_of(script, ", watchdog: 200ms");
+    INFO(child.said);
+    CHECK(child.aborted);
+    CHECK(child.says("recipe_hangs plugin="));
+    CHECK(child.says("component=odd mount=/odd in=" + where));
+    CHECK(child.says(std::string{"refused_from_now_on="} + refused));
+  };
+  named(with([](auto&, const auto&) { hang_for_ever(); }), "\"method1 (session 0x1, ", "yes");
+  named(with([](auto& self, const auto&) { self.kept = self.after(1ms, hang_for_ever); }),
+        "\"a timer (session 0x1, ", "yes");
+  auto listens = deciding([](auto& tree, const auto& mount) { return grow(tree, mount); });
+  listens.on_change = [](const auto&) { hang_for_ever(); };
+  named(listens, "on_change", "\"no");
+}
+
+TEST_CASE("bad recipe: a server that is back refuses the call for which it hung", "[recipe]") {
+  scripted_world w{with([](auto& self, const auto& call) { self.answer(call.number, {}); })};
+  // What the watchdog does before it ends the process.
+  const auto same = std::hash<std::string_view>{}({});
+  CHECK_FALSE(sdk::hung_decisions::note(w.ensemble.server(1).disk(),
+                                        sdk::title_of("odd at /odd", {{1}, same})));
+  w.ensemble.crash(1);
+  REQUIRE(w.ensemble.heal());
+  CHECK(w.ask(odd).why == "method1 failed: it hung for this call before, and ended the server");
+  const auto of_another = w.begin(odd, 1, session_id{2});
+  REQUIRE(w.ensemble.run_until([&] { return w.ensemble.host().find(of_another) != nullptr; }));
+  CHECK(w.ensemble.host().find(of_another)->error == error_code::ok);
 }

@@ -22,7 +22,9 @@
 #include <troupe/roles/recipe.hpp>
 #include <troupe/sdk/component_context.hpp>
 #include <troupe/sdk/component_type.hpp>
+#include <troupe/sdk/hung_decisions.hpp>
 #include <troupe/sdk/log_budget.hpp>
+#include <troupe/sdk/watchdog.hpp>
 
 namespace troupe::sdk {
 
@@ -193,6 +195,10 @@ private:
   void transacted(const role::coordinator::transacted& message);
   void read_done(const role::coordinator::read_done& message);
   void guarded(std::string_view what, const std::function<void()>& body);
+  /// How `hung_decisions` knows a call for which the recipe's own code hung.
+  [[nodiscard]] std::string title_of_call(const call_identity& which) const;
+  /// On the watchdog's thread.
+  [[noreturn]] void end_process(const std::string& what, const call_identity& asked_by) const;
   void report_status(std::uint64_t token);
 
   component_context context_;
@@ -224,6 +230,8 @@ private:
   timer retry_;
   const counters counters_;
   log_budget throttled_lines_;
+  const hung_decisions hung_;
+  watchdog watchdog_;  ///< its thread ends before all that it looks at
 };
 
 /// Needs and options that every recipe has: to be put before a type's own.

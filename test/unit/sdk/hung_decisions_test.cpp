@@ -4,10 +4,10 @@
 
 #include <troupe/testing/sim_disk.hpp>
 
-#include "actors/tree/hung_decisions.hpp"
+#include <troupe/sdk/hung_decisions.hpp>
 
 using namespace troupe;
-using tree::hung_decisions;
+using sdk::hung_decisions;
 
 namespace {
 
@@ -24,11 +24,11 @@ private:
 
 }  // namespace
 
-TEST_CASE("hung decisions: are refused after a crash, for the same call only", "[tree]") {
+TEST_CASE("hung decisions: are refused after a crash, for the same call only", "[sdk]") {
   testing::sim_disk disk{1};
   const small_decision hung{{{7}, 5}};
   CHECK_FALSE(hung_decisions{disk}.refusal_of(hung));
-  CHECK_FALSE(hung_decisions::note(disk, tree::title_of(hung.name(), hung.asked_by())));
+  CHECK_FALSE(hung_decisions::note(disk, sdk::title_of(hung.name(), hung.asked_by())));
   disk.crash();
   const hung_decisions known{disk};
   REQUIRE(known.refusal_of(hung));
@@ -40,11 +40,11 @@ TEST_CASE("hung decisions: are refused after a crash, for the same call only", "
   CHECK_FALSE(hung_decisions{disk}.refusal_of(small_decision{{}}));
 }
 
-TEST_CASE("hung decisions: the newest are kept, and garbage is none", "[tree]") {
+TEST_CASE("hung decisions: the newest are kept, and garbage is none", "[sdk]") {
   testing::sim_disk disk{1};
   disk.put(hung_decisions::file, std::string(100'000, 'x') + "\n");
   for (std::uint64_t i = 0; i < 150; ++i)
-    CHECK_FALSE(hung_decisions::note(disk, tree::title_of("m at /m: do", {{7}, i})));
+    CHECK_FALSE(hung_decisions::note(disk, sdk::title_of("m at /m: do", {{7}, i})));
   const hung_decisions known{disk};
   CHECK_FALSE(known.refusal_of(small_decision{{{7}, 49}}));
   CHECK(known.refusal_of(small_decision{{{7}, 50}}));

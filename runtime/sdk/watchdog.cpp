@@ -1,10 +1,8 @@
-#include "actors/tree/decision_watchdog.hpp"
+#include <troupe/sdk/watchdog.hpp>
 
-#include "actors/tree/hung_decisions.hpp"
+namespace troupe::sdk {
 
-namespace troupe::tree {
-
-decision_watchdog::~decision_watchdog() {
+watchdog::~watchdog() {
   {
     const std::lock_guard lock{mutex_};
     over_ = true;
@@ -13,7 +11,7 @@ decision_watchdog::~decision_watchdog() {
   if (thread_.joinable()) thread_.join();
 }
 
-void decision_watchdog::begin(std::string_view name, const call_identity& asked_by) {
+void watchdog::begin(std::string_view name, const call_identity& asked_by) {
   if (limit_ <= limit_.zero()) return;
   if (!thread_.joinable()) thread_ = std::thread{[this] { work(); }};
   const std::lock_guard lock{mutex_};
@@ -21,17 +19,17 @@ void decision_watchdog::begin(std::string_view name, const call_identity& asked_
   ++number_;
   name_ = name;
   asked_by_ = asked_by;
-  // Waking a thread costs more than most decisions, so one that has work wakes by itself.
+  // Waking a thread costs more than most of what is watched, so one that has work wakes by itself.
   if (idle_) changed_.notify_one();
 }
 
-void decision_watchdog::end() {
+void watchdog::end() {
   if (limit_ <= limit_.zero()) return;
   const std::lock_guard lock{mutex_};
   running_ = false;
 }
 
-void decision_watchdog::work() {
+void watchdog::work() {
   constexpr int looks = 8;
   std::unique_lock lock{mutex_};
   std::uint64_t seen = 0;
@@ -41,19 +39,20 @@ void decision_watchdog::work() {
     seen = number_;
     if (times == looks) {
       running_ = false;
-      const auto title = title_of(name_, asked_by_);
+      const auto name = name_;
+      const auto asked_by = asked_by_;
       lock.unlock();
-      bark_(title);
+      bark_(name, asked_by);
       lock.lock();
       continue;
     }
     changed_.wait_for(lock, limit_ / looks, [this] { return over_; });
     if (over_ || running_ || number_ != seen) continue;
-    // Decisions come in bursts: it sleeps for good only when there was none for a while.
+    // Work comes in bursts: it sleeps for good only when there was none for a while.
     idle_ = true;
     changed_.wait(lock, [this] { return over_ || running_; });
     idle_ = false;
   }
 }
 
-}  // namespace troupe::tree
+}  // namespace troupe::sdk

@@ -1,4 +1,4 @@
-#include "actors/tree/hung_decisions.hpp"
+#include <troupe/sdk/hung_decisions.hpp>
 
 #include <algorithm>
 #include <cstddef>
@@ -8,15 +8,15 @@
 
 #include <troupe/sdk/replace_file.hpp>
 
-namespace troupe::tree {
+namespace troupe::sdk {
 namespace {
 
 constexpr std::size_t most_titles = 100;
 constexpr std::size_t most_bytes = 64 * 1024;
 
-std::vector<std::string> read(sdk::disk& disk) {
+std::vector<std::string> read(disk& disk) {
   std::vector<std::string> titles;
-  auto file = disk.open(hung_decisions::file, sdk::disk::mode::read);
+  auto file = disk.open(hung_decisions::file, disk::mode::read);
   if (!file) return titles;
   std::string text(most_bytes, '\0');
   const auto size = (*file)->read_at(0, std::as_writable_bytes(std::span{text}));
@@ -52,7 +52,7 @@ std::string title_of(std::string_view name, const call_identity& asked_by) {
   return title;
 }
 
-hung_decisions::hung_decisions(sdk::disk& disk) {
+hung_decisions::hung_decisions(disk& disk) {
   for (auto& one : read(disk))
     titles_.insert(std::move(one));
 }
@@ -64,7 +64,7 @@ std::shared_ptr<const decision> hung_decisions::refusal_of(const decision& what)
   return std::make_shared<refused_decision>(std::move(title));
 }
 
-sdk::io_status hung_decisions::note(sdk::disk& disk, const std::string& title) {
+io_status hung_decisions::note(disk& disk, const std::string& title) {
   auto titles = read(disk);
   titles.push_back(title);
   std::string text;
@@ -72,7 +72,7 @@ sdk::io_status hung_decisions::note(sdk::disk& disk, const std::string& title) {
     if (one - titles.rbegin() == most_titles || text.size() + one->size() >= most_bytes) break;
     text.insert(0, *one + "\n");
   }
-  return sdk::replace_file(disk, file, text);
+  return replace_file(disk, file, text);
 }
 
-}  // namespace troupe::tree
+}  // namespace troupe::sdk
