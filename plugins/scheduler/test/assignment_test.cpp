@@ -25,10 +25,15 @@ struct shape {
   std::uint32_t least_slots = 0, most_slots = 4;
 };
 
+/// Each as likely as the others: `inRange` alone comes to its end only in the last few cases.
+std::size_t how_many(std::size_t least, std::size_t most) {
+  return *rc::gen::resize(rc::kNominalSize, rc::gen::inRange(least, most + 1));
+}
+
 problem arbitrary(const shape& form) {
   problem made;
   const std::vector<std::string> labels = {"cold", "gpu"};
-  const auto workers = *rc::gen::inRange<std::size_t>(1, form.most_workers + 1);
+  const auto workers = how_many(1, form.most_workers);
   for (std::size_t i = 0; i < workers; ++i) {
     open_worker worker;
     worker.id = "w" + std::to_string(i);
@@ -39,7 +44,7 @@ problem arbitrary(const shape& form) {
       if (*rc::gen::arbitrary<bool>()) worker.labels.insert(label);
     made.workers.push_back(std::move(worker));
   }
-  const auto tasks = *rc::gen::inRange<std::size_t>(0, form.most_tasks + 1);
+  const auto tasks = how_many(0, form.most_tasks);
   for (std::size_t i = 0; i < tasks; ++i) {
     auto& needs = made.demands.emplace_back();
     if ((form.labels || form.everything) && *rc::gen::arbitrary<bool>()) {
@@ -115,7 +120,7 @@ TEST_CASE("equal weights: as good as trying everything, up to 7 tasks and 4 work
 
 TEST_CASE("equal weights and labels: as good as trying everything", "[assign]") {
   CHECK(rc::check([] {
-    const auto what = arbitrary({.most_tasks = 6, .labels = true});
+    const auto what = arbitrary({.labels = true});
     const auto given = assign(what.tasks, what.workers);
     RC_ASSERT(is_possible(what, given));
     const auto best = by_brute_force(what, by_objective(what));
@@ -126,7 +131,7 @@ TEST_CASE("equal weights and labels: as good as trying everything", "[assign]") 
 
 TEST_CASE("a cost matrix: as good as trying everything", "[assign]") {
   CHECK(rc::check([] {
-    const auto what = arbitrary({.most_tasks = 6, .labels = true});
+    const auto what = arbitrary({.labels = true});
     const auto costs = *rc::gen::container<std::vector<int>>(
         what.tasks.size() * what.workers.size(), rc::gen::inRange(0, 50));
     const auto cost = [&](std::size_t task, std::size_t worker) -> std::int64_t {
@@ -201,13 +206,16 @@ TEST_CASE("what matters more is never on a busier worker than what it could swap
 TEST_CASE("weights, resources and all: possible, complete, better than greedy, near the best",
           "[assign]") {
   std::int64_t reached = 0, best = 0;
-  const bool held = rc::check([&] {
-    const auto what = arbitrary({.most_tasks = 6, .weights = true, .everything = true});
+  const auto compare = [&] {
+    const auto what = arbitrary({.weights = true, .everything = true});
     const auto given = assign(what.tasks, what.workers);
     RC_ASSERT(is_possible(what, given));
     const auto simple = greedy(what.tasks, what.workers);
-    RC_ASSERT(objective(what.tasks, what.workers, given) <=
-              objective(what.tasks, what.workers, simple));
+    // Placing more is better, although it adds to the objective.
+    const auto merit = [&](const assignment& one) {
+      return std::pair{placed_importance(what, one), -by_objective(what)(one)};
+    };
+    RC_ASSERT(merit(given) >= merit(simple));
     auto now = what.workers;
     for (std::size_t i = 0; i < given.size(); ++i)
       if (given[i]) put(what.tasks[i], now[*given[i]]);
@@ -217,8 +225,12 @@ TEST_CASE("weights, resources and all: possible, complete, better than greedy, n
     const auto found = by_brute_force(what, by_objective(what));
     reached += objective(what.tasks, what.workers, given);
     best += found.second;
-  });
-  CHECK(held);
+  };
+  // So many that a few hard ones do not decide the sum.
+  CHECK(rc::check([&] {
+    for (int i = 0; i < 20; ++i)
+      compare();
+  }));
   CHECK(reached >= best);
   CHECK(reached * 100 <= best * 105);
 }

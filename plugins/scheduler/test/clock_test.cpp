@@ -170,7 +170,7 @@ void live_through_the_day(std::uint64_t seed) {
 
 TEST_CASE("leaders are lost while clocks jump: every instant is one run, every task counts once",
           "[simulation]") {
-  for (std::uint64_t seed = 500; seed < 500 + seeds_wanted(4); ++seed)
+  for (const auto seed : seeds_wanted(500, 4))
     live_through_the_day(seed);
 }
 

@@ -1,4 +1,4 @@
-/// Tasks that leave a worker for another one, in whole servers.
+/// Tasks that leave a worker for another one, or overtake others, in whole servers.
 
 #include <catch2/catch.hpp>
 
@@ -64,6 +64,32 @@ TEST_CASE("a task gives way to a more important one, if that is wanted", "[simul
     CHECK(client.children(paths.inbox("w")) ==
           std::vector<std::string>{wanted ? "high.k-1.a" : "low.k-1.a"});
   }
+}
+
+/// Who gets the only slot: a task that has waited so long, or a new one two priorities above it.
+std::string first_served(const std::string& period, std::chrono::seconds waited) {
+  world w{22, 1, ", ageing: " + period};
+  job_definition job;
+  job.tasks = {task("a")};
+  for (const char* name : {"old", "new"}) {
+    job.name = name;
+    w.define(job);
+    job.tasks[0].priority += 2;
+  }
+  w.start("old", "1");
+  w.ensemble.run_for(waited);
+  w.start("new", "1");
+  auto& client = w.ensemble.client(1);
+  REQUIRE(client.open(600s));
+  client.create(paths.worker("w"), "slots: 1", troupe::node_kind::ephemeral);
+  REQUIRE(w.ensemble.run_until([&] { return !client.children(paths.inbox("w")).empty(); }));
+  return client.children(paths.inbox("w")).front();
+}
+
+TEST_CASE("a task that has waited long enough overtakes a more important one", "[simulation]") {
+  CHECK(first_served("10s", 19s) == "new.k-1.a");
+  CHECK(first_served("10s", 21s) == "old.k-1.a");
+  CHECK(first_served("0s", 300s) == "new.k-1.a");
 }
 
 }  // namespace

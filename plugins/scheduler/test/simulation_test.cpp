@@ -160,6 +160,29 @@ TEST_CASE("a call that is made again, also of another leader, is done once", "[s
   CHECK(becomes(run_state::active));
 }
 
+TEST_CASE("a slot of runOnce is the first session's, also at another leader", "[simulation]") {
+  world w{14, 3};
+  const auto lost = w.ensemble.leader().value();
+  auto &first = w.ensemble.client(lost % 3 + 1), &second = w.ensemble.client((lost + 1) % 3 + 1);
+  REQUIRE((first.open(40s) && second.open(40s)));
+  using mine_and_newest = std::pair<bool, std::int64_t>;
+  const auto once = [&](const auto& who, const std::string& name, std::int64_t slot) {
+    std::uint64_t call = 0;
+    const auto answer = w.ask(
+        [&](const std::string& at) { return call = w.notes.once(at, who.session(), name, slot); });
+    REQUIRE(answer.error == error_code::ok);
+    return w.notes.granted(call);
+  };
+  CHECK(once(first, "mail", 7) == mine_and_newest{true, 7});
+  CHECK(once(second, "mail", 7) == mine_and_newest{false, 7});
+  CHECK(once(second, "backup", 7) == mine_and_newest{true, 7});
+  w.ensemble.crash(lost);
+  CHECK(once(second, "mail", 7) == mine_and_newest{false, 7});
+  CHECK(once(first, "mail", 7) == mine_and_newest{true, 7});
+  CHECK(once(second, "mail", 8) == mine_and_newest{true, 8});
+  CHECK(once(first, "mail", 7) == mine_and_newest{false, 8});
+}
+
 TEST_CASE("plain clients cannot break what the scheduler relies on", "[simulation]") {
   world w{6};
   auto& client = w.ensemble.client(1);
@@ -367,7 +390,7 @@ void fire_once_each(std::uint64_t seed) {
 }
 
 TEST_CASE("every instant is one run, whoever leads", "[simulation]") {
-  for (std::uint64_t seed = 300; seed < 300 + seeds_wanted(3); ++seed)
+  for (const auto seed : seeds_wanted(300, 3))
     fire_once_each(seed);
 }
 
@@ -416,7 +439,7 @@ void survive(std::uint64_t seed) {
 }
 
 TEST_CASE("leaders come and go: no task is lost, and none is counted twice", "[simulation]") {
-  for (std::uint64_t seed = 100; seed < 100 + seeds_wanted(6); ++seed)
+  for (const auto seed : seeds_wanted(100, 6))
     survive(seed);
 }
 

@@ -4,8 +4,11 @@
 
 #include <catch2/catch.hpp>
 
+#include <algorithm>
 #include <cstdlib>
 #include <functional>
+#include <numeric>
+#include <vector>
 
 #include <troupe/sdk/log.hpp>
 #include <troupe/testing/sim_ensemble.hpp>
@@ -30,9 +33,15 @@ inline task_definition task(const std::string& name, std::vector<std::string> up
   return one;
 }
 
-inline std::uint64_t seeds_wanted(std::uint64_t usual) {
-  const char* wanted = std::getenv("TROUPE_SCHEDULER_SEEDS");
-  return wanted == nullptr ? usual : std::strtoull(wanted, nullptr, 10);
+/// From `first` on: `usual` ones, or a twentieth of `TROUPE_SEEDS` if that is more, because a seed
+/// of all these tests takes half a second. With `TROUPE_SEED` only that one.
+inline std::vector<std::uint64_t> seeds_wanted(std::uint64_t first, std::uint64_t usual) {
+  if (const char* only = std::getenv("TROUPE_SEED")) return {std::strtoull(only, nullptr, 10)};
+  const char* wanted = std::getenv("TROUPE_SEEDS");
+  const std::uint64_t share = wanted == nullptr ? 0 : std::strtoull(wanted, nullptr, 10) / 20;
+  std::vector<std::uint64_t> seeds(std::max(usual, share));
+  std::iota(seeds.begin(), seeds.end(), first);
+  return seeds;
 }
 
 /// The report about an assignment, and what the worker writes elsewhere, in one transaction: only

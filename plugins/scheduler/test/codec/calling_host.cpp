@@ -20,13 +20,16 @@ public:
   host_actor(caf::actor_config& config, troupe::sdk::reactor_unit& home,
              troupe::sdk::component_context& context, call_notes& notes)
       : pinned_actor(config, home, context.number, context.supervisor), notes_(notes),
-        server_(std::to_string(context.deployment.server.value)) {}
+        server_(std::to_string(context.deployment.server.value)), overview_(context.overview) {}
 
   caf::behavior make_behavior() override {
-    return handlers<role::component::actor, role::recipe::host, role::recipe::caller>(
+    return handlers<role::component::actor, role::recipe::host, role::recipe::caller,
+                    role::overview::asker>(
         [this](const role::recipe::mounted& m) {
-          notes_.hosts[server_] = {m.recipe, self<role::recipe::caller>()};
+          notes_.hosts[server_] = {m.recipe, self<role::recipe::caller>(), overview_,
+                                   self<role::overview::asker>()};
         },
+        [this](const role::overview::report& m) { notes_.scraped[m.token] = m.metrics; },
         [](const role::recipe::show&) { /* nobody looks */ },
         [this](const role::recipe::answered& m) {
           notes_.open.erase(m.call);
@@ -44,6 +47,7 @@ public:
 private:
   call_notes& notes_;
   const std::string server_;
+  const role::overview::actor overview_;
 };
 
 }  // namespace
@@ -124,6 +128,37 @@ std::uint64_t call_notes::control(const std::string& server, troupe::session_id 
 std::uint32_t call_notes::controlled(std::uint64_t call) {
   return troupe::sdk::read_params<api::ControlResults>(
       answers[call].results, [](api::ControlResults::Reader root) { return root.getTasks(); });
+}
+
+std::optional<scheduler::hearing> call_notes::heard(std::uint64_t call) {
+  const auto found = answers.find(call);
+  if (found == answers.end() || found->second.error != troupe::error_code::ok) return std::nullopt;
+  return troupe::sdk::read_params<api::ReportResults>(
+      found->second.results, [](api::ReportResults::Reader root) {
+        return static_cast<scheduler::hearing>(root.getHearings()[0]);
+      });
+}
+
+std::uint64_t call_notes::once(const std::string& server, troupe::session_id session,
+                               const std::string& name, std::int64_t slot) {
+  return send(server, 10, scheduler::encoded<api::RunOnceParams>([&](auto root) {
+                root.setName(name);
+                root.setSlot(slot);
+              }),
+              session);
+}
+
+std::pair<bool, std::int64_t> call_notes::granted(std::uint64_t call) {
+  return troupe::sdk::read_params<api::RunOnceResults>(
+      answers[call].results, [](api::RunOnceResults::Reader root) {
+        return std::pair{root.getMine(), root.getNewest()};
+      });
+}
+
+std::uint64_t call_notes::scrape(const std::string& server) {
+  const auto& there = hosts.at(server);
+  there.overview.send(role::overview::request{there.asker, ++last, true});
+  return last;
 }
 
 std::uint64_t call_notes::garbage(const std::string& server, std::uint16_t method) {
