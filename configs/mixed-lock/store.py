@@ -5,7 +5,8 @@ client that has lost its lock and does not know it yet.
 Usage: store.py PORT
 
 A line is `begin KIND TOKEN NAME` or `end KIND TOKEN NAME`; the answer is `ok` or `fenced`. Readers
-(`read`) may have older tokens than other readers, not than writers. Permits (`permit`) are counted.
+(`read`) may have older tokens than other readers, not than writers; a writer's may be older than
+nobody's, or it would change what a later reader is looking at. Permits (`permit`) are counted.
 """
 
 import socketserver
@@ -22,8 +23,9 @@ class Store(socketserver.ThreadingTCPServer):
     def __init__(self, port=0):
         super().__init__(("127.0.0.1", port), Lines)
         self.port = self.server_address[1]
-        self.newest = 0       # token of a writer
-        self.inside = set()   # names of those who have a permit
+        self.newest = 0         # token of anybody
+        self.newest_writer = 0
+        self.inside = set()     # names of those who have a permit
         self.most_inside = 0
         self.writes = []
         self.lock = threading.Lock()
@@ -38,9 +40,10 @@ class Store(socketserver.ThreadingTCPServer):
                 self.most_inside = max(self.most_inside, len(self.inside))
                 taken = True
             else:
-                taken = token >= self.newest
+                taken = token >= (self.newest_writer if kind == "read" else self.newest)
+                self.newest = max(self.newest, token)
                 if taken and kind != "read":
-                    self.newest = token
+                    self.newest_writer = token
             self.writes.append((part, kind, token, name, taken))
         self.before_answer(part, name)
         return taken

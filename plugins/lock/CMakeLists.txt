@@ -47,6 +47,7 @@ troupe_add_plugin(
   SCHEMAS "${TROUPE_SCHEMA_DIR}/recipe.capnp" "${TROUPE_SCHEMA_DIR}/lock.capnp"
   LIBRARIES OpenSSL::Crypto
   TESTS test/acquire_test.cpp
+        test/client_test.cpp
         test/contest_test.cpp
         test/desk_property_test.cpp
         test/desk_test.cpp

@@ -80,6 +80,7 @@ void lock_actor::on_exit() {
 void lock_actor::on_leader(bool leading) {
   desk_.clear({refusal_kind::not_leader, "this server does not lead any more"});
   desk_.take_effects();  // the base answers
+  waits_.set(0.0);
   waiting_.clear();
   retries_.clear();
   pauses_.clear();

@@ -12,6 +12,8 @@ import tempfile
 import threading
 import unittest
 
+from kazoo.client import KazooClient
+
 from support import servers
 from support.case import main
 from support.ensemble import Ensemble
@@ -41,7 +43,7 @@ class Store(example_store.Store):
 
     def __init__(self):
         super().__init__()
-        self._held = None
+        self._held = self.last_held = None
         self._in = threading.Event()
         self._go = threading.Event()
         self._thread = threading.Thread(target=self.serve_forever, args=(0.05,), daemon=True)
@@ -58,7 +60,7 @@ class Store(example_store.Store):
         """Returns when `name` is in the middle of a turn."""
         self._in.clear()
         self._go = threading.Event()
-        self._held = name
+        self._held = self.last_held = name
         if not self._in.wait(ALL_DONE_S):
             raise AssertionError(f"{name} never got its turn: {self.writes[-10:]}")
 
@@ -119,15 +121,33 @@ class Contest:
         return [name for *_, name, taken in self.store.writes if not taken]
 
     def judge(self, case, fenced=()):
-        """Who was turned away, and whether every holder had a newer token than those before."""
+        """Who was turned away, and whether every holder had a newer token than those before whom
+        it excludes. Of two who hold together though they must not, the older is turned away."""
         case.assertEqual(sorted(self.fenced()), sorted(fenced), self.path)
         case.assertLessEqual(self.store.most_inside, PERMITS, self.path)
-        last = 0
+        newest = writer = 0
         for part, kind, token, name, taken in self.store.writes:
-            if kind in ("read", "permit") or not taken or part != "begin":
+            if kind == "permit" or not taken or part != "begin":
                 continue
-            case.assertGreater(token, last, f"{self.path}: {name} got an old token")
-            last = token
+            case.assertGreater(token, writer if kind == "read" else newest,
+                               f"{self.path}: {name} got an old token")
+            newest = max(newest, token)
+            if kind != "read":
+                writer = token
+
+    def wait_for_line(self, client):
+        """Until everybody has a claim, and the same one as at the look before; or somebody has got
+        past the one whom the store holds, which is for `judge` to report."""
+        looks = [None]
+
+        def stands():
+            looks.append(sorted(client.get_children(self.path)))
+            return len(looks[-1]) == len(self.processes) and looks[-1] == looks[-2]
+        wait_until(lambda: stands() or self.overtaken(), "everybody in the line", ALL_DONE_S)
+
+    def overtaken(self):
+        """Whether others have written since the one who is held began."""
+        return self.store.writes[-1][3] != self.store.last_held
 
     def turns_of(self, name):
         return sum(who == name and part == "begin" for part, _, _, who, _ in self.store.writes)
@@ -196,9 +216,34 @@ class MixedLocks(unittest.TestCase):
             refused = next(self.folder.glob(contest.path.replace("/", "_") + "*.err")).read_text()
             self.assertIn("NoAuth", refused)
 
+    def test_nobody_gets_in_beside_a_writer_or_a_reader(self):
+        # Turns are too short to meet by chance: here each lasts until all others have asked.
+        client = KazooClient(self.ensemble.hosts)
+        self.addCleanup(client.close)
+        self.addCleanup(client.stop)
+        client.start(ALL_DONE_S)
+        for path, callers in (
+                ("/locks/slow", [("curator", "write"), ("native", "write"), ("native", "read")]),
+                ("/locks/slower", [("native", "write"), ("curator", "read")]),
+                ("/kazoo/slow", [("kazoo", "write"), ("native", "write"), ("native", "read")])):
+            contest = Contest(self, path, callers, turns=10**9)
+            for name in contest.processes:
+                contest.store.hold(name)
+                contest.wait_for_line(client)
+                contest.store.let_go()
+            contest.end()
+            contest.judge(self)
+
     def test_kills_pauses_and_expiry(self):
-        contest = Contest(self, "/locks/faults", [("curator", "mutex"), ("kazoo", "curator-mutex"),
-                                                  ("native", "mutex")], turns=10**9)
+        self.suffer("/locks/faults",
+                    [("curator", "mutex"), ("kazoo", "curator-mutex"), ("native", "mutex")])
+
+    def test_kills_pauses_and_expiry_in_the_dialect_of_kazoo(self):
+        self.suffer("/kazoo/faults", [("kazoo", "write"), ("native", "write"), ("native", "read")])
+
+    def suffer(self, path, callers):
+        """A contest in which each caller is paused once, and loses the ensemble's leader once."""
+        contest = Contest(self, path, callers, turns=10**9)
         store = contest.store
         for name, process in contest.processes.items():
             # Paused in the middle of its turn, longer than its session lives: others go on, and

@@ -37,8 +37,12 @@ void desk::decided(std::uint64_t number, desk_outcome what, troupe::zxid as_of) 
     end_expectation(path);
   end_asking(about.call);
   std::visit([&](auto& one) { take(about, std::move(one), as_of); }, what);
-  for (const auto& path : about.paths)
+  for (const auto& path : about.paths) {
+    // A look for permits is for one call. It says nothing of another that is first by now.
+    if (const auto first = first_in_line(path); first != 0 && first != about.call)
+      locks_.at(path).look_again = true;
     settle(path, as_of);
+  }
   for (const auto number : std::exchange(held_up_, {}))
     if (calls_.contains(number)) begin_ending(number);
 }
@@ -308,20 +312,25 @@ void desk::look(const std::string& path) {
   const auto lock = locks_.find(path);
   if (lock == locks_.end() || lock->second.rests || expected_.contains(path)) return;
   if (!lock->second.is_semaphore) return mend(path);
-  // Only who is first in the line may take permits.
-  const call* first = nullptr;
-  call_number number = 0;
+  if (const auto first = first_in_line(path); first != 0)
+    ask({first, {path}}, std::get<permits_ask>(calls_.at(first).ask));
+}
+
+/// Only that call may take permits. Zero: nobody waits for any there.
+call_number desk::first_in_line(const std::string& path) const {
+  const auto lock = locks_.find(path);
+  if (lock == locks_.end() || !lock->second.is_semaphore) return 0;
+  call_number first = 0;
   std::int32_t place = 0;
   for (const auto candidate : lock->second.calls) {
     const auto& one = calls_.at(candidate);
     const auto name = parse_claim(rules_.how, troupe::base_name(one.queued));
     if (one.stage != stage::waiting || !name) continue;
-    if (first != nullptr && place <= name->sequence) continue;
-    first = &one;
-    number = candidate;
+    if (first != 0 && place <= name->sequence) continue;
+    first = candidate;
     place = name->sequence;
   }
-  if (first != nullptr) ask({number, {path}}, std::get<permits_ask>(first->ask));
+  return first;
 }
 
 candidates desk::candidates_of(const std::string& path) const {

@@ -175,6 +175,16 @@ answer_or_refusal<withdraw_done> withdraw(troupe::decision_tree& tree, const mou
 
 namespace {
 
+/// A writer that reads as well has two claims. With one of them another party would hold beside it.
+std::optional<refusal> cannot_part(const std::string& path, const claims& queue) {
+  const auto& all = queue.all();
+  if (all.size() < 2 || all[0].parsed.kind == claim_kind::read || !all[1].holds)
+    return std::nullopt;
+  return refusal{refusal_kind::wrong_kind, "the caller holds " + path +
+                                               " as a writer and as a reader: release one of the "
+                                               "two before handing the other on"};
+}
+
 /// A transfer that is asked for again finds that the other party has it.
 std::optional<transfer_done> handed_already(troupe::decision_tree& tree, const mount_rules& rules,
                                             const transfer_ask& ask) {
@@ -229,6 +239,7 @@ answer_or_refusal<transfer_done> transfer(troupe::decision_tree& tree, const mou
     return refusal{refusal_kind::wrong_kind, "the other party waits for " + path + " as kind " +
                                                  std::string{to_string(*waits_for)} + ", not " +
                                                  std::string{to_string(place.kind)}};
+  if (auto wrong = cannot_part(path, queue.value())) return *std::move(wrong);
   if (auto wrong = cannot_pass(tree, path, queue.value())) return *std::move(wrong);
   remove(tree, below(path, now.value().name));
   if (!done.replaced.empty()) remove(tree, below(path, done.replaced));

@@ -24,12 +24,14 @@ struct rules {
   std::string options = {};            ///< of the locks
   std::int32_t priorities = -1;        ///< as in `arena`
   troupe::nanoseconds patience = 30s;  ///< until everybody has had its turn in the end
+  bool readers = false;                ///< as in `arena`
 };
 
 class contest {
 public:
   contest(std::uint64_t seed, const rules& how)
-      : how_(how), arena_{sim_world{seed, 3, "curator" + how.options}, how.priorities} {
+      : how_(how), arena_{sim_world{seed, 3, "curator" + how.options}, how.priorities,
+                          how.readers} {
     for (std::uint32_t i = 0; i < 2; ++i)
       plain_.emplace_back(i + 1, "6a2f1c0e-7d57-4a8e-9a52-2f0a3f3d9b1" + std::to_string(i));
     for (std::uint32_t i = 0; i < 6; ++i)
@@ -84,7 +86,7 @@ private:
 };
 
 struct sums {
-  std::size_t faults = 0, leaders = 0, grants = 0, finds = 0, refused = 0, terms = 0;
+  std::size_t faults = 0, leaders = 0, grants = 0, finds = 0, refused = 0, terms = 0, shared = 0;
 };
 
 /// Runs a contest for each seed: `share` of as many as `TROUPE_SEEDS` says.
@@ -104,6 +106,7 @@ sums contests(const std::string& name, double share, const rules& how) {
     all.grants += one.what().grants.size();
     all.finds += one.what().finds.size();
     all.refused += one.what().store.refused().size();
+    all.shared += one.what().store.shared();
     all.terms += one.terms();
   }
   std::cout << name << ": seeds " << first << " to " << first + seeds - 1 << ", " << all.faults
@@ -128,6 +131,12 @@ TEST_CASE("a lock that is held back for longer than its holder stands still: not
   const auto all = contests("locks with a delay", 0.2, {", lock_delay: 40s", -1, 5min});
   CHECK(all.grants > 0);
   CHECK(all.refused == 0);
+}
+
+TEST_CASE("readers hold together, and never beside a writer, whatever fails", "[simulation]") {
+  const auto all = contests("readers and writers", 0.4, {.readers = true});
+  CHECK(all.finds > 0);
+  CHECK(all.shared > 0);
 }
 
 TEST_CASE("elections: one leader in each term, and observers hear of every term", "[simulation]") {

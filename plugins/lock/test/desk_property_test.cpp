@@ -36,6 +36,8 @@ desk_world::counts explore(const desk_world::options& options) {
     all.fenced += world.happened().fenced;
     all.handed += world.happened().handed;
     all.delays += world.happened().delays;
+    all.shared += world.happened().shared;
+    all.full += world.happened().full;
   }
   return all;
 }
@@ -84,14 +86,18 @@ TEST_CASE("several locks at once, and rings of those who wait", "[property]") {
 }
 
 TEST_CASE("readers and writers", "[property]") {
-  for (const auto how : {dialect::curator, dialect::kazoo, dialect::native})
-    explore({how, {claim_kind::write, claim_kind::read, claim_kind::read}, false, true, 5, false});
+  for (const auto how : {dialect::curator, dialect::kazoo, dialect::native}) {
+    const auto happened = explore(
+        {how, {claim_kind::write, claim_kind::read, claim_kind::read}, false, true, 5, false});
+    if (rare_things_happen()) CHECK(happened.shared > 0);
+  }
 }
 
 TEST_CASE("semaphores beside locks", "[property]") {
   for (const auto how : {dialect::curator, dialect::kazoo, dialect::native}) {
     const auto happened = explore({how, {claim_kind::mutex}, true, false, 5, false});
     if (rare_things_happen()) CHECK(happened.deadlocks > 0);
+    if (rare_things_happen()) CHECK(happened.full > 0);
   }
 }
 

@@ -166,6 +166,25 @@ TEST_CASE("a call for permits that closes a ring leaves the line", "[desk]") {
   CHECK(d.desk.waiting() == 1);
 }
 
+TEST_CASE("who stays in the line because a ring has opened by itself gets its permits", "[desk]") {
+  desk_driver d;
+  const party one{d.tree.open(), ""}, two{d.tree.open(), ""}, three{d.tree.open(), ""};
+  const auto all = d.permits(one, 3);
+  d.acquire(two, {"/locks/a"});
+  d.acquire(one, {"/locks/a"});
+  const auto closes = ++d.calls, behind = ++d.calls;
+  d.desk.acquire(closes, permits_ask{"/locks/s", 1, 3, two, ++d.requests, "", true});
+  d.desk.acquire(behind, permits_ask{"/locks/s", 1, 3, three, ++d.requests, "", true});
+  d.round();  // the ring is found, and its youngest is to be withdrawn
+  d.tree.run([&](auto& t) {
+    return release_permits(t, d.rules, {"/locks/s", one.session, d.permitted(all)->token});
+  });
+  d.tell();  // so this makes the desk look for the one behind it
+  d.pump();
+  CHECK(d.permitted(closes));
+  CHECK(d.permitted(behind));
+}
+
 TEST_CASE("a place in the line behind one who waits for ever is part of the ring", "[desk]") {
   desk_driver d;
   const party one{d.tree.open(), ""}, two{d.tree.open(), ""}, three{d.tree.open(), ""};

@@ -170,6 +170,27 @@ TEST_CASE("what is handed on is what the other party waits for", "[transfer]") {
         })) == refusal_kind::wrong_kind);
 }
 
+TEST_CASE("a writer that reads as well hands nothing on while it has both", "[transfer]") {
+  for (const auto how : {dialect::curator, dialect::kazoo, dialect::native}) {
+    world w{how};
+    const auto one = w.tree.open(), two = w.tree.open();
+    const auto writes = w.take(w.ask(one, "/locks/a", claim_kind::write));
+    const auto reads = w.take(w.ask(one, "/locks/a", claim_kind::read));
+    const auto hand = [&](const taken& what) {
+      return w.tree.run([&](auto& t) {
+        return transfer(t, w.rules, {{"/locks/a", one, what.token}, {two, ""}, ++w.requests, ""});
+      });
+    };
+    for (const auto& what : {writes, reads}) {
+      const auto done = hand(what);
+      REQUIRE_FALSE(done);
+      CHECK(kind_of(done) == refusal_kind::wrong_kind);
+    }
+    REQUIRE(w.release(one, reads));
+    CHECK(hand(writes));
+  }
+}
+
 TEST_CASE("a lock is not handed on to a session that is gone, nor to its holder", "[transfer]") {
   world w;
   const auto [one, two] = std::pair{w.tree.open(), w.tree.open()};

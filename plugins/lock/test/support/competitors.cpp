@@ -20,16 +20,32 @@ bool is_first(const std::string& node, const std::vector<std::string>& names) {
   return first != names.end() && node.ends_with(*first);
 }
 
+/// What Curator's recipe has in the name of a claim. Plain clients never read.
+const char* marker_of(const arena& at) {
+  if (at.readers) return "-__WRIT__";
+  return at.priorities < 0 ? "-lock-" : "-latch-";
+}
+
 }  // namespace
 
 bool fencing_store::write(const call_notes::held& by) {
-  if (by.token < newest_.token) {
+  if (by.token < std::max(newest_.token, newest_reader_)) {
     refused_.push_back(by.node);
     return false;
   }
   // It could not tell two holders with one token apart.
   if (by.token == newest_.token) CHECK(by.node == newest_.node);
   newest_ = by;
+  return true;
+}
+
+bool fencing_store::read(const call_notes::held& by) {
+  if (by.token < newest_.token) {
+    refused_.push_back(by.node);
+    return false;
+  }
+  if (by.token < newest_reader_) ++shared_;
+  newest_reader_ = std::max(newest_reader_, by.token);
   return true;
 }
 
@@ -47,7 +63,7 @@ std::optional<std::uint32_t> arena::leader() {
 void native_competitor::step(arena& at, bool wishes) {
   if (at.world.ensemble.server(member_).paused()) return;  // it stands still, too
   // When it goes on, it does not know what has happened: the first that it does is to write.
-  if (now_ == stage::holding && !at.store.write(has_)) now_ = stage::refused;
+  if (now_ == stage::holding && !use_store(at)) now_ = stage::refused;
   if (!has_session(at)) return;
   const auto leader = at.leader();
   if (!leader) return;
@@ -59,6 +75,10 @@ void native_competitor::step(arena& at, bool wishes) {
   if (now_ == stage::holding && at.world.ensemble.world().random().chance(1, 3))
     now_ = stage::releasing;
   call(at, *leader);
+}
+
+bool native_competitor::use_store(arena& at) const {
+  return reads(at) ? at.store.read(has_) : at.store.write(has_);
 }
 
 /// Its client may have lost the session, and everything with it.
@@ -76,7 +96,9 @@ void native_competitor::call(arena& at, std::uint32_t leader) {
   auto& notes = at.world.notes;
   const auto server = std::to_string(leader), owner = std::to_string(number_);
   if (now_ == stage::releasing) call_ = notes.release(server, session_, has_.path, has_.token);
-  if (now_ == stage::asking && at.priorities < 0)
+  if (now_ == stage::asking && at.readers)
+    call_ = notes.read_or_write(server, session_, owner, arena::path, reads(at), request_);
+  else if (now_ == stage::asking && at.priorities < 0)
     call_ = notes.acquire(server, session_, owner, {arena::path}, request_, -1);
   if (now_ == stage::asking && at.priorities >= 0)
     call_ = notes.stand(server, session_, owner, arena::path,
@@ -122,7 +144,7 @@ void plain_competitor::step(arena& at, bool wishes) {
 
 void plain_competitor::make(arena& at) {
   troupe::create_op op;
-  op.path = std::string{arena::path} + "/_c_" + uuid_ + (at.priorities < 0 ? "-lock-" : "-latch-");
+  op.path = std::string{arena::path} + "/_c_" + uuid_ + marker_of(at);
   op.acl = {{troupe::permission_all, {"world", "anyone"}}};
   op.kind = troupe::node_kind::ephemeral;
   op.sequential = true;

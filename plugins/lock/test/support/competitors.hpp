@@ -15,13 +15,19 @@ namespace locks::test {
 /// whoever is refused must have lost the lock before somebody wrote who came later.
 class fencing_store {
 public:
-  /// False: somebody with a newer token has written, and nothing is done.
+  /// False: somebody with a newer token has written or read, and nothing is done.
   bool write(const call_notes::held& by);
+  /// False: somebody with a newer token has written.
+  bool read(const call_notes::held& by);
+  /// How often a reader came after a newer one: they had the lock together.
+  [[nodiscard]] std::size_t shared() const noexcept { return shared_; }
   /// Nodes of those who were refused.
   [[nodiscard]] const std::vector<std::string>& refused() const noexcept { return refused_; }
 
 private:
-  call_notes::held newest_;
+  call_notes::held newest_;  ///< of writers
+  std::uint64_t newest_reader_ = 0;
+  std::size_t shared_ = 0;
   std::vector<std::string> refused_;
 };
 
@@ -35,6 +41,7 @@ struct arena {
 
   sim_world world;
   std::int32_t priorities = -1;  ///< of candidates, from 0 to this; negative: it is no election
+  bool readers = false;          ///< it is a read/write lock, and most native callers read
   fencing_store store = {};
   std::uint32_t led_by = 0;
   int leaders = 0;                         ///< how often somebody else led
@@ -55,6 +62,8 @@ public:
 private:
   enum class stage { idle, asking, holding, releasing, refused };
 
+  [[nodiscard]] bool reads(const arena& at) const noexcept { return at.readers && number_ >= 2; }
+  bool use_store(arena& at) const;
   bool has_session(arena& at);
   void call(arena& at, std::uint32_t leader);
   void take_answer(arena& at, std::uint32_t leader);

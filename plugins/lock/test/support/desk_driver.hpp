@@ -14,21 +14,25 @@
 namespace locks::test {
 
 struct desk_driver {
-  /// Decides, and tells the changes before the outcomes, until nothing is left to do.
-  void pump() {
-    for (int rounds = 0; rounds < 1'000; ++rounds) {
-      auto effects = desk.take_effects();
-      for (const auto& one : effects.pauses)
-        paused.push_back(one.path);
-      for (auto& one : effects.answers)
-        answers.emplace(one.call, std::move(one.result));
-      for (auto& one : effects.decisions) {
-        auto outcome = tree.run([&](auto& t) { return decide(t, rules, one.ask); });
-        tell();
-        desk.decided(one.ticket, std::move(outcome), {tree.now_is().last_zxid});
-      }
-      if (effects.answers.empty() && effects.decisions.empty()) return;
+  /// Decides what is asked for by now, and tells the changes before the outcomes. False: there was
+  /// nothing to do.
+  bool round() {
+    auto effects = desk.take_effects();
+    for (const auto& one : effects.pauses)
+      paused.push_back(one.path);
+    for (auto& one : effects.answers)
+      answers.emplace(one.call, std::move(one.result));
+    for (auto& one : effects.decisions) {
+      auto outcome = tree.run([&](auto& t) { return decide(t, rules, one.ask); });
+      tell();
+      desk.decided(one.ticket, std::move(outcome), {tree.now_is().last_zxid});
     }
+    return !effects.answers.empty() || !effects.decisions.empty();
+  }
+  /// Until nothing is left to do.
+  void pump() {
+    for (int rounds = 0; rounds < 1'000; ++rounds)
+      if (!round()) return;
     FAIL("the desk does not come to rest");
   }
   void tell() {

@@ -1,6 +1,7 @@
 #include "desk_world.hpp"
 
 #include <algorithm>
+#include <utility>
 
 #include <troupe/base/znode_path.hpp>
 
@@ -8,7 +9,18 @@ namespace locks::test {
 
 namespace {
 
+constexpr std::int32_t all_permits = 3;
+
 bool alone(claim_kind kind) { return kind != claim_kind::read; }
+
+/// With their sessions, one in a line.
+std::string all_claims(const small_tree& tree) {
+  std::string text;
+  for (const auto& [path, one] : tree.now_is().nodes)
+    if (one.stat.ephemeral_owner)
+      text += "\n" + path + " of " + std::to_string(one.stat.ephemeral_owner.value);
+  return text;
+}
 
 }  // namespace
 
@@ -67,7 +79,7 @@ void desk_world::hear_one() {
 
 void desk_world::hear(told& heard, troupe::zxid at) {
   const auto path = givings_.at(heard.giving).what.path;
-  const bool permits = givings_.at(heard.giving).what.permits;
+  const bool permits = givings_.at(heard.giving).what.permits > 0;
   givings_.erase(heard.giving);
   if (permits) return;
   if (heard.outcome)
@@ -123,8 +135,9 @@ void desk_world::answered(const desk::answer& answer) {
 void desk_world::take(caller& who, const desk::outcome& result) {
   ++counts_.granted;
   if (const auto* permits = std::get_if<permits_taken>(&result)) {
-    who.has.push_back({"/locks/s", permits->token, permits->leases.front(), true, false});
-    return;
+    who.has.push_back(
+        {"/locks/s", permits->token, permits->leases.front(), permits->leases.size(), false});
+    return judge_exclusion();
   }
   for (const auto& one : std::get<std::vector<taken>>(result))
     receive(who, one);
@@ -140,7 +153,54 @@ void desk_world::receive(caller& who, const taken& one) {
   const bool known =
       std::any_of(who.has.begin(), who.has.end(), [&](const held& h) { return h.node == node; });
   const auto kind = parse_claim(rules_.how, one.name)->kind;
-  if (!known) who.has.push_back({one.path, one.token, node, false, alone(kind)});
+  if (!known) who.has.push_back({one.path, one.token, node, 0, alone(kind)});
+  judge_exclusion();
+}
+
+/// What was told and not given back, and what is held back for those who have expired.
+std::vector<desk_world::belief> desk_world::beliefs() {
+  std::vector<belief> all;
+  for (const auto& who : callers_)
+    for (const auto& one : who.has)
+      // What was handed to one who gave its wait up meanwhile went with the wait.
+      if (!options_.transfers || tree_.node(one.node)) all.push_back({who.who.session, &one});
+  for (const auto& one : zombies_)
+    if (heirs_.contains(one.session)) all.push_back({one.session, &one.what});
+  return all;
+}
+
+/// Tokens say nothing of readers and permits: here all are compared who believe to hold.
+void desk_world::judge_exclusion() {
+  const auto all = beliefs();
+  std::size_t permits = 0;
+  for (auto one = all.begin(); one != all.end(); ++one) {
+    permits += one->what->permits;
+    if (one->what->permits > 0) continue;
+    judge_beside_others(*one->what);
+    std::for_each(all.begin(), one, [&](const belief& other) { judge_pair(*one, other); });
+  }
+  if (std::cmp_equal(permits, all_permits)) ++counts_.full;
+  if (std::cmp_greater(permits, all_permits))
+    complain(std::to_string(permits) + " permits are out");
+}
+
+void desk_world::judge_pair(const belief& one, const belief& other) {
+  if (one.session == other.session || one.what->path != other.what->path) return;
+  if (one.what->exclusive || other.what->exclusive)
+    complain(one.what->node + " holds beside " + other.what->node);
+  else
+    ++counts_.shared;
+}
+
+/// Clients of other makes are told nothing: they go by the numbers in the line.
+void desk_world::judge_beside_others(const held& one) {
+  const auto place = parse_claim(rules_.how, troupe::base_name(one.node))->sequence;
+  for (const auto& node : others_) {
+    if (troupe::parent_path(node) != one.path) continue;
+    const auto other = parse_claim(rules_.how, troupe::base_name(node));
+    if (other->sequence < place && (one.exclusive || alone(other->kind)))
+      complain(one.node + " holds though " + node + " is before it");
+  }
 }
 
 /// A holder writes to its store, which takes nothing with a smaller token than it has seen. Only
@@ -173,9 +233,10 @@ void desk_world::wish_something(caller& who) {
     // Of its own permits a party is taken to give some back while it waits for more.
     for (const auto& has : who.has)
       if (has.permits) return;
-    one.ask = permits_ask{
-        "/locks/s", 1 + static_cast<std::int32_t>(random_.below(2)), 3, who.who, request, "",
-        waits};
+    one.ask = permits_ask{"/locks/s",  1 + static_cast<std::int32_t>(random_.below(2)),
+                          all_permits, who.who,
+                          request,     "",
+                          waits};
   } else {
     acquire_ask ask{{}, who.who, request, "", waits};
     const auto first = random_.below(3);
@@ -399,7 +460,10 @@ bool desk_world::come_to_rest() {
     if (idle && stream_.empty()) break;
   }
   for (const auto& who : callers_)
-    if (!who.wishes.empty()) return false;
+    if (!who.wishes.empty()) {
+      complain("somebody waits for ever among" + all_claims(tree_));
+      return false;
+    }
   for (const auto& [path, one] : tree_.now_is().nodes)
     if (one.stat.ephemeral_owner) {
       complain(path + " stays behind");

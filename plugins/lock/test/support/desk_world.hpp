@@ -46,6 +46,7 @@ public:
   struct counts {
     int granted = 0, refused = 0, deadlocks = 0, expired = 0, leaders = 0, waited = 0, fenced = 0,
         handed = 0, delays = 0;
+    int shared = 0, full = 0;  ///< how often readers held together, and all permits were out
   };
   [[nodiscard]] const counts& happened() const noexcept { return counts_; }
 
@@ -54,7 +55,7 @@ private:
     std::string path;
     troupe::zxid token;
     std::string node;
-    bool permits = false;
+    std::size_t permits = 0;  ///< how many; none: it is a lock
     bool exclusive = false;
   };
   struct wish {
@@ -102,6 +103,10 @@ private:
     troupe::session_id session;
     held what;
   };
+  struct belief {
+    troupe::session_id session;  ///< each party has its own
+    const held* what = nullptr;
+  };
   struct item {
     troupe::zxid at;
     std::variant<event, reply, told, handed> what;
@@ -123,6 +128,10 @@ private:
   void hear(handed& heard, troupe::zxid at);
   void receive(caller& who, const taken& one);
   void write_something();
+  std::vector<belief> beliefs();
+  void judge_exclusion();
+  void judge_pair(const belief& one, const belief& other);
+  void judge_beside_others(const held& one);
   void other_client();
   void expire(caller& who);
   void end(troupe::session_id session);

@@ -117,6 +117,19 @@ std::uint64_t call_notes::acquire(const std::string& server, troupe::session_id 
               }));
 }
 
+std::uint64_t call_notes::read_or_write(const std::string& server, troupe::session_id session,
+                                        const std::string& owner, const std::string& path,
+                                        bool reads, std::uint64_t request) {
+  return send(server, 0, session, encoded<api::Locks::AcquireParams>([&](auto params) {
+                params.initCall().setRequestId(request);
+                params.getCall().setTimeoutMs(-1);
+                auto wanted = params.initLocks(1)[0];
+                wanted.setPath(path);
+                wanted.setKind(reads ? api::LockKind::READ : api::LockKind::WRITE);
+                params.initWho().setOwner(owner);
+              }));
+}
+
 std::uint64_t call_notes::stand(const std::string& server, troupe::session_id session,
                                 const std::string& owner, const std::string& path,
                                 std::int32_t priority, std::uint64_t request) {

@@ -50,6 +50,10 @@ struct call_notes {
   std::uint64_t acquire(const std::string& server, troupe::session_id session,
                         const std::string& owner, std::vector<std::string> paths,
                         std::uint64_t request, std::int64_t timeout_ms);
+  /// Waits for a read/write lock.
+  std::uint64_t read_or_write(const std::string& server, troupe::session_id session,
+                              const std::string& owner, const std::string& path, bool reads,
+                              std::uint64_t request);
   /// Stands for election, and waits.
   std::uint64_t stand(const std::string& server, troupe::session_id session,
                       const std::string& owner, const std::string& path, std::int32_t priority,

@@ -1,0 +1,186 @@
+/// What only a whole call shows: from `troupe::client` through gateway, codec and actor, and back.
+
+#include <catch2/catch.hpp>
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <utility>
+
+#include <troupe/client/lock.hpp>
+#include <troupe/sdk/log.hpp>
+#include <troupe/testing/sim_ensemble.hpp>
+
+namespace client = troupe::client;
+using namespace std::chrono_literals;
+using client::lock_fault;
+using troupe::error_code;
+
+namespace {
+
+constexpr const char* path = "/locks/a";
+constexpr const char* components =
+    "  native: { type: gateway.rpc, listen: \"member${node.id}:2190\" }\n"
+    "  http: { type: gateway.http, listen: \"member${node.id}:2180\" }\n"
+    "  locks: { type: recipe.lock, mount: /locks, dialect: curator }\n";
+
+std::string host_of(std::uint32_t member) { return "member" + std::to_string(member); }
+
+/// An ensemble, and a session outside of it.
+struct client_world {
+  explicit client_world(std::uint64_t seed, std::uint32_t members = 1)
+      : ensemble(seed, {.members = members,
+                        .components = components,
+                        .plugins = "{ path: " LOCK_PLUGIN " }"}) {
+    troupe::sdk::log::set_level(troupe::sdk::log::level::none);
+    REQUIRE((ensemble.start() && ensemble.client(1).open()));
+    client::settings how;
+    for (std::uint32_t i = 1; i <= members; ++i)
+      how.servers.push_back(host_of(i) + ":2190");
+    auto& world = ensemble.world();
+    session.emplace(client::environment{world.network().host("client"), world.kj_timer(), seed},
+                    how);
+    locks.emplace(*session);
+  }
+
+  template <class T>
+  T wait(kj::Promise<T> promise) {
+    std::optional<T> got;
+    const auto task = promise.then([&](T&& one) { got = std::move(one); }).eagerlyEvaluate(nullptr);
+    REQUIRE(ensemble.run_until([&] { return got.has_value(); }));
+    return std::move(*got);
+  }
+  client::lease granted(kj::Promise<client::acquired> promise) {
+    auto answer = wait(std::move(promise));
+    INFO(answer.why.text);
+    REQUIRE(answer.why.ok());
+    return std::move(answer.got);
+  }
+
+  kj::Promise<client::acquired> acquire(const char* owner, troupe::milliseconds timeout = -1ms) {
+    return locks->acquire({{path}}, {timeout, owner}).eagerlyEvaluate(nullptr);
+  }
+  /// One of as many as the semaphore has.
+  kj::Promise<client::acquired> permit(const char* owner, troupe::milliseconds timeout = -1ms) {
+    return locks->acquire_permits(path, 1, 0, {timeout, owner}).eagerlyEvaluate(nullptr);
+  }
+  kj::Promise<client::acquired> stand(const char* owner, std::int32_t priority,
+                                      bool preempt = false, const char* eligible_if = "") {
+    return locks
+        ->acquire({{path, client::lock_kind::leader, priority, preempt, eligible_if}},
+                  {-1ms, owner, owner})
+        .eagerlyEvaluate(nullptr);
+  }
+  /// Whether the leader is asked to give up, now or soon.
+  bool is_asked(const client::lease& leads) {
+    const auto why = wait(locks->await_revoke(path, leads.token(), 2s)).why;
+    REQUIRE((why.ok() || why.what == lock_fault::timed_out));
+    return why.ok();
+  }
+  void until_in_line(std::size_t claims, const std::string& line = path) {
+    for (int i = 0; i < 100 && ensemble.client(1).children(line).size() != claims; ++i)
+      ensemble.run_for(50ms);
+    REQUIRE(ensemble.client(1).children(line).size() == claims);
+  }
+
+  /// @param label one of the labels of the series, as the page has it.
+  int metric(std::uint32_t member, const std::string& name, const std::string& label = {}) {
+    auto stream = wait(ensemble.world().network().connect("client", host_of(member), 2180));
+    const std::string request = "GET /metrics HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n";
+    wait(stream->write(request.data(), request.size()).then([] { return true; }));
+    const std::string page = wait(stream->readAllText()).cStr();
+    const auto series = page.find("\n" + name + "{");
+    REQUIRE(series != std::string::npos);
+    return std::stoi(page.substr(page.find("} ", page.find(label, series)) + 2));
+  }
+
+  troupe::testing::sim_ensemble ensemble;
+  std::optional<client::session> session;
+  std::optional<client::locks> locks;
+};
+
+TEST_CASE("more permits wake who waits, and fewer take nothing away", "[simulation]") {
+  client_world w{1};
+  REQUIRE(w.wait(w.locks->resize(path, 1)).ok());
+  auto first = w.granted(w.permit("one"));
+  auto waits = w.permit("two");
+  w.until_in_line(1, "/locks/a/locks");
+  w.ensemble.run_for(2s);  // no look that is still under way is to find the new number
+  REQUIRE(w.wait(w.locks->resize(path, 2)).ok());
+  auto second = w.granted(std::move(waits));
+  CHECK(w.wait(w.permit("three", 0ms)).why.what == lock_fault::busy);
+
+  REQUIRE(w.wait(w.locks->resize(path, 1)).ok());
+  CHECK(w.ensemble.client(1).children("/locks/a/leases").size() == 2);
+  REQUIRE(w.wait(first.release()).ok());
+  CHECK(w.wait(w.permit("three", 0ms)).why.what == lock_fault::busy);
+  REQUIRE(w.wait(second.release()).ok());
+  CHECK(w.wait(w.permit("three", 0ms)).why.ok());
+  CHECK(w.wait(w.locks->resize(path, 0)).what == lock_fault::over_limit);
+}
+
+TEST_CASE("a leader is asked to give up by a better candidate that preempts", "[simulation]") {
+  client_world w{2};
+  auto leads = w.granted(w.stand("leader", 2));
+  auto equal = w.stand("equal", 2, true);
+  auto patient = w.stand("patient", 3);
+  w.until_in_line(3);
+  CHECK_FALSE(w.is_asked(leads));
+  auto best = w.stand("best", 4, true);
+  CHECK(w.is_asked(leads));
+  // Nobody takes the lead away.
+  const auto token = leads.token();
+  CHECK(w.wait(w.locks->observe(path)).token == token);
+  REQUIRE(w.wait(leads.release()).ok());
+  const auto next = w.granted(std::move(best));
+  CHECK(next.token() > token);
+  CHECK_FALSE(w.is_asked(next));
+}
+
+TEST_CASE("a candidate is passed over, and asks nobody, until its znode is there", "[simulation]") {
+  client_world w{3};
+  auto leads = w.granted(w.stand("leader", 1));
+  auto best = w.stand("best", 9, true, "/ready");
+  auto plain = w.stand("plain", 0);
+  w.until_in_line(3);
+  CHECK_FALSE(w.is_asked(leads));
+  REQUIRE(w.wait(leads.release()).ok());
+  REQUIRE(w.wait(w.granted(std::move(plain)).release()).ok());
+  CHECK(w.wait(w.locks->observe(path, {}, 2s)).why.what == lock_fault::timed_out);
+  // Outside the mount: nothing tells the recipe of it.
+  REQUIRE(w.ensemble.client(1).create("/ready") == error_code::ok);
+  const auto elected = w.granted(std::move(best));
+  CHECK(w.wait(w.locks->observe(path)).data == "best");
+}
+
+TEST_CASE("calls are counted by their outcome, and while they wait", "[simulation]") {
+  client_world w{4};
+  auto first = w.granted(w.acquire("one"));
+  const auto other = w.granted(w.locks->acquire({{"/locks/b"}}, {-1ms, "two"}));
+  CHECK(w.wait(w.acquire("two", 0ms)).why.what == lock_fault::busy);
+  CHECK(w.wait(w.acquire("two", 100ms)).why.what == lock_fault::timed_out);
+  auto waits = w.acquire("two");
+  w.until_in_line(2);
+  CHECK(w.wait(w.locks->acquire({{"/locks/b"}}, {-1ms, "one"})).why.what == lock_fault::deadlock);
+  CHECK(w.metric(1, "lock_calls_waiting") == 1);
+  REQUIRE(w.wait(first.release()).ok());
+  const auto second = w.granted(std::move(waits));
+  CHECK(w.metric(1, "lock_calls_waiting") == 0);
+  CHECK(w.metric(1, "lock_calls_total", "outcome=\"granted\"") == 3);
+  CHECK(w.metric(1, "lock_calls_total", "outcome=\"refused\"") == 2);
+  CHECK(w.metric(1, "lock_calls_total", "outcome=\"deadlock\"") == 1);
+}
+
+TEST_CASE("no calls wait at a server that leads no more", "[simulation]") {
+  client_world w{5, 3};
+  const auto first = w.granted(w.acquire("one"));
+  auto waits = w.acquire("two");
+  w.until_in_line(2);
+  const auto former = w.ensemble.leader().value();
+  CHECK(w.metric(former, "lock_calls_waiting") == 1);
+  w.ensemble.isolate(former);
+  REQUIRE(w.ensemble.run_until([&] { return !w.ensemble.client(former).leads(); }));
+  CHECK(w.metric(former, "lock_calls_waiting") == 0);
+}
+
+}  // namespace
