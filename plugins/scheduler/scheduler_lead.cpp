@@ -93,8 +93,8 @@ void scheduler_actor::read_zones(std::vector<std::string> jobs) {
     balance_later();
     preempt_later();
     measure_later();
-    for (const auto& [call, how] : std::exchange(early_, {}))
-      handle(call, how);
+    for (const auto& one : std::exchange(early_, {}))
+      go_on_with(one.first.number, [&] { handle(one.first, one.second); });
     return pump();
   }
   transact(

@@ -161,10 +161,10 @@ void recipe_actor::refuse_throttled(const role::recipe::call& message, const lim
 void recipe_actor::run(const role::recipe::call& message) {
   const auto& called = methods_.at({message.interface_id, message.method});
   const auto number = next_call_++;
-  calls_[number] = {message.from, message.number, message.session};
+  asked_by_ = identity_of(message);
+  calls_[number] = {message.from, message.number, message.session, asked_by_};
   numbers_[{message.from.pointer().get(), message.number}] = number;
   called.calls.add();
-  asked_by_ = identity_of(message);
   try {
     if (!hung_.empty() && hung_.contains(title_of_call(asked_by_)))
       throw std::runtime_error{"it hung for this call before, and ended the server"};
@@ -184,6 +184,16 @@ void recipe_actor::run(const role::recipe::call& message) {
     refuse(number, error_code::system_error, called.name + " failed: " + reason);
   }
   asked_by_ = {};
+}
+
+void recipe_actor::go_on_with(std::uint64_t call, const std::function<void()>& rest) {
+  const auto found = calls_.find(call);
+  const auto before = asked_by_;
+  if (found != calls_.end()) asked_by_ = found->second.identity;
+  watchdog_.is_for(asked_by_);
+  rest();
+  asked_by_ = before;
+  watchdog_.is_for(asked_by_);
 }
 
 std::optional<std::uint64_t> recipe_actor::find(const role::recipe::caller& from,

@@ -23,6 +23,11 @@ void watchdog::begin(std::string_view name, const call_identity& asked_by) {
   if (idle_) changed_.notify_one();
 }
 
+void watchdog::is_for(const call_identity& asked_by) {
+  const std::lock_guard lock{mutex_};
+  asked_by_ = asked_by;
+}
+
 void watchdog::end() {
   if (limit_ <= limit_.zero()) return;
   const std::lock_guard lock{mutex_};

@@ -189,9 +189,16 @@ void desk::drop(call_number number) {
     const auto lock = locks_.find(path);
     if (lock == locks_.end() || lock->second.calls.erase(number) == 0) continue;
     if (!lock->second.calls.empty()) continue;
-    if (lock->second.is_semaphore)
-      std::erase_if(folders_, [&](const auto& entry) { return entry.second == path; });
+    if (lock->second.is_semaphore) forget_folders(path);
     locks_.erase(lock);
+  }
+}
+
+void desk::forget_folders(const std::string& semaphore) {
+  const auto where = layout_of(rules_.how, semaphore);
+  for (const auto* folder : {&where.queue, &where.leases}) {
+    const auto found = folders_.find(*folder);
+    if (found != folders_.end() && found->second == semaphore) folders_.erase(found);
   }
 }
 

@@ -174,6 +174,7 @@ private:
   void explain(const std::string& path, troupe::zxid as_of);
   void settle(const std::string& path, troupe::zxid as_of);
   void look(const std::string& path);
+  void forget_folders(const std::string& semaphore);
   [[nodiscard]] call_number first_in_line(const std::string& path) const;
   [[nodiscard]] candidates candidates_of(const std::string& path) const;
   void rest(const std::string& path);

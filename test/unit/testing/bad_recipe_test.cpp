@@ -341,6 +341,15 @@ TEST_CASE("bad recipe: one that hangs outside of a decision is named, and ends i
   auto listens = deciding([](auto& tree, const auto& mount) { return grow(tree, mount); });
   listens.on_change = [](const auto&) { hang_for_ever(); };
   named(listens, "on_change", "\"no");
+  std::function<void()> rest;
+  auto puts_off = with([&](auto& self, const auto& call) {
+    rest = [&self, number = call.number] { self.go_on_with(number, hang_for_ever); };
+    self.transact(
+        "grow", [mount = self.mount()](decision_tree& tree) { return grow(tree, mount); },
+        [](const auto&) {});
+  });
+  puts_off.on_change = [&](const auto&) { rest(); };
+  named(puts_off, "\"on_change (session 0x1, ", "yes");
 }
 
 TEST_CASE("bad recipe: a server that is back refuses the call for which it hung", "[recipe]") {

@@ -32,6 +32,7 @@ class scripted_recipe final : public sdk::recipe_actor {
 public:
   using sdk::recipe_actor::after;
   using sdk::recipe_actor::answer;
+  using sdk::recipe_actor::go_on_with;
   using sdk::recipe_actor::mount;
   using sdk::recipe_actor::refuse;
   using sdk::recipe_actor::transact;

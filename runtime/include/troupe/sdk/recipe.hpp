@@ -134,6 +134,9 @@ protected:
 
   /// Calls back once, on this actor's thread, unless the handle is destroyed before.
   [[nodiscard]] timer after(nanoseconds delay, std::function<void()> callback);
+  /// Runs `rest` now, as a part of an open call that its handler has put off. If that hangs, or a
+  /// decision that it begins, the call is known again after the restart.
+  void go_on_with(std::uint64_t call, const std::function<void()>& rest);
 
   [[nodiscard]] const std::string& mount() const noexcept { return mount_; }
   [[nodiscard]] bool leads() const noexcept { return leads_; }
@@ -149,6 +152,7 @@ private:
     role::recipe::caller from;
     std::uint64_t number = 0;
     session_id session;
+    call_identity identity;
   };
   /// What is counted of every recipe.
   struct counters {

@@ -44,6 +44,9 @@ public:
     watchdog& by_;
   };
 
+  /// What runs is for this call from now on.
+  void is_for(const call_identity& asked_by);
+
 private:
   void begin(std::string_view name, const call_identity& asked_by);
   void end();
