@@ -18,6 +18,7 @@ components:
     max_calls: 10000001
     max_calls_per_session: 1.5
     max_decisions: -1
+    watchdog: 2h
     lock_delay: 5
     guards: /data=/keys/data
   ranges:

@@ -18,6 +18,7 @@ components:
     max_calls: 0
     max_calls_per_session: all
     max_decisions: 010
+    watchdog: 10
   shapes:
     type: recipe.scheduler
     mount: { path: /shapes }
