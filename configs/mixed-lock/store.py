@@ -5,8 +5,8 @@ client that has lost its lock and does not know it yet.
 Usage: store.py PORT
 
 A line is `begin KIND TOKEN NAME` or `end KIND TOKEN NAME`; the answer is `ok` or `fenced`. Readers
-(`read`) may have older tokens than other readers, not than writers; a writer's may be older than
-nobody's, or it would change what a later reader is looking at. Permits (`permit`) are counted.
+(`read`) may have older tokens than other readers, not than writers; a writer's must be the newest
+of all, or it would change what a later reader is looking at. Permits (`permit`) are counted.
 """
 
 import socketserver

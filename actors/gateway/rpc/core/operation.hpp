@@ -62,7 +62,7 @@ struct operation {
 
 /// What most operations are: reads without a watch of what is applied here, and new data. Those
 /// and their outcomes have forms of their own, because to make, move and destroy the general ones
-/// takes longer than to read a znode.
+/// takes a tenth of all instructions of a read.
 struct plain_operation {
   enum class kind : std::uint8_t { get, exists, set_data };
   kind what = kind::get;

@@ -135,7 +135,8 @@ protected:
   /// Calls back once, on this actor's thread, unless the handle is destroyed before.
   [[nodiscard]] timer after(nanoseconds delay, std::function<void()> callback);
   /// Runs `rest` now, as a part of an open call that its handler has put off. If that hangs, or a
-  /// decision that it begins, the call is known again after the restart.
+  /// decision that it begins, the call is known again after the restart. What it throws is thrown
+  /// on; a call that is not open any more changes nothing.
   void go_on_with(std::uint64_t call, const std::function<void()>& rest);
 
   [[nodiscard]] const std::string& mount() const noexcept { return mount_; }
