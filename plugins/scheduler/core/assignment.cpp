@@ -5,6 +5,7 @@
 #include <queue>
 #include <tuple>
 
+#include "core/exact_search.hpp"
 #include "core/min_cost_flow.hpp"
 
 namespace scheduler {
@@ -15,14 +16,6 @@ namespace {
 bool goes_before(const std::vector<open_task>& tasks, std::size_t a, std::size_t b) noexcept {
   const auto left = tasks[a].matters * tasks[b].weight, right = tasks[b].matters * tasks[a].weight;
   return left != right ? left > right : a < b;
-}
-
-std::vector<std::size_t> by_ratio(const std::vector<open_task>& tasks) {
-  std::vector<std::size_t> order(tasks.size());
-  std::iota(order.begin(), order.end(), std::size_t{0});
-  std::sort(order.begin(), order.end(),
-            [&](std::size_t a, std::size_t b) { return goes_before(tasks, a, b); });
-  return order;
 }
 
 bool equal_weights(const std::vector<open_task>& tasks) {
@@ -38,7 +31,23 @@ bool asks_for_labels_only(const open_task& task) {
   return task.needs->needs.empty() && task.needs->apart.empty();
 }
 
+/// The usual case, known without a search: what the tasks ask for has cost nothing.
+bool is_as_good_as_paired(const std::vector<open_task>& tasks,
+                          const std::vector<open_worker>& workers, const assignment& given) {
+  return equal_weights(tasks) &&
+         std::find(given.begin(), given.end(), std::nullopt) == given.end() &&
+         objective(tasks, workers, given) == objective(tasks, workers, pair_off(tasks, workers));
+}
+
 }  // namespace
+
+std::vector<std::size_t> by_ratio(const std::vector<open_task>& tasks) {
+  std::vector<std::size_t> order(tasks.size());
+  std::iota(order.begin(), order.end(), std::size_t{0});
+  std::sort(order.begin(), order.end(),
+            [&](std::size_t a, std::size_t b) { return goes_before(tasks, a, b); });
+  return order;
+}
 
 std::int64_t objective(const std::vector<open_task>& tasks, const std::vector<open_worker>& workers,
                        const assignment& given) {
@@ -105,6 +114,11 @@ assignment assign(const std::vector<open_task>& tasks, const std::vector<open_wo
   }
   auto given = greedy(tasks, workers);
   improve(tasks, workers, given, limits.steps);
+  const auto by_load = [&](std::size_t task, std::size_t, std::int64_t load) {
+    return tasks[task].matters * load;
+  };
+  if (is_small(tasks, workers) && !is_as_good_as_paired(tasks, workers, given))
+    make_optimal(tasks, workers, by_load, given);
   return given;
 }
 

@@ -21,20 +21,25 @@ struct assignment_limits {
   std::size_t flow_arcs = 20'000;  ///< above this, no minimum-cost flow is tried
 };
 
+/// The numbers of the tasks by Smith's ratio: the most importance per weight first, and among
+/// equals the earlier one.
+std::vector<std::size_t> by_ratio(const std::vector<open_task>& tasks);
+
 /// Σ importance × load that the task finds: of the tasks on one worker, those that matter most per
 /// weight come first, and each adds its weight to the load that the next one finds.
 std::int64_t objective(const std::vector<open_task>& tasks, const std::vector<open_worker>& workers,
                        const assignment& given);
 
-/// Places what can be placed and keeps the objective small. With equal weights, and if tasks differ
-/// by nothing but importance, it is minimal; also with labels, within the limits. Otherwise it is
-/// good: by Smith's ratio, then improved by moves and swaps. Who is left has no worker it fits,
-/// given the others; what matters more is placed first.
+/// Places as much importance as it can, and keeps the objective small. Both are the best there is
+/// with equal weights if tasks differ by nothing but importance, or by labels, within the limits;
+/// and whatever they ask for in a problem that `is_small`. Otherwise they are good: by Smith's
+/// ratio, then improved by moves and swaps. Who is left has no worker it fits, given the others.
 assignment assign(const std::vector<open_task>& tasks, const std::vector<open_worker>& workers,
                   const assignment_limits& limits = {});
 
 /// Places as much importance as possible at the least total cost; every worker has its slots, and
-/// labels hold. At most 256 tasks. Resources and `apart` are then heeded in order of importance.
+/// labels hold. At most 256 tasks. Resources and `apart` are then heeded in order of importance,
+/// and exactly in a problem that `is_small`.
 assignment assign_by_cost(const std::vector<open_task>& tasks,
                           const std::vector<open_worker>& workers, const cost_matrix& cost);
 

@@ -7,6 +7,8 @@
 #include <lemon/smart_graph.h>
 #include <troupe/base/check.hpp>
 
+#include "core/exact_search.hpp"
+
 namespace scheduler {
 
 namespace {
@@ -77,7 +79,8 @@ bool has_labels(const open_task& task, const open_worker& worker) {
 }
 
 /// The flow knows single tasks only; together they may need more of a resource than there is.
-void drop_what_does_not_fit(const std::vector<open_task>& tasks,
+/// Whether there was such a one.
+bool drop_what_does_not_fit(const std::vector<open_task>& tasks,
                             const std::vector<open_worker>& workers, assignment& given) {
   std::vector<std::size_t> order(tasks.size());
   std::iota(order.begin(), order.end(), std::size_t{0});
@@ -85,14 +88,17 @@ void drop_what_does_not_fit(const std::vector<open_task>& tasks,
     return tasks[a].matters > tasks[b].matters;
   });
   auto now = workers;
+  bool dropped = false;
   for (const auto task : order) {
     if (!given[task]) continue;
     if (obstacle_to(tasks[task], now[*given[task]]) == obstacle::none) {
       put(tasks[task], now[*given[task]]);
     } else {
       given[task].reset();
+      dropped = true;
     }
   }
+  return dropped;
 }
 
 }  // namespace
@@ -157,7 +163,11 @@ assignment assign_by_cost(const std::vector<open_task>& tasks,
   for (std::size_t i = 0; i < tasks.size(); ++i)
     for (std::size_t j = 0; j < workers.size(); ++j)
       if (arcs[i][j] > 0 && flow.used(arcs[i][j])) given[i] = j;
-  drop_what_does_not_fit(tasks, workers, given);
+  const auto by_cost = [&](std::size_t task, std::size_t worker, std::int64_t) {
+    return cost(task, worker);
+  };
+  if (drop_what_does_not_fit(tasks, workers, given) && is_small(tasks, workers))
+    make_optimal(tasks, workers, by_cost, given);
   return given;
 }
 

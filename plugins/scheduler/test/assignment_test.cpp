@@ -6,6 +6,7 @@
 #include <list>
 
 #include "core/assignment.hpp"
+#include "core/exact_search.hpp"
 #include "core/min_cost_flow.hpp"
 
 using namespace scheduler;
@@ -22,6 +23,7 @@ struct problem {
 struct shape {
   std::size_t most_tasks = 7, most_workers = 4;
   bool weights = false, labels = false, everything = false;
+  bool twins = false;  ///< every second task or so is like the one before it
   std::uint32_t least_slots = 0, most_slots = 4;
 };
 
@@ -46,6 +48,10 @@ problem arbitrary(const shape& form) {
   }
   const auto tasks = how_many(0, form.most_tasks);
   for (std::size_t i = 0; i < tasks; ++i) {
+    if (form.twins && i > 0 && *rc::gen::arbitrary<bool>()) {
+      made.tasks.push_back(made.tasks.back());
+      continue;
+    }
     auto& needs = made.demands.emplace_back();
     if ((form.labels || form.everything) && *rc::gen::arbitrary<bool>()) {
       needs.labels.push_back(*rc::gen::elementOf(labels));
@@ -130,8 +136,9 @@ TEST_CASE("equal weights and labels: as good as trying everything", "[assign]") 
 }
 
 TEST_CASE("a cost matrix: as good as trying everything", "[assign]") {
-  CHECK(rc::check([] {
-    const auto what = arbitrary({.labels = true});
+  const bool with_resources = GENERATE(false, true);
+  CHECK(rc::check([&] {
+    const auto what = arbitrary({.labels = true, .everything = with_resources, .twins = true});
     const auto costs = *rc::gen::container<std::vector<int>>(
         what.tasks.size() * what.workers.size(), rc::gen::inRange(0, 50));
     const auto cost = [&](std::size_t task, std::size_t worker) -> std::int64_t {
@@ -203,28 +210,33 @@ TEST_CASE("what matters more is never on a busier worker than what it could swap
   }));
 }
 
-TEST_CASE("weights, resources and all: possible, complete, better than greedy, near the best",
-          "[assign]") {
+TEST_CASE("weights, resources and all: as good as trying everything", "[assign]") {
+  const auto form = GENERATE(shape{.weights = true}, shape{.everything = true},
+                             shape{.weights = true, .everything = true},
+                             shape{.weights = true, .everything = true, .twins = true});
+  CHECK(rc::check([&] {
+    // Most are solved by moves and swaps alone.
+    for (int i = 0; i < 3; ++i) {
+      const auto what = arbitrary(form);
+      const auto given = assign(what.tasks, what.workers);
+      RC_ASSERT(is_possible(what, given));
+      const auto best = by_brute_force(what, by_objective(what));
+      RC_ASSERT(placed_importance(what, given) == best.first);
+      RC_ASSERT(objective(what.tasks, what.workers, given) == best.second);
+    }
+  }));
+}
+
+TEST_CASE("what solves large problems is near the best on small ones", "[assign]") {
   std::int64_t reached = 0, best = 0;
   const auto compare = [&] {
     const auto what = arbitrary({.weights = true, .everything = true});
-    const auto given = assign(what.tasks, what.workers);
-    RC_ASSERT(is_possible(what, given));
-    const auto simple = greedy(what.tasks, what.workers);
-    // Placing more is better, although it adds to the objective.
-    const auto merit = [&](const assignment& one) {
-      return std::pair{placed_importance(what, one), -by_objective(what)(one)};
-    };
-    RC_ASSERT(merit(given) >= merit(simple));
-    auto now = what.workers;
-    for (std::size_t i = 0; i < given.size(); ++i)
-      if (given[i]) put(what.tasks[i], now[*given[i]]);
-    // Of this many tasks all have a place, so the objectives compare.
-    const bool all = std::all_of(given.begin(), given.end(), [](auto& one) { return one; });
-    if (!all) return;
-    const auto found = by_brute_force(what, by_objective(what));
+    auto given = greedy(what.tasks, what.workers);
+    improve(what.tasks, what.workers, given, assignment_limits{}.steps);
+    // Where all have a place, the objectives compare.
+    if (!std::all_of(given.begin(), given.end(), [](auto& one) { return one; })) return;
     reached += objective(what.tasks, what.workers, given);
-    best += found.second;
+    best += objective(what.tasks, what.workers, assign(what.tasks, what.workers));
   };
   // So many that a few hard ones do not decide the sum.
   CHECK(rc::check([&] {
@@ -233,6 +245,19 @@ TEST_CASE("weights, resources and all: possible, complete, better than greedy, n
   }));
   CHECK(reached >= best);
   CHECK(reached * 100 <= best * 105);
+}
+
+TEST_CASE("a problem is small up to 7 tasks for 4 workers who have room", "[assign]") {
+  const auto small = [](std::size_t tasks, std::size_t free, std::size_t full) {
+    std::vector<open_worker> workers(free + full);
+    for (std::size_t i = 0; i < free; ++i)
+      workers[i].slots = 9;
+    return is_small(std::vector<open_task>(tasks), workers);
+  };
+  CHECK(small(7, 4, 100));
+  CHECK_FALSE(small(8, 1, 0));
+  CHECK_FALSE(small(7, 5, 0));
+  CHECK_FALSE(small(256, 1'000, 0));
 }
 
 TEST_CASE("who is left fits nowhere, and improvement ends within its steps", "[assign]") {

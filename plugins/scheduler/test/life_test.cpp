@@ -171,6 +171,23 @@ TEST_CASE("who still works on a run that is gone has no right to another one wit
   CHECK(f.complete("a", {"w", 1, 3}) == hearing::accepted);
 }
 
+TEST_CASE("who still works for a job that is gone has no right to one with its name", "[life]") {
+  begun f{{task("a")}};
+  f.worker("w", 7);
+  f.assign();
+  for (std::uint64_t fence = 1; fence <= 2; ++fence) {
+    f.decide([](book& with) { delete_job(with, "j"); });
+    // A node at a time: the fence outlasts each of the steps.
+    while (f.decide([](book& with) { return delete_some(with, "j", 1); }))
+      continue;
+    f.decide([](book& with) { define_job(with, job("j", {task("a")})); });
+    f.decide([](book& with) { request_run(with, {"j", "1", ""}); });
+    f.assign();
+    CHECK(f.complete("a", {"w", 1, fence}) == hearing::stale);
+    CHECK(f.beat("a", {"w", 1, fence + 1}) == hearing::accepted);
+  }
+}
+
 TEST_CASE("a sign of life that is read after its worker went saves no task", "[life]") {
   begun f{{task("a")}};
   f.worker("w", 7);

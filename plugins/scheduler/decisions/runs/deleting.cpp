@@ -74,8 +74,9 @@ bool remove_below(book& with, const std::string& path, std::size_t& left) {
   for (const auto& child : with.tree().children(path)) {
     if (left == 0 || remove_below(with, path + "/" + child, left)) return true;
   }
+  if (!with.tree().node(path)) return false;
   if (left == 0) return true;
-  if (with.tree().node(path)) remove_node(with, path);
+  remove_node(with, path);
   --left;
   return false;
 }
@@ -112,6 +113,7 @@ bool delete_some(book& with, const std::string& job, std::size_t most) {
     removed += remove_run(with, job, run, most_tasks_removed);
     if (tasks > most_tasks_removed) return true;
   }
+  bequeath_fence(with, job);
   auto left = most - std::min(removed, most);
   for (const auto& path : {with.paths().history(job), with.paths().runs(job),
                            with.paths().events(job), with.paths().trigger(job)})

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "codec/job_codec.hpp"
+#include "codec/record_codec.hpp"
 #include "decisions/runs/following.hpp"
 #include "decisions/runs/triggers.hpp"
 #include "decisions/tasks/life.hpp"
@@ -17,6 +18,13 @@ namespace {
 
 /// Of a run, in tasks: its tasks are listed, for which all records are written.
 constexpr std::size_t cost_of_cancelling = 8;
+
+/// Of a new job: no job that is gone had one above it.
+std::uint32_t first_fence(book& with) {
+  const auto folder = with.tree().node(with.paths().folder("triggers"));
+  trigger_record kept;
+  return folder && decode(folder->data.view(), kept) ? kept.fence : 1;
+}
 
 void make_tasks(book& with, const std::string& job, const std::string& run,
                 const job_definition& definition) {
@@ -51,6 +59,15 @@ void keep_fence(book& with, const std::string& job, const task_record& task) {
   auto* trigger = with.trigger(job);
   if (trigger == nullptr) return;
   trigger->fence = std::max(trigger->fence, static_cast<std::uint32_t>(task.fence));
+}
+
+void bequeath_fence(book& with, const std::string& job) {
+  const auto* trigger = with.trigger(job);
+  if (trigger == nullptr || trigger->fence <= first_fence(with)) return;
+  trigger_record kept;
+  kept.fence = trigger->fence;
+  const auto path = with.paths().folder("triggers");
+  must(with.tree().set_data(path, encode(kept), troupe::any_version), "set", path);
 }
 
 const job_definition& newest_definition(book& with, const std::string& job) {
@@ -115,6 +132,7 @@ void make_job(book& with, const std::string& job) {
   with.add_job(job, {});
   trigger_record trigger;
   trigger.last = with.now();
+  trigger.fence = first_fence(with);
   with.add_trigger(job, std::move(trigger));
   create_node(with.tree(), with.paths().runs(job), {});
   create_node(with.tree(), with.paths().events(job), {});

@@ -53,6 +53,8 @@ const job_definition& newest_definition(book& with, const std::string& job);
 /// For a task that is about to be forgotten: the tasks of new runs begin with its fence, or a
 /// higher one.
 void keep_fence(book& with, const std::string& job, const task_record& task);
+/// The same for a job that is about to be forgotten, and for the jobs that are defined after it.
+void bequeath_fence(book& with, const std::string& job);
 
 /// One decision begins runs with so many tasks together, or a single larger one: what more there
 /// is has to wait for the next.
