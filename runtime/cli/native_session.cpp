@@ -214,6 +214,16 @@ private:
       return asked.attach(kj::mv(at));
     }));
   }
+  client::leadership observe(const std::string& mount, const std::string& path,
+                             const client::leadership& known) override {
+    auto got = client_.call([&](client::session& one) {
+      auto at = kj::heap<client::locks>(one, mount);
+      auto asked = at->observe(path, known);
+      return asked.attach(kj::mv(at));
+    });
+    checked(got.why);
+    return got;
+  }
   static client::lock_problem checked(client::lock_problem why) {
     if (why.what == client::lock_fault::session_lost) throw not_connected(lost_words);
     return why;

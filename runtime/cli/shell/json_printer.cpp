@@ -108,6 +108,18 @@ void json_printer::told(const change_told& change) {
   say(out_, what);
 }
 
+void json_printer::leader(const std::string& event, const std::string& path,
+                          const client::leadership& term) {
+  json what{{"event", event},
+            {"path", path},
+            {"token", std::to_string(term.token.value)},
+            {"session", term.session ? json(to_string(term.session)) : json()},
+            {"node", term.node},
+            {"overrun", term.overrun}};
+  put_data(what, term.version < 0 ? blob{} : blob{term.data});
+  say(out_, what);
+}
+
 void json_printer::pairs(const std::vector<std::pair<std::string, std::string>>& facts) {
   json what = json::object();
   for (const auto& [name, value] : facts)

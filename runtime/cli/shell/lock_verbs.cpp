@@ -3,6 +3,7 @@
 #include <ostream>
 #include <string>
 #include <system_error>
+#include <utility>
 
 #include <CLI/CLI.hpp>
 
@@ -25,6 +26,7 @@ struct lock_wish {
   std::uint64_t revoke = 0;  ///< a token; 0: none
   bool force = false;
   std::vector<std::string> command;
+  std::size_t count = 0;  ///< of news to observe; 0: for ever
 };
 
 const std::map<std::string, client::lock_kind> kinds{{"exclusive", client::lock_kind::exclusive},
@@ -104,20 +106,40 @@ int hold(const lock_wish& wish, lock_door& door, workplace& at) {
   return exit_unreachable;
 }
 
-int lock(const lock_wish& wish, workplace& at) {
-  auto* const door = at.with.locks();
-  if (door == nullptr) throw not_connected("locks need the native protocol");
-  if (!wish.path.starts_with('/')) {
-    at.err << "troupe: \"" << wish.path << "\" is not the path of a lock, such as /locks/printer\n";
-    return exit_usage;
-  }
-  if (wish.revoke != 0) return revoke(wish, *door, at);
-  return wish.command.empty() ? show_claims(wish, *door, at) : hold(wish, *door, at);
+int lock(const lock_wish& wish, lock_door& door, workplace& at) {
+  if (wish.revoke != 0) return revoke(wish, door, at);
+  return wish.command.empty() ? show_claims(wish, door, at) : hold(wish, door, at);
 }
 
-}  // namespace
+int observe(const lock_wish& wish, lock_door& door, workplace& at) {
+  client::leadership known;
+  for (std::size_t i = 0; wish.count == 0 || i < wish.count; ++i) {
+    auto now = door.observe(mount_of(wish), wish.path, known);
+    if (!now.why.ok()) return refused(at, wish.path, now.why);
+    at.show.leader(now.token == known.token ? "proclaimed" : "elected", wish.path, now);
+    known = std::move(now);
+  }
+  return exit_ok;
+}
 
-void add_lock_verbs(CLI::App& app, const take_job& take) {
+/// The job that does `work`, if the wish is about a lock.
+job at_door(const std::shared_ptr<lock_wish>& wish,
+            int (*work)(const lock_wish&, lock_door&, workplace&)) {
+  return [wish, work](workplace& at) {
+    auto* const door = at.with.locks();
+    if (door == nullptr) throw not_connected("locks need the native protocol");
+    if (wish->path.starts_with('/')) return work(*wish, *door, at);
+    at.err << "troupe: \"" << wish->path
+           << "\" is not the path of a lock, such as /locks/printer\n";
+    return exit_usage;
+  };
+}
+
+void add_mount(CLI::App& command, lock_wish& wish) {
+  command.add_option("--mount", wish.mount, "Of the recipe (default: the first part of PATH)");
+}
+
+void add_lock(CLI::App& app, const take_job& take) {
   const auto wish = std::make_shared<lock_wish>();
   auto& command = *app.add_subcommand(
       "lock", "Run a command while a lock is held; without one, show who holds it and who waits");
@@ -126,7 +148,7 @@ void add_lock_verbs(CLI::App& app, const take_job& take) {
       .add_option("COMMAND", wish->command,
                   "Behind `--`; gets TROUPE_LOCK_TOKEN and TROUPE_LOCK_PATH")
       ->take_all();
-  command.add_option("--mount", wish->mount, "Of the recipe (default: the first part of PATH)");
+  add_mount(command, *wish);
   command.add_option("--kind", wish->kind, "exclusive, write, read or leader")
       ->check(CLI::IsMember({"exclusive", "write", "read", "leader"}));
   command.add_option(
@@ -139,7 +161,25 @@ void add_lock_verbs(CLI::App& app, const take_job& take) {
       ->type_name("TOKEN")
       ->check(CLI::PositiveNumber);
   command.add_flag("--force", wish->force, "With --revoke: take the lock away");
-  command.callback([take, wish] { take([wish](workplace& at) { return lock(*wish, at); }); });
+  command.callback([take, wish] { take(at_door(wish, lock)); });
+}
+
+void add_observe(CLI::App& app, const take_job& take) {
+  const auto wish = std::make_shared<lock_wish>();
+  auto& command = *app.add_subcommand(
+      "observe", "Say who leads an election, each next leader and what they proclaim until Ctrl-C");
+  command.add_option("PATH", wish->path, "Of the election, below a mount of recipe.lock")
+      ->required();
+  add_mount(command, *wish);
+  command.add_option("-n,--count", wish->count, "End after so many");
+  command.callback([take, wish] { take(at_door(wish, observe)); });
+}
+
+}  // namespace
+
+void add_lock_verbs(CLI::App& app, const take_job& take) {
+  add_lock(app, take);
+  add_observe(app, take);
 }
 
 }  // namespace troupe::cli

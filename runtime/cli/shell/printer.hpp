@@ -32,6 +32,9 @@ public:
   virtual void number(const std::string& name, std::int64_t value) = 0;
   virtual void change(const change_seen& seen) = 0;
   virtual void told(const change_told& change) = 0;
+  /// News of the election at `path`; `event` is "elected" or "proclaimed".
+  virtual void leader(const std::string& event, const std::string& path,
+                      const client::leadership& term) = 0;
   virtual void pairs(const std::vector<std::pair<std::string, std::string>>& facts) = 0;
   /// A list called `name`, of lines with one text for each column.
   virtual void lines(const std::string& name, const std::vector<std::string>& columns,
@@ -56,6 +59,8 @@ public:
   void number(const std::string& name, std::int64_t value) override;
   void change(const change_seen& seen) override;
   void told(const change_told& change) override;
+  void leader(const std::string& event, const std::string& path,
+              const client::leadership& term) override;
   void pairs(const std::vector<std::pair<std::string, std::string>>& facts) override;
   void lines(const std::string& name, const std::vector<std::string>& columns,
              const std::vector<std::vector<std::string>>& all) override;
@@ -83,6 +88,8 @@ public:
   void number(const std::string& name, std::int64_t value) override;
   void change(const change_seen& seen) override;
   void told(const change_told& change) override;
+  void leader(const std::string& event, const std::string& path,
+              const client::leadership& term) override;
   void pairs(const std::vector<std::pair<std::string, std::string>>& facts) override;
   void lines(const std::string& name, const std::vector<std::string>& columns,
              const std::vector<std::vector<std::string>>& all) override;

@@ -96,6 +96,9 @@ public:
                                     zxid token) = 0;
   virtual client::lock_problem revoke(const std::string& mount, const std::string& path, zxid token,
                                       bool force, milliseconds grace) = 0;
+  /// Waits for the next news of an election after those that are known.
+  virtual client::leadership observe(const std::string& mount, const std::string& path,
+                                     const client::leadership& known) = 0;
 
 protected:
   ~lock_door() = default;

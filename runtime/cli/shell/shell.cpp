@@ -1,11 +1,14 @@
 #include "runtime/cli/shell/shell.hpp"
 
 #include <algorithm>
+#include <iterator>
 #include <ostream>
+#include <sstream>
 
 #include <CLI/CLI.hpp>
 
 #include "runtime/cli/commands.hpp"
+#include "runtime/cli/shell/multi_words.hpp"
 #include "runtime/cli/shell/verbs.hpp"
 #include "runtime/cli/shell/words.hpp"
 
@@ -22,6 +25,16 @@ bool is_quit(const std::string& word) {
 void add_names(const CLI::App& of, const std::string& beginning, std::vector<std::string>& to) {
   for (const auto* command : of.get_subcommands([](const CLI::App*) { return true; }))
     if (command->get_name().starts_with(beginning)) to.push_back(command->get_name());
+}
+
+/// Adds the names that begin so, and can stand behind `before` if that is the beginning of a multi.
+void add_multi_names(const std::string& before, const std::string& beginning,
+                     std::vector<std::string>& to) {
+  std::istringstream line{before};  // not `words_of`: a quote may be open
+  std::string command;
+  if (!(line >> command) || command != "multi") return;
+  for (auto& name : multi_names_behind({std::istream_iterator<std::string>{line}, {}}))
+    if (name.starts_with(beginning)) to.push_back(std::move(name));
 }
 
 }  // namespace
@@ -120,6 +133,7 @@ std::vector<std::string> shell::completions(const std::string& line) {
     const auto first = line.substr(0, space);
     for (const auto* command : app->get_subcommands([](const CLI::App*) { return true; }))
       if (command->get_name() == first) add_names(*command, word, found);
+    add_multi_names(first, word, found);
     return found;
   }
   if (!with_) return found;

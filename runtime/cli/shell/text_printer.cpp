@@ -108,6 +108,15 @@ void text_printer::told(const change_told& change) {
   out_ << std::endl;
 }
 
+void text_printer::leader(const std::string& event, const std::string& path,
+                          const client::leadership& term) {
+  if (term.overrun) out_ << "overrun " << path << '\n';
+  out_ << event << ' ' << path << ' ' << term.token.value;
+  if (term.session) out_ << ' ' << to_string(term.session);
+  if (!term.data.empty()) out_ << ' ' << term.data;
+  out_ << std::endl;
+}
+
 void text_printer::pairs(const rows& facts) { table(facts); }
 
 void text_printer::lines(const std::string&, const std::vector<std::string>& columns,

@@ -43,6 +43,10 @@ const char* meaning(error_code error) noexcept {
     return "the server has too much to do";
   case error_code::unimplemented:
     return "the server does not do this; a time to live needs `extended_types` of tree.znode";
+  case error_code::fenced:
+    return "no holder has this token, so nothing was done; take the lock again";
+  case error_code::limit_exceeded:
+    return "this is too much for one transaction; see `decision_accesses` of tree.znode";
   default:
     return "the server refuses";
   }
@@ -56,12 +60,18 @@ bool is_relative(const std::string& path, error_code error) {
 
 }  // namespace
 
-int refused(workplace& at, const std::string& path, error_code error) {
+int refused(workplace& at, const std::string& path, error_code error, const std::string& meant) {
   auto why = at.with.why_refused();
+  if (why.empty()) why = meant;
   if (why.empty()) why = is_relative(path, error) ? "a path begins with /" : meaning(error);
   at.err << "troupe: " << path << (path.empty() ? "" : ": ") << why << " (" << to_string(error)
          << ")\n";
   return exit_refused;
+}
+
+std::string subject_of(const create_op& op, error_code error) {
+  const bool lacks_parent = error == error_code::no_node && op.path.starts_with('/');
+  return lacks_parent ? op.path.substr(0, op.path.rfind('/')) : op.path;
 }
 
 std::string child_path(const std::string& parent, const std::string& name) {

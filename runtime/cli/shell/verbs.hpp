@@ -31,6 +31,7 @@ void add_verbs(CLI::App& app, const take_job& take);
 void add_reading_verbs(CLI::App& app, const take_job& take);
 void add_watch_verbs(CLI::App& app, const take_job& take);
 void add_writing_verbs(CLI::App& app, const take_job& take);
+void add_multi_verb(CLI::App& app, const take_job& take);
 void add_access_verbs(CLI::App& app, const take_job& take);
 void add_quota_verbs(CLI::App& app, const take_job& take);
 void add_session_verbs(CLI::App& app, const take_job& take);
@@ -38,7 +39,12 @@ void add_lock_verbs(CLI::App& app, const take_job& take);
 void add_task_verbs(CLI::App& app, const take_job& take);
 
 /// Says why the server refused, and returns the exit code for that.
-int refused(workplace& at, const std::string& path, error_code error);
+/// @param meant what the error means here, if that is not what it usually does
+int refused(workplace& at, const std::string& path, error_code error,
+            const std::string& meant = {});
+
+/// Which node an error is about: of one that is to be created it is the parent that is missing.
+std::string subject_of(const create_op& op, error_code error);
 
 /// The subtree below `path`, parents before their children. Gives what `visit` returns if that is
 /// not zero, which ends it.

@@ -1,28 +1,16 @@
-#include <charconv>
 #include <map>
 #include <memory>
 #include <optional>
 #include <ostream>
-#include <string_view>
 
 #include <CLI/CLI.hpp>
 
 #include "runtime/cli/commands.hpp"
 #include "runtime/cli/shell/verbs.hpp"
+#include "runtime/cli/shell/words.hpp"
 
 namespace troupe::cli {
 namespace {
-
-/// As `to_string` writes it, or decimal. Nothing for other texts.
-std::optional<zxid> read_zxid(std::string_view text) {
-  const bool hex = text.starts_with("0x");
-  if (hex) text.remove_prefix(2);
-  zxid made;
-  const auto* const last = text.data() + text.size();
-  const auto [end, error] = std::from_chars(text.data(), last, made.value, hex ? 16 : 10);
-  if (error != std::errc{} || end != last) return std::nullopt;
-  return made;
-}
 
 struct watching {
   std::string path;

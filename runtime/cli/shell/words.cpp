@@ -1,5 +1,6 @@
 #include "runtime/cli/shell/words.hpp"
 
+#include <charconv>
 #include <utility>
 
 namespace troupe::cli {
@@ -34,6 +35,16 @@ std::vector<std::string> words_of(std::string_view line) {
   if (quote != 0) throw bad_line(std::string{"the quote "} + quote + " is not closed");
   if (in_word) words.push_back(std::move(word));
   return words;
+}
+
+std::optional<zxid> read_zxid(std::string_view text) {
+  const bool hex = text.starts_with("0x");
+  if (hex) text.remove_prefix(2);
+  zxid made;
+  const auto* const last = text.data() + text.size();
+  const auto [end, error] = std::from_chars(text.data(), last, made.value, hex ? 16 : 10);
+  if (error != std::errc{} || end != last) return std::nullopt;
+  return made;
 }
 
 }  // namespace troupe::cli

@@ -29,6 +29,7 @@ public:
       }
       return results;
     }
+    if (const auto* script = std::get_if<script_op>(&op)) return run_script(*script);
     return {std::visit([this](const auto& one) { return apply(one); }, op)};
   }
 
@@ -66,6 +67,17 @@ public:
   std::string reason;  ///< said of every refusal
 
 private:
+  std::vector<write_result> run_script(const script_op& script) {
+    const auto before = nodes;
+    std::vector<write_result> results;
+    for (const auto& step : script.steps) {
+      results.push_back(std::visit([this](const auto& one) { return apply(one); }, step.what));
+      if (results.back().error == error_code::ok) continue;
+      nodes = before;
+      break;
+    }
+    return results;
+  }
   write_result apply(const create_op& op) {
     if (nodes.contains(op.path)) return {error_code::node_exists, {}, {}};
     nodes[op.path] = {std::string{op.data.view()}, 0, op.acl};
@@ -262,6 +274,66 @@ TEST_CASE("shell: a multi is all or nothing", "[cli][shell]") {
   CHECK(run("multi create /x , explode /y") == exit_usage);
   CHECK(run("multi create /x ,") == exit_usage);
   CHECK(run.tree.written.size() == 2);
+}
+
+TEST_CASE("shell: a mistake in a multi is said with its place", "[cli][shell]") {
+  terminal run;
+  std::string too_deep;
+  for (std::size_t i = 0; i <= script_op::deepest; ++i)
+    too_deep += "if check /a , then ";
+  const std::pair<std::string, std::string> mistakes[] = {
+      {"", "at its end: an operation is missing"},
+      {"check /a , , check /b", R"(operation 2, at ",": an operation is missing)"},
+      {"check /a , gard /b 1", R"(2, at "gard": there is no such operation; write one of create,)"},
+      {"set /a", R"(operation 1, at "set": DATA is required)"},
+      {"guard /locks/a ''", "it needs the PATH of a lock and a TOKEN"},
+      {"guard /locks/a f1.7.1.ab", R"("f1.7.1.ab" is not a token; write the number)"},
+      {"add /n 9223372036854775808", "is not an amount"},
+      {"deleteall /a", "such as --most 100"},
+      {"create --if-absent -s /a", "excludes"},
+      {"create --if-absent -p /a", "excludes"},
+      {"check --absent -v 1 /a", "excludes"},
+      {"check /a --json", "write --json before `multi`"},
+      {"--server=a:1 check /a", "write --server before `multi`"},
+      {"if check /a , set /a x , end", R"(operation 2, at "set": only check and guard are)"},
+      {"check /a , if check /a , then set /a x", "at its end: the `if` of operation 2 needs its"},
+      {"if check /a , then end", R"(at "end": an operation is missing before it)"},
+      {"if check /a , then set /a x , end set /a y", R"(at "set": write a comma before it)"},
+      {"check /a , else set /a x", R"(operation 2, at "else": no `if` is open here)"},
+      {too_deep, R"(operation 9, at "if": choices stand within each other 8 deep at most)"}};
+  for (const auto& [words, why] : mistakes)
+    CHECK_THAT(run.said("multi " + words),
+               Catch::StartsWith("2 troupe: multi, ") && Catch::Contains(why));
+  CHECK(run.tree.written.empty());
+}
+
+TEST_CASE("shell: help and completion know the words of a multi", "[cli][shell]") {
+  using list = std::vector<std::string>;
+  terminal run;
+  CHECK(run.commands.completions("multi gu") == list{"guard"});
+  CHECK(run.commands.completions("multi set /a 'x , del") == list{"delete", "deleteall"});
+  CHECK(run.commands.completions("multi if ") == list{"check", "guard"});
+  CHECK(run.commands.completions("multi if check /a , then set /a x , e") == list{"else", "end"});
+  CHECK(run.commands.completions("multi check /a , e").empty());
+  CHECK(run.commands.completions("multi set /a gu").empty());
+  CHECK(run.commands.completions("set , gu").empty());
+  const auto help = run.said("multi guard --help");
+  for (const auto& name : run.commands.completions("multi "))
+    CHECK_THAT(help, Catch::StartsWith("0 ") && Catch::Contains("\n  " + name + " "));
+}
+
+TEST_CASE("shell: a term that was over at once, after others that were missed", "[cli][shell]") {
+  terminal run;
+  client::leadership term;
+  term.token = zxid{17};
+  term.node = "/e/n";
+  term.overrun = true;
+  run.text.leader("elected", "/e", term);
+  run.json.leader("elected", "/e", term);
+  CHECK(run.out.str() == "overrun /e\nelected /e 17\n"
+                         R"({"event":"elected","path":"/e","token":"17","session":null,)"
+                         R"("node":"/e/n","overrun":true,"data":null})"
+                         "\n");
 }
 
 TEST_CASE("shell: quotas are nodes", "[cli][shell]") {

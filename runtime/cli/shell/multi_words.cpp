@@ -1,0 +1,179 @@
+#include "runtime/cli/shell/multi_words.hpp"
+
+#include <algorithm>
+#include <span>
+#include <string_view>
+#include <utility>
+
+#include <CLI/CLI.hpp>
+
+#include "runtime/cli/shell/operation_words.hpp"
+#include "runtime/config/diagnostic.hpp"
+
+namespace troupe::cli {
+namespace {
+
+/// Of the words that shape a choice, those that do not begin one.
+bool ends_part(std::string_view word) { return word == "then" || word == "else" || word == "end"; }
+
+bool is_condition(std::string_view word) { return word == "check" || word == "guard"; }
+
+/// They are the program's, and the parser leaves everything behind `multi` to us.
+bool is_common_option(std::string_view word) {
+  word = word.substr(0, word.find('='));
+  return word == "--json" || word == "--server" || word == "--timeout" || word == "--auth";
+}
+
+std::vector<std::string> operation_names() {
+  CLI::App parser;
+  add_steps(parser, {});
+  std::vector<std::string> names;
+  for (const auto* command : parser.get_subcommands([](CLI::App*) { return true; }))
+    names.push_back(command->get_name());
+  names.emplace_back("if");
+  return names;
+}
+
+std::string no_such_operation() {
+  std::string names;
+  for (const auto& name : operation_names())
+    names += (names.empty() ? "" : ", ") + name;
+  return "there is no such operation; write one of " + names;
+}
+
+/// Takes the words from the first to the last, and counts the commas to say where a mistake is.
+class multi_reader {
+public:
+  explicit multi_reader(const std::vector<std::string>& words) : ahead_(words) {}
+
+  std::vector<script_step> whole() {
+    auto all = steps(0);
+    if (!ahead_.empty()) fail("no `if` is open here");
+    return all;
+  }
+
+private:
+  /// At least one, up to the next word that ends a part of a choice.
+  std::vector<script_step> steps(std::size_t depth) {
+    std::vector<script_step> all;
+    do
+      all.push_back(next() == "if" ? choice(depth) : operation());
+    while (comma() && !ends_part(next()));
+    return all;
+  }
+
+  std::vector<script_step> conditions() {
+    std::vector<script_step> all;
+    do {
+      if (!is_condition(next()))
+        fail("only check and guard are conditions; write `then` before what is to be done");
+      all.push_back(operation());
+    } while (comma() && !ends_part(next()));
+    return all;
+  }
+
+  script_step choice(std::size_t depth) {
+    if (depth == script_op::deepest)
+      fail("choices stand within each other " + std::to_string(depth) + " deep at most");
+    const auto begun = std::to_string(number_);
+    choose_op made;
+    take("if");
+    made.when = conditions();
+    if (take("then")) made.then = steps(depth + 1);
+    if (take("else")) made.otherwise = steps(depth + 1);
+    if (!take("end")) fail("the `if` of operation " + begun + " needs its `, end` first");
+    return {std::move(made)};
+  }
+
+  script_step operation() {
+    const auto words = ahead_.first(
+        static_cast<std::size_t>(std::find(ahead_.begin(), ahead_.end(), ",") - ahead_.begin()));
+    if (words.empty()) fail("an operation is missing; a comma stands between two of them");
+    if (ends_part(next())) fail("an operation is missing before it");
+    auto made = parsed(words);
+    ahead_ = ahead_.subspan(words.size());
+    return made;
+  }
+
+  [[nodiscard]] script_step parsed(std::span<const std::string> words) const {
+    script_step made;
+    CLI::App parser{"An operation", "multi"};
+    parser.require_subcommand(1);
+    add_steps(parser, [&](script_step one) { made = std::move(one); });
+    try {
+      parser.parse(std::vector<std::string>{words.rbegin(), words.rend()});  // from the end
+    } catch (const CLI::ParseError& problem) {
+      if (problem.get_exit_code() == 0) throw;  // help is wanted
+      if (const auto option = std::find_if(words.begin(), words.end(), is_common_option);
+          option != words.end())
+        fail("write " + option->substr(0, option->find('=')) + " before `multi`");
+      fail(parser.get_subcommands().empty() ? no_such_operation() : problem.what());
+    }
+    return made;
+  }
+
+  /// False at the end of the words.
+  bool comma() {
+    if (ahead_.empty()) return false;
+    if (!take(",")) fail("write a comma before it");
+    ++number_;
+    return true;
+  }
+  bool take(std::string_view word) {
+    if (next() != word) return false;
+    ahead_ = ahead_.subspan(1);
+    return true;
+  }
+  [[nodiscard]] std::string_view next() const {
+    return ahead_.empty() ? std::string_view{} : ahead_.front();
+  }
+
+  [[noreturn]] void fail(const std::string& why) const {
+    const auto where =
+        ahead_.empty() ? "at its end"
+                       : "operation " + std::to_string(number_) + ", at " + config::quoted(next());
+    throw CLI::ValidationError("troupe: multi, " + where, why);
+  }
+
+  std::span<const std::string> ahead_;
+  std::size_t number_ = 1;  ///< of the operation that is next
+};
+
+}  // namespace
+
+std::string multi_help() {
+  return R"(Operations, with a comma that stands by itself between two of them:
+  create [-s] [-e] [-c] [-t MS] PATH [DATA] [ACL]
+    -p,--parents                Also the ancestors that are missing
+    --if-absent                 A node that is there stays as it is
+  set [-v VERSION] PATH DATA
+  delete [-v VERSION] PATH
+  deleteall --most NODES PATH   A subtree, unless it has more nodes
+  setacl [-v VERSION] PATH ACL
+  add PATH AMOUNT               To the number that is the node's data; shows the sum
+  check [-v VERSION] PATH       There is this node
+  check --absent PATH           There is none
+  guard [PATH [TOKEN]]          The token is that of a holder of the lock (default:
+                                $TROUPE_LOCK_PATH and $TROUPE_LOCK_TOKEN, of `troupe lock`)
+  if CONDITION , ... , then OPERATION , ... , else OPERATION , ... , end
+                                Conditions are check and guard; shows `then` or `else`
+
+--json, --server, --timeout and --auth stand before `multi`.)";
+}
+
+script_op read_multi(const std::vector<std::string>& words) {
+  return {multi_reader{words}.whole()};
+}
+
+std::vector<std::string> multi_names_behind(const std::vector<std::string>& words) {
+  const std::string last = words.empty() ? "" : words.back();
+  if (last == "if") return {"check", "guard"};
+  if (!words.empty() && last != "," && last != "then" && last != "else") return {};
+  auto names = operation_names();
+  const bool in_choice =
+      std::count(words.begin(), words.end(), "if") > std::count(words.begin(), words.end(), "end");
+  if (in_choice && last == ",") names.insert(names.end(), {"then", "else", "end"});
+  return names;
+}
+
+}  // namespace troupe::cli

@@ -1,0 +1,200 @@
+#include "runtime/cli/shell/operation_words.hpp"
+
+#include <charconv>
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+
+#include <CLI/CLI.hpp>
+
+#include "runtime/cli/shell/acl_words.hpp"
+#include "runtime/cli/shell/verbs.hpp"
+#include "runtime/cli/shell/words.hpp"
+#include "runtime/config/diagnostic.hpp"
+
+namespace troupe::cli {
+namespace {
+
+const acl open_to_all{{permission_all, {"world", "anyone"}}};
+
+blob data_of(const std::optional<std::string>& words) { return words ? blob{*words} : blob{}; }
+
+void add_version(CLI::App& command, std::int32_t& version) {
+  command.add_option("-v,--version", version, "Only if the node has this version");
+}
+
+struct creation {
+  std::string path, acl;
+  std::optional<std::string> data;
+  bool sequential = false, ephemeral = false, container = false;
+  std::int64_t ttl_ms = -1;
+};
+
+take_item as_steps(const take_script_step& take) {
+  return [take](multi_item item) { std::visit([&](auto& op) { take({std::move(op)}); }, item); };
+}
+
+void add_create_step(CLI::App& app, const take_script_step& take) {
+  const auto parents = std::make_shared<bool>(false);
+  const auto if_absent = std::make_shared<bool>(false);
+  auto& command = add_create(app, [take, parents, if_absent](multi_item item) {
+    auto& node = std::get<create_op>(item);
+    // The node's own list might not allow anything to be made below its ancestors.
+    if (*parents) return take({create_with_parents_op{std::move(node), open_to_all}});
+    if (*if_absent) return take({create_if_absent_op{std::move(node)}});
+    take({std::move(node)});
+  });
+  command.add_flag("-p,--parents", *parents);
+  command.add_flag("--if-absent", *if_absent)->excludes("--parents")->excludes("--sequential");
+}
+
+void add_check(CLI::App& app, const take_script_step& take) {
+  const auto wish = std::make_shared<check_op>();
+  const auto absent = std::make_shared<bool>(false);
+  auto& command = *app.add_subcommand("check");
+  command.add_option("PATH", wish->path)->required();
+  add_version(command, wish->version);
+  command.add_flag("--absent", *absent)->excludes("--version");
+  command.callback([take, wish, absent] {
+    take(*absent ? script_step{check_absent_op{wish->path}} : script_step{*wish});
+  });
+}
+
+guard_op guard_of(const std::string& path, const std::string& token) {
+  if (path.empty() || token.empty())
+    throw CLI::ValidationError(
+        "it needs the PATH of a lock and a TOKEN; under `troupe lock` they "
+        "are in TROUPE_LOCK_PATH and TROUPE_LOCK_TOKEN, and can be left out");
+  const auto number = read_zxid(token);
+  if (!number)
+    throw CLI::ValidationError(config::quoted(token) +
+                               " is not a token; write the number that is in TROUPE_LOCK_TOKEN");
+  return {path, *number};
+}
+
+void add_guard(CLI::App& app, const take_script_step& take) {
+  const auto path = std::make_shared<std::string>();
+  const auto token = std::make_shared<std::string>();
+  auto& command = *app.add_subcommand("guard");
+  command.add_option("PATH", *path)->envname("TROUPE_LOCK_PATH");
+  command.add_option("TOKEN", *token)->envname("TROUPE_LOCK_TOKEN");
+  command.callback([take, path, token] { take({guard_of(*path, *token)}); });
+}
+
+/// The parser would read 010 as eight, and too large a number as the largest that there is.
+std::int64_t amount_of(const std::string& text) {
+  std::int64_t amount = 0;
+  const auto* const last = text.data() + text.size();
+  const auto [end, error] = std::from_chars(text.data(), last, amount);
+  if (error == std::errc{} && end == last) return amount;
+  throw CLI::ValidationError(config::quoted(text) +
+                             " is not an amount; write a whole number of 64 bits, such as 5 or -1");
+}
+
+void add_addition(CLI::App& app, const take_script_step& take) {
+  const auto path = std::make_shared<std::string>();
+  const auto amount = std::make_shared<std::string>();
+  auto& command = *app.add_subcommand("add");
+  command.add_option("PATH", *path)->required();
+  command.add_option("AMOUNT", *amount)->required();
+  command.callback([take, path, amount] { take({add_op{*path, amount_of(*amount)}}); });
+}
+
+void add_delete_tree(CLI::App& app, const take_script_step& take) {
+  const auto wish = std::make_shared<delete_tree_op>();
+  auto& command = *app.add_subcommand("deleteall");
+  command.alias("rmr");
+  command.add_option("PATH", wish->path)->required();
+  command.add_option("--most", wish->most);
+  command.callback([take, wish] {
+    if (wish->most == 0)
+      throw CLI::ValidationError("say how many nodes it may delete, such as --most 100");
+    take({*wish});
+  });
+}
+
+void add_set_acl(CLI::App& app, const take_script_step& take) {
+  const auto wish = std::make_shared<set_acl_op>();
+  const auto words = std::make_shared<std::string>();
+  auto& command = *app.add_subcommand("setacl");
+  command.alias("setAcl");
+  command.add_option("PATH", wish->path)->required();
+  add_acl(command, *words, true);
+  add_version(command, wish->version);
+  command.callback([take, wish, words] {
+    wish->acl = *read_acl(*words);
+    take({*wish});
+  });
+}
+
+}  // namespace
+
+CLI::App& add_create(CLI::App& app, const take_item& take) {
+  const auto wish = std::make_shared<creation>();
+  auto& command = *app.add_subcommand("create", "Create a node, and show its path");
+  command.add_option("PATH", wish->path, "With -s the beginning of the path")->required();
+  command.add_option("DATA", wish->data, "None when left out");
+  add_acl(command, wish->acl, false);
+  command.add_flag("-s,--sequential", wish->sequential, "Put a number behind the path");
+  auto* const ephemeral = command.add_flag("-e,--ephemeral", wish->ephemeral,
+                                           "Gone when the session ends: useful in the shell");
+  auto* const container =
+      command.add_flag("-c,--container", wish->container, "Gone after its last child");
+  auto* const ttl =
+      command
+          .add_option("-t,--ttl", wish->ttl_ms, "Gone when not changed for so many milliseconds")
+          ->check(CLI::PositiveNumber);
+  container->excludes(ephemeral);
+  ttl->excludes(ephemeral)->excludes(container);
+  command.callback([take, wish] {
+    create_op op;
+    op.path = wish->path;
+    op.data = data_of(wish->data);
+    op.acl = wish->acl.empty() ? open_to_all : *read_acl(wish->acl);
+    op.sequential = wish->sequential;
+    op.ttl_ms = wish->ttl_ms;
+    op.kind = wish->ephemeral     ? node_kind::ephemeral
+              : wish->container   ? node_kind::container
+              : wish->ttl_ms >= 0 ? node_kind::ttl
+                                  : node_kind::persistent;
+    take(std::move(op));
+  });
+  return command;
+}
+
+CLI::App& add_set(CLI::App& app, const take_item& take) {
+  const auto wish = std::make_shared<set_data_op>();
+  const auto data = std::make_shared<std::string>();
+  auto& command = *app.add_subcommand("set", "Replace a node's data");
+  command.add_option("PATH", wish->path, "Of the node")->required();
+  command.add_option("DATA", *data, "The new data")->required();
+  add_version(command, wish->version);
+  command.callback([take, wish, data] {
+    wish->data = blob{*data};
+    take(*wish);
+  });
+  return command;
+}
+
+void add_delete(CLI::App& app, const take_item& take) {
+  const auto wish = std::make_shared<delete_op>();
+  auto& command = *app.add_subcommand("delete", "Delete a node without children");
+  command.alias("rm");
+  command.add_option("PATH", wish->path, "Of the node")->required();
+  add_version(command, wish->version);
+  command.callback([take, wish] { take(*wish); });
+}
+
+void add_steps(CLI::App& app, const take_script_step& take) {
+  add_create_step(app, take);
+  add_set(app, as_steps(take));
+  add_delete(app, as_steps(take));
+  add_delete_tree(app, take);
+  add_set_acl(app, take);
+  add_addition(app, take);
+  add_check(app, take);
+  add_guard(app, take);
+}
+
+}  // namespace troupe::cli
