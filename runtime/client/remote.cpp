@@ -72,5 +72,6 @@ role::coordinator::actor remote::coordinator() const {
   return role::coordinator::actor{state_->actor};
 }
 remote::lock_service remote::locks() const { return lock_service{state_->actor}; }
+remote::call_service remote::calls() const { return call_service{state_->actor}; }
 
 }  // namespace troupe::client
