@@ -1,7 +1,6 @@
 #include "actors/tree/tree_actor.hpp"
 
 #include <algorithm>
-#include <cstdlib>
 #include <utility>
 #include <variant>
 #include <vector>
@@ -44,17 +43,12 @@ std::size_t reap_limit(const sdk::option_values& values) {
 /// More transactions at once than any batch has: this server was away.
 constexpr std::size_t most_of_a_batch = 4096;
 
-/// Nothing else can stop a decision that hangs, and as long as it does, this server is a leader
-/// that answers nobody. It is made again at the next one; here it is not, from now on.
-void end_process(sdk::disk& disk, const std::string& decision) {
-  const auto failed = sdk::hung_decisions::note(disk, decision);
-  log::error("decision_hangs",
-             {{"decision", decision},
-              {"refused_from_now_on", failed ? "no: " + failed->message : "yes"},
-              {"effect", "the process ends, so that another server leads"},
-              {"do", "repair or remove the plugin that this decision belongs to; if it was only "
-                     "slow, raise decision_watchdog of tree.znode"}});
-  std::abort();
+/// It is made again at the next leader; here it is not, from now on.
+void decision_hangs(sdk::disk& disk, const std::string& name, const call_identity& asked_by) {
+  sdk::watchdog::end_process(
+      "decision_hangs",
+      {{"decision", sdk::title_of(name, asked_by)}, sdk::hung_calls::note(disk, name, asked_by)},
+      "decision_watchdog of tree.znode");
 }
 
 }  // namespace
@@ -68,7 +62,7 @@ tree_actor::tree_actor(caf::actor_config& config, sdk::reactor_unit& home,
       hung_(context.ports.disk),
       watchdog_(context.options.duration("decision_watchdog"),
                 [&disk = context.ports.disk](const auto& name, const auto& asked_by) {
-                  end_process(disk, sdk::title_of(name, asked_by));
+                  decision_hangs(disk, name, asked_by);
                 }),
       all_metrics_(context.metrics), metrics_(*all_metrics_) {}
 

@@ -13,7 +13,7 @@
 #include <troupe/roles/storage.hpp>
 #include <troupe/roles/tree.hpp>
 #include <troupe/sdk/component_context.hpp>
-#include <troupe/sdk/hung_decisions.hpp>
+#include <troupe/sdk/hung_calls.hpp>
 #include <troupe/sdk/log_budget.hpp>
 #include <troupe/sdk/watchdog.hpp>
 
@@ -98,7 +98,7 @@ private:
   courtesy courtesy_{clock_};
 
   tree tree_;
-  const sdk::hung_decisions hung_;
+  const sdk::hung_calls hung_;
   sdk::watchdog watchdog_;
   sdk::log_budget complaints_{20, std::chrono::seconds{1}};
   role::tree::sequencer sequencer_;

@@ -7,7 +7,10 @@
 #include <caf/send.hpp>
 #include <caf/system_messages.hpp>
 
+#include <troupe/roles/recipe.hpp>
 #include <troupe/sdk/log.hpp>
+
+#include "runtime/sdk/recipe_watchdog.hpp"
 
 namespace troupe::compose {
 
@@ -21,6 +24,16 @@ namespace {
 constexpr auto stop_deadline = 10s;
 constexpr auto first_restart_delay = 100ms;
 constexpr auto longest_restart_delay = 30s;
+
+/// A recipe cannot watch its own constructor.
+sdk::component_instance construct(const sdk::component_type& type,
+                                  sdk::component_context& context) {
+  if (type.gives.name != role::recipe::name || !context.options.has("watchdog"))
+    return type.factory(context);
+  auto watchdog = sdk::recipe_watchdog(context);
+  const sdk::watchdog::watched running{watchdog, "its constructor"};
+  return type.factory(context);
+}
 
 }  // namespace
 
@@ -85,7 +98,7 @@ void supervisor::make(std::size_t index) {
   target.planned = &planned;
   target.ready = target.stopped = target.failed = false;
   try {
-    target.actor = component::actor{planned.type->factory(context).actor};
+    target.actor = component::actor{construct(*planned.type, context).actor};
   } catch (const std::exception& problem) {
     cannot_make(index, problem.what());
     return;

@@ -3,6 +3,8 @@
 #include <chrono>
 #include <utility>
 
+#include "runtime/sdk/recipe_watchdog.hpp"
+
 namespace troupe::sdk {
 
 namespace coordinator = role::coordinator;
@@ -43,15 +45,14 @@ recipe_actor::counters::counters(sdk::metrics& made_by, const std::string& mount
 recipe_actor::recipe_actor(caf::actor_config& config, reactor_unit& home,
                            component_context& context)
     : pinned_actor(config, home, context.number, context.supervisor), context_(context),
-      mount_(context.options.text("mount")), max_calls_(count_of(context, "max_calls")),
+      mount_(context.options.text("mount")), title_(recipe_title(context)),
+      max_calls_(count_of(context, "max_calls")),
       max_calls_per_session_(count_of(context, "max_calls_per_session")),
       max_decisions_(count_of(context, "max_decisions")),
       coordinator_(context.wire<coordinator::actor>("coordinator")),
       broadcast_(context.wire<role::broadcast::actor>("broadcast")),
       host_(context.wire<role::recipe::host>("host")), counters_(*context.metrics, mount_),
-      throttled_lines_(5, 1s), hung_(context.ports.disk),
-      watchdog_(context.options.duration("watchdog"),
-                [this](const auto& what, const auto& asked_by) { end_process(what, asked_by); }) {}
+      throttled_lines_(5, 1s), hung_(context.ports.disk), watchdog_(recipe_watchdog(context)) {}
 
 caf::behavior recipe_actor::make_behavior() {
   using namespace role;

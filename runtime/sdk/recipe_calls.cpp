@@ -2,7 +2,6 @@
 // or where it hangs.
 #include <algorithm>
 #include <cstddef>
-#include <cstdlib>
 #include <exception>
 #include <functional>
 #include <stdexcept>
@@ -11,6 +10,8 @@
 
 #include <troupe/sdk/log.hpp>
 #include <troupe/sdk/recipe.hpp>
+
+#include "runtime/sdk/recipe_watchdog.hpp"
 
 namespace troupe::sdk {
 namespace {
@@ -30,10 +31,11 @@ std::string text_of(const std::exception_ptr& thrown) {
   }
 }
 
-/// Without a request id only the same parameters are the same call.
+/// Without a request id only the same method with the same parameters is the same call.
 call_identity identity_of(const role::recipe::call& call) {
   if (call.request_id != 0) return {call.session, call.request_id};
-  return {call.session, std::hash<std::string_view>{}(call.params.view())};
+  const auto method = call.interface_id + call.method;
+  return {call.session, std::hash<std::string_view>{}(call.params.view()) ^ method};
 }
 
 /// Tells at its end what became of something that a client dropped.
@@ -68,27 +70,8 @@ void recipe_actor::guarded(std::string_view what, const std::function<void()>& b
   }
 }
 
-std::string recipe_actor::title_of_call(const call_identity& which) const {
-  return title_of(context_.name + " at " + mount_, which);
-}
-
-/// Nothing else can stop it, and as long as it hangs, this server answers nobody.
-void recipe_actor::end_process(const std::string& what, const call_identity& asked_by) const {
-  std::string refused = "no: it was for no call";
-  if (asked_by.session) {
-    const auto failed = hung_decisions::note(context_.ports.disk, title_of_call(asked_by));
-    refused = failed ? "no: " + failed->message : "yes";
-  }
-  log::error("recipe_hangs",
-             {{"plugin", context_.plugin},
-              {"component", context_.name},
-              {"mount", mount_},
-              {"in", title_of(what, asked_by)},
-              {"refused_from_now_on", refused},
-              {"effect", "the process ends, so that another server leads"},
-              {"do", "repair or remove the plugin; if it was only slow, raise the option watchdog "
-                     "of this component"}});
-  std::abort();
+void recipe_actor::guard(std::shared_ptr<const mount_guard> how) {
+  guard_ = how ? watched_guard(std::move(how), context_) : nullptr;
 }
 
 void recipe_actor::serve(recipe_method what, handler how) {
@@ -166,7 +149,7 @@ void recipe_actor::run(const role::recipe::call& message) {
   numbers_[{message.from.pointer().get(), message.number}] = number;
   called.calls.add();
   try {
-    if (!hung_.empty() && hung_.contains(title_of_call(asked_by_)))
+    if (hung_.contains(title_, asked_by_))
       throw std::runtime_error{"it hung for this call before, and ended the server"};
     const watchdog::watched running{watchdog_, called.name, asked_by_};
     called.how({number, message.capability, message.session, message.who, message.params});

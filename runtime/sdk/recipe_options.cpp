@@ -35,10 +35,10 @@ std::vector<option_spec> recipe_options() {
               .by_default(50'000)
               .between(1, 10'000'000)
               .counted_in("decisions"),
-          option_spec::duration(
-              "watchdog", "A handler or timer of the recipe that takes longer is named in the "
-                          "log, and the process ends, so that another server leads; 0s: "
-                          "nobody watches.")
+          option_spec::duration("watchdog",
+                                "Code of the recipe that takes longer at a time is named in the "
+                                "log, and the process ends, so that another server leads; 0s: "
+                                "nobody watches.")
               .by_default(10s)
               .between(0s, 1h)};
 }

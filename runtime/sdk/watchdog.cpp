@@ -1,5 +1,7 @@
 #include <troupe/sdk/watchdog.hpp>
 
+#include <cstdlib>
+
 namespace troupe::sdk {
 
 watchdog::~watchdog() {
@@ -26,6 +28,15 @@ void watchdog::begin(std::string_view name, const call_identity& asked_by) {
 void watchdog::is_for(const call_identity& asked_by) {
   const std::lock_guard lock{mutex_};
   asked_by_ = asked_by;
+}
+
+void watchdog::end_process(std::string_view event, std::vector<log::field> about,
+                           std::string_view limit) {
+  about.emplace_back("effect", "the process ends, so that another server leads");
+  about.emplace_back("do", "repair or remove the plugin; if it was only slow, raise " +
+                               std::string{limit});
+  log::write(log::level::error, event, about);
+  std::abort();
 }
 
 void watchdog::end() {

@@ -51,6 +51,7 @@ function(troupe_conformance_test name script timeout_s)
            WORKING_DIRECTORY "${CMAKE_CURRENT_SOURCE_DIR}")
   set(environment "TROUPE_PROGRAM=$<TARGET_FILE:troupe_program>" "PYTHONDONTWRITEBYTECODE=1"
                   "NATIVE_CLIENT_PROGRAM=$<TARGET_FILE:native_client>"
+                  "HANGING_PLUGIN=$<TARGET_FILE:toy_plugin_hanging>"
                   "PARCELS_PROGRAM=$<TARGET_FILE:parcels>"
                   "NATIVE_TURNS_PROGRAM=$<TARGET_FILE:native_turns>")
   if(TARGET c_client)
@@ -66,6 +67,7 @@ endfunction()
 troupe_conformance_test(back_to_back back_to_back.py 300 --left zookeeper --right troupe)
 troupe_conformance_test(native test_native.py 180)
 troupe_conformance_test(shell test_shell.py 120)
+troupe_conformance_test(shell_multi test_shell_multi.py 120)
 troupe_conformance_test(rules test_rules.py 120)
 troupe_conformance_test(kazoo_basic test_kazoo_basic.py 180)
 troupe_conformance_test(kazoo_recipes test_kazoo_recipes.py 240)

@@ -1,6 +1,7 @@
 #!/usr/bin/python3
-"""Members of one ensemble that do not have the same plugins."""
+"""Members of one ensemble that do not have the same plugins, or one that hangs."""
 
+import concurrent.futures
 import os
 import re
 import signal
@@ -30,10 +31,10 @@ class Plugins(unittest.TestCase):
         file.write_text(text)
         return file
 
-    def lock(self, member):
-        """Runs a command under a lock, through that member; exit code and what went wrong."""
-        address = f"127.0.0.1:{self.ensemble.native_ports[member]}"
-        done = subprocess.run([servers.troupe_program(), "lock", "/locks/a", "--", "true"],
+    def lock(self, *members, path="/locks/a"):
+        """Runs a command under a lock, through these members; exit code and what went wrong."""
+        address = ",".join(f"127.0.0.1:{self.ensemble.native_ports[one]}" for one in members)
+        done = subprocess.run([servers.troupe_program(), "lock", path, "--", "true"],
                               env={**os.environ, "TROUPE_SERVER": address}, capture_output=True,
                               text=True, timeout=DEADLINE_S, check=False)
         return done.returncode, done.stderr
@@ -65,6 +66,42 @@ class Plugins(unittest.TestCase):
             self.ensemble.start(number)
             self.ensemble.wait()
         self.assertEqual(self.lock(1), (0, ""))
+
+    def lock_and_restart(self, path):
+        """Like `lock`, while members that end are started again; and who these were."""
+        ended = []
+
+        def restart():
+            for number in self.ensemble.ended():
+                self.assertEqual(self.ensemble.wait_for_end(number), -signal.SIGABRT)
+                ended.append(number)
+                self.ensemble.start(number)
+
+        with concurrent.futures.ThreadPoolExecutor(1) as beside:
+            outcome = beside.submit(self.lock, 1, 2, 3, path=path)
+            wait_until(lambda: restart() or outcome.done(), "the end of the call", DEADLINE_S)
+        return *outcome.result(), ended
+
+    def test_a_call_that_hangs_ends_each_member_at_most_once(self):
+        """The client makes it again at each new leader, until one knows it."""
+        hanging = self.changed(r"^plugins:[\s\S]*", lambda rest: (
+            re.sub(r"(?m)^(plugins:|.*type: recipe\.).*\n", "", rest[0])
+            .replace("tree.znode", "tree.znode, decision_watchdog: 300ms") +
+            "  handler: { type: recipe.hanging, mount: /handler, watchdog: 300ms }\n"
+            "  decision: { type: recipe.hanging, mount: /decision }\n"
+            f"plugins: [ {{ path: {os.environ['HANGING_PLUGIN']} }} ]\n"))
+        self.ensemble.files.update({1: hanging, 2: hanging, 3: hanging})
+        self.ensemble.start_all()
+        for mount, event in (("/handler", "recipe_hangs"), ("/decision", "decision_hangs")):
+            code, why, ended = self.lock_and_restart(mount + "/a")
+            self.assertNotEqual(code, 0)
+            self.assertRegex(why, "it hung .*for this call before, and ended the server")
+            self.assertTrue(ended)
+            self.assertEqual(len(ended), len(set(ended)))
+            for number in ended:
+                self.assertRegex(self.ensemble.log_path(number).read_text(),
+                                 f"{event} .*{mount}.*acquire .*refused_from_now_on=yes")
+            self.ensemble.wait()
 
 
 if __name__ == "__main__":

@@ -16,6 +16,7 @@ function(toy_library name source)
 endfunction()
 
 toy_library(good good.cpp)
+toy_library(hanging hanging.cpp) # for test/conformance
 toy_library(wrong_magic variant.cpp "MAGIC='E','L','E','P','H','A','N','T'")
 toy_library(wrong_abi variant.cpp ABI=7)
 toy_library(wrong_size variant.cpp SIZE=16)

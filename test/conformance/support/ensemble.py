@@ -98,6 +98,10 @@ class Ensemble:
         process.send_signal(how)
         return process.wait(servers.STOP_DEADLINE_S)
 
+    def ended(self):
+        """The members that have ended by themselves, and were not waited for."""
+        return [number for number, process in self._processes.items() if process.poll() is not None]
+
     def wait_for_end(self, number):
         """The exit code of a member that ends by itself."""
         return self._processes.pop(number).wait(servers.STOP_DEADLINE_S)

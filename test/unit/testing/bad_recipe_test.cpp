@@ -1,7 +1,7 @@
 /// Recipes that misbehave harm their own calls only, and every mistake is told.
 #include <stdexcept>
 
-#include <troupe/sdk/hung_decisions.hpp>
+#include <troupe/sdk/hung_calls.hpp>
 
 #include "test/support/child_process.hpp"
 #include "test/unit/testing/scripted_recipe.hpp"
@@ -47,6 +47,17 @@ void goes_on(scripted_world& w) {
   for (;;)
     pause();
 }
+
+/// What the watchdog does before it ends the process, for the odd call of the first session.
+void note_hang(scripted_world& w, std::uint32_t server, std::string_view name) {
+  const auto call = std::hash<std::string_view>{}({}) ^ (recipe_script::interface_id + odd);
+  CHECK(sdk::hung_calls::note(w.ensemble.server(server).disk(), name, {{1}, call}).value == "yes");
+}
+
+class hanging_guard final : public mount_guard {
+  std::optional<std::string> objection(tree_view&, const write&) const override { hang_for_ever(); }
+  std::string_view name() const noexcept override { return "hanging"; }
+};
 
 /// What the server says when the recipe is called, once and again.
 child_outcome log_of(const recipe_script& script, const std::string& options = {}) {
@@ -295,10 +306,7 @@ TEST_CASE("bad recipe: a call whose decision hangs ends each server at most once
       CHECK(answer->why.find("odd at /odd: hang") != std::string::npos);
       continue;
     }
-    // What the watchdog does before it ends the process.
-    const auto same = std::hash<std::string_view>{}({});
-    CHECK_FALSE(sdk::hung_decisions::note(w.ensemble.server(leader).disk(),
-                                          sdk::title_of("odd at /odd: hang", {{1}, same})));
+    note_hang(w, leader, "odd at /odd: hang");
     w.ensemble.crash(leader);
     REQUIRE(w.ensemble.heal());
     ++ended;
@@ -352,15 +360,32 @@ TEST_CASE("bad recipe: one that hangs outside of a decision is named, and ends i
   named(puts_off, "\"on_change (session 0x1, ", "yes");
 }
 
+TEST_CASE("bad recipe: one that hangs in its constructor or its guard is named, too", "[recipe]") {
+  const bool in_guard = GENERATE(false, true);
+  auto script = with([](auto&, const auto&) {});
+  script.on_made = [&](scripted_recipe& self) {
+    sdk::log::set_level(sdk::log::level::error);
+    if (!in_guard) hang_for_ever();
+    self.guard(std::make_shared<hanging_guard>());
+  };
+  const auto child = in_child([&] {
+    scripted_world w{script, 1, ", watchdog: 200ms"};
+    w.ensemble.client(1).create("/odd");
+  });
+  INFO(child.said);
+  CHECK(child.aborted);
+  CHECK(child.says("recipe_hangs plugin="));
+  CHECK(child.says(std::string{"component=odd mount=/odd in="} +
+                   (in_guard ? "\"its guard's objection\"" : "\"its constructor\"")));
+}
+
 TEST_CASE("bad recipe: a server that is back refuses the call for which it hung", "[recipe]") {
   scripted_world w{with([](auto& self, const auto& call) { self.answer(call.number, {}); })};
-  // What the watchdog does before it ends the process.
-  const auto same = std::hash<std::string_view>{}({});
-  CHECK_FALSE(sdk::hung_decisions::note(w.ensemble.server(1).disk(),
-                                        sdk::title_of("odd at /odd", {{1}, same})));
+  note_hang(w, 1, "odd at /odd");
   w.ensemble.crash(1);
   REQUIRE(w.ensemble.heal());
   CHECK(w.ask(odd).why == "method1 failed: it hung for this call before, and ended the server");
+  CHECK(w.ask(grows).error == error_code::ok);
   const auto of_another = w.begin(odd, 1, session_id{2});
   REQUIRE(w.ensemble.run_until([&] { return w.ensemble.host().find(of_another) != nullptr; }));
   CHECK(w.ensemble.host().find(of_another)->error == error_code::ok);

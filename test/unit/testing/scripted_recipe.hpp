@@ -25,7 +25,8 @@ struct recipe_script {
   std::function<void(scripted_recipe&, const sdk::recipe_call&)> page = {};
   std::function<void(const sdk::recipe_change&)> on_change = {};
   std::function<void(bool)> on_leader = {};
-  std::vector<std::string> heard = {};  ///< by whoever leads, in order
+  std::function<void(scripted_recipe&)> on_made = {};  ///< in the constructor
+  std::vector<std::string> heard = {};                 ///< by whoever leads, in order
 };
 
 class scripted_recipe final : public sdk::recipe_actor {
@@ -33,6 +34,7 @@ public:
   using sdk::recipe_actor::after;
   using sdk::recipe_actor::answer;
   using sdk::recipe_actor::go_on_with;
+  using sdk::recipe_actor::guard;
   using sdk::recipe_actor::mount;
   using sdk::recipe_actor::refuse;
   using sdk::recipe_actor::transact;
@@ -45,6 +47,7 @@ public:
             [this, how = what](const sdk::recipe_call& call) { how(*this, call); });
     if (script.page)
       serve_page([this](const sdk::recipe_call& call) { script_.page(*this, call); });
+    if (script.on_made) script.on_made(*this);
   }
 
   /// Runs `f`, which returns a text, as a decision, and answers the call with it.

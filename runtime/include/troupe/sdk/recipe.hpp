@@ -22,7 +22,7 @@
 #include <troupe/roles/recipe.hpp>
 #include <troupe/sdk/component_context.hpp>
 #include <troupe/sdk/component_type.hpp>
-#include <troupe/sdk/hung_decisions.hpp>
+#include <troupe/sdk/hung_calls.hpp>
 #include <troupe/sdk/log_budget.hpp>
 #include <troupe/sdk/watchdog.hpp>
 
@@ -96,8 +96,8 @@ protected:
   /// constructor.
   void serve_page(handler how) { serve({role::recipe::page_interface, 0, "page"}, std::move(how)); }
   /// Has plain clients' writes below the mount looked at, on the leader, from now on. In the
-  /// constructor.
-  void guard(std::shared_ptr<const mount_guard> how) { guard_ = std::move(how); }
+  /// constructor. The recipe's `watchdog` holds for it, too.
+  void guard(std::shared_ptr<const mount_guard> how);
 
   /// This server leads from now on, or does so no more. Nothing is left of the time before, and
   /// calls that still wait are to be answered.
@@ -200,14 +200,11 @@ private:
   void transacted(const role::coordinator::transacted& message);
   void read_done(const role::coordinator::read_done& message);
   void guarded(std::string_view what, const std::function<void()>& body);
-  /// How `hung_decisions` knows a call for which the recipe's own code hung.
-  [[nodiscard]] std::string title_of_call(const call_identity& which) const;
-  /// On the watchdog's thread.
-  [[noreturn]] void end_process(const std::string& what, const call_identity& asked_by) const;
   void report_status(std::uint64_t token);
 
   component_context context_;
   const std::string mount_;
+  const std::string title_;  ///< component and mount, for logs and `hung_`
   const std::size_t max_calls_, max_calls_per_session_, max_decisions_;
   const role::coordinator::actor coordinator_;
   const role::broadcast::actor broadcast_;
@@ -235,7 +232,7 @@ private:
   timer retry_;
   const counters counters_;
   log_budget throttled_lines_;
-  const hung_decisions hung_;
+  const hung_calls hung_;
   watchdog watchdog_;  ///< its thread ends before all that it looks at
 };
 
@@ -307,8 +304,8 @@ private:
 template <class F, class Then>
 void recipe_actor::transact(std::string what, F f, Then then) {
   using T = std::invoke_result_t<const F&, decision_tree&>;
-  auto made = std::make_shared<const detail::function_decision<F, T>>(
-      context_.name + " at " + mount_ + ": " + what, mount_, asked_by_, std::move(f));
+  auto made = std::make_shared<const detail::function_decision<F, T>>(title_ + ": " + what, mount_,
+                                                                      asked_by_, std::move(f));
   const auto* const one = made.get();
   // The decision is kept as long as the continuation, so the pointer stays good.
   submit(made, [made, one, next = std::move(then)](const role::coordinator::transacted& message) {

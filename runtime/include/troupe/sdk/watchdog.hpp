@@ -9,8 +9,10 @@
 #include <string>
 #include <string_view>
 #include <thread>
+#include <vector>
 
 #include <troupe/base/decision.hpp>
+#include <troupe/sdk/log.hpp>
 
 namespace troupe::sdk {
 
@@ -46,6 +48,12 @@ public:
 
   /// What runs is for this call from now on.
   void is_for(const call_identity& asked_by);
+
+  /// For a `barker`: nothing else can stop what hangs, and as long as it does, this server answers
+  /// nobody. Logs `event` with what it is `about`, and what to do.
+  /// @param limit what people call the option that sets the limit.
+  [[noreturn]] static void end_process(std::string_view event, std::vector<log::field> about,
+                                       std::string_view limit);
 
 private:
   void begin(std::string_view name, const call_identity& asked_by);

@@ -4,10 +4,10 @@
 
 #include <troupe/testing/sim_disk.hpp>
 
-#include <troupe/sdk/hung_decisions.hpp>
+#include <troupe/sdk/hung_calls.hpp>
 
 using namespace troupe;
-using sdk::hung_decisions;
+using sdk::hung_calls;
 
 namespace {
 
@@ -24,28 +24,28 @@ private:
 
 }  // namespace
 
-TEST_CASE("hung decisions: are refused after a crash, for the same call only", "[sdk]") {
+TEST_CASE("hung calls: are refused after a crash, for the same call only", "[sdk]") {
   testing::sim_disk disk{1};
   const small_decision hung{{{7}, 5}};
-  CHECK_FALSE(hung_decisions{disk}.refusal_of(hung));
-  CHECK_FALSE(hung_decisions::note(disk, sdk::title_of(hung.name(), hung.asked_by())));
+  CHECK_FALSE(hung_calls{disk}.refusal_of(hung));
+  CHECK(hung_calls::note(disk, hung.name(), hung.asked_by()).value == "yes");
   disk.crash();
-  const hung_decisions known{disk};
+  const hung_calls known{disk};
   REQUIRE(known.refusal_of(hung));
   CHECK(known.refusal_of(hung)->name() == "m at /m: do (session 0x7, request 5)");
   CHECK_FALSE(known.refusal_of(small_decision{{{7}, 6}}));
   CHECK_FALSE(known.refusal_of(small_decision{{{8}, 5}}));
   // Nobody makes this one again.
-  CHECK_FALSE(hung_decisions::note(disk, "m at /m: do"));
-  CHECK_FALSE(hung_decisions{disk}.refusal_of(small_decision{{}}));
+  CHECK(hung_calls::note(disk, "m at /m: do", {}).value == "no: it was for no call");
+  CHECK_FALSE(hung_calls{disk}.refusal_of(small_decision{{}}));
 }
 
-TEST_CASE("hung decisions: the newest are kept, and garbage is none", "[sdk]") {
+TEST_CASE("hung calls: the newest are kept, and garbage is none", "[sdk]") {
   testing::sim_disk disk{1};
-  disk.put(hung_decisions::file, std::string(100'000, 'x') + "\n");
+  disk.put(hung_calls::file, std::string(100'000, 'x') + "\n");
   for (std::uint64_t i = 0; i < 150; ++i)
-    CHECK_FALSE(hung_decisions::note(disk, sdk::title_of("m at /m: do", {{7}, i})));
-  const hung_decisions known{disk};
+    CHECK(hung_calls::note(disk, "m at /m: do", {{7}, i}).value == "yes");
+  const hung_calls known{disk};
   CHECK_FALSE(known.refusal_of(small_decision{{{7}, 49}}));
   CHECK(known.refusal_of(small_decision{{{7}, 50}}));
   CHECK(known.refusal_of(small_decision{{{7}, 149}}));

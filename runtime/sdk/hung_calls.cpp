@@ -1,4 +1,4 @@
-#include <troupe/sdk/hung_decisions.hpp>
+#include <troupe/sdk/hung_calls.hpp>
 
 #include <algorithm>
 #include <cstddef>
@@ -16,7 +16,7 @@ constexpr std::size_t most_bytes = 64 * 1024;
 
 std::vector<std::string> read(disk& disk) {
   std::vector<std::string> titles;
-  auto file = disk.open(hung_decisions::file, disk::mode::read);
+  auto file = disk.open(hung_calls::file, disk::mode::read);
   if (!file) return titles;
   std::string text(most_bytes, '\0');
   const auto size = (*file)->read_at(0, std::as_writable_bytes(std::span{text}));
@@ -52,27 +52,28 @@ std::string title_of(std::string_view name, const call_identity& asked_by) {
   return title;
 }
 
-hung_decisions::hung_decisions(disk& disk) {
+hung_calls::hung_calls(disk& disk) {
   for (auto& one : read(disk))
     titles_.insert(std::move(one));
 }
 
-std::shared_ptr<const decision> hung_decisions::refusal_of(const decision& what) const {
-  if (titles_.empty() || !what.asked_by().session) return nullptr;
-  auto title = title_of(what.name(), what.asked_by());
-  if (!titles_.contains(title)) return nullptr;
-  return std::make_shared<refused_decision>(std::move(title));
+std::shared_ptr<const decision> hung_calls::refusal_of(const decision& what) const {
+  if (!contains(what.name(), what.asked_by())) return nullptr;
+  return std::make_shared<refused_decision>(title_of(what.name(), what.asked_by()));
 }
 
-io_status hung_decisions::note(disk& disk, const std::string& title) {
+log::field hung_calls::note(disk& disk, std::string_view name, const call_identity& asked_by) {
+  constexpr const char* refused = "refused_from_now_on";
+  if (!asked_by.session) return {refused, "no: it was for no call"};
   auto titles = read(disk);
-  titles.push_back(title);
+  titles.push_back(title_of(name, asked_by));
   std::string text;
   for (auto one = titles.rbegin(); one != titles.rend(); ++one) {
     if (one - titles.rbegin() == most_titles || text.size() + one->size() >= most_bytes) break;
     text.insert(0, *one + "\n");
   }
-  return replace_file(disk, file, text);
+  const auto failed = replace_file(disk, file, text);
+  return {refused, failed ? "no: " + failed->message : "yes"};
 }
 
 }  // namespace troupe::sdk

@@ -1,4 +1,4 @@
-/// Decisions and calls of recipes that hung in this server, so that none of them hangs in it twice.
+/// Calls for which a recipe or its decision hung in this server, so that none hangs in it twice.
 #pragma once
 
 #include <memory>
@@ -8,32 +8,34 @@
 
 #include <troupe/base/decision.hpp>
 #include <troupe/sdk/disk.hpp>
+#include <troupe/sdk/log.hpp>
 
 namespace troupe::sdk {
 
-/// Name and call of a decision, as one line for people.
+/// What runs, and for which call, as one line for people.
 std::string title_of(std::string_view name, const call_identity& asked_by);
 
 /// A call that hangs its leader is made again at the next one, by a gateway that knows only that
 /// the leader is lost. So each server that ends because of one writes down which, and
 /// refuses that when it is back: one call ends each server at most once.
-class hung_decisions {
+class hung_calls {
 public:
-  static constexpr const char* file = "hung_decisions";
+  static constexpr const char* file = "hung_calls";
 
   /// Reads what was written down. A server without such a file, or a directory, has none.
-  explicit hung_decisions(disk& disk);
+  explicit hung_calls(disk& disk);
 
-  /// Whether this was written down before the start.
-  [[nodiscard]] bool contains(const std::string& title) const { return titles_.contains(title); }
-  [[nodiscard]] bool empty() const noexcept { return titles_.empty(); }
+  /// Whether it was written down before the start that what has this name hung for this call.
+  [[nodiscard]] bool contains(std::string_view name, const call_identity& asked_by) const {
+    return !titles_.empty() && titles_.contains(title_of(name, asked_by));
+  }
   /// A decision that says why this one is refused, if it hung here before for the same call; null
   /// if it may run.
   [[nodiscard]] std::shared_ptr<const decision> refusal_of(const decision& what) const;
 
   /// Writes one down, behind the others; the oldest are forgotten. For the last moment of a
-  /// process, on any thread.
-  static io_status note(disk& disk, const std::string& title);
+  /// process, on any thread. Gives `refused_from_now_on` for the log: "yes", or "no: " and why.
+  static log::field note(disk& disk, std::string_view name, const call_identity& asked_by);
 
 private:
   std::set<std::string> titles_;
