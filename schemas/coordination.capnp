@@ -262,10 +262,10 @@ struct Operation {
     choose @29 :Choose;                # if, then, else
     sessions @31 :ListSessions;        # a page of those of the whole deployment
   }
-  # Of a write: another number for each in its session, so that asking again, with the same
+  # Of a write: a higher number for each in its session, so that asking again, with the same
   # operation, gives the first answer instead of doing it twice. A session remembers its last 128
-  # writes that changed something, or as many of them as have answers of 64 KiB together. 0: nothing
-  # is remembered.
+  # writes that changed something, or as many of them as have answers of 64 KiB together. Another
+  # one with a number below the newest of them is `outcomeUnknown`. 0: nothing is remembered.
   requestId @30 :UInt64;
   # How new what a read sees must be.
   freshness :union {
@@ -536,6 +536,7 @@ enum ErrorCode {
   decisionFailed @26;          # a recipe threw; the server's log says what
   overrun @27;                 # of a stream: the oldest zxid after which it can begin is `limit`
   callAgain @28;               # of a recipe that has begun anew: with the same request id
+  outcomeUnknown @29;          # asked again too late: not done now, but perhaps before
 }
 
 struct Error {

@@ -60,6 +60,7 @@ role::tree::changes read_contents(const state& from, const role::tree::read_chan
     auto& one = answer.changes.emplace_back();
     one.what = tree_change::kind::present;
     one.path = nodes.path_of(*n);
+    bytes += one.path.size();  // the tree has a long name once, and this for each node below it
     one.data = from.data_of(*n);
     one.stat = from.stat_of(*n);
     one.zxid = n->mzxid;

@@ -172,10 +172,13 @@ void session::state_machine::disconnect() {
   // So are others: what they show is true, and in the next connection the events come first.
   for (auto& [events, one] : std::exchange(waits_for_events_, {}))
     one->fulfill();
-  const bool again = are_remembered();
+  // Events that waited are as if they had not come: their watches fire when they are set again.
+  untold_.clear();
+  watching_reads_.clear();
+  wanted_.seen = seen();
   auto given_up = std::exchange(flights_, {});
   for (auto one = given_up.rbegin(); one != given_up.rend(); ++one)
-    give_up(**one, again);
+    give_up(**one);
   if (disconnected_.get() != nullptr) disconnected_->fulfill();
 }
 

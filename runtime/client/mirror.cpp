@@ -54,9 +54,10 @@ void mirror::apply(change&& one) {
     nodes.erase(one.path);
     break;
   case change_kind::acl_changed:
-    if (const auto found = nodes.find(one.path); found != nodes.end())
+    if (const auto found = nodes.find(one.path);
+        found != nodes.end() && found->second.stat.mzxid == one.stat.mzxid)
       found->second.stat = one.stat;
-    else  // it was opened to this session just now, and its data is not told
+    else  // it was opened to this session just now, and the data that it has got is not told
       again_ = kj::evalLater([this] { follow(); }).eagerlyEvaluate(nullptr);
     break;
   case change_kind::unknown:

@@ -15,33 +15,6 @@ namespace {
 
 /// Of a message, for what is not in the operations themselves.
 constexpr std::size_t message_overhead = 4096;
-/// Writes that a session remembers by their request ids, less some for what was done in between.
-constexpr std::size_t most_remembered = 100;
-/// And what their answers may come to, in the measure of the session's window (64 KiB): each result
-/// counts this much beside its path.
-constexpr std::size_t most_remembered_bytes = 48 * 1024, result_bytes = 160;
-
-/// At least what the answer to a write counts in the window.
-std::size_t remembered_bytes(const operation& what) {
-  return std::visit(
-      [&]<class Op>(const Op& op) -> std::size_t {
-        if constexpr (std::is_same_v<Op, multi_op>) {
-          std::size_t bytes = 0;
-          for (const auto& item : op.items)
-            bytes +=
-                result_bytes + std::visit([](const auto& one) { return one.path.size(); }, item);
-          return bytes;
-        } else if constexpr (std::is_same_v<Op, script_op>) {
-          // Steps may stand in steps, and every one is some bytes long.
-          return result_bytes * (op.steps.size() + codec::size_of(what) / 16);
-        } else if constexpr (requires { op.path; }) {
-          return result_bytes + op.path.size();
-        } else {
-          return result_bytes;
-        }
-      },
-      std::get<write_op>(what));
-}
 
 bool is_write(const codec::asked& one) { return std::holds_alternative<write_op>(one.what); }
 
@@ -176,6 +149,7 @@ void session::state_machine::send(shared_flight batch) {
   batch->sent = now();
   liveness_.said(batch->sent);
   flights_.push_back(batch);
+  note_watching_reads(*batch);
   tasks_.add(connection_->submit(batch->batch)
                  .then([this, batch](codec::answers&& got) { answered(batch, std::move(got)); },
                        [this, batch](kj::Exception&& why) {
@@ -193,27 +167,19 @@ void session::state_machine::refused(const shared_flight& batch, const kj::Excep
   const auto none = failed({fault::system_error, {}, 0, 0, why.getDescription().cStr()});
   all.each.resize(batch->batch.size(), none);
   settle(batch, std::move(all));
-}
-
-void session::state_machine::answered(const shared_flight& batch, codec::answers&& answers) {
-  if (batch->over) return;
-  liveness_.answered(batch->sent, now(), flights_.size() > 1);
-  if (answers.events > events_seen_ || !held_.empty()) {
-    held_.push_back({batch, std::move(answers)});
-    return;
-  }
-  settle(batch, std::move(answers));
-  all_events_told();
-}
-
-/// So far as is known, unless watches are being set again, which fire for what was missed.
-void session::state_machine::all_events_told() {
-  if (restorations_ == 0 && held_.empty()) watches_seen_ = wanted_.seen;
+  show();  // an event may have waited for them
 }
 
 void session::state_machine::settle(const shared_flight& batch, codec::answers&& answers) {
   const bool moved = std::any_of(answers.each.begin(), answers.each.end(), has_moved);
-  if (moved && !over()) return settle_what_was_done(batch, std::move(answers));
+  if (moved && !over()) {
+    // The session goes on elsewhere, without having been told to: the rest was not done, and is
+    // asked again in the next connection.
+    settle_what_was_done(*batch, answers, batch->batch.size());
+    return tasks_.add(kj::evalLater([this, of = connection_.get()] {
+      if (of != nullptr && connection_.get() == of) disconnect();
+    }));
+  }
   batch->over = true;
   if (batch->restores) --restorations_;
   std::erase(flights_, batch);
@@ -222,35 +188,32 @@ void session::state_machine::settle(const shared_flight& batch, codec::answers&&
   close_if_idle();
 }
 
-/// The session goes on elsewhere, without having been told to: the rest was not done, and is asked
-/// again in the next connection.
-void session::state_machine::settle_what_was_done(const shared_flight& batch,
-                                                  codec::answers&& answers) {
-  for (std::size_t i = 0; i < batch->batch.size(); ++i)
+/// Of the first `count` operations of a flight, which goes on.
+void session::state_machine::settle_what_was_done(flight& batch, codec::answers& answers,
+                                                  std::size_t count) {
+  for (std::size_t i = 0; i < count; ++i)
     if (!has_moved(answers.each[i]))
-      settle_one(batch->batch[i], kj::mv(batch->to[i]), std::move(answers.each[i]));
-  tasks_.add(kj::evalLater([this, of = connection_.get()] {
-    if (of != nullptr && connection_.get() == of) disconnect();
-  }));
+      settle_one(batch.batch[i], kj::mv(batch.to[i]), std::move(answers.each[i]));
 }
 
 void session::state_machine::settle_one(const codec::asked& asked, fulfiller to, answer&& what) {
   wanted_.seen = std::max(wanted_.seen, what.zxid);
+  if (to.get() == nullptr) return;  // nobody waits, or it was settled before the rest of its flight
   what.read.error = to_error_code(what.why.what);
   if (const auto* read = std::get_if<read_op>(&asked.what)) watches_.answered(*read, what.read);
-  if (to.get() == nullptr) return;
+  forget_watching_read(asked);
   --count_;
   to->fulfill(std::move(what));
 }
 
-/// The connection is gone. What only read, and what its server remembers, is asked again.
-void session::state_machine::give_up(flight& batch, bool again) {
+/// The connection is gone. What only read, and what has a request id, is asked again.
+void session::state_machine::give_up(flight& batch) {
   batch.over = true;
   if (batch.restores) --restorations_;
   for (std::size_t i = batch.batch.size(); i-- > 0;) {
     if (batch.to[i].get() == nullptr) continue;
     auto& one = batch.batch[i];
-    if (!over() && (!is_write(one) || (again && one.request_id != 0))) {
+    if (!over() && (!is_write(one) || one.request_id != 0)) {
       queue_.push_front({std::move(one), kj::mv(batch.to[i])});
       continue;
     }
@@ -258,50 +221,6 @@ void session::state_machine::give_up(flight& batch, bool again) {
     const auto why = over() ? fault::session_lost : fault::connection_lost;
     batch.to[i]->fulfill(failed({why, {}, 0, 0, "nobody knows whether it was done"}));
   }
-}
-
-/// Whether the session remembers all writes under way, if they were done.
-bool session::state_machine::are_remembered() const {
-  std::size_t writes = 0, bytes = 0;
-  for (const auto& flying : flights_) {
-    for (const auto& one : flying->batch) {
-      if (!is_write(one)) continue;
-      ++writes;
-      bytes += remembered_bytes(one.what);
-    }
-  }
-  // The newest is remembered whatever it comes to.
-  return writes <= 1 || (writes <= most_remembered && bytes <= most_remembered_bytes);
-}
-
-void session::state_machine::happened(std::vector<event> events) {
-  for (auto& one : events) {
-    ++events_seen_;
-    watches_.fired(one.kind, one.path);
-    wanted_.seen = std::max(wanted_.seen, one.zxid);
-    if (told_.on_event) told_.on_event(one);
-  }
-  while (!held_.empty() && held_.front().answers.events <= events_seen_) {
-    auto next = std::move(held_.front());
-    held_.pop_front();
-    settle(next.of, std::move(next.answers));
-  }
-  while (!waits_for_events_.empty() && waits_for_events_.begin()->first <= events_seen_)
-    waits_for_events_.extract(waits_for_events_.begin()).mapped()->fulfill();
-  all_events_told();
-}
-
-/// An answer may be looked at when its connection has just been lost: its events do not come, and
-/// those of the next connection are counted anew.
-bool session::state_machine::has_told(std::uint64_t events) const {
-  return state_ != session_state::connected || events <= events_seen_;
-}
-
-kj::Promise<void> session::state_machine::told(std::uint64_t events) {
-  if (has_told(events)) return kj::READY_NOW;
-  auto promise = kj::newPromiseAndFulfiller<void>();
-  waits_for_events_.emplace(events, kj::mv(promise.fulfiller));
-  return kj::mv(promise.promise);
 }
 
 // -------------------------------------------------------------- other calls

@@ -8,6 +8,7 @@
 #include <memory>
 #include <set>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include <kj/async-io.h>
@@ -50,12 +51,14 @@ public:
   /// Tells `who` of connections from now on, also of the present one, until it leaves.
   void enter(connection_user& who);
   void leave(connection_user& who) { users_.erase(&who); }
+  /// A stream has shown this state: no later connection is to show an older one.
+  void streamed(zxid state) noexcept { streamed_ = std::max(streamed_, state); }
 
   [[nodiscard]] session_state state() const noexcept { return state_; }
   [[nodiscard]] const std::string& last_failure() const noexcept { return why_lost_.text; }
   [[nodiscard]] session_id id() const noexcept { return wanted_.id; }
   [[nodiscard]] milliseconds timeout() const noexcept { return wanted_.timeout; }
-  [[nodiscard]] zxid seen() const noexcept { return wanted_.seen; }
+  [[nodiscard]] zxid seen() const noexcept { return std::max(wanted_.seen, streamed_); }
   [[nodiscard]] const std::string& server() const noexcept { return server_; }
   [[nodiscard]] const auto& server_facts() const noexcept { return facts_.all; }
 
@@ -74,7 +77,12 @@ private:
     bool restores = false;  ///< sets watches again
   };
   using shared_flight = std::shared_ptr<flight>;
-  /// Answers that show what events tell of that have not come.
+  /// Of an operation under way.
+  struct place {
+    const flight* in;
+    std::size_t index;
+  };
+  /// Answers that show what events tell of that were not told.
   struct held_answers {
     shared_flight of;
     codec::answers answers;
@@ -110,18 +118,24 @@ private:
   void flush();
   [[nodiscard]] bool fits(const flight& batch, std::size_t bytes, const waiting& next) const;
   void send(shared_flight batch);
-  void answered(const shared_flight& batch, codec::answers&& answers);
   /// The server, or this client, could not make the answers.
   void refused(const shared_flight& batch, const kj::Exception& why);
   void settle(const shared_flight& batch, codec::answers&& answers);
   void settle_one(const codec::asked& asked, fulfiller to, answer&& what);
-  void all_events_told();
-  void settle_what_was_done(const shared_flight& batch, codec::answers&& answers);
-  void give_up(flight& batch, bool again);
-  [[nodiscard]] bool are_remembered() const;
+  void settle_what_was_done(flight& batch, codec::answers& answers, std::size_t count);
+  void give_up(flight& batch);
   void close_if_idle();
   void closed(const problem& refused);
+
+  // showing.cpp
+  void note_watching_reads(const flight& batch);
+  void forget_watching_read(const codec::asked& asked);
+  void answered(const shared_flight& batch, codec::answers&& answers);
   void happened(std::vector<event> events) override;
+  /// Tells the events and gives the answers whose turn it is.
+  void show();
+  bool is_early(const event& one);
+  void all_events_told();
 
   // For recipes.
   std::uint64_t next_request_id() override { return ++request_ids_; }
@@ -152,6 +166,7 @@ private:
   /// Up to which all events were told. Less than `wanted_.seen` after a write whose events were
   /// lost with their connection.
   zxid watches_seen_;
+  zxid streamed_;  ///< says nothing about events, so it is kept apart while a connection lasts
   std::size_t restorations_ = 0;  ///< flights that set watches again
 
   std::deque<waiting> queue_;
@@ -159,7 +174,11 @@ private:
   std::size_t count_ = 0;  ///< in the queue and under way
   std::deque<shared_flight> flights_;
   std::deque<held_answers> held_;
-  std::uint64_t events_seen_ = 0;  ///< in this connection
+  /// Reads that set watches and are not settled, by path; the oldest first.
+  std::multimap<std::string_view, place> watching_reads_;
+  std::deque<event> untold_;       ///< they have come, and wait for such a read
+  bool lets_answers_run_ = false;  ///< what they were promised to runs before the next event
+  std::uint64_t events_seen_ = 0;  ///< told in this connection
   /// Other answers that wait for so many events.
   std::multimap<std::uint64_t, kj::Own<kj::PromiseFulfiller<void>>> waits_for_events_;
   bool flush_due_ = false;

@@ -104,6 +104,8 @@ private:
     batch.begins = std::exchange(begins_, false);
     if (!taking_) taken_ = through_;
     told_through(batch.through);
+    // Without changes it may be only the zxid that the application has named.
+    if (of_ != nullptr && !batch.changes.empty()) of_->streamed(batch.through);
     auto promise = kj::newPromiseAndFulfiller<void>();
     queue_.push_back({std::move(batch), kj::mv(promise.fulfiller)});
     hand_on();

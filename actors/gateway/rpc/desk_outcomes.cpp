@@ -227,6 +227,8 @@ void desk::listed(member& from, slot&& expected, zxid at, read_result&& result) 
     if (!whole) {
       multi_read_op nodes;
       const auto& path = expected.listed->path;
+      // Each is asked for by its whole path.
+      shorten(page, settings_.most_reply_bytes, path.size());
       for (const auto& name : page.names)
         nodes.items.emplace_back(get_data_op{(path == "/" ? path : path + "/") + name, false});
       shown = {at, std::move(page)};

@@ -112,7 +112,7 @@ void tree::repeat(const verdict& retry) {
     answer.results = known->results;
     answer.is_multi = known->is_multi;
   } else {
-    // The session ended, or this tree was replaced by a newer one, since the leader looked.
+    // It changed nothing, or is forgotten; or the session has ended since the leader looked.
     answer.results.push_back({error_code::operation_timeout, {}, {}});
     answer.is_multi = retry.kind == txn_kind::multi;
   }

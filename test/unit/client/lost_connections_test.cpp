@@ -33,6 +33,22 @@ struct fake_world {
     server.open.erase(server.open.begin());
     return first;
   }
+  /// The server tells that the data of this node has changed.
+  void changed(const char* path, std::uint64_t zxid) {
+    auto request = server.watchers.back().happenedRequest();
+    auto one = request.initEvents(1)[0];
+    one.setKind(api::EventKind::DATA_CHANGED);
+    one.setPath(path);
+    one.setZxid(zxid);
+    const auto told = request.send().ignoreResult().eagerlyEvaluate(nullptr);
+    sim.run_for(10ms);
+  }
+  /// Its answer is noted among the events.
+  kj::Promise<void> ask(client::operation what, std::string name) {
+    return session->submit(std::move(what))
+        .then([this, name](client::answer&&) { events.push_back(name); })
+        .eagerlyEvaluate(nullptr);
+  }
   client::answer wait(kj::Promise<client::answer> promise) {
     std::optional<client::answer> got;
     const auto task =
@@ -120,6 +136,66 @@ TEST_CASE("client session: a write that is answered without its events hides no 
   world.sim.run_for(10ms);
   world.server.cut();
   CHECK(world.next()->seen == 10);
+}
+
+TEST_CASE("client session: an event is behind the read that set its watch, and before its change") {
+  fake_world world{12};
+  const auto watch = world.ask(read_op{exists_op{"/a", true}}, "watch");
+  const auto look = world.ask(read_op{exists_op{"/a"}}, "look");
+  const auto both = world.next();
+  const auto later = world.ask(read_op{exists_op{"/a"}}, "later");
+  const auto overtaking = world.next();
+  const auto answer = [&](std::uint64_t first) {
+    both->stat(6, 1);
+    both->context.getResults().getOutcomes().getEach()[0].setZxid(first);
+    world.sim.run_for(10ms);
+  };
+  std::vector<std::string> expected{"watch", "/a", "look", "later"};
+  SECTION("the event comes first") {
+    world.changed("/a", 6);
+    answer(5);
+    overtaking->stat(6, 1);
+  }
+  SECTION("the event comes last") {
+    answer(5);
+    overtaking->stat(6, 1);
+    world.changed("/a", 6);
+  }
+  SECTION("another answer that shows the change comes between") {
+    world.changed("/a", 6);
+    overtaking->stat(6, 1);
+    world.sim.run_for(10ms);
+    answer(5);
+    expected = {"watch", "/a", "later", "look"};
+  }
+  SECTION("the event is that of an earlier watch") {
+    world.changed("/a", 6);
+    answer(6);
+    overtaking->stat(6, 1);
+    expected = {"/a", "watch", "look", "later"};
+  }
+  world.until([&] { return world.events.size() == 4; });
+  CHECK(world.events == expected);
+  // The watch is spent, unless it was set behind the event.
+  world.server.cut();
+  world.until([&] { return world.server.resumed == 1; });
+  world.sim.run_for(10ms);
+  CHECK(world.server.open.size() == (expected.front() == "/a" ? 1 : 0));
+}
+
+TEST_CASE("client session: an event that waits for a read is not lost with the connection") {
+  fake_world world{13};
+  const auto first = world.ask(read_op{exists_op{"/b", true}}, "first");
+  world.next()->stat(5, 0);
+  const auto second = world.ask(read_op{exists_op{"/a", true}}, "second");
+  const auto unanswered = world.next();
+  world.changed("/a", 6);
+  world.changed("/b", 7);
+  world.server.cut();
+  const auto restored = world.next();
+  REQUIRE(restored->what == std::vector{api::Operation::RESTORE_WATCHES});
+  CHECK(restored->seen == 5);
+  CHECK(world.events == std::vector<std::string>{"first"});
 }
 
 TEST_CASE("client session: the answer to close counts") {

@@ -104,6 +104,31 @@ TEST_CASE("client session: it goes on where it was when the server comes back") 
   }
 }
 
+TEST_CASE("client session: of very many writes that are asked again none is done twice") {
+  client_world world{21};
+  world.open();
+  REQUIRE(world.run(client_world::create("/n", "0")).ok());
+  constexpr int writes = 300;
+  std::vector<kj::Promise<client::answer>> answers;
+  script_op add;
+  add.steps.push_back({add_op{"/n", 1}});
+  // They reach the server, and its answers are lost.
+  world.sim.network().cut("host", "client");
+  for (int i = 0; i < writes; ++i)
+    answers.push_back(world.session->submit(write_op{add}));
+  REQUIRE(
+      world.sim.run_until([&] { return world.session->state() == session_state::suspended; }, 60s));
+  world.sim.network().heal("host", "client");
+  for (int i = 0; i < writes; ++i) {
+    const auto got = world.wait(kj::mv(answers[i]));
+    if (i < writes - 128)
+      REQUIRE(got.why.what == client::fault::connection_lost);
+    else
+      REQUIRE((got.ok() && got.writes.at(0).number == i + 1));
+  }
+  CHECK(world.run(read_op{get_data_op{"/n"}}).read.data.view() == "300");
+}
+
 TEST_CASE("client session: cut off, it knows that it is lost before any server gives it up") {
   client_world world{4};
   world.open(4s);

@@ -38,6 +38,17 @@ TEST_CASE("native pages: names with the prefix, behind the last, in order") {
   CHECK(page_of(names, asked).names.empty());
 }
 
+TEST_CASE("native pages: what the tree has not read comes later, and is not denied") {
+  name_page page;
+  page.names = {"a", "b", "c"};
+  std::vector<read_result> nodes(3);
+  nodes[1].error = nodes[2].error = error_code::system_error;
+  add_nodes(page, std::move(nodes));
+  CHECK(page.names == std::vector<std::string>{"a"});
+  CHECK(page.nodes.size() == 1);
+  CHECK(page.more);
+}
+
 TEST_CASE("native pages: what is gone is left out, and what does not fit comes later") {
   name_page page;
   page.names = {"a", "b", "c", "d"};

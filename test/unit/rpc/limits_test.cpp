@@ -72,6 +72,21 @@ TEST_CASE("native limits: many lists of sessions in one batch are short ones") {
   }
 }
 
+TEST_CASE("native limits: a page with nodes is shorter below a long name") {
+  rpc_world world{12, ", max_data_bytes: 2KiB, max_reply_bytes: 64KiB"};
+  const auto on = world.connect();
+  auto session = world.open(*on);
+  const auto path = "/" + std::string(20'000, 'x');
+  for (const char* below : {"", "/1", "/2", "/3", "/4", "/5"})
+    world.submit(session, 1, [&](operations all) { create(all[0], path + below, ""); });
+  const auto done = world.submit(session, 1, [&](operations all) {
+    all[0].initList().setPath(path);
+    all[0].getList().setStats(true);
+  });
+  CHECK(done[0].getPage().getEntries().size() == 3);
+  CHECK(done[0].getPage().getMore());
+}
+
 TEST_CASE("native limits: operations that make no sense are told so, each by itself") {
   rpc_world world{2};
   const auto on = world.connect();

@@ -198,6 +198,12 @@ TEST_CASE("changes: contents are those of one moment, parents first, and only wh
   CHECK((all.too_large && all.changes.empty()));
   asked.prefix = "/none";
   CHECK(troupe::tree::read_contents(f.tree_.committed(), asked).changes.empty());
+  // So does a long name, in the path of each node below it.
+  asked.prefix = "/" + std::string(10'000, 'x');
+  for (const char* below : {"", "/1", "/2", "/3"})
+    f.write(create(asked.prefix + below));
+  asked.most_bytes = 20'000;
+  CHECK(troupe::tree::read_contents(f.tree_.committed(), asked).too_large);
 }
 
 TEST_CASE("changes: whoever applies them to what they were has what they are", "[tree]") {

@@ -115,6 +115,20 @@ TEST_CASE("request ids: what was refused did nothing, and may be tried again", "
   CHECK(f.write_numbered(7, create("/a/b")).results.at(0).error == error_code::ok);
 }
 
+TEST_CASE("request ids: what was refused is not done behind a later write", "[tree]") {
+  numbered f;
+  const delete_op former{"/me", any_version};
+  CHECK(f.write_numbered(1, former).results.at(0).error == error_code::no_node);
+  const auto made = f.ask(2, create("/me"));
+  const bool in_flight = GENERATE(false, true);
+  if (!in_flight) f.deliver(made);
+  const auto again = f.ask(1, former);
+  if (in_flight) f.deliver(made);
+  f.deliver(again);
+  CHECK(f.told().results.at(0).error == error_code::operation_timeout);
+  CHECK(f.exists("/me"));
+}
+
 TEST_CASE("request ids: the next leader knows them, and so does a snapshot", "[tree]") {
   numbered f;
   script_op script;
@@ -160,6 +174,8 @@ TEST_CASE("request ids: the window has a limit, and goes with its session", "[tr
   CHECK(window.all().size() == request_window::most_requests);
   CHECK(window.find(1) == nullptr);
   CHECK(window.find(2) != nullptr);
+  CHECK(f.write_numbered(1, set("/a", "1")).results.at(0).error == error_code::operation_timeout);
+  CHECK(f.data_of("/a") == "129");
   CHECK(f.tree_.committed().digest() == f.tree_.committed().recomputed_digest());
   f.write(close_session_op{}, alice);
   CHECK(f.tree_.committed().digest() == f.tree_.committed().recomputed_digest());
@@ -182,7 +198,7 @@ TEST_CASE("request ids: heavy answers push older ones out, but the newest stays"
 
 /// A client that numbers its writes and repeats them as it likes, over several leaders, some of
 /// which lose what they had in flight: what is done, is done once, and every answer to a number is
-/// the same. The leader's idea of the window is that of the tree when it comes to it.
+/// the same. What is done, is done in the order of the numbers.
 TEST_CASE("request ids: retries in any order and across leaders do nothing twice", "[tree]") {
   const auto seed = GENERATE(range(std::uint64_t{1}, std::uint64_t{40}));
   INFO("seed " << seed);
@@ -196,8 +212,10 @@ TEST_CASE("request ids: retries in any order and across leaders do nothing twice
   std::deque<std::variant<troupe::txn, verdict>> in_flight;
   std::set<std::uint64_t> done;
   const auto commit = [&](const std::variant<troupe::txn, verdict>& one) {
-    if (const auto* decided = std::get_if<troupe::txn>(&one))
-      CHECK(done.insert(decided->request_id).second);
+    if (const auto* decided = std::get_if<troupe::txn>(&one)) {
+      CHECK((done.empty() || *done.rbegin() < decided->request_id));
+      done.insert(decided->request_id);
+    }
     f.deliver(one);
   };
   const auto hear = [&] {
@@ -205,6 +223,10 @@ TEST_CASE("request ids: retries in any order and across leaders do nothing twice
       auto* outcome = std::get_if<effect::write_outcome>(&one);
       const auto id = outcome ? asked.find(outcome->sequence) : asked.end();
       if (id == asked.end()) continue;
+      if (outcome->results.at(0).error == error_code::operation_timeout) {
+        CHECK((!done.contains(id->second) && *done.rbegin() > id->second));  // lost, and overtaken
+        continue;
+      }
       REQUIRE(outcome->results.at(0).error == error_code::ok);
       const auto [known, is_new] = answers.emplace(id->second, *outcome);
       if (!is_new) CHECK(same(known->second, *outcome));

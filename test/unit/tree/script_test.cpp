@@ -156,6 +156,50 @@ TEST_CASE("script: delete tree needs the permission everywhere", "[tree]") {
   CHECK(f.exists("/t/a/b"));
 }
 
+TEST_CASE("script: nothing is told of nodes that the caller may not read", "[tree]") {
+  fixture f;
+  f.write(create("/t"));
+  auto op = create("/t/secret");
+  op.acl = {{permission_create, {"world", "anyone"}}};
+  f.write(op);
+  f.write(create("/t/secret/token-4711"));
+  for (const std::uint32_t most : {2U, 9U}) {
+    const auto refused = f.write(script(delete_tree_op{"/t", most})).at(0);
+    CHECK(refused.error == error_code::no_auth);
+    CHECK(refused.path == "/t/secret");
+  }
+  // Alone it is not logged; with another step it is.
+  for (const auto& asked :
+       {script(create_if_absent_op{op}), script(create_if_absent_op{op}, create("/other"))}) {
+    const auto there = f.write(asked).at(0);
+    CHECK(there.error == error_code::ok);
+    CHECK(there.stat == troupe::stat{});
+  }
+}
+
+TEST_CASE("script: subtrees that are gathered in vain in one moment are bounded", "[tree]") {
+  troupe::tree::tree_options options;
+  options.decision_accesses = 50;
+  fixture f{options};
+  f.write(create("/t"));
+  for (int i = 0; i < 20; ++i)
+    f.write(create("/t/" + std::to_string(i)));
+  const auto refusal = [&](script_op what) {
+    const auto outcome = f.tree_.preparing().prepare(f.request(std::move(what), alice), f.now_);
+    return std::get<verdict>(outcome).results.back().error;
+  };
+  // Who is over its own bound is known to be without a look at the children.
+  for (int i = 0; i < 20; ++i)
+    REQUIRE(refusal(script(delete_tree_op{"/t", 2})) == error_code::limit_exceeded);
+  const auto in_vain = script(delete_tree_op{"/t", 99}, check_op{"/none"});
+  CHECK(refusal(in_vain) == error_code::no_node);
+  for (int i = 0; i < 3; ++i)
+    refusal(in_vain);
+  CHECK(refusal(in_vain) == error_code::throttled);
+  CHECK(refusal(script(check_op{"/none"})) == error_code::no_node);
+  CHECK(f.write(script(delete_tree_op{"/t", 99})).at(0).error == error_code::ok);
+}
+
 TEST_CASE("script: add counts in decimal text", "[tree]") {
   fixture f;
   f.write(create("/n"));

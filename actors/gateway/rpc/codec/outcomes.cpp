@@ -54,6 +54,9 @@ void put_failed(api::Outcome::Builder into, const write_result& from, op::Reader
 
 void put(api::Outcome::Builder into, zxid at, const std::vector<write_result>& from,
          op::Reader asked) {
+  // This is said of the whole write, not of its first step.
+  if (!from.empty() && from.front().error == error_code::operation_timeout)
+    return put_error(into, from.front().error, asked);
   if (is_script(asked)) return put_script(into, at, from, asked);
   if (!asked.isMulti()) {
     if (from.empty()) return into.setDone();

@@ -40,16 +40,21 @@ void add_nodes(name_page& page, std::vector<read_result> nodes) {
   std::vector<std::string> kept;
   for (std::size_t i = 0; i < page.names.size() && i < nodes.size(); ++i) {
     if (nodes[i].error == error_code::no_node) continue;
+    // The tree reads only so much at a time; the rest is for the next page.
+    if (nodes[i].error == error_code::system_error) {
+      page.more = true;
+      break;
+    }
     kept.push_back(std::move(page.names[i]));
     page.nodes.push_back(std::move(nodes[i]));
   }
   page.names = std::move(kept);
 }
 
-void shorten(name_page& page, std::size_t most_bytes) {
+void shorten(name_page& page, std::size_t most_bytes, std::size_t more_for_each) {
   std::size_t bytes = 0;
   for (std::size_t i = 0; i < page.names.size(); ++i) {
-    bytes += page.names[i].size() + entry_bytes;
+    bytes += page.names[i].size() + entry_bytes + more_for_each;
     if (i < page.nodes.size()) bytes += page.nodes[i].data.size();
     if (i == 0 || bytes <= most_bytes) continue;
     page.names.resize(i);

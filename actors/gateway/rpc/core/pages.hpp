@@ -11,12 +11,12 @@ namespace troupe::rpc {
 name_page page_of(const name_list& names, const list_op& asked);
 
 /// Gives each name of `page` its node: `nodes` has one for each of them, in order. Names whose node
-/// is gone are left out.
+/// is gone are left out, and the page ends before the first that was not read.
 void add_nodes(name_page& page, std::vector<read_result> nodes);
 
 /// Shortens the page to about `most_bytes`, but never to less than one entry, so that who goes on
-/// behind the last entry gets on.
-void shorten(name_page& page, std::size_t most_bytes);
+/// behind the last entry gets on. Entries count `more_for_each` bytes above their own.
+void shorten(name_page& page, std::size_t most_bytes, std::size_t more_for_each = 0);
 
 /// Bytes that this takes in a reply, about.
 std::size_t size_of(const outcome& one);

@@ -46,6 +46,7 @@ public:
   /// Counts what is to be written, or kept meanwhile; over `most_bytes`, throws. So a transaction
   /// stays far below what a link to another server carries.
   void spend_bytes(std::size_t bytes);
+  [[nodiscard]] std::size_t accesses() const noexcept { return accesses_; }
   /// Whether the budget was ever exceeded, whatever became of the exception.
   [[nodiscard]] bool exceeded() const noexcept { return exceeded_; }
   [[nodiscard]] bool lingers() const noexcept { return lingers_; }

@@ -157,10 +157,8 @@ void overlay::applied(zxid at) {
     forget(marks_.front());
   for (; !request_marks_.empty() && request_marks_.front().first <= at; request_marks_.pop_front())
     if (const auto found = requests_.find(request_marks_.front().second);
-        found != requests_.end()) {
-      found->second.applied(at);
-      if (found->second.empty()) requests_.erase(found);
-    }
+        found != requests_.end() && found->second.at <= at)
+      requests_.erase(found);
   if (at >= times_end_)
     times_.clear();
   else
@@ -197,16 +195,14 @@ void overlay::clear() {
   request_marks_.clear();
 }
 
-bool overlay::remembers(session_id session, std::uint64_t request) const {
+std::uint64_t overlay::newest_request(session_id session) const {
+  if (const auto found = requests_.find(session); found != requests_.end()) return found->second.id;
   const auto* known = committed_.sessions().find(session);
-  const auto* committed = known ? known->requests.get() : nullptr;
-  if (const auto found = requests_.find(session); found != requests_.end())
-    return found->second.remembers(committed, request);
-  return committed && committed->find(request);
+  return known && known->requests ? known->requests->newest_id() : 0;
 }
 
-void overlay::remember(session_id session, std::uint64_t request, std::size_t weight) {
-  requests_[session].add(request, draft_at_, weight);
+void overlay::remember(session_id session, std::uint64_t request) {
+  requests_[session] = {request, draft_at_};
   request_marks_.emplace_back(draft_at_, session);
 }
 

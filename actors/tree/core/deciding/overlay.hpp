@@ -89,10 +89,11 @@ public:
   void open(session_id session) { draft_sessions_.emplace_back(session, true); }
   void close(session_id session) { draft_sessions_.emplace_back(session, false); }
 
-  /// Whether the session will remember the request once everything in flight is applied.
-  [[nodiscard]] bool remembers(session_id session, std::uint64_t request) const;
+  /// The id of the session's newest write that changed something, once everything in flight is
+  /// applied; zero if there is none.
+  [[nodiscard]] std::uint64_t newest_request(session_id session) const;
   /// The draft, which is about to be merged, will be remembered.
-  void remember(session_id session, std::uint64_t request, std::size_t weight);
+  void remember(session_id session, std::uint64_t request);
 
   /// The draft happens.
   void merge();
@@ -167,7 +168,11 @@ private:
   zxid draft_at_;
   wall_time draft_time_;
   std::size_t draft_bytes_ = 0;
-  absl::flat_hash_map<session_id, window_to_come> requests_;
+  struct request_in_flight {
+    std::uint64_t id = 0;
+    zxid at;
+  };
+  absl::flat_hash_map<session_id, request_in_flight> requests_;  ///< the newest of each session
   std::deque<std::pair<zxid, session_id>> request_marks_;
   std::vector<undo> draft_;
   std::vector<node_view> befores_;

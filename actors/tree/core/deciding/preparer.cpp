@@ -106,9 +106,11 @@ txn preparer::begin(const write_request& request, txn_kind kind, wall_time now) 
   return decided;
 }
 
+/// Also if it is not remembered: it may have been done and forgotten. And what was refused must not
+/// be done behind a later write of its session, whose first answer would then be untrue.
 bool preparer::is_repeated(const write_request& request) const {
   return overlay_.is_open(request.session) &&
-         overlay_.remembers(request.session, request.request_id);
+         request.request_id <= overlay_.newest_request(request.session);
 }
 
 /// A leader that has not heard yet where the session is knows from the history where it was.
@@ -210,7 +212,7 @@ void preparer::finish(txn& decided) {
   if (!decided.changes.empty())
     if (const auto* told = std::get_if<change::answered>(&decided.changes.back());
         told && told->remembered)
-      overlay_.remember(decided.session, decided.request_id, weight_of(decided));
+      overlay_.remember(decided.session, decided.request_id);
   overlay_.merge();
   secret_.clear();
 }

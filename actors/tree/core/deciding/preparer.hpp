@@ -35,7 +35,7 @@ struct write_request {
 /// knows only what it is told.
 ///
 /// Decisions and scripts run here, too, against the same draft (preparer_decisions.cpp). A request
-/// that its session remembers, or will when what is in flight is applied, is not done again.
+/// whose id is not above that of its session's newest change, in flight or not, is not done.
 class preparer {
 public:
   preparer(const state& committed, const tree_options& options)
@@ -121,6 +121,11 @@ private:
   zxid last_proposed_;  ///< what verdicts come after
   std::string secret_;  ///< to be set by the next transaction, or empty
   bool lingers_ = false;
+  /// What scripts that came together have looked at, and were refused then.
+  struct {
+    wall_time when;
+    std::size_t accesses = 0;
+  } in_vain_;
 };
 
 }  // namespace troupe::tree

@@ -7,6 +7,11 @@
 #include "actors/tree/core/deciding/script_run.hpp"
 
 namespace troupe::tree {
+namespace {
+
+constexpr std::size_t most_budgets_in_vain = 3;
+
+}  // namespace
 
 std::variant<txn, verdict> preparer::decide(const write_request& request, const decision& what,
                                             wall_time now) {
@@ -61,8 +66,13 @@ std::variant<txn, verdict> preparer::prepare_script(const write_request& request
                                                     wall_time now) {
   auto decided = begin(request, txn_kind::multi, now);
   const auto in = context_of(request);
-  script_run run{in, decided.changes};
+  // A few bytes have a whole subtree gathered, and a refusal leaves it there for the next ones. So
+  // that a batch of such does not hold up the leader, the requests of one moment share a bound.
+  if (in_vain_.when != now) in_vain_ = {now, 0};
+  const bool may_gather = in_vain_.accesses < most_budgets_in_vain * options_.decision_accesses;
+  script_run run{in, decided.changes, may_gather};
   const auto error = run.run(script);
+  if (error != error_code::ok) in_vain_.accesses += run.accesses();
   if (error == error_code::ok && run.changes_something()) {
     decided.changes.emplace_back(change::answered{std::move(run.told()), decided.request_id != 0});
     finish(decided);

@@ -138,22 +138,24 @@ error_code script_run::step(create_if_absent_op& op) {
   if (op.node.sequential) return error_code::bad_arguments;
   if (!in_.pending.exists(op.node.path)) return step(op.node);
   if (in_.session && !in_.pending.is_open(in_.session)) return error_code::session_expired;
+  // That it is there anybody may know, but not its Stat.
+  if (!may_read(op.node.path)) return noted(0, std::move(op.node.path));
   return seen(std::move(op.node.path));
 }
 
 error_code script_run::step(create_with_parents_op& op) {
-  const auto& path = op.node.path;
-  std::int64_t made = 0;
-  for (auto slash = path.find('/', 1); slash != std::string::npos;
-       slash = path.find('/', slash + 1)) {
+  const std::string_view path = op.node.path;
+  std::vector<std::string_view> ancestors;
+  for (auto slash = path.find('/', 1); slash != path.npos; slash = path.find('/', slash + 1)) {
     view_.spend(1);
-    create_op ancestor{path.substr(0, slash),
-                       blob{std::string_view{}},
-                       op.ancestors,
-                       node_kind::persistent,
-                       false,
-                       -1};
-    if (in_.pending.exists(ancestor.path)) continue;
+    ancestors.push_back(path.substr(0, slash));
+  }
+  // To ask for each of them would take time in the square of the depth.
+  const auto missing = std::partition_point(ancestors.begin(), ancestors.end(),
+                                            [&](auto one) { return in_.pending.exists(one); });
+  std::int64_t made = 0;
+  for (auto one = missing; one != ancestors.end(); ++one) {
+    create_op ancestor{std::string{*one}, blob{std::string_view{}}, op.ancestors};
     // A short message makes long paths and many copies of its list.
     view_.spend_bytes(bytes_of(ancestor));
     if (const auto error = check_and_draft(in_, ancestor, into_); error != error_code::ok)
@@ -168,9 +170,17 @@ error_code script_run::collect(std::string_view path, std::size_t most,
                                std::vector<std::string>& into) {
   into.emplace_back(path);
   for (std::size_t i = 0; i < into.size(); ++i) {
-    const auto children = view_.children(into[i]);
-    if (into.size() + children.size() > most) return error_code::limit_exceeded;
-    for (const auto& name : children) {
+    const auto count = static_cast<std::size_t>(in_.pending.look(into[i]).num_children);
+    // A refusal would tell their names, or their number.
+    if (count > 0 && !may_read(into[i])) {
+      refused_.path = into[i];
+      return error_code::no_auth;
+    }
+    if (into.size() + count > most) {
+      refused_.number = static_cast<std::int64_t>(most);
+      return error_code::limit_exceeded;
+    }
+    for (const auto& name : view_.children(into[i])) {
       view_.spend_bytes(into[i].size() + name.size() + 1);
       into.push_back((into[i] == "/" ? "" : into[i]) + "/" + name);
     }
@@ -181,11 +191,9 @@ error_code script_run::collect(std::string_view path, std::size_t most,
 error_code script_run::step(delete_tree_op& op) {
   if (op.most == 0 || is_special(op.path)) return error_code::bad_arguments;
   if (!in_.pending.exists(op.path)) return error_code::no_node;
+  if (!may_gather_) return error_code::throttled;
   std::vector<std::string> doomed;
-  if (const auto error = collect(op.path, op.most, doomed); error != error_code::ok) {
-    refused_.number = op.most;
-    return error;
-  }
+  if (const auto error = collect(op.path, op.most, doomed); error != error_code::ok) return error;
   for (auto one = doomed.rbegin(); one != doomed.rend(); ++one) {
     delete_op single{*one, any_version};
     if (const auto error = check_and_draft(in_, single, into_); error != error_code::ok) {

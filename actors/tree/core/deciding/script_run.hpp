@@ -16,9 +16,10 @@ namespace troupe::tree {
 /// passes, appends the changes, and says for each step what its result will be.
 class script_run {
 public:
-  /// Appends to `into`; all must outlive it.
-  script_run(const check_context& in, std::vector<txn_change>& into)
-      : in_(with(in, passed_)), into_(into), before_(into.size()),
+  /// Appends to `into`; all must outlive it. Unless it `may_gather`, deleting a subtree is
+  /// `throttled`.
+  script_run(const check_context& in, std::vector<txn_change>& into, bool may_gather)
+      : in_(with(in, passed_)), into_(into), before_(into.size()), may_gather_(may_gather),
         view_(in.committed, in.options, in.pending, into) {}
   script_run(const script_run&) = delete;
   script_run& operator=(const script_run&) = delete;
@@ -28,6 +29,8 @@ public:
 
   /// Whether anything is different afterwards.
   [[nodiscard]] bool changes_something() const;
+  /// How much of its budget it has spent.
+  [[nodiscard]] std::size_t accesses() const noexcept { return view_.accesses(); }
   /// For the transaction.
   [[nodiscard]] std::vector<change::answered::result>& told() noexcept { return told_; }
   /// The results as far as they are known beforehand: all if nothing is changed; if it is refused,
@@ -58,7 +61,8 @@ private:
     return view_.allows(path, permission_read, in_.who);
   }
 
-  /// Everything at and below `path`, parents first; `limit_exceeded` if that is more than `most`.
+  /// Everything at and below `path`, parents first; `limit_exceeded` if that is more than `most`,
+  /// `no_auth` for children that the caller may not list.
   error_code collect(std::string_view path, std::size_t most, std::vector<std::string>& into);
   /// The step is done: its result is that of the newest change.
   error_code done(std::int64_t number = 0);
@@ -76,6 +80,7 @@ private:
   const check_context in_;
   std::vector<txn_change>& into_;
   const std::size_t before_;  ///< so many changes are not of this script
+  const bool may_gather_;
   decision_run view_;
   std::vector<change::answered::result> told_;
   std::vector<write_result> results_;

@@ -16,7 +16,7 @@ struct remembered_request {
   zxid at;
   bool is_multi = false;
   std::vector<write_result> results;
-  /// A measure for the memory of all this that the leader knows before it is applied.
+  /// A measure for the memory of all this that is the same on every server.
   std::size_t weight = 0;
 };
 
@@ -45,37 +45,15 @@ public:
 
   /// Null if it is not remembered.
   [[nodiscard]] const remembered_request* find(std::uint64_t id) const noexcept;
+  /// Zero if there is none.
+  [[nodiscard]] std::uint64_t newest_id() const noexcept {
+    return requests_.empty() ? 0 : requests_.back().id;
+  }
   [[nodiscard]] const std::deque<remembered_request>& all() const noexcept { return requests_; }
 
 private:
   std::deque<remembered_request> requests_;
   std::size_t weight_ = 0;
-};
-
-/// The requests in flight that a session will remember, in order: what the leader knows of a window
-/// that is to come.
-class window_to_come {
-public:
-  void add(std::uint64_t id, zxid at, std::size_t weight) {
-    in_flight_.push_back({id, at, weight});
-  }
-  /// Everything up to `at` is in the committed window.
-  void applied(zxid at) {
-    while (!in_flight_.empty() && in_flight_.front().at <= at)
-      in_flight_.pop_front();
-  }
-  [[nodiscard]] bool empty() const noexcept { return in_flight_.empty(); }
-  /// Whether the session will remember `id` when all of these are applied upon `committed`, which
-  /// may be null.
-  [[nodiscard]] bool remembers(const request_window* committed, std::uint64_t id) const noexcept;
-
-private:
-  struct request {
-    std::uint64_t id = 0;
-    zxid at;
-    std::size_t weight = 0;
-  };
-  std::deque<request> in_flight_;
 };
 
 }  // namespace troupe::tree

@@ -71,9 +71,9 @@ struct listener {
 ///
 /// What is submitted in one turn of the event loop travels together, and operations are done in the
 /// order in which they are submitted. Operations wait while there is no connection. When the
-/// connection is lost, reads are asked again, and so are writes (`settings::retry_writes`); without
-/// that, or with more than a hundred of them under way, writes under way fail with
-/// `fault::connection_lost`.
+/// connection is lost, reads are asked again, and so are writes (`settings::retry_writes`). Without
+/// that, writes under way fail with `fault::connection_lost`; with it, only one whose outcome is
+/// not remembered: it was refused and a later one was done, or 128 later ones were.
 class session {
 public:
   session(environment around, settings how, listener told = {});
