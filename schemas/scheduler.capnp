@@ -260,6 +260,7 @@ struct TaskRecord {
   attempts @23 :List(Attempt);
   forgiven @24 :UInt32;
   overdue @25 :Bool;            # as of a run
+  behind @26 :Bool;             # its items have yet to follow it
 }
 
 struct HoldingRecord {

@@ -16,8 +16,6 @@ namespace {
 constexpr std::size_t most_reports = 64;
 /// After a failure so much is done alone, until batches are tried again.
 constexpr std::size_t most_alone = 128;
-/// Batches in a row that find nothing, after which all classes and workers were looked at.
-constexpr std::size_t most_in_vain = 16;
 constexpr milliseconds retry_delay{200};
 
 ageing growth_of(const troupe::sdk::option_values& options) {
@@ -125,7 +123,9 @@ void scheduler_actor::on_change(const troupe::sdk::recipe_change& change) {
   if (folder == "events" && !deleted && rest.find('/') != rest.npos) {
     fire_.emplace(rest.substr(0, rest.find('/')));
   }
-  if ((folder == "ready" && !deleted) || folder == "pools" || folder == "jobs") assign_ = true;
+  // What is written there later is why tasks wait, which is no news to whoever wrote it.
+  const bool waits = folder == "ready" && change.kind == troupe::event_kind::node_created;
+  if (waits || folder == "pools" || folder == "jobs") assign_ = true;
   pump();
 }
 
@@ -160,8 +160,13 @@ void scheduler_actor::changed_inbox(std::string_view rest, bool deleted) {
 
 // ----------------------------------------------------------------- the work
 
+bool scheduler_actor::take_assignment() {
+  if (std::exchange(assign_, false)) turns_.begin_anew();
+  return turns_.is_due();
+}
+
 /// So that it is found out what cannot be done. All kinds have their turn, so that what keeps
-/// coming does not hide what cannot be done.
+/// coming does not hide what cannot be done, and what keeps failing holds up no other kind.
 void scheduler_actor::take_one(work& what) {
   const auto thing = [&] {
     return move_some(gone_, what.gone, 1) || move_some(came_, what.came, 1) ||
@@ -173,9 +178,9 @@ void scheduler_actor::take_one(work& what) {
   };
   const auto assignment = [&] {
     what.limits.tasks = 1;
-    return what.assign = std::exchange(assign_, false);
+    return what.assign = take_assignment();
   };
-  switch (careful_ % 3) {
+  switch (++turn_ % 3) {
   case 2:
     static_cast<void>(timer() || thing() || assignment());
     break;
@@ -194,11 +199,12 @@ void scheduler_actor::take_many(work& what) {
   move_some(reports_, what.reports, most_reports);
   move_some(fire_, what.fire, most_reports);
   what.time = std::exchange(time_, false);
-  what.assign = std::exchange(assign_, false);
+  what.assign = take_assignment();
 }
 
 bool scheduler_actor::is_busy() const {
-  return !(gone_.empty() && came_.empty() && reports_.empty() && fire_.empty()) || time_ || assign_;
+  return !(gone_.empty() && came_.empty() && reports_.empty() && fire_.empty()) || time_ ||
+         assign_ || turns_.is_due();
 }
 
 bool scheduler_actor::is_something_large() const {
@@ -209,8 +215,8 @@ work scheduler_actor::take_work() {
   work what;
   what.limits = limits_;
   what.keep = keep_;
-  what.after_class = after_class_;
-  what.after_worker = after_worker_;
+  what.after_class = turns_.after_class();
+  what.after_worker = turns_.after_worker();
   what.balancing.patience = patience_;
   what.balance_after = balanced_;
   // These alone, because they take much, and in turns with everything else, which has to go on.
@@ -273,13 +279,8 @@ void scheduler_actor::worked(const work& what, const troupe::sdk::decided<work_d
   if (result.assigned) {
     numbers_.given_out.add(result.assigned->given_out);
     numbers_.show(*result.assigned);
-    after_class_ = result.assigned->last_class;
-    after_worker_ = result.assigned->last_worker;
+    turns_.count(*result.assigned);
     stuck_ = result.assigned->stuck > 0 || (stuck_ && !result.assigned->saw_all);
-    vain_ = result.assigned->given_out > 0 ? 0 : vain_ + 1;
-    const bool seen = result.assigned->saw_all ? vain_ > 0 : vain_ > most_in_vain;
-    assign_ = assign_ || !seen;
-    if (seen) vain_ = 0;
   }
   pump();
 }

@@ -16,6 +16,7 @@
 #include "decisions/calls/asked.hpp"
 #include "decisions/nodes/ready_index.hpp"
 #include "decisions/work.hpp"
+#include "decisions/workers/batch_turns.hpp"
 #include "numbers.hpp"
 #include "zone_files.hpp"
 
@@ -106,6 +107,7 @@ private:
   [[nodiscard]] work take_work();
   void take_many(work& what);
   void take_one(work& what);
+  [[nodiscard]] bool take_assignment();
   /// Something is to be done, beside what takes much.
   [[nodiscard]] bool is_busy() const;
   [[nodiscard]] bool is_something_large() const;
@@ -137,6 +139,7 @@ private:
   bool working_ = false;                    ///< a decision is under way
   bool alone_ = false;                      ///< the last one was of those that take much
   std::size_t careful_ = 0;                 ///< one failed: so many things one at a time
+  std::size_t turn_ = 0;                    ///< of these, whose kind comes first
   bool left_ = false;                       ///< some of these could not be done even so
   std::string complaint_;                   ///< the last one; empty: all goes well
   std::set<std::string> came_, fire_;
@@ -145,9 +148,9 @@ private:
   std::set<std::pair<std::string, std::string>> reports_;
   bool time_ = false, assign_ = false, balance_ = false, preempt_ = false;
   bool stuck_ = false;  ///< some tasks fit no worker when that was last tried
-  std::string after_class_, after_worker_, balanced_;
-  std::size_t vain_ = 0;  ///< batches in a row that found nothing
-  queue_age measured_;    ///< so far
+  batch_turns turns_;
+  std::string balanced_;
+  queue_age measured_;  ///< so far
   std::map<std::uint64_t, waiting_poll> polls_;
   troupe::sdk::timer timer_, compacting_, balancing_, preempting_, measuring_, retry_, looking_;
   const numbers numbers_;

@@ -254,6 +254,7 @@ troupe::blob encode(const task_record& record) {
     root.setSkipped(record.upstream.skipped);
     root.setItems(record.items);
     root.setExpanded(record.expanded);
+    root.setBehind(record.behind);
     root.setItem(data_of(record.item));
     root.setProgress(data_of(record.progress));
     root.setResult(data_of(record.result));
@@ -282,6 +283,7 @@ bool decode(std::string_view bytes, task_record& to) {
     to.upstream = {root.getUpstream(), root.getSucceeded(), root.getFailed(), root.getSkipped()};
     to.items = root.getItems();
     to.expanded = root.getExpanded();
+    to.behind = root.getBehind();
     to.item = string_of(root.getItem());
     to.progress = string_of(root.getProgress());
     to.result = string_of(root.getResult());

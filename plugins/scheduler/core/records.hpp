@@ -104,6 +104,8 @@ struct task_record {
   std::string timer;        ///< the path of its entry among the timers; empty: none
   std::vector<attempt_record> attempts;  ///< oldest first; the last one is the present one
   bool overdue = false;                  ///< it is later than promised, and that was told
+  /// It is many, and they have yet to go or be skipped, for which its timer is due.
+  bool behind = false;
   bool operator==(const task_record&) const = default;
 };
 inline constexpr std::size_t most_result = 64 * 1024;  ///< bytes

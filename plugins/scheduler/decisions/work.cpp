@@ -51,6 +51,21 @@ void take_reports(book& with, const work& what, work_done& done) {
   }
 }
 
+bool is_one_fire(const work& what) {
+  return what.fire.size() == 1 && what.came.empty() && what.gone.empty() && what.reports.empty() &&
+         !what.time && !what.assign;
+}
+
+void fire_all(book& with, const work& what) {
+  for (const auto& job : what.fire) {
+    if (with.aside().has_job(with.paths(), job)) continue;
+    on_behalf_of(with.paths().job(job), [&] {
+      fire(with, job);
+      if (is_one_fire(what)) with.commit();  // all that is written is the job's doing
+    });
+  }
+}
+
 }  // namespace
 
 work_done do_work(book& with, const work& what) {
@@ -61,22 +76,19 @@ work_done do_work(book& with, const work& what) {
   }
   const bool swept_much = sweep_all(with, what, done);
   take_reports(with, what, done);
-  for (const auto& job : what.fire)
-    if (!with.aside().has_job(with.paths(), job)) {
-      on_behalf_of(with.paths().job(job), [&] { fire(with, job); });
-    }
+  fire_all(with, what);
   if (what.time) {
     const auto ticked = tick(with, what.timers);
     done.time_again = ticked.handled == what.timers;
     if (ticked.next) done.wait = std::max<duration>(*ticked.next - with.now(), 0);
   }
   // Runs with many tasks are enough for one decision, and so are large results.
-  const bool is_enough =
-      swept_much || with.begun_tasks > most_begun_beside || with.copied >= most_copied;
+  const bool is_enough = swept_much || with.begun_tasks + with.followed > most_begun_beside ||
+                         with.copied >= most_copied;
   done.assign_again = what.assign && is_enough;
   if (what.assign && !done.assign_again)
     done.assigned = assign_batch(with, what.limits, what.after_class, what.after_worker);
-  if (what.preempt) preempt(with, what.limits, what.after_worker);
+  if (what.preempt) preempt(with, what.limits);
   if (what.balance) {
     done.balanced = rebalance(with, what.balancing, what.balance_after).last_worker;
   }

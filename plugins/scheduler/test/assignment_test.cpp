@@ -8,6 +8,7 @@
 #include "core/assignment.hpp"
 #include "core/exact_search.hpp"
 #include "core/min_cost_flow.hpp"
+#include "core/precedence.hpp"
 
 using namespace scheduler;
 
@@ -275,6 +276,28 @@ TEST_CASE("who is left fits nowhere, and improvement ends within its steps", "[a
     improve(what.tasks, what.workers, given, *rc::gen::inRange<std::size_t>(0, 500));
     RC_ASSERT(is_possible(what, given));
     RC_ASSERT(objective(what.tasks, what.workers, given) <= was);
+  }));
+}
+
+TEST_CASE("with precedence, the first who is left lacks no room because of those behind it",
+          "[assign]") {
+  CHECK(rc::check([] {
+    const auto what = arbitrary({.most_tasks = 20, .weights = true, .everything = true});
+    const auto before = greedy(what.tasks, what.workers);
+    auto given = before;
+    const bool changed = give_precedence(what.tasks, what.workers, given);
+    RC_ASSERT(changed == (given != before));
+    RC_ASSERT(is_possible(what, given));
+    const auto left = std::find(given.begin(), given.end(), std::nullopt) - given.begin();
+    if (left == std::ssize(given)) return;
+    const auto fits_beside = [&](assignment others) {
+      for (others[left] = 0; *others[left] < what.workers.size(); ++*others[left])
+        if (is_possible(what, others)) return true;
+      return false;
+    };
+    auto ahead = given;
+    std::fill(ahead.begin() + left, ahead.end(), std::nullopt);
+    RC_ASSERT(fits_beside(given) == fits_beside(ahead));
   }));
 }
 

@@ -90,6 +90,7 @@ task_record some_task() {
                    some<std::uint32_t>()};
   task.items = some<std::uint32_t>();
   task.expanded = some<bool>();
+  task.behind = some<bool>();
   task.item = some<std::string>();
   task.progress = some<std::string>();
   task.result = some<std::string>();

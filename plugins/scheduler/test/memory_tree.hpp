@@ -22,6 +22,8 @@ public:
 
   std::size_t budget = 20'000;  ///< accesses of one decision, as the server has
   std::size_t most_used = 0;    ///< by any decision
+  /// Data and paths that one decision may write, as in the server.
+  std::size_t byte_budget = most_bytes;
   std::int64_t clock_ms = 1'700'000'000'000;
   std::set<std::uint64_t> sessions;
   /// Changes of all decisions; operations a transaction would carry.
@@ -30,7 +32,7 @@ public:
   /// Runs a decision; what it throws takes back what it did, and goes on to the caller.
   template <class Decide>
   auto run(Decide decide) {
-    used_ = 0;
+    used_ = written_ = 0;
     undo_.clear();
     ++zxid_;
     try {
@@ -73,7 +75,7 @@ public:
   [[nodiscard]] troupe::wall_time now() const override { return {clock_ms}; }
 
   created create(troupe::create_op op, troupe::session_id owner) override {
-    spend(1);
+    write(op.path.size() + op.data.size() + op.acl.size() * bytes_of_acl);
     if (!troupe::is_valid_path(op.path)) return {troupe::error_code::bad_arguments, {}};
     const std::string parent{troupe::parent_path(op.path)};
     const auto above = nodes_.find(parent);
@@ -85,7 +87,7 @@ public:
     return {troupe::error_code::ok, op.path};
   }
   troupe::error_code remove(std::string_view path, std::int32_t) override {
-    spend(1);
+    write(path.size());
     const auto found = nodes_.find(std::string{path});
     if (found == nodes_.end()) return troupe::error_code::no_node;
     if (!found->second.children.empty()) return troupe::error_code::not_empty;
@@ -96,7 +98,7 @@ public:
     return troupe::error_code::ok;
   }
   troupe::error_code set_data(std::string_view path, troupe::blob data, std::int32_t) override {
-    spend(1);
+    write(path.size() + data.size());
     const auto found = nodes_.find(std::string{path});
     if (found == nodes_.end()) return troupe::error_code::no_node;
     remember(std::string{path});
@@ -142,6 +144,14 @@ private:
     std::int64_t made_ms = 0;  ///< by a decision
   };
 
+  /// Of an entry for anybody, about.
+  static constexpr std::size_t bytes_of_acl = 24;
+
+  void write(std::size_t bytes) {
+    spend(1);
+    written_ += bytes;
+    if (written_ > byte_budget) throw troupe::decision_over_budget{"too many bytes"};
+  }
   void spend(std::size_t accesses) {
     used_ += accesses;
     most_used = std::max(most_used, used_);
@@ -167,7 +177,7 @@ private:
   std::unordered_map<std::string, entry> nodes_;
   std::vector<std::pair<std::string, std::optional<entry>>> undo_;
   std::uint64_t zxid_ = 0;
-  std::size_t used_ = 0;
+  std::size_t used_ = 0, written_ = 0;
 };
 
 }  // namespace scheduler_tests

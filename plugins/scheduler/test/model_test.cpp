@@ -1,6 +1,6 @@
 /// Everything at once, from chance: workers that die, come back, are slow and talk nonsense;
-/// decisions that do not come to pass and run again; timers, cancelling, pausing. After every step
-/// what must always hold is looked at, and in the end all tasks are over.
+/// decisions that do not come to pass and run again; timers, cancelling, pausing, marking, reruns.
+/// After every step what must always hold is looked at, and in the end all tasks are over.
 
 #include <catch2/catch.hpp>
 
@@ -46,6 +46,7 @@ public:
     auto shards = task("shards");
     shards.shards = 3;
     shards.needs.spread = "zone";
+    if (chance_.chance(1, 2)) shards.upstream = {"timed"};
     auto what = job("j", {list, each, late, timed, other, shards});
     what.promise = 30'000;
     for (auto& one : what.tasks) {
@@ -67,6 +68,9 @@ public:
       step();
       check();
     }
+    for (std::uint64_t i = 1; i <= runs_; ++i)
+      if (chance_.chance(1, 2))
+        desk_.decide([&](book& with) { rerun(with, "j", "k-" + std::to_string(i)); });
     finish();
   }
 
@@ -107,7 +111,7 @@ private:
       break;
     case 14:
       if (chance_.chance(1, 2)) {
-        decide([](book& with) { return preempt(with, {8, 256, 256}, ""); });
+        decide([](book& with) { return preempt(with, {8, 256, 256}); });
       } else {
         decide([](book& with) { return rebalance(with, {1'000, 8, 256}, "").moved; });
       }
@@ -196,7 +200,7 @@ private:
     auto which = names.begin();
     std::advance(which, static_cast<std::ptrdiff_t>(chance_.below(names.size())));
     const task_name name{"j", run, *which};
-    const auto what = chance_.below(8);
+    const auto what = chance_.below(10);
     try {
       desk_.decide([&](book& with) {
         if (what == 0) cancel_task(with, name);
@@ -204,7 +208,8 @@ private:
         if (what == 3 || what == 4) resume_task(with, name);
         if (what == 5) skip_task(with, name);
         if (what == 6) set_priority(with, name, 7);
-        if (what == 7 && chance_.chance(1, 4)) rerun(with, "j", run);
+        if (what == 7 && chance_.chance(1, 2)) rerun(with, "j", run);
+        if (what >= 8) mark_success(with, name);
       });
     } catch (const troupe::decision_refused& refused) {
       // The table of states says no; and nothing has changed, which `check` looks at.

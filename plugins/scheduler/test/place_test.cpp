@@ -80,6 +80,61 @@ TEST_CASE("a task goes where it costs least, and near what it follows", "[life]"
   CHECK_FALSE(check_job(wrong));
 }
 
+TEST_CASE("the last slot is for what matters most, whatever decides where others go", "[life]") {
+  auto low = task("low"), high = task("high");
+  low.shards = 20;
+  high.priority = 9;
+  SECTION("zones") { low.needs.spread = "zone"; }
+  SECTION("costs") { low.needs.costs = {{"w", 1}}; }
+  SECTION("weights") { high.weight = 20; }
+  begun f{{low, high}};
+  f.worker("w", 1, "slots: 1");
+  CHECK(f.assign().given_out == 1);
+  CHECK(f.state("high") == task_state::assigned);
+}
+
+TEST_CASE("who has waited longer gets the last slot, also without ageing", "[life]") {
+  auto later = task("later");
+  later.needs.spread = "zone";
+  begun f{{task("a")}};
+  f.common.growth.period = 0;
+  f.pass(1);
+  f.decide([&](book& with) { define_job(with, job("i", {later})); });
+  f.decide([](book& with) { request_run(with, {"i", "1", ""}); });
+  f.worker("w", 1, "slots: 1");
+  CHECK(f.assign().given_out == 1);
+  CHECK(f.state("a") == task_state::assigned);
+}
+
+TEST_CASE("those that get the last slots go where they cost least", "[life]") {
+  const std::string cheap = GENERATE("a", "b");
+  auto low = task("low"), high = task("high");
+  low.shards = 4;
+  low.needs.costs = {{cheap, 1}};
+  high.priority = 9;
+  begun f{{low, high}};
+  f.worker("a", 1, "slots: 1");
+  f.worker("b", 2, "slots: 1");
+  CHECK(f.assign().given_out == 2);
+  CHECK(f.state("high") == task_state::assigned);
+  CHECK(f.tree.has("/tasks/eu/inbox/" + cheap + "/j.k-1.low~0"));
+}
+
+TEST_CASE("who leaves its place to what fits only there gets the next cheapest one", "[life]") {
+  auto low = task("low"), high = task("high");
+  low.needs.costs = {{"gpu", 1}, {"near", 2}};
+  high.priority = 9;
+  high.needs.labels = {"gpu"};
+  begun f{{low, high}};
+  f.worker("far", 1);
+  f.worker("gpu", 2, "slots: 1\nlabels: gpu");
+  f.worker("near", 3, "slots: 1\nload: 50");
+  f.assign();
+  f.assign();
+  CHECK(f.tree.has("/tasks/eu/inbox/gpu/j.k-1.high"));
+  CHECK(f.tree.has("/tasks/eu/inbox/near/j.k-1.low"));
+}
+
 TEST_CASE("a pool that is limited later counts what workers have already", "[life]") {
   auto pooled = task("a");
   pooled.needs.pool = "db";

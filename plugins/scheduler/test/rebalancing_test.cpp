@@ -180,7 +180,7 @@ TEST_CASE("workers that call themselves busy in turns do not throw tasks to and 
 }
 
 std::size_t displace(begun& f) {
-  return f.decide([](book& with) { return preempt(with, {}, ""); });
+  return f.decide([](book& with) { return preempt(with, {}); });
 }
 
 TEST_CASE("a task gives way to one with a higher priority, and is done later", "[preempt]") {

@@ -57,6 +57,25 @@ TEST_CASE("who cancels a task with shards cancels them, too", "[shards]") {
   CHECK(f.end() == run_state::cancelled);
 }
 
+TEST_CASE("a rerun leaves out shards and items of a task that was marked as done", "[shards]") {
+  auto parts = task("parts", {"list", "gate"}), gate = task("gate");
+  gate.retry.most_attempts = 1;
+  SECTION("shards") { parts.shards = 2; }
+  SECTION("items") { parts.each_of = "list"; }
+  begun f{{task("list"), gate, parts}};
+  f.worker("w", 1);
+  f.assign();
+  f.complete("list", {"w", 1, 1}, std::vector<std::string>(parts.shards > 0 ? 0 : 2, "x"));
+  f.decide([&](book& with) { mark_success(with, f.name("parts")); });
+  f.fail("gate", {"w", 1, 1});
+  REQUIRE(f.end() == run_state::failed);
+  CHECK(f.decide([](book& with) { return rerun(with, "j", "k-1"); }) == 1);
+  f.assign();
+  CHECK(f.complete("gate", {"w", 2, 2}) == hearing::accepted);
+  CHECK(f.state("parts~1") == s::skipped);
+  CHECK(f.end() == run_state::succeeded);
+}
+
 TEST_CASE("shards count as tasks of the job, and are no items", "[shards]") {
   auto parts = task("parts");
   parts.shards = most_tasks;

@@ -299,6 +299,32 @@ TEST_CASE("what fails several times a second is told of once", "[simulation]") {
   CHECK(text.find(event, first + event.size()) == std::string::npos);
 }
 
+TEST_CASE("a timer that fails again and again keeps no task from its worker", "[simulation]") {
+  world w{14, 1, ", protect: false, rebalance: 0s"};
+  job_definition job;
+  job.name = "j";
+  job.tasks = {task("a")};
+  w.define(job);
+  auto& client = w.ensemble.client(1);
+  REQUIRE(client.open(600s));
+  // Nobody's, so nothing can be set aside for it; and it cannot be removed.
+  troupe::script_op all;
+  std::string path = "/tasks/timers";
+  for (const char* name : {"/000000000000001", "/000000000000", "/nobody", "/below"}) {
+    troupe::create_op one;
+    one.path = path += name;
+    one.acl = {{troupe::permission_all, {"world", "anyone"}}};
+    all.steps.push_back({std::move(one)});
+  }
+  const auto answer = client.write(std::move(all));
+  REQUIRE((answer && answer->back().error == error_code::ok));
+  w.ensemble.run_for(1s);
+  w.start("j", "1");
+  REQUIRE(client.create("/tasks/workers/w", "", troupe::node_kind::ephemeral) == error_code::ok);
+  w.ensemble.run_for(3s);
+  CHECK(client.get("/tasks/inbox/w/j.k-1.a"));
+}
+
 TEST_CASE("a plain client begins a run by making a node", "[simulation]") {
   world w{7, 3};
   job_definition job;

@@ -38,6 +38,15 @@ void take_back(book& with, const task_name& name, const task_record& task, run_r
   }
 }
 
+/// One of many, for which somebody has said that all are done before they could begin. They never
+/// will: they wait for the one that stands for them, and that stays as it is.
+bool is_not_needed(book& with, const task_name& name) {
+  const auto tilde = name.task.find('~');
+  if (tilde == name.task.npos) return false;
+  const auto& group = existing(with, {name.job, name.run, name.task.substr(0, tilde)});
+  return group.state == task_state::succeeded && !group.expanded;
+}
+
 /// How many tasks workers have.
 std::uint32_t handed_out(book& with) {
   std::uint32_t tasks = 0;
@@ -183,7 +192,8 @@ std::size_t rerun(book& with, const std::string& job, const std::string& run) {
   std::vector<task_name> again;
   for (auto& name : all) {
     const auto state = existing(with, name).state;
-    if (is_over(state) && state != task_state::succeeded) again.push_back(std::move(name));
+    if (!is_over(state) || state == task_state::succeeded || is_not_needed(with, name)) continue;
+    again.push_back(std::move(name));
   }
   if (again.empty()) return 0;
   record->withdrawn = false;

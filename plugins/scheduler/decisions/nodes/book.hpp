@@ -100,8 +100,10 @@ public:
 
   /// Tasks of the runs that this decision has begun or cancelled, about.
   std::size_t begun_tasks = 0;
-  /// Bytes of payloads and items that this decision has put into inboxes, and of results and items
-  /// that workers gave it.
+  /// Shards and items that this decision has let go, or skipped, after the one that stands for
+  /// them.
+  std::size_t followed = 0;
+  /// Bytes of payloads, parameters, results and items that this decision writes, about.
   std::size_t copied = 0;
   /// Nodes that were looked at to find runs in the history, about.
   std::size_t looked_back = 0;

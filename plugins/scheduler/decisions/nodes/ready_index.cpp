@@ -30,7 +30,7 @@ std::string class_name(const std::string& job, std::uint64_t hash) {
   return job + text.data();
 }
 
-/// The path of a class that is there afterwards.
+/// The path of a class that is there afterwards; empty if there is no room for it.
 std::string class_for(book& with, const class_record& what) {
   const auto folder = with.paths().folder("ready");
   const auto bytes = encode(what);
@@ -44,11 +44,7 @@ std::string class_for(book& with, const class_record& what) {
       continue;  // another class with the same hash
     }
     const auto all = with.tree().node(folder);
-    if (all && static_cast<std::size_t>(all->stat.num_children) >= most_classes) {
-      refuse(troupe::error_code::quota_exceeded, "tasks of " + std::to_string(most_classes) +
-                                                     " kinds (job, labels, resources) wait; "
-                                                     "let some be done first");
-    }
+    if (all && static_cast<std::size_t>(all->stat.num_children) >= most_classes) return {};
     create_node(with.tree(), path, bytes);
     return path;
   }
@@ -65,8 +61,17 @@ std::string entry_name(instant since, const task_name& name) {
 std::string add_ready(book& with, const task_name& name, const task_record& task) {
   const auto& definition = with.definition(name, task);
   const auto path = class_for(with, {name.job, definition.needs, definition.weight, {}});
+  if (path.empty()) return {};
   return append(with.tree(), path + "/" + std::to_string(task.priority),
                 entry_name(task.ready, name));
+}
+
+bool is_outside(const task_record& task) noexcept {
+  return task.state == task_state::ready && task.place.empty();
+}
+
+instant next_try(const task_record& task, instant now) noexcept {
+  return now + std::clamp<duration>(now - task.ready, 1'000, 60'000);
 }
 
 void remove_ready(book& with, task_record& task) {

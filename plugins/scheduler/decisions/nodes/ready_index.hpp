@@ -13,12 +13,18 @@ namespace scheduler {
 /// priority the one that waits longest matters most. So a decision looks at the heads only,
 /// however many wait.
 
-/// Classes with waiting tasks.
+/// Classes with waiting tasks: each batch lists them.
 inline constexpr std::size_t most_classes = 4096;
 
-/// Puts a task in, which is READY since `task.ready`. Returns the entry's path.
+/// Puts a task in, which is READY since `task.ready`. Returns the entry's path; empty if its class
+/// would be one too many. That refuses nothing, for only tasks that end make room.
 std::string add_ready(book& with, const task_name& name, const task_record& task);
 void remove_ready(book& with, task_record& task);
+
+/// Whether a task is READY, and there was no room for it. Its timer tries again.
+bool is_outside(const task_record& task) noexcept;
+/// When that is: the longer it has waited the later, because they may be very many.
+instant next_try(const task_record& task, instant now) noexcept;
 
 /// A class with its first tasks.
 struct waiting_class {

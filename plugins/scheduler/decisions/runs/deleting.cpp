@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <limits>
+#include <utility>
 
 #include "decisions/nodes/timers.hpp"
 #include "decisions/runs/following.hpp"
@@ -24,6 +25,7 @@ void remove_node(book& with, const std::string& path) {
 
 /// Takes a task out of indexes, timers and inboxes.
 void let_go(book& with, const task_name& name, task_record& task) {
+  if (std::exchange(task.behind, false)) rearm(with, name, task);
   if (task.state == task_state::assigned || task.state == task_state::running) {
     move(with, name, task, task_state::cancelling, reason::cancel_requested);
   }

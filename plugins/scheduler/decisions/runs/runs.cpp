@@ -82,7 +82,7 @@ bool is_full(book& with, const std::string& job) {
 }
 
 bool has_room(book& with, const std::string& job) {
-  if (is_full(with, job)) return false;
+  if (with.copied >= most_copied || is_full(with, job)) return false;
   return with.begun_tasks == 0 ||
          with.begun_tasks + tasks_at_first(newest_definition(with, job)) <= most_tasks_begun;
 }
@@ -231,6 +231,8 @@ void cancel_run(book& with, const std::string& job, const std::string& run, reas
     auto* task = with.task(name);
     if (task == nullptr || is_over(task->state) || task->state == task_state::cancelling) continue;
     const bool held = task->state == task_state::assigned || task->state == task_state::running;
+    with.copied += task->item.size();
+    if (held) with.copied += task->item.size() + with.definition(name, *task).payload.size();
     task->until = with.now() + with.definition(job, record->revision).job.cancel_grace;
     move(with, name, *task, held ? task_state::cancelling : task_state::cancelled, why);
   }

@@ -57,7 +57,7 @@ void keep_fence(book& with, const std::string& job, const task_record& task);
 void bequeath_fence(book& with, const std::string& job);
 
 /// One decision begins runs with so many tasks together, or a single larger one: what more there
-/// is has to wait for the next.
+/// is has to wait for the next. So it has if the decision has copied much.
 inline constexpr std::size_t most_tasks_begun = 1000;
 bool has_room(book& with, const std::string& job);
 /// Runs of a job that are not in the history. Then it begins no more, until some are.

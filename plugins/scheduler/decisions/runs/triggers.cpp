@@ -8,6 +8,7 @@
 #include "decisions/runs/explaining.hpp"
 #include "decisions/runs/following.hpp"
 #include "decisions/runs/runs.hpp"
+#include "decisions/tasks/life.hpp"
 #include "decisions/tasks/settle.hpp"
 
 namespace scheduler {
@@ -43,13 +44,32 @@ admission admit(const overlap_rules& rules, std::size_t active) {
   return admission::wait;
 }
 
-/// Under `replace`, what is active makes room. It counts as if it were begun, so that what replaces
-/// a large one waits for the next decision. What ends at once is over before the next one begins.
-void make_way(book& with, const std::string& job, const overlap_rules& rules) {
-  if (rules.policy != overlap_policy::replace) return;
-  for (const auto& run : active_beside_backfill(with, job))
+/// Whether this decision can cancel a run as well. What that will write is not known before, so
+/// most of the bytes have to be left.
+bool can_cancel(book& with, const run_record& run) {
+  if (with.begun_tasks == 0) return true;
+  return with.copied < most_copied / 8 && with.begun_tasks + run.tasks <= most_tasks_begun;
+}
+
+/// Cancels the active runs, as many as this decision can; true if that was all. They count as if
+/// they were begun, so that what replaces a large one waits for the next decision. What ends at
+/// once is over before the next one begins.
+bool make_way(book& with, const std::string& job) {
+  for (const auto& run : active_beside_backfill(with, job)) {
+    const auto* record = with.run(job, run);
+    if (record == nullptr || record->withdrawn) continue;
+    if (!can_cancel(with, *record)) return false;
     cancel_run(with, job, run, reason::run_replaced);
-  settle(with);
+    settle(with);
+  }
+  return true;
+}
+
+/// For a run that is going to begin: whether it can in this decision. Under `replace` the active
+/// ones make way for it.
+bool make_room(book& with, const std::string& job, const overlap_rules& rules) {
+  if (is_full(with, job)) return false;
+  return (rules.policy != overlap_policy::replace || make_way(with, job)) && has_room(with, job);
 }
 
 void begin_or_not(book& with, const std::string& job, instant due, const overlap_rules& rules) {
@@ -90,8 +110,8 @@ void begin_due(book& with, const std::string& job, const job_definition& definit
   auto newest = due.newest.value_or(trigger.last);
   for (const auto one : due.fire) {
     const bool later = one + jitter(job, one, definition.spread) > with.now();
-    if (!later) make_way(with, job, definition.overlap);
-    if (later || !has_room(with, job)) {
+    if (with.run(job, run_of(one)) != nullptr) continue;
+    if (later || !make_room(with, job, definition.overlap)) {
       newest = one - 1;  // not yet, and what comes after it has to wait, too
       break;
     }
@@ -147,11 +167,11 @@ void go_on_with_backfill(book& with, const std::string& job, const job_definitio
 void begin_following(book& with, const std::string& job, const job_definition& definition) {
   auto& trigger = trigger_of(with, job);
   while (!trigger.following.empty()) {
-    make_way(with, job, definition.overlap);
-    if (!has_room(with, job)) return;
     const auto verdict = admit(definition.overlap, active_beside_backfill(with, job).size());
     if (verdict == admission::wait) return;
     const auto run = trigger.following.front();
+    const bool begins = verdict == admission::start && with.run(job, run) == nullptr;
+    if (begins && !make_room(with, job, definition.overlap)) return;
     trigger.following.erase(trigger.following.begin());
     if (verdict == admission::drop) {
       ++with.seen.dropped;
@@ -178,16 +198,18 @@ void begin_by_events(book& with, const std::string& job, const job_definition& d
   const auto present = with.tree().node(folder);
   if (!present || present->stat.num_children == 0) return;
   for (const auto& key : with.tree().children(folder)) {
-    make_way(with, job, definition.overlap);
     const auto verdict = admit(definition.overlap, active_beside_backfill(with, job).size());
-    if (verdict == admission::wait || !has_room(with, job)) return;
+    if (verdict == admission::wait) return;
     const auto path = folder + "/" + key;
     const auto facts = with.tree().node(path);
     if (!facts) continue;
-    must(with.tree().remove(path, troupe::any_version), "remove", path);
     const auto run = run_of_key(key);
     auto problem = problem_of_event(run, facts->data);
-    if (verdict == admission::drop || !problem.empty()) {
+    const bool dropped = verdict == admission::drop || !problem.empty();
+    const bool begins = !dropped && with.run(job, run) == nullptr;
+    if (begins && !make_room(with, job, definition.overlap)) return;
+    must(with.tree().remove(path, troupe::any_version), "remove", path);
+    if (dropped) {
       ++with.seen.dropped;
       if (!problem.empty())
         with.seen.notices.push_back({"scheduler_event_refused", job, run, "", std::move(problem)});
@@ -196,6 +218,7 @@ void begin_by_events(book& with, const std::string& job, const job_definition& d
     if (begin_run(with, job, run, facts->stat.ctime_ms, run_cause::event) &&
         !facts->data.view().empty()) {
       with.create_later(with.paths().run(job, run) + "/~params", std::string{facts->data.view()});
+      with.copied += facts->data.size();
     }
   }
 }

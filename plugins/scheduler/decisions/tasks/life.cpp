@@ -100,7 +100,10 @@ void rearm(book& with, const task_name& name, task_record& task) {
   const auto& definition = with.definition(name, task);
   const auto next = next_alarm(task, definition.limits);
   auto at = next ? next->at : 0;
-  if (const auto late = late_at(task, definition.promise)) at = next ? std::min(at, *late) : *late;
+  const auto not_after = [&](instant when) { at = at == 0 ? when : std::min(at, when); };
+  if (const auto late = late_at(task, definition.promise)) not_after(*late);
+  if (is_outside(task)) not_after(next_try(task, with.now()));
+  if (task.behind) not_after(with.now());
   arm(with, timer_of(name), at, task.timer);
 }
 

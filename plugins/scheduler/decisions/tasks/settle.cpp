@@ -11,6 +11,9 @@ namespace scheduler {
 
 namespace {
 
+/// Shards and items that one decision lets go, or skips: up to nine accesses each.
+constexpr std::size_t most_followed_at_once = 1'000;
+
 /// The one that stands for this one of many; nothing if it is not one of many.
 std::optional<task_name> group_of(const task_name& name) {
   const auto tilde = name.task.find('~');
@@ -59,37 +62,65 @@ void make_many(book& with, const task_name& name, task_record& group,
     one.priority = group.priority;
     one.fence = group.fence;
     one.item = items[number];
+    with.copied += one.item.size();
     with.add_task(item_name(name, number), std::move(one));
+  }
+}
+
+/// Whether this decision has done enough for tasks that are many. Then the group's timer goes on.
+bool put_off(book& with, const task_name& name, task_record& group) {
+  if (with.followed < most_followed_at_once && with.copied < most_copied) return false;
+  group.behind = true;
+  rearm(with, name, group);
+  return true;
+}
+
+/// Its record is written anew, with its item.
+void count_followed(book& with, const task_record& one) {
+  ++with.followed;
+  with.copied += one.item.size();
+}
+
+/// It has gone: those of its many that still wait for it follow.
+void let_many_go(book& with, const task_name& name, task_record& group) {
+  for (std::uint32_t i = 0; i < group.items; ++i) {
+    const auto one = item_name(name, i);
+    auto& task = task_in(with, one);
+    if (task.state != task_state::blocked) continue;
+    if (put_off(with, name, group)) return;
+    count_followed(with, task);
+    reconsider(with, one, task);
   }
 }
 
 /// It may go: now its many may.
 void expand(book& with, const task_name& name, task_record& group) {
+  if (group.items > 0 && put_off(with, name, group)) return;
   group.expanded = true;
   group.upstream = {group.items, 0, 0, 0};
   for (std::uint32_t i = 0; i < group.items; ++i) {
-    const auto one = item_name(name, i);
-    auto& task = task_in(with, one);
     // Somebody may have ended it before.
-    if (is_over(task.state)) group.upstream.add(task.state);
-    reconsider(with, one, task);
+    const auto state = task_in(with, item_name(name, i)).state;
+    if (is_over(state)) group.upstream.add(state);
   }
+  let_many_go(with, name, group);
   judge_group(with, name, group);
 }
 
 /// It is over and never went, for whatever reason: its many are not needed.
-void skip_group(book& with, const task_name& name, const task_record& group) {
+void skip_group(book& with, const task_name& name, task_record& group) {
   for (std::uint32_t i = 0; i < group.items; ++i) {
     const auto one = item_name(name, i);
     auto& task = task_in(with, one);
-    if (task.state == task_state::blocked || task.state == task_state::paused) {
-      move(with, one, task, task_state::skipped,
-           task.state == task_state::blocked ? reason::upstream_rule : reason::skip_requested);
-    }
+    if (task.state != task_state::blocked && task.state != task_state::paused) continue;
+    if (put_off(with, name, group)) return;
+    count_followed(with, task);
+    move(with, one, task, task_state::skipped,
+         task.state == task_state::blocked ? reason::upstream_rule : reason::skip_requested);
   }
 }
 
-void tell_successors(book& with, const task_name& name, const task_record& task) {
+void tell_successors(book& with, const task_name& name, task_record& task) {
   const auto& run = *with.run(name.job, name.run);
   const auto& known = with.definition(name.job, run.revision);
   if (const auto group = group_of(name)) {
@@ -151,6 +182,16 @@ void reconsider(book& with, const task_name& name, task_record& task) {
   }
 }
 
+void catch_up(book& with, const task_name& name, task_record& group) {
+  group.behind = false;
+  const auto* run = with.run(name.job, name.run);
+  // Then its many may be gone already.
+  if (is_going(with, name.job) || run == nullptr || run->state != run_state::active) return;
+  if (group.expanded) return let_many_go(with, name, group);
+  if (is_over(group.state)) return skip_group(with, name, group);
+  reconsider(with, name, group);
+}
+
 void make_items(book& with, const task_name& name, const std::vector<std::string>& items) {
   if (items.empty() || is_going(with, name.job)) return;
   const auto revision = with.run(name.job, name.run)->revision;
@@ -186,12 +227,19 @@ std::size_t most_items_of(book& with, const task_name& name, const task_record& 
   return groups == 0 ? 0 : std::min(most, std::min(most_made, room) / groups);
 }
 
+std::size_t most_item_bytes_of(book& with, const task_name& name) {
+  const auto& tasks = with.definition(name.job, with.run(name.job, name.run)->revision).job.tasks;
+  const auto groups = std::count_if(tasks.begin(), tasks.end(),
+                                    [&](const auto& one) { return one.each_of == name.task; });
+  return most_bytes_made / std::max<std::size_t>(static_cast<std::size_t>(groups), 1);
+}
+
 void settle(book& with) {
   while (!with.ended.empty()) {
     const auto name = with.ended.front();
     with.ended.pop_front();
     if (is_going(with, name.job)) continue;
-    const auto& task = task_in(with, name);
+    auto& task = task_in(with, name);
     tell_successors(with, name, task);
     tell_run(with, name, task.state);
   }

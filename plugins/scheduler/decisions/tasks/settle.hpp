@@ -13,6 +13,10 @@ void settle(book& with);
 /// Lets a blocked task go if what is upstream allows it, or skips it.
 void reconsider(book& with, const task_name& name, task_record& task);
 
+/// For a task that is `behind`: lets its shards or items go, or skips them, as many as this
+/// decision can. One end may concern thousands of them, which is more than its own decision can do.
+void catch_up(book& with, const task_name& name, task_record& group);
+
 /// Makes the tasks of those that are one for each item of `name`, which succeeded with `items`.
 /// They begin when the one that stands for them may; if that is over already, they are SKIPPED, so
 /// that they are there when it is run again.
@@ -23,11 +27,15 @@ void make_shards(book& with, const task_name& name, task_record& task);
 
 /// Tasks that one result may become: one decision makes them.
 inline constexpr std::size_t most_made = 2'000;
+/// Bytes of their items together.
+inline constexpr std::size_t most_bytes_made = 3 << 20;
 /// Tasks of a run with all items: one decision lists them when it becomes history.
 inline constexpr std::size_t most_tasks_of_run = 10'000;
 
 /// The largest number of items that all tasks that are one for each of this one's take, and for
 /// which there is room.
 std::size_t most_items_of(book& with, const task_name& name, const task_record& task);
+/// The same in bytes, of all items together.
+std::size_t most_item_bytes_of(book& with, const task_name& name);
 
 }  // namespace scheduler

@@ -99,12 +99,17 @@ std::string problem_of(book& with, const task_name& name, const task_record& tas
     return "the result has " + std::to_string(items.size()) + " items; at most " +
            std::to_string(most) + " are taken";
   }
-  for (const auto& item : items)
+  std::size_t bytes = 0;
+  for (const auto& item : items) {
     if (item.size() > most_item) {
       return "an item has " + std::to_string(item.size()) + " bytes; at most " +
              std::to_string(most_item) + " are kept";
     }
-  return {};
+    bytes += item.size();
+  }
+  if (bytes == 0 || bytes <= most_item_bytes_of(with, name)) return {};
+  return "the items have " + std::to_string(bytes) + " bytes together; at most " +
+         std::to_string(most_item_bytes_of(with, name)) + " are taken";
 }
 
 }  // namespace
@@ -131,8 +136,6 @@ hearing complete(book& with, const task_name& name, const claim& by, std::string
   auto* task = begun(with, name, by);
   if (task == nullptr) return hearing::stale;
   with.copied += result.size();
-  for (const auto& item : items)
-    with.copied += item.size();
   if (const auto problem = problem_of(with, name, *task, result, items); !problem.empty()) {
     fail_now(with, name, *task, reason::fan_out_exceeded, "", problem);
   } else {

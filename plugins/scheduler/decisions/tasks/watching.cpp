@@ -8,6 +8,7 @@
 #include "core/attempt.hpp"
 #include "core/text.hpp"
 #include "decisions/nodes/chunked_list.hpp"
+#include "decisions/nodes/ready_index.hpp"
 #include "decisions/nodes/timers.hpp"
 #include "decisions/runs/runs.hpp"
 #include "decisions/runs/triggers.hpp"
@@ -89,6 +90,8 @@ void ring_task(book& with, const task_name& name, const std::string& entry) {
   const auto folder = with.paths().folder("timers");
   if (task == nullptr || task->timer != entry) return remove_entry(with.tree(), entry, folder);
   hear_unread(with, name);
+  if (task->behind) catch_up(with, name, *task);
+  if (is_outside(*task)) task->place = add_ready(with, name, *task);
   check_promise(with, name, *task);
   const auto what = next_alarm(*task, with.definition(name, *task).limits);
   if (what && what->at <= with.now()) {
@@ -134,9 +137,15 @@ tick_reply tick(book& with, std::size_t most) {
   for (const auto& entry : due_timers(with, most)) {
     if (with.copied >= most_copied) break;  // the next one is due at once
     ++reply.handled;
-    on_behalf_of(entry, [&] { ring_entry(with, entry); });
+    on_behalf_of(entry, [&] {
+      ring_entry(with, entry);
+      if (most > 1) return;
+      // It is alone, so whatever else is too much for the decision is its doing as well.
+      with.commit();
+      reply.next = next_timer(with);
+    });
   }
-  reply.next = next_timer(with);
+  if (most > 1 || reply.handled == 0) reply.next = next_timer(with);
   return reply;
 }
 

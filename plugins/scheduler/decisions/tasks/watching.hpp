@@ -18,6 +18,7 @@ struct tick_reply {
 
 /// Handles at most `most` timers that are due. If that many were handled, there may be more.
 /// One that cannot be handled fails the decision, with a reason that names it (`blamed_in`).
+/// If `most` is 1, so does one whose records cannot be written.
 tick_reply tick(book& with, std::size_t most);
 
 struct sweep_reply {

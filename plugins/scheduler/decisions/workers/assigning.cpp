@@ -37,6 +37,13 @@ void note_obstacle(book& with, const waiting_class& which, obstacle what) {
   must(with.tree().set_data(which.path, encode(record), troupe::any_version), "write", which.path);
 }
 
+/// Whether the node of a class tells of a worker that came closer than this.
+bool came_closer(const class_record& noted, obstacle than) {
+  for (auto one = obstacle::pool; one > than; one = obstacle(static_cast<int>(one) - 1))
+    if (noted.obstacle == to_string(one)) return true;
+  return false;
+}
+
 /// Whether tasks of this class may be given out at all.
 bool may_go(book& with, waiting_class& which, std::size_t most) {
   const auto& what = which.what;
@@ -61,7 +68,10 @@ bool fits(book& with, const waiting_class& which, const std::vector<open_worker>
   if (what == obstacle::none && (room == 0 || room_in_pool(with, which.what.needs.pool, 1) == 0)) {
     what = obstacle::pool;
   }
-  note_obstacle(with, which, what);
+  // That worker may be among those that this batch does not see.
+  const bool stays =
+      reply.worker_turns > 1 && what != obstacle::none && came_closer(which.what, what);
+  if (!stays) note_obstacle(with, which, what);
   ++reply.classes;
   if (what != obstacle::none) ++reply.stuck;
   return what == obstacle::none;
@@ -73,13 +83,13 @@ std::vector<waiting_class> look_at_classes(book& with, const batch_limits& limit
                                            std::string_view after, std::size_t room,
                                            const std::vector<open_worker>& workers,
                                            batch_reply& reply) {
+  const auto folder = with.tree().node(with.paths().folder("ready"));
+  const auto all = folder ? static_cast<std::size_t>(folder->stat.num_children) : 0;
   std::vector<waiting_class> found;
-  std::size_t listed = 0;
+  std::size_t listed = 0, seen = 0;
   for (const auto& path : classes_after(with, after, limits.classes)) {
-    if (listed >= most_listed) {
-      reply.saw_all = false;
-      break;
-    }
+    if (listed >= most_listed) break;
+    ++seen;
     reply.last_class = path.substr(path.rfind('/') + 1);
     if (with.aside().has(path)) continue;
     auto one = look_into(with, path);
@@ -91,6 +101,7 @@ std::vector<waiting_class> look_at_classes(book& with, const batch_limits& limit
     });
     if (good) found.push_back(std::move(one));
   }
+  if (seen > 0) reply.class_turns = (all + seen - 1) / seen;
   return found;
 }
 
@@ -137,19 +148,16 @@ batch_reply assign_batch(book& with, const batch_limits& limits, std::string_vie
   batch_reply reply;
   const auto present = workers_after(with, after_worker, limits.workers);
   const auto& workers = present.workers;
-  reply.saw_all = present.all;
+  reply.worker_turns = present.turns;
   reply.last_worker = present.last;
   reply.slots = present.slots;
   reply.free_slots = present.free_slots;
   reply.workers = workers.size();
   reply.full = present.full;
   reply.idle = present.idle;
-  const auto all = with.tree().node(with.paths().folder("ready"));
-  if (all && static_cast<std::size_t>(all->stat.num_children) > limits.classes) {
-    reply.saw_all = false;
-  }
   const auto room = room_in_pool(with, std::string{all_tasks}, limits.tasks);
   const auto classes = look_at_classes(with, limits, after_class, room, workers, reply);
+  reply.saw_all = reply.class_turns == 1 && reply.worker_turns == 1;
   const auto chosen = candidates_of(with, classes, room);
   std::vector<open_task> tasks;
   for (const auto& one : chosen)

@@ -22,6 +22,8 @@ struct batch_reply {
   /// Every class and every worker was looked at. Then, if nothing was given out, no waiting task
   /// fits any worker.
   bool saw_all = true;
+  /// So many batches like this one look at all classes, and at all workers.
+  std::size_t class_turns = 1, worker_turns = 1;
   std::size_t classes = 0, stuck = 0;           ///< that wait, and that fit no worker
   std::size_t slots = 0, free_slots = 0;        ///< of the workers, before anything was given out
   std::size_t workers = 0, full = 0, idle = 0;  ///< as in `roster`

@@ -1,9 +1,11 @@
 #include "decisions/workers/placing.hpp"
 
 #include <algorithm>
+#include <numeric>
 #include <string>
 #include <utility>
 
+#include "core/precedence.hpp"
 #include "core/spreading.hpp"
 
 namespace scheduler {
@@ -38,9 +40,10 @@ struct sorted_tasks {
   std::vector<std::string> groups;  ///< of those that are spread
 };
 
-sorted_tasks sort_out(book& with, const std::vector<candidate>& chosen) {
+sorted_tasks sort_out(book& with, const std::vector<candidate>& chosen,
+                      const std::vector<std::size_t>& which) {
   sorted_tasks found;
-  for (std::size_t i = 0; i < chosen.size(); ++i) {
+  for (const auto i : which) {
     const auto& what = chosen[i].of->what;
     auto near = near_whom(with, chosen[i].which->name);
     if (!what.needs.costs.empty() || !near.empty()) {
@@ -56,11 +59,9 @@ sorted_tasks sort_out(book& with, const std::vector<candidate>& chosen) {
   return found;
 }
 
-}  // namespace
-
-assignment place(book& with, const std::vector<candidate>& chosen,
-                 const std::vector<open_task>& tasks, const std::vector<open_worker>& workers) {
-  const auto sorted = sort_out(with, chosen);
+/// Where these are best. Where places are scarce, it does not ask who matters most.
+assignment arrange(const sorted_tasks& sorted, const std::vector<open_task>& tasks,
+                   const std::vector<open_worker>& workers) {
   if (sorted.others.size() == tasks.size()) return assign(tasks, workers);
   assignment given(tasks.size());
   auto room = workers;  // as those before have left it
@@ -84,6 +85,28 @@ assignment place(book& with, const std::vector<candidate>& chosen,
        [&](const std::vector<open_task>& some) { return spread_out(some, sorted.groups, room); });
   give(sorted.others, [&](const std::vector<open_task>& some) { return assign(some, room); });
   return given;
+}
+
+std::vector<std::size_t> those_placed(const assignment& given) {
+  std::vector<std::size_t> found;
+  for (std::size_t i = 0; i < given.size(); ++i)
+    if (given[i]) found.push_back(i);
+  return found;
+}
+
+}  // namespace
+
+assignment place(book& with, const std::vector<candidate>& chosen,
+                 const std::vector<open_task>& tasks, const std::vector<open_worker>& workers) {
+  std::vector<std::size_t> all(tasks.size());
+  std::iota(all.begin(), all.end(), std::size_t{0});
+  auto given = arrange(sort_out(with, chosen, all), tasks, workers);
+  if (!give_precedence(tasks, workers, given)) return given;
+  // Who came in has whatever place was left to it. Among themselves they may find better ones.
+  const auto winners = those_placed(given);
+  auto better = arrange(sort_out(with, chosen, winners), tasks, workers);
+  const bool fair = those_placed(better) == winners && !give_precedence(tasks, workers, better);
+  return fair ? better : given;
 }
 
 }  // namespace scheduler

@@ -18,6 +18,7 @@ struct candidate {
 
 /// Tasks for which it matters where they are done go where it costs least; then those that are
 /// spread to zones that have few of them; then all others, so that Σ importance × load is small.
+/// But no task is left without room that it would have without those behind it.
 /// @param tasks the `chosen` ones, what matters most first
 assignment place(book& with, const std::vector<candidate>& chosen,
                  const std::vector<open_task>& tasks, const std::vector<open_worker>& workers);

@@ -142,12 +142,10 @@ private:
 
 }  // namespace
 
-std::size_t preempt(book& with, const batch_limits& limits, std::string_view after_worker) {
+std::size_t preempt(book& with, const batch_limits& limits) {
   const auto waiting = those_in_need(with, limits);
   if (waiting.empty()) return 0;
-  auto workers = workers_after(with, after_worker, limits.workers).workers;
-  begin_anywhere(with, workers);
-  displacer found{with, std::move(workers)};
+  displacer found{with, any_workers(with, limits.workers).workers};
   std::size_t placed = 0;
   std::set<std::size_t> hopeless;  // the next ones of a class ask for the same, and matter no more
   for (const auto& one : waiting) {

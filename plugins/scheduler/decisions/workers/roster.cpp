@@ -36,6 +36,27 @@ std::optional<open_worker> look_at(book& with, const std::string& id, std::size_
   return worker;
 }
 
+roster look_at_first(book& with, std::vector<std::string> names, std::size_t most) {
+  roster found;
+  if (names.size() > most) {
+    found.turns = (names.size() + most - 1) / most;
+    names.resize(most);
+  }
+  if (!names.empty()) found.last = names.back();
+  for (const auto& name : names)
+    if (auto worker = look_at(with, name, found.slots)) found.workers.push_back(std::move(*worker));
+  for (const auto& one : found.workers) {
+    found.free_slots += one.slots;
+    const auto* has = with.holding(one.id);
+    if (one.slots == 0) {
+      ++found.full;
+    } else if (has == nullptr || has->tasks == 0) {
+      ++found.idle;
+    }
+  }
+  return found;
+}
+
 }  // namespace
 
 std::size_t room_in_pool(book& with, const std::string& name, std::size_t most) {
@@ -79,22 +100,13 @@ void inbox_reader::read(const task_name& name, std::vector<held_task>& into) {
 roster workers_after(book& with, std::string_view after, std::size_t most) {
   auto names = with.tree().children(with.paths().folder("workers"));
   std::rotate(names.begin(), std::upper_bound(names.begin(), names.end(), after), names.end());
-  roster found;
-  found.all = names.size() <= most;
-  if (!found.all) names.resize(most);
-  if (!names.empty()) found.last = names.back();
-  for (const auto& name : names)
-    if (auto worker = look_at(with, name, found.slots)) found.workers.push_back(std::move(*worker));
-  for (const auto& one : found.workers) {
-    found.free_slots += one.slots;
-    const auto* has = with.holding(one.id);
-    if (one.slots == 0) {
-      ++found.full;
-    } else if (has == nullptr || has->tasks == 0) {
-      ++found.idle;
-    }
-  }
-  return found;
+  return look_at_first(with, std::move(names), most);
+}
+
+roster any_workers(book& with, std::size_t most) {
+  auto names = with.tree().children(with.paths().folder("workers"));
+  begin_anywhere(with, names);
+  return look_at_first(with, std::move(names), most);
 }
 
 }  // namespace scheduler

@@ -15,14 +15,16 @@ namespace scheduler {
 /// Workers that may be given tasks, with the room that they have.
 struct roster {
   std::vector<open_worker> workers;
-  bool all = true;   ///< everybody was looked at
-  std::string last;  ///< the name of the last one that was
+  std::size_t turns = 1;  ///< so many of these are everybody
+  std::string last;       ///< the name of the last one that was
   std::size_t slots = 0, free_slots = 0;
   std::size_t full = 0, idle = 0;  ///< workers without a free slot, and others without a task
 };
 
 /// Looks at most at `most` workers, from the one after `after` on and around.
 roster workers_after(book& with, std::string_view after, std::size_t most);
+/// The same from any one on.
+roster any_workers(book& with, std::size_t most);
 
 /// Any of them comes first, so that all have their turn where there are more than one decision may
 /// look at.
