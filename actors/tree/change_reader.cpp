@@ -13,12 +13,12 @@ using role::tree::tree_change;
 
 /// Adds what somebody asked for of a transaction. Returns what its paths and data come to.
 std::size_t pick(const kept_txn& from, const role::tree::read_changes& asked,
-                 std::vector<tree_change>& into) {
+                 known_permissions& known, std::vector<tree_change>& into) {
   std::size_t bytes = 0;
   const auto before = into.size();
   for (const auto& one : from.changes) {
     if (!is_at_or_below(one.path, asked.prefix)) continue;
-    if (one.readers && !is_allowed(*one.readers, permission_read, asked.who)) continue;
+    if (one.readers && !known.allow(*one.readers, permission_read, asked.who)) continue;
     auto& told = into.emplace_back();
     told.what = static_cast<tree_change::kind>(one.what);
     told.path = one.path;
@@ -45,6 +45,7 @@ role::tree::changes read_contents(const state& from, const role::tree::read_chan
   answer.token = asked.token;
   answer.through = from.applied();
   const auto& nodes = from.nodes();
+  known_permissions known;
   const node* const top = from.find(asked.prefix);
   std::size_t bytes = 0;
   for (const node* n = top; n; n = nodes.next_in_preorder(*n, top)) {
@@ -56,7 +57,7 @@ role::tree::changes read_contents(const state& from, const role::tree::read_chan
     }
     const auto& entry = from.acl_of(*n);
     const bool open = (entry.anyone_may & permission_read) != 0;
-    if (!open && !is_allowed(*entry.list, permission_read, asked.who)) continue;
+    if (!open && !known.allow(*entry.list, permission_read, asked.who)) continue;
     auto& one = answer.changes.emplace_back();
     one.what = tree_change::kind::present;
     one.path = nodes.path_of(*n);
@@ -79,11 +80,12 @@ role::tree::changes read_changes(const change_window& all, const role::tree::rea
   if (answer.overrun) return answer;
   change_window::walk rest{all, asked.after};
   kept_txn one;
+  known_permissions known;
   std::size_t bytes = 0;
   for (std::size_t looked_at = 0; rest.next(one); ++looked_at) {
     answer.more = looked_at >= most_changes_looked_at || bytes >= asked.most_bytes;
     if (answer.more) break;
-    bytes += pick(one, asked, answer.changes);
+    bytes += pick(one, asked, known, answer.changes);
     answer.through = one.zxid;
   }
   return answer;

@@ -404,6 +404,7 @@ void switchboard::deliver(role::tree::watch_event& item) {
     if (auto* to = find(number)) {
       to->event(event_frame_);
       mark(*to);
+      if (to->held() > to->counted_held + large_growth) count_held(*to);
     }
   }
 }

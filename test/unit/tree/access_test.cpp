@@ -96,6 +96,62 @@ TEST_CASE("tree: fix-up of lists", "[tree][acl]") {
   CHECK(fix_up(odd, {}, schemes) == odd);
 }
 
+TEST_CASE("tree: a list has limits, also where auth makes it long", "[tree][acl]") {
+  const auto list = [](int entries, const identity& whose) {
+    acl made;
+    for (int permissions = 1; permissions <= entries; ++permissions)
+      made.push_back({permissions, whose});
+    return made;
+  };
+  const troupe::tree::scheme_set schemes;
+  CHECK(fix_up(list(1000, {"digest", "u:h"}), {}, schemes));
+  CHECK_FALSE(fix_up(list(1001, {"digest", "u:h"}), {}, schemes));
+  const auto two = who({{"digest", "u:h"}, {"digest", "v:h"}});
+  CHECK(fix_up(list(500, {"auth", ""}), two, schemes));
+  CHECK_FALSE(fix_up(list(501, {"auth", ""}), two, schemes));
+  const auto long_name = who({{"digest", std::string(16'000, 'u') + ":h"}});
+  CHECK(fix_up(list(8, {"auth", ""}), long_name, schemes));
+  CHECK_FALSE(fix_up(list(9, {"auth", ""}), long_name, schemes));
+}
+
+TEST_CASE("tree: a long list is gone through once for a caller and a permission", "[tree][acl]") {
+  acl list(20, {permission_all, {"digest", "other:h"}});
+  list.back() = {permission_read, {"digest", "u:h"}};
+  const auto user = who({{"digest", "u:h"}});
+  troupe::tree::known_permissions known;
+  CHECK_FALSE(known.allow(list, permission_write, user));
+  CHECK(known.allow(list, permission_read | permission_admin, user));
+  CHECK_FALSE(known.allow(list, permission_admin, user));
+  CHECK_FALSE(known.allow(list, permission_read, {}));
+  CHECK(known.allow(list, permission_read, user));
+  list.back().permissions = 0;
+  CHECK(known.allow(list, permission_read, user));
+  known.forget(list);
+  CHECK_FALSE(known.allow(list, permission_read, user));
+}
+
+TEST_CASE("tree: each operation of a request meets the long list that is there then",
+          "[tree][acl]") {
+  fixture f;
+  f.one(create("/a"));
+  const auto list = [](std::int32_t permissions) {
+    acl made{{permissions, {"world", "anyone"}}};
+    for (int i = 0; i < 20; ++i)
+      made.push_back({permission_all, {"digest", std::to_string(i) + ":h"}});
+    return made;
+  };
+  script_op steps;
+  for (int i = 0; i < 3; ++i) {
+    steps.steps.push_back({set_acl_op{"/a", list(permission_all)}});
+    steps.steps.push_back({check_op{"/a"}});
+  }
+  steps.steps.push_back({set_acl_op{"/a", list(permission_admin)}});
+  steps.steps.push_back({check_op{"/a"}});
+  const auto results = f.write(steps);
+  REQUIRE(results.size() == 8);
+  CHECK(results.back().error == error_code::no_auth);
+}
+
 TEST_CASE("tree: equal lists are stored once", "[tree][acl]") {
   fixture f;
   auto op = create("/a");

@@ -355,3 +355,24 @@ TEST_CASE("changes: a usual write takes little more than its path and data", "[t
   const auto kept = f.tree_.committed().applied().value - f.window.floor().value;
   CHECK(kept > most / (data + 64));
 }
+
+TEST_CASE("changes: access control lists that nobody else has count, each once", "[tree]") {
+  followed f{64 * 1024};
+  const auto list = [](int number) {
+    return acl{
+        {permission_admin | permission_write, {"world", "anyone"}},
+        {permission_read, {"digest", std::to_string(number) + ":" + std::string(10'000, 'x')}}};
+  };
+  f.make(create("/a"));
+  f.make(set_acl_op{"/a", list(0)});
+  const auto first = f.tree_.committed().applied();
+  const auto& state = f.tree_.committed();
+  const std::weak_ptr<const acl> kept = state.acl_of(*state.find("/a")).list;
+  for (int i = 0; i < 20; ++i)
+    f.make(set("/a", "x"));
+  CHECK(f.window.floor() < first);
+  for (int i = 1; i < 20; ++i)
+    f.make(set_acl_op{"/a", list(i)});
+  CHECK(kept.expired());
+  CHECK(f.ask(first).overrun);
+}

@@ -375,3 +375,13 @@ TEST_CASE("tree: a list of a lane that begins anew is forgotten", "[tree]") {
   f.tree_.lane_began(lane);
   CHECK(f.tree_.unfinished_lists() == 0);
 }
+
+TEST_CASE("listing: few children with very long names are listed in steps", "[tree]") {
+  fixture f;
+  f.one(create("/d"));
+  for (int i = 0; i < 20; ++i)
+    f.one(create("/d/" + std::to_string(i) + std::string(100'000, 'x')));
+  const auto result = f.tree_.run({{0, 1}, alice, {}}, get_children_op{"/d"});
+  CHECK(result.names.empty());
+  CHECK(result.names_to_come > 2'000'000);
+}

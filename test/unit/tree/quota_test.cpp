@@ -18,6 +18,22 @@ void add_quota(fixture& f, const std::string& subject, const std::string& limits
 
 }  // namespace
 
+TEST_CASE("tree: a subtree is not counted again and again in one moment", "[tree][quota]") {
+  fixture f;
+  multi_op subtree{{create("/t"), create("/zookeeper/quota/t")}};
+  for (int i = 0; i < 1000; ++i)
+    subtree.items.emplace_back(create("/t/" + std::to_string(i)));
+  REQUIRE(f.write(subtree).back().error == code::ok);
+  const std::string limits = "/zookeeper/quota/t/zookeeper_limits";
+  multi_op again;
+  for (int i = 0; i < 1501; ++i) {
+    again.items.emplace_back(create(limits));
+    again.items.emplace_back(delete_op{limits});
+  }
+  CHECK(f.write(again).at(3000).error == code::throttled);
+  CHECK(f.one(create(limits)).error == code::ok);
+}
+
 TEST_CASE("tree: limits are read leniently", "[tree][quota]") {
   using limits = troupe::tree::quota_limits;
   const auto parse = troupe::tree::parse_quota_limits;

@@ -72,10 +72,11 @@ TEST_CASE("remnant: it takes the place of an expired session's node, in the same
 TEST_CASE("remnant: what is left of a session fits into a transaction", "[tree]") {
   haunted f;
   const std::string much(1 << 20, 'x');
-  for (const std::string name : {"a", "b", "c", "d", "e"}) {
+  for (const std::string name : {"a", "b", "c", "d", "e"})
     f.write(create("/locks/" + name, much, node_kind::ephemeral), bob);
-    auto op = ephemeral("/locks/long-list-" + name);
-    op.acl = {{permission_all, {"digest", "user:" + much}}};
+  for (int i = 0; i < 36; ++i) {
+    auto op = ephemeral("/locks/long-list-" + std::to_string(i));
+    op.acl = {{permission_all, {"digest", "user:" + much.substr(0, 120'000)}}};
     f.write(op, alice);
   }
   const auto left_by = [&](session_id session) {
@@ -87,7 +88,7 @@ TEST_CASE("remnant: what is left of a session fits into a transaction", "[tree]"
                          [](const auto& one) { return one.ends_with("-ghost"); });
   };
   CHECK(left_by(bob) == 5);
-  CHECK(left_by(alice) == 5 + 3);
+  CHECK(left_by(alice) == 5 + 34);
   CHECK(f.tree_.preparing().guards().take_complaints().size() == 2);
 }
 

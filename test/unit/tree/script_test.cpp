@@ -62,10 +62,10 @@ TEST_CASE("script: what a short message makes large is refused", "[tree]") {
         error_code::limit_exceeded);
   // The list is in the message once, and in the transaction for every ancestor.
   acl long_list = open_acl;
-  long_list.push_back({permission_read, {"digest", "u:" + std::string(500'000, 'x')}});
-  CHECK(f.write(script(create_with_parents_op{create("/1/2/3/4/5/6/7/8/9/10"), long_list}))
-            .at(0)
-            .error == error_code::limit_exceeded);
+  long_list.push_back({permission_read, {"digest", "u:" + std::string(100'000, 'x')}});
+  CHECK(
+      f.write(script(create_with_parents_op{create(deep.substr(0, 100)), long_list})).at(0).error ==
+      error_code::limit_exceeded);
   CHECK(f.tree_.committed().digest() == digest);
   CHECK(f.write(script(create_with_parents_op{create("/1/2/3"), long_list})).at(0).error ==
         error_code::ok);

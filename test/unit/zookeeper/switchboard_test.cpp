@@ -316,6 +316,20 @@ TEST_CASE("limits of connections are named") {
   CHECK_FALSE(it.board.refuses("10.0.0.7").has_value());
 }
 
+TEST_CASE("events count for what all connections hold, also within one batch") {
+  auto with = settings();
+  with.limits.held_bytes = 4 << 20;
+  fixture it{std::move(with)};
+  it.serve();
+  const auto number = it.established(1).number();
+  tree::output many;
+  for (int i = 0; i < 100; ++i)
+    many.items.emplace_back(tree::watch_event{
+        event_kind::node_deleted, "/" + std::string(100'000, 'x'), zxid{0x100000003}, {number}});
+  it.board.on(many);
+  CHECK(it.board.totals().closed_for_memory == 1);
+}
+
 TEST_CASE("when all connections hold too much, the one that holds most is closed") {
   auto with = settings();
   with.limits.held_bytes = 1000;

@@ -154,11 +154,12 @@ void connection::probe(slot&& reply) {
   read(std::move(reply), exists_op{"/", false});
 }
 
-/// Whether the reply may be as large as the tree.
+/// Whether the reply is made for this request alone, and may be large.
 bool connection::is_listing(const slot& reply) noexcept {
   if (reply.probe) return false;
   return reply.op == opcode::get_children || reply.op == opcode::get_children2 ||
-         reply.op == opcode::get_ephemerals || reply.op == opcode::multi_read;
+         reply.op == opcode::get_ephemerals || reply.op == opcode::multi_read ||
+         reply.op == opcode::get_acl;
 }
 
 void connection::expect(slot&& reply) {

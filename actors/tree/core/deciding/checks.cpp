@@ -1,5 +1,6 @@
 #include "actors/tree/core/deciding/checks.hpp"
 
+#include <algorithm>
 #include <limits>
 #include <utility>
 
@@ -15,6 +16,15 @@ constexpr std::int64_t max_ttl_ms = (std::int64_t{1} << 40) - 1;
 error_code check_session(const check_context& in) {
   const bool fine = !in.session || in.pending.is_open(in.session);
   return fine ? error_code::ok : error_code::session_expired;
+}
+
+bool may(const check_context& in, const node_view& at, std::int32_t wanted) {
+  return in.pending.permissions().allow(*at.acl, wanted, in.who);
+}
+
+void give_acl(const check_context& in, node_view& to, const acl& list) {
+  to.give_acl(in.committed.shared(list));
+  in.pending.permissions().forget(*to.acl);
 }
 
 /// The rough test of create and delete; what else is wrong with a path shows as a missing parent.
@@ -73,6 +83,18 @@ bool fits_quota(const check_context& in, std::string_view path, std::int64_t cou
          !exceeds(limits.bytes_hard, quota->usage.bytes, bytes);
 }
 
+/// A quota's node has every server count the subtree, which holds it up. The requests of one moment
+/// may have so many nodes counted, or three subtrees of any size.
+bool may_be_counted(const check_context& in, std::string_view path) {
+  constexpr std::size_t most_nodes = 1'500'000;
+  const auto quota = quota_place_of(path);
+  const node* top = quota ? in.committed.find(quota->subject) : nullptr;
+  if (!top) [[likely]]
+    return true;
+  const auto nodes = static_cast<std::size_t>(in.committed.nodes().num_descendants(*top));
+  return in.pending.add_counted_nodes(std::min(nodes, most_nodes / 3)) < most_nodes;
+}
+
 /// What a change has in a transaction besides its texts, and a little for the time that it takes.
 constexpr std::size_t change_bytes = 64;
 
@@ -115,7 +137,7 @@ error_code check_and_draft(const check_context& in, create_op& op, std::vector<t
   if (!fixed) return error_code::invalid_acl;
   auto parent = in.pending.look(parent_path(op.path));
   if (!parent.exists) return error_code::no_node;
-  if (!is_allowed(*parent.acl, permission_create, in.who)) return error_code::no_auth;
+  if (!may(in, parent, permission_create)) return error_code::no_auth;
   auto path = std::move(op.path);
   if (op.sequential) path += sequence_suffix(parent.children_created);
   if (!is_valid_path(path) || base_name(path).size() > node::max_name_size)
@@ -124,6 +146,7 @@ error_code check_and_draft(const check_context& in, create_op& op, std::vector<t
   if (parent.kind == node_kind::ephemeral) return error_code::no_children_for_ephemerals;
   const auto length = static_cast<std::int64_t>(op.data.size());
   if (!fits_quota(in, path, 1, length)) return error_code::quota_exceeded;
+  if (!may_be_counted(in, path)) return error_code::throttled;
   if (!fits_transaction(in, path.size() + op.data.size() + bytes_of(*fixed)) ||
       (op.kind == node_kind::ephemeral && !fits_end_of_session(in, path)))
     return error_code::limit_exceeded;
@@ -143,7 +166,7 @@ error_code check_and_draft(const check_context& in, create_op& op, std::vector<t
   made.data_length = length;
   made.created_at = made.data_at = made.children_at = at;
   made.data = op.data;
-  made.give_acl(in.committed.shared(*fixed));
+  give_acl(in, made, *fixed);
   change::create_node change{{},
                              std::move(op.data),
                              *std::move(fixed),
@@ -162,7 +185,7 @@ error_code check_and_draft(const check_context& in, delete_op& op, std::vector<t
   if (!has_parent(op.path) || is_special(op.path)) return error_code::bad_arguments;
   auto parent = in.pending.look(parent_path(op.path));
   if (!parent.exists) return error_code::no_node;
-  if (!is_allowed(*parent.acl, permission_delete, in.who)) return error_code::no_auth;
+  if (!may(in, parent, permission_delete)) return error_code::no_auth;
   auto node = in.pending.look(op.path);
   if (!node.exists) return error_code::no_node;
   if (!version_fits(op.version, node.version)) return error_code::bad_version;
@@ -181,7 +204,7 @@ error_code check_and_draft(const check_context& in, set_data_op& op,
   if (!is_valid_path(op.path)) return error_code::bad_arguments;
   auto node = in.pending.look(op.path);
   if (!node.exists) return error_code::no_node;
-  if (!is_allowed(*node.acl, permission_write, in.who)) return error_code::no_auth;
+  if (!may(in, node, permission_write)) return error_code::no_auth;
   const auto length = static_cast<std::int64_t>(op.data.size());
   if (!fits_quota(in, op.path, 0, length - node.data_length)) return error_code::quota_exceeded;
   if (!fits_transaction(in, op.path.size() + op.data.size())) return error_code::limit_exceeded;
@@ -206,14 +229,14 @@ error_code check_and_draft(const check_context& in, set_acl_op& op, std::vector<
   if (!fixed) return error_code::invalid_acl;
   auto node = in.pending.look(op.path);
   if (!node.exists) return error_code::no_node;
-  if (!is_allowed(*node.acl, permission_admin, in.who)) return error_code::no_auth;
+  if (!may(in, node, permission_admin)) return error_code::no_auth;
   if (!version_fits(op.version, node.aversion)) return error_code::bad_version;
   if (const auto error = ask_guards(in, mount_guard::write::kind::set_acl, op.path);
       error != error_code::ok)
     return error;
   if (!fits_transaction(in, op.path.size() + bytes_of(*fixed))) return error_code::limit_exceeded;
   node.aversion = next_version(node.aversion);
-  node.give_acl(in.committed.shared(*fixed));
+  give_acl(in, node, *fixed);
   into.emplace_back(change::set_acl{op.path, *std::move(fixed), node.aversion});
   in.pending.put(op.path, std::move(node));
   return error_code::ok;
@@ -224,7 +247,7 @@ error_code check_and_draft(const check_context& in, check_op& op, std::vector<tx
   if (!is_valid_path(op.path)) return error_code::bad_arguments;
   const auto node = in.pending.look(op.path);
   if (!node.exists) return error_code::no_node;
-  if (!is_allowed(*node.acl, permission_read, in.who)) return error_code::no_auth;
+  if (!may(in, node, permission_read)) return error_code::no_auth;
   if (!version_fits(op.version, node.version)) return error_code::bad_version;
   into.emplace_back(change::checked{std::move(op.path)});
   return error_code::ok;

@@ -16,6 +16,7 @@
 
 #include <troupe/base/decision.hpp>
 
+#include "actors/tree/core/state/access.hpp"
 #include "actors/tree/core/state/acl_table.hpp"
 #include "actors/tree/core/state/state.hpp"
 #include "actors/tree/core/state/text_hash.hpp"
@@ -58,6 +59,8 @@ public:
 
   /// The draft that is made next would get this zxid and this time.
   void begin(zxid at, wall_time now) noexcept {
+    if (now != draft_time_) counted_nodes_ = 0;
+    permissions_.clear();
     draft_at_ = at;
     draft_time_ = now;
     draft_bytes_ = 0;
@@ -66,6 +69,13 @@ public:
   [[nodiscard]] wall_time draft_time() const noexcept { return draft_time_; }
   /// Counts what the transaction of the draft gets. Returns its bytes so far, about.
   std::size_t add_bytes(std::size_t more) noexcept { return draft_bytes_ += more; }
+  /// Counts the nodes that every server will go through when it applies the drafts of this moment.
+  /// Returns how many these were before.
+  std::size_t add_counted_nodes(std::size_t more) noexcept {
+    return std::exchange(counted_nodes_, counted_nodes_ + more);
+  }
+  /// Of the lists that the draft has looked at.
+  [[nodiscard]] known_permissions& permissions() noexcept { return permissions_; }
 
   /// The node as the draft sees it.
   [[nodiscard]] node_view look(std::string_view path) const;
@@ -168,6 +178,8 @@ private:
   zxid draft_at_;
   wall_time draft_time_;
   std::size_t draft_bytes_ = 0;
+  std::size_t counted_nodes_ = 0;
+  known_permissions permissions_;
   struct request_in_flight {
     std::uint64_t id = 0;
     zxid at;

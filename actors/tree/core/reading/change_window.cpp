@@ -4,6 +4,8 @@
 #include <array>
 #include <cstring>
 
+#include "actors/tree/core/state/access.hpp"
+
 namespace troupe::tree {
 namespace {
 
@@ -98,7 +100,8 @@ change_window::change_window(std::size_t most_bytes)
 void change_window::begin_after(zxid at) {
   blocks_.clear();
   lists_.clear();
-  bytes_ = 0;
+  uses_.clear();
+  bytes_ = list_bytes_ = 0;
   first_list_ = 0;
   floor_ = last_ = at;
 }
@@ -114,7 +117,7 @@ void change_window::begin_txn(zxid at, wall_time time) {
 
 void change_window::add(const kept_change& one) {
   if (draft_.size() > most_bytes_) return;  // it will not be kept
-  if (one.readers) lists_.push_back(one.readers);
+  if (one.readers) keep(one.readers);
   put<4>(draft_,
          {static_cast<std::uint64_t>(one.what), one.readers ? first_list_ + lists_.size() : 0,
           one.path.size(), one.data ? one.data->size() + 1 : 0});
@@ -135,6 +138,8 @@ void change_window::end_txn() {
     to.used += size;
     to.lists_end = first_list_ + lists_.size();
     last_ = at_;
+    while (list_bytes_ > most_bytes_)
+      drop_oldest();
   }
   if (draft_.capacity() > largest_block) std::string{}.swap(draft_);
 }
@@ -152,10 +157,25 @@ change_window::block& change_window::block_for(std::size_t size) {
 void change_window::drop_oldest() {
   const auto& oldest = blocks_.front();
   bytes_ -= oldest.size;
-  for (; first_list_ < oldest.lists_end; ++first_list_)
-    lists_.pop_front();
+  while (first_list_ < oldest.lists_end)
+    drop_oldest_list();
   blocks_.pop_front();
   floor_ = blocks_.empty() ? last_ : blocks_.front().after;
+}
+
+void change_window::keep(const acl_pointer& list) {
+  lists_.push_back(list);
+  if (uses_[list.get()]++ == 0) list_bytes_ += bytes_of(*list);
+}
+
+void change_window::drop_oldest_list() {
+  const auto uses = uses_.find(lists_.front().get());
+  if (--uses->second == 0) {
+    list_bytes_ -= bytes_of(*lists_.front());
+    uses_.erase(uses);
+  }
+  lists_.pop_front();
+  ++first_list_;
 }
 
 // ---------------------------------------------------------------- reading

@@ -42,7 +42,8 @@ struct kept_txn {
 /// halves the throughput of pipelined writes.
 class change_window {
 public:
-  /// Takes at most so much memory, beside what a few access control lists need; zero keeps nothing.
+  /// Takes at most so much memory, and keeps access control lists of as much again alive; zero
+  /// keeps nothing.
   explicit change_window(std::size_t most_bytes);
 
   /// What comes next follows `at`: the history before is not kept.
@@ -84,6 +85,8 @@ private:
 
   [[nodiscard]] block& block_for(std::size_t size);
   void drop_oldest();
+  void keep(const acl_pointer& list);
+  void drop_oldest_list();
 
   const std::size_t most_bytes_, block_bytes_;
   std::deque<block> blocks_;
@@ -91,6 +94,8 @@ private:
   zxid floor_, last_;
   std::deque<acl_pointer> lists_;  ///< they cannot lie in blocks, because they are counted
   std::uint64_t first_list_ = 0;   ///< the number of the oldest
+  absl::flat_hash_map<const acl*, std::size_t> uses_;  ///< how often each is among them
+  std::size_t list_bytes_ = 0;                         ///< of the different ones
 
   // The transaction that is being added.
   zxid at_;

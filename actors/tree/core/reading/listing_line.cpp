@@ -11,18 +11,19 @@ std::uint64_t listing_line::open(watcher_id to, const node& directory) {
   const auto& nodes = state_.nodes();
   auto& of = directories_[&directory];
   if (!of) of = std::make_shared<listed>(directory, removed_bytes_);
-  ++of->listings;
+  const auto begin = of->removed.end();
+  of->listings.insert(begin);
   of->newest = state_.applied();
   const auto bytes = name_list::bytes_of(static_cast<std::uint64_t>(nodes.num_children(directory)),
                                          nodes.name_bytes(directory));
-  line_.push_back({to, state_.applied(), of, of->removed.end(), bytes});
+  line_.push_back({to, state_.applied(), of, begin, begin, bytes});
   state_.listings_ = this;
   return bytes;
 }
 
 std::uint64_t listing_line::open(watcher_id to, path_set::selection paths) {
   const auto bytes = name_list::bytes_of(paths.size(), paths.path_bytes());
-  line_.push_back({to, state_.applied(), nullptr, {}, bytes, std::move(paths)});
+  line_.push_back({to, state_.applied(), nullptr, {}, {}, bytes, std::move(paths)});
   state_.listings_ = this;
   return bytes;
 }
@@ -107,7 +108,7 @@ void listing_line::note_removed(listed& from, const node& which) {
     if (next_ == &which) next_ = state_.nodes().next_sibling(which);
     if (which.czxid <= first.as_of && !given_.contains(which)) missed_.push_back(which.name());
   }
-  const std::size_t waiting = from.listings - (walked ? 1 : 0);
+  const std::size_t waiting = from.listings.size() - (walked ? 1 : 0);
   if (waiting > 0 && which.czxid <= from.newest) from.removed.add(which.name(), which.czxid);
 }
 
@@ -117,14 +118,11 @@ void listing_line::left(const listing& gone) {
   if (line_.empty()) state_.listings_ = nullptr;
   if (!gone.of) return;
   auto& from = *gone.of;
-  if (--from.listings == 0) {
-    if (from.at) directories_.erase(from.at);
-  } else {
-    auto needed = from.removed.end();
-    for (const auto& one : line_)
-      if (one.of == gone.of) needed = std::min(needed, one.next_removed);
-    from.removed.forget_before(needed);
-  }
+  from.listings.erase(from.listings.find(gone.first_removed));
+  if (!from.listings.empty())
+    from.removed.forget_before(*from.listings.begin());
+  else if (from.at)
+    directories_.erase(from.at);
 }
 
 template <class Which>

@@ -1,10 +1,12 @@
 /// Lists of children, and of ephemeral nodes, that are too long to be made in one step.
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <deque>
 #include <memory>
+#include <set>
 #include <vector>
 
 #include <absl/container/flat_hash_map.h>
@@ -47,9 +49,10 @@ public:
 
   /// A new message may list so many children at once again.
   void message_begins() noexcept { at_once_ = limits_.children_per_step; }
-  /// Whether so many children are to be listed at once. Few always are, if nothing but a read of
-  /// its own asks for them: the read costs as much as that.
-  [[nodiscard]] bool takes_at_once(std::size_t count, bool alone) noexcept {
+  /// Whether so many children, with names of so many bytes, are to be listed at once. Few always
+  /// are, if nothing but a read of its own asks for them: the read costs as much as that.
+  [[nodiscard]] bool takes_at_once(std::size_t count, std::uint64_t bytes, bool alone) noexcept {
+    count = std::max(count, static_cast<std::size_t>(bytes / longest_usual_name));
     if (count == 0 || (alone && count <= limits_.children_at_once)) return true;
     if (count > at_once_) return false;
     at_once_ -= count;
@@ -71,20 +74,23 @@ public:
   void give_up(std::vector<effect::any>& effects);
 
 private:
+  /// A longer one counts as several.
+  static constexpr std::size_t longest_usual_name = 256;
+
   /// A node of whose children there are lists in the line.
   struct listed {
     listed(const node& which, std::size_t& total) noexcept : at(&which), removed(total) {}
 
-    const node* at;  ///< null when it is gone itself
-    std::size_t listings = 0;
-    zxid newest;            ///< moment of the newest list
-    removed_names removed;  ///< while one of them waits
+    const node* at;                                ///< null when it is gone itself
+    std::multiset<removed_names::place> listings;  ///< where each of them begins to read
+    zxid newest;                                   ///< moment of the newest list
+    removed_names removed;                         ///< while one of them waits
   };
   struct listing {
     watcher_id to;
     zxid as_of;
     std::shared_ptr<listed> of;  ///< null for a list of `paths`
-    removed_names::place next_removed;
+    removed_names::place first_removed, next_removed;
     std::uint64_t bytes_to_come = 0;
     path_set::selection paths{};
   };

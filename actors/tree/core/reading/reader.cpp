@@ -83,7 +83,7 @@ public:
     auto chosen = session->ephemerals.starting_with(all ? "" : op.prefix);
     if (chosen.path_bytes() > most_list_bytes) return failed(error_code::system_error);
     read_result result;
-    if (listings_.takes_at_once(chosen.size(), true)) {
+    if (listings_.takes_at_once(chosen.size(), chosen.path_bytes(), true)) {
       result.names.reserve(chosen.size(), chosen.path_bytes());
       chosen.take_all(result.names);
     } else {
@@ -176,7 +176,7 @@ public:
 private:
   [[nodiscard]] bool may(const node& which, std::int32_t wanted) const {
     const auto& entry = state_.acl_of(which);
-    return (entry.anyone_may & wanted) != 0 || is_allowed(*entry.list, wanted, asker_.who);
+    return (entry.anyone_may & wanted) != 0 || permissions_.allow(*entry.list, wanted, asker_.who);
   }
   [[nodiscard]] read_result described(const node& which) const {
     read_result result;
@@ -200,7 +200,7 @@ private:
     if (nodes.name_bytes(*which) > most_list_bytes) return failed(error_code::system_error);
     auto result = described(*which);
     const auto count = static_cast<std::size_t>(nodes.num_children(*which));
-    if (!listings_.takes_at_once(count, alone)) {
+    if (!listings_.takes_at_once(count, nodes.name_bytes(*which), alone)) {
       result.names_to_come = listings_.open(asker_.watcher, *which);
       return result;
     }
@@ -223,6 +223,7 @@ private:
   listing_line& listings_;
   std::vector<effect::any>& effects_;
   const read_asker& asker_;
+  mutable known_permissions permissions_;
 };
 
 }  // namespace

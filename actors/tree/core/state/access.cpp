@@ -1,14 +1,23 @@
 #include "actors/tree/core/state/access.hpp"
 
 #include <algorithm>
+#include <string_view>
+#include <tuple>
+
+#include <absl/container/flat_hash_set.h>
 
 namespace troupe::tree {
 namespace {
 
-/// A few bytes of a request stand for all identities of its connection, again and again.
-constexpr std::size_t most_entries_of_auth = 4096;
+/// A list of so few is gone through sooner than it is looked up.
+constexpr std::size_t few_entries = 8;
 
 bool is_world(const identity& who) { return who.scheme == "world" && who.id == "anyone"; }
+
+std::size_t entry_bytes(const identity& who) noexcept {
+  constexpr std::size_t without_texts = 16;
+  return without_texts + who.scheme.size() + who.id.size();
+}
 
 bool lets_in(const identity& entry, const std::vector<identity>& who) {
   if (is_world(entry)) return true;
@@ -30,6 +39,16 @@ bool is_allowed(const acl& list, std::int32_t wanted, const identities& who) {
   });
 }
 
+bool known_permissions::allow(const acl& list, std::int32_t wanted, const identities& who) {
+  if (list.size() <= few_entries) return is_allowed(list, wanted, who);
+  auto& known = known_[&list];
+  if (known.to != who) known = {who};
+  for (auto open = wanted & permission_all & ~known.asked; open != 0; open &= open - 1)
+    if (const auto one = open & -open; is_allowed(list, one, who)) known.allowed |= one;
+  known.asked |= wanted;
+  return (known.allowed & wanted) != 0;
+}
+
 const identities& server_itself() {
   static const identities itself =
       std::make_shared<const std::vector<identity>>(std::vector<identity>{{"super", ""}});
@@ -47,32 +66,35 @@ std::int32_t allowed_to_anyone(const acl& list) {
 std::optional<acl> fix_up(acl list, const identities& who, const scheme_set& allowed) {
   // Nearly every list is this one.
   if (list.size() == 1 && is_world(list.front().who)) return list;
+  if (list.size() > most_acl_entries) return std::nullopt;
   acl fixed;
-  for (auto entry = list.begin(); entry != list.end(); ++entry) {
-    if (std::find(list.begin(), entry, *entry) != entry) continue;
-    if (is_world(entry->who)) {
-      fixed.push_back(*entry);
-    } else if (entry->who.scheme == "auth") {
-      const auto before = fixed.size();
+  absl::flat_hash_set<std::tuple<std::int32_t, std::string_view, std::string_view>> seen;
+  std::size_t bytes = 0;
+  const auto add = [&](std::int32_t permissions, const identity& whose) {
+    bytes += entry_bytes(whose);
+    fixed.push_back({permissions, whose});
+  };
+  for (const auto& [permissions, whose] : list) {
+    if (list.size() > 1 && !seen.emplace(permissions, whose.scheme, whose.id).second) continue;
+    const auto before = fixed.size();
+    if (whose.scheme == "auth") {
       if (who)
         for (const auto& one : *who)
-          if (is_authenticated(one.scheme)) fixed.push_back({entry->permissions, one});
-      if (fixed.size() == before || fixed.size() > most_entries_of_auth) return std::nullopt;
-    } else if (is_valid_id(allowed, entry->who.scheme, entry->who.id)) {
-      fixed.push_back(*entry);
-    } else {
-      return std::nullopt;
+          if (is_authenticated(one.scheme)) add(permissions, one);
+    } else if (is_world(whose) || is_valid_id(allowed, whose.scheme, whose.id)) {
+      add(permissions, whose);
     }
+    if (fixed.size() == before || fixed.size() > most_acl_entries || bytes > most_acl_bytes)
+      return std::nullopt;
   }
   if (fixed.empty()) return std::nullopt;
   return fixed;
 }
 
 std::size_t bytes_of(const acl& list) noexcept {
-  constexpr std::size_t entry_bytes = 16;  // without its texts
   std::size_t bytes = 0;
   for (const auto& one : list)
-    bytes += entry_bytes + one.who.scheme.size() + one.who.id.size();
+    bytes += entry_bytes(one.who);
   return bytes;
 }
 
