@@ -5,7 +5,9 @@ using Cxx = import "/capnp/c++.capnp";
 using Recipe = import "recipe.capnp";
 $Cxx.namespace("troupe::api");
 
-# What is mounted by recipe.lock. Paths are whole znode paths below the mount.
+# What is mounted by recipe.lock. Paths are whole znode paths below the mount, of at most
+# 4,096 bytes and 100 components. A call needs the permissions that a plain client would need for
+# the same deed, or fails with `noAuth`; giving back needs none.
 #
 # A party is a session and an owner: what the client calls the thread or task in it that asks. Two
 # claims of one party never stand in each other's way.
@@ -20,7 +22,8 @@ interface Locks {
                      who :Claimant) -> (outcome :AcquireOutcome);
   releasePermits @3 (call :Recipe.CallOptions, path :Text, token :UInt64)
       -> (outcome :ReleaseOutcome);
-  # How many permits the semaphore has. Those that are taken stay so.
+  # How many permits the semaphore has. Those that are taken stay so. A node with other content than
+  # such a number is refused (wrongKind).
   resize @4 (call :Recipe.CallOptions, path :Text, permits :UInt32) -> (refused :LockRefusal);
 
   # Hands a lock on to another party, with a new token and past all who wait: also how a leader
@@ -45,8 +48,8 @@ interface Locks {
   awaitRevoke @10 (call :Recipe.CallOptions, path :Text, token :UInt64)
       -> (outcome :RevokeOutcome);
   # Of a session: waits until something is taken away from it that it got here by a call. Whoever asks
-  # again with the largest `at` that it was told, first with 0, hears of all of it; the server
-  # remembers the newest thousand losses of all sessions.
+  # again with the largest `at` that it was told, first with 0, hears of all of it, a thousand at
+  # most in one answer. A loss is remembered until its lease is dropped or the session ends.
   awaitLoss @11 (call :Recipe.CallOptions, after :UInt64)
       -> (lost :List(Loss), refused :LockRefusal);
   # Of a session that has the lock alone: its token as a store elsewhere can check it by itself
@@ -72,8 +75,8 @@ struct WantedLock {
 }
 
 struct Claimant {
-  owner @0 :Text;
-  data @1 :Data;               # of the node, for other clients to read
+  owner @0 :Text;              # at most 1,024 bytes
+  data @1 :Data;               # of the node, for other clients to read; at most 64 KiB
 }
 
 # What was taken. Dropping it gives everything back.
@@ -148,7 +151,7 @@ struct Claim {
   holds @2 :Bool;
   token @3 :UInt64;            # czxid of the node
   session @4 :UInt64;
-  data @5 :Data;
+  data @5 :Data;               # empty if the caller may not read the node
   sinceMs @6 :Int64;           # when the node was made, milliseconds since 1970
   native @7 :Bool;             # made by this interface, not by a client of another make
   # Nobody: the holder's session has expired, and the lock is held back for the mount's `lock_delay`.
@@ -168,7 +171,7 @@ enum RefusalKind {
   deadlock @8;                 # the parties waited for each other, and this was the youngest wait
   wrongPermits @9;
   overLimit @10;
-  badPath @11;
+  badPath @11;                 # not below the mount, too long, or below a lock that is in use
   badRequest @12;
   foreignWaits @13;            # a client of another make waits, and its token cannot be made newer
 }

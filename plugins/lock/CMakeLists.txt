@@ -18,6 +18,7 @@ troupe_add_plugin(
           token_key.cpp
           codec/locks_codec.cpp
           codec/page.cpp
+          core/access.cpp
           core/acquire.cpp
           core/blocking.cpp
           core/claims.cpp
@@ -25,6 +26,7 @@ troupe_add_plugin(
           core/desk_outcomes.cpp
           core/dialect.cpp
           core/election.cpp
+          core/folders.cpp
           core/guard.cpp
           core/holding.cpp
           core/leases.cpp
@@ -47,6 +49,7 @@ troupe_add_plugin(
   SCHEMAS "${TROUPE_SCHEMA_DIR}/recipe.capnp" "${TROUPE_SCHEMA_DIR}/lock.capnp"
   LIBRARIES OpenSSL::Crypto
   TESTS test/acquire_test.cpp
+        test/budget_test.cpp
         test/client_test.cpp
         test/contest_test.cpp
         test/desk_property_test.cpp
@@ -59,6 +62,7 @@ troupe_add_plugin(
         test/leases_test.cpp
         test/losses_test.cpp
         test/observers_test.cpp
+        test/paths_test.cpp
         test/ranks_test.cpp
         test/release_test.cpp
         test/revocations_test.cpp
@@ -67,6 +71,7 @@ troupe_add_plugin(
         test/subtrees_test.cpp
         test/survey_test.cpp
         test/token_floor_test.cpp
+        test/wait_graph_test.cpp
         test/support/competitors.cpp
         test/support/desk_world.cpp
         test/support/small_tree.cpp

@@ -45,8 +45,9 @@ bool passes(error_code error) noexcept {
 }
 
 refusal refusal_of(error_code error, const std::string& why) {
-  const auto kind =
-      error == error_code::not_leader ? refusal_kind::not_leader : refusal_kind::failed;
+  const auto kind = error == error_code::not_leader ? refusal_kind::not_leader
+                    : error == error_code::no_auth  ? refusal_kind::no_auth
+                                                    : refusal_kind::failed;
   return {kind, why.empty() ? std::string{to_string(error)} : why};
 }
 
@@ -74,6 +75,7 @@ void lock_actor::on_exit() {
   give_backs_.clear();
   dropped_.clear();
   revoking_.clear();
+  session_ends_ = nullptr;
   recipe_actor::on_exit();
 }
 
@@ -93,6 +95,7 @@ void lock_actor::on_leader(bool leading) {
   look_again_.clear();
   revocations_.clear();
   losses_.clear();
+  session_ends_ = nullptr;
   revoking_.clear();
   releasing_now_.clear();
   if (leading) ++lead_;
@@ -230,6 +233,7 @@ void lock_actor::answer_call(const desk::answer& one) {
     drop(leases_.of_call(call.who.session, call.request), nullptr);
     if (why->kind == refusal_kind::not_leader)
       return refuse(one.call, error_code::not_leader, why->why);
+    if (why->kind == refusal_kind::no_auth) return refuse(one.call, error_code::no_auth, why->why);
     return answer(one.call, write_refused(call.of, *why));
   }
   granted_.add();
@@ -256,6 +260,7 @@ void lock_actor::add_facts(std::vector<std::pair<std::string, std::string>>& fac
   facts.emplace_back("observers_waiting", std::to_string(observers_.waiting()));
   facts.emplace_back("elections_observed", std::to_string(observers_.elections()));
   facts.emplace_back("leases", std::to_string(leases_.size()));
+  facts.emplace_back("sessions_with_losses", std::to_string(losses_.losers().size()));
 }
 
 }  // namespace locks

@@ -49,6 +49,10 @@ private:
     troupe::sdk::timer limit;
     bool takes_back = false;  ///< it will drop what it gets
   };
+  struct observing_call {
+    troupe::identities rights;
+    troupe::sdk::timer limit;  ///< null without one
+  };
   // The handlers of calls that may wait.
   void acquire(const troupe::sdk::recipe_call& call);
   void acquire_permits(const troupe::sdk::recipe_call& call);
@@ -71,6 +75,7 @@ private:
   // lock_observe.cpp: those that wait for news of an election.
   void observe(const troupe::sdk::recipe_call& call);
   void tell_observers();
+  void tell_term(const observers::answer& what, const troupe::identities& rights);
   void look_at(const observers::decision& what);
 
   // lock_revoke.cpp: those about holders that are to give up.
@@ -87,6 +92,9 @@ private:
   // lock_losses.cpp: how sessions hear that something was taken away.
   void await_loss(const troupe::sdk::recipe_call& call);
   void tell_loss(const troupe::sdk::recipe_change& deletion);
+  void look_for_ends_later();
+  void look_for_ends();
+  void forget_ended(std::vector<troupe::session_id> sessions);
 
   /// Held until something is given back that a client dropped.
   using until_released = std::shared_ptr<const void>;
@@ -101,10 +109,11 @@ private:
   desk desk_;
   observers observers_;
   std::map<std::uint64_t, waiting_call> waiting_;
-  std::map<std::uint64_t, troupe::sdk::timer> observing_;  ///< limits of calls, null without one
-  std::map<std::string, troupe::sdk::timer> look_again_;   ///< by election
+  std::map<std::uint64_t, observing_call> observing_;
+  std::map<std::string, troupe::sdk::timer> look_again_;  ///< by election
   revocations revocations_;
   losses losses_;
+  troupe::sdk::timer session_ends_;  ///< until somebody looks for them
   /// Limits of calls about holders that are to give up, or had to; null without one.
   std::map<std::uint64_t, troupe::sdk::timer> revoking_;
   lease_book leases_;

@@ -4,6 +4,7 @@
 #include <troupe/client/fencing_token.hpp>
 
 #include "codec/page.hpp"
+#include "core/access.hpp"
 #include "core/holding.hpp"
 #include "core/listing.hpp"
 #include "lock_actor.hpp"
@@ -50,6 +51,7 @@ void lock_actor::on_released(std::uint64_t capability) { drop(capability, releas
 /// leaves is known when that is: by then there is another one, or it is free. Only the last lease
 /// waits for that: calls of one party may follow each other without a gap for ever.
 void lock_actor::drop(std::uint64_t number, until_released held) {
+  losses_.forget_lease(number);
   const auto* const one = leases_.find(number);
   if (one == nullptr) return;
   const party who{one->session, one->owner};
@@ -132,7 +134,11 @@ void lock_actor::transfer(const recipe_call& call) {
   desk_.expect(ask.from.path);
   transact(
       "transfer",
-      [rules = rules_, ask](decision_tree& tree) { return locks::transfer(tree, rules, ask); },
+      [rules = rules_, ask, rights = call.who](decision_tree& tree) {
+        if (is_below(rules, ask.from.path))
+          demand(tree, ask.from.path, troupe::permission_create, rights);
+        return locks::transfer(tree, rules, ask);
+      },
       [this, ask, number = call.number](const decided<outcome>& reply) {
         if (reply.value != nullptr && reply.value->ok()) {
           const auto& what = reply.value->value();
@@ -158,8 +164,8 @@ void lock_actor::resize(const recipe_call& call) {
   using outcome = std::optional<refusal>;
   transact(
       "resize",
-      [rules = rules_, ask](decision_tree& tree) {
-        return locks::resize(tree, rules, ask.path, ask.permits);
+      [rules = rules_, ask, rights = call.who](decision_tree& tree) {
+        return locks::resize(tree, rules, ask.path, ask.permits, rights);
       },
       [this, number = call.number](const decided<outcome>& reply) {
         if (reply.value == nullptr) return refuse(number, reply.error, reply.why);
@@ -187,7 +193,10 @@ void lock_actor::list_claims(const recipe_call& call) {
   const auto path = read_claims(call);
   using outcome = answer_or_refusal<std::vector<listed_claim>>;
   transact(
-      "claims", [rules = rules_, path](decision_tree& tree) { return list(tree, rules, path); },
+      "claims",
+      [rules = rules_, path, rights = call.who](decision_tree& tree) {
+        return list_for(tree, rules, path, rights);
+      },
       [this, number = call.number](const decided<outcome>& reply) {
         if (reply.value == nullptr) return refuse(number, reply.error, reply.why);
         answer(number, reply.value->ok() ? write_claims(reply.value->value())
@@ -205,8 +214,9 @@ void lock_actor::sign_token(const recipe_call& call) {
     return refused(refusal_kind::bad_request, "the mount has no key: see its `token_key_file`");
   transact(
       "sign_token",
-      [rules = rules_, ask](decision_tree& tree) {
+      [rules = rules_, ask, rights = call.who](decision_tree& tree) {
         if (!is_below(rules, ask.path)) return false;
+        demand(tree, ask.path, troupe::permission_read, rights);
         const auto now = sole_holder(tree, rules, ask.path);
         return now && now->token == ask.token && now->session == ask.session;
       },

@@ -1,5 +1,6 @@
 // How sessions hear that something was taken away from them.
 #include <algorithm>
+#include <vector>
 
 #include "lock_actor.hpp"
 
@@ -27,13 +28,46 @@ void lock_actor::await_loss(const troupe::sdk::recipe_call& call) {
 void lock_actor::tell_loss(const troupe::sdk::recipe_change& deletion) {
   const auto gone = leases_.lost(deletion.path);
   if (!gone) return;
-  if (gone->leases == 1 && releasing_now_.contains({gone->session, gone->path, gone->token}))
+  if (gone->leases.size() == 1 && releasing_now_.contains({gone->session, gone->path, gone->token}))
     return;
-  const auto& what = losses_.add(gone->session, gone->path, gone->token, deletion.zxid);
+  const auto& what =
+      losses_.add(gone->session, gone->path, gone->token, deletion.zxid, gone->leases);
+  look_for_ends_later();
   for (const auto call : losses_.take_listeners(gone->session)) {
     const auto limit = revoking_.extract(call);  // it lasts until this has run
     answer(call, write_losses({what}));
   }
+}
+
+/// Nobody tells a recipe that a session has ended, and what goes with one looks like a loss.
+void lock_actor::look_for_ends_later() {
+  if (!session_ends_) session_ends_ = after(std::chrono::seconds{2}, [this] { look_for_ends(); });
+}
+
+/// As long as losses are remembered, the next look follows.
+void lock_actor::look_for_ends() {
+  constexpr std::size_t most_at_once = 1000;    // for the budget of a decision
+  const auto timer = std::move(session_ends_);  // it lasts until this has run
+  const auto all = losses_.losers();
+  for (std::size_t i = 0; i < all.size(); i += most_at_once)
+    forget_ended({all.data() + i, all.data() + std::min(all.size(), i + most_at_once)});
+  if (!all.empty()) look_for_ends_later();
+}
+
+void lock_actor::forget_ended(std::vector<troupe::session_id> sessions) {
+  using outcome = std::vector<troupe::session_id>;
+  transact(
+      "session_ends",
+      [sessions = std::move(sessions)](troupe::decision_tree& tree) {
+        auto ended = sessions;
+        std::erase_if(ended, [&](troupe::session_id one) { return tree.is_open(one); });
+        return ended;
+      },
+      [this](const troupe::sdk::decided<outcome>& reply) {
+        if (reply.value == nullptr) return;
+        for (const auto one : *reply.value)
+          losses_.forget_session(one);
+      });
 }
 
 }  // namespace locks

@@ -1,6 +1,7 @@
 // Calls that wait for news of an election.
 #include <algorithm>
 
+#include "core/access.hpp"
 #include "lock_actor.hpp"
 
 namespace locks {
@@ -10,7 +11,8 @@ using troupe::sdk::recipe_call;
 
 void lock_actor::observe(const recipe_call& call) {
   auto read = read_observe(call);
-  auto& limit = observing_[call.number];
+  auto& [rights, limit] = observing_[call.number];
+  rights = call.who;
   if (read.timeout_ms > 0) {
     const auto length = troupe::milliseconds{std::min(read.timeout_ms, longest_wait_ms)};
     limit = after(length, [this, number = call.number] {
@@ -25,10 +27,10 @@ void lock_actor::observe(const recipe_call& call) {
 void lock_actor::tell_observers() {
   const auto effects = observers_.take_effects();
   for (const auto& one : effects.answers) {
-    const auto limit = observing_.extract(one.call);  // it lasts until this has run
+    const auto call = observing_.extract(one.call);  // its limit lasts until this has run
     const auto* why = std::get_if<refusal>(&one.result);
     if (why == nullptr)
-      answer(one.call, write_term(one.path, std::get<election::news>(one.result)));
+      tell_term(one, call.empty() ? nullptr : call.mapped().rights);
     else if (why->kind == refusal_kind::not_leader)
       refuse(one.call, troupe::error_code::not_leader, why->why);
     else
@@ -36,6 +38,25 @@ void lock_actor::tell_observers() {
   }
   for (const auto& one : effects.decisions)
     look_at(one);
+}
+
+/// All observers share the looks at an election. So what not everybody may read takes a decision
+/// for each of them; what a node contained that is gone by now, nobody is told then.
+void lock_actor::tell_term(const observers::answer& what, const troupe::identities& rights) {
+  const auto& news = std::get<election::news>(what.result);
+  if (news.what.is_public) return answer(what.call, write_term(what.path, news));
+  transact(
+      "may_observe",
+      [path = what.path, name = news.what.node, rights](troupe::decision_tree& tree) {
+        demand(tree, path, troupe::permission_read, rights);
+        return tree.allows(below(path, name), troupe::permission_read, rights);
+      },
+      [this, what](const decided<bool>& reply) {
+        if (reply.value == nullptr) return refuse(what.call, reply.error, reply.why);
+        auto shown = std::get<election::news>(what.result);
+        if (!*reply.value) shown.what.data.clear();
+        answer(what.call, write_term(what.path, shown));
+      });
 }
 
 void lock_actor::look_at(const observers::decision& what) {

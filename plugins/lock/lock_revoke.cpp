@@ -19,7 +19,7 @@ void lock_actor::revoke(const recipe_call& call) {
   transact(
       "revoke",
       [rules = rules_, ask](decision_tree& tree) {
-        return locks::revoke(tree, rules, ask.path, ask.token, ask.force);
+        return locks::revoke(tree, rules, ask.path, ask.token, ask.force, ask.rights);
       },
       [this, ask, number = call.number, by = call.session](const decided<outcome>& reply) {
         if (ask.force && !revoking_.contains(number)) return;  // given up, or over
@@ -55,7 +55,7 @@ void lock_actor::take_away(std::uint64_t call, const revoke_call& ask, troupe::s
   transact(
       "take_away",
       [rules = rules_, ask](decision_tree& tree) {
-        return locks::take_away(tree, rules, ask.path, ask.token);
+        return locks::take_away(tree, rules, ask.path, ask.token, ask.rights);
       },
       [this, call, path = ask.path, token = ask.token, by](const decided<outcome>& reply) {
         if (reply.value == nullptr)

@@ -76,6 +76,7 @@ api::RefusalKind kind_of(refusal_kind kind) {
     return api::RefusalKind::BAD_REQUEST;
   case refusal_kind::foreign_waits:
     return api::RefusalKind::FOREIGN_WAITS;
+  case refusal_kind::no_auth:
   case refusal_kind::not_leader:
   case refusal_kind::failed:
     return api::RefusalKind::FAILED;
@@ -158,6 +159,7 @@ timed<acquire_ask> read_acquire(const recipe_call& call) {
     read.ask.request = params.getCall().getRequestId();
     read.timeout_ms = params.getCall().getTimeoutMs();
     read.takes_back = params.getCall().getTakesBack();
+    read.ask.rights = call.who;
     read.ask.wait = read.timeout_ms != 0;
     return read;
   });
@@ -169,6 +171,7 @@ timed<permits_ask> read_acquire_permits(const recipe_call& call) {
     read.ask.path = text(params.getPath());
     read.ask.count = number_of(params.getCount());
     read.ask.permits = number_of(params.getPermits());
+    read.ask.rights = call.who;
     read.ask.who = party_of(call, params.getWho());
     read.ask.data = text(params.getWho().getData());
     read.ask.request = params.getCall().getRequestId();
@@ -210,7 +213,8 @@ revoke_call read_revoke(const recipe_call& call) {
     return revoke_call{text(params.getPath()),
                        {params.getToken()},
                        params.getForce(),
-                       params.getCall().getTimeoutMs()};
+                       params.getCall().getTimeoutMs(),
+                       call.who};
   });
 }
 

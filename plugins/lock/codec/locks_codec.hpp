@@ -56,6 +56,7 @@ struct revoke_call {
   troupe::zxid token;
   bool force = false;
   std::int64_t grace_ms = 0;  ///< before it is taken away; not positive: none
+  troupe::identities rights;
 };
 revoke_call read_revoke(const troupe::sdk::recipe_call& call);
 struct proclaim_call {

@@ -4,13 +4,15 @@
 
 #include <troupe/base/znode_path.hpp>
 
+#include "core/folders.hpp"
 #include "core/token_floor.hpp"
 
 namespace locks {
 
 namespace {
 
-/// Everybody may read the queue and, as with the clients of the dialects, everybody may delete.
+/// As the clients of the dialects make their nodes. A list that named the caller would keep out
+/// all others who may take the same lock; who may is said by a lock's node that is there before.
 const troupe::acl& open_to_all() {
   static const troupe::acl all{{troupe::permission_all, {"world", "anyone"}}};
   return all;
@@ -86,9 +88,10 @@ answer_or_refusal<plan> plan_for(troupe::decision_tree& tree, const mount_rules&
     if (own != nullptr && !has_claim) return cannot_change(want, own->parsed.kind);
     return plan_to_stand(tree, want, *std::move(queue), own, std::move(next));
   }
+  const bool is_stale = own != nullptr && stale && own->parsed.sequence >= *stale;
   if (has_claim) {
     next.now.name = own->name;
-    next.now.stale = stale && own->parsed.sequence >= *stale;
+    next.now.stale = is_stale;
     next.now.held = own->holds && !next.now.stale;
     if (next.now.held)
       next.now.token = tree.node(below(want.path, own->name))->stat.czxid;
@@ -98,7 +101,7 @@ answer_or_refusal<plan> plan_for(troupe::decision_tree& tree, const mount_rules&
   }
   next.make = true;
   if (own != nullptr) {
-    const bool downgrade = own->parsed.kind == claim_kind::write && own->holds;
+    const bool downgrade = own->parsed.kind == claim_kind::write && own->holds && !is_stale;
     if (!downgrade) return cannot_change(want, own->parsed.kind);
     if (auto wrong = cannot_pass(tree, want.path, *queue)) return *std::move(wrong);
     next.place = own->parsed.sequence;
@@ -127,6 +130,31 @@ void carry_out(troupe::decision_tree& tree, const mount_rules& rules, const acqu
   if (next.passed) next.now.stale = raise_floor(tree, want.path, *next.passed);
 }
 
+/// A node on the way to claims.
+void make_folder(troupe::decision_tree& tree, std::string_view path, troupe::node_kind kind) {
+  troupe::create_op op;
+  op.path = path;
+  op.data = troupe::blob{std::string_view{}};
+  op.acl = open_to_all();
+  op.kind = kind;
+  const auto made = tree.create(std::move(op), {});
+  if (made.error != troupe::error_code::ok)
+    throw troupe::decision_refused(made.error,
+                                   "the node " + std::string{path} +
+                                       " cannot be made: " + std::string{to_string(made.error)});
+}
+
+std::optional<refusal> check_size(std::string_view path) {
+  if (path.size() <= most_path_bytes &&
+      static_cast<std::size_t>(std::count(path.begin(), path.end(), '/')) <= most_path_components)
+    return std::nullopt;
+  constexpr std::size_t shown = 60;
+  return refusal{refusal_kind::bad_path,
+                 "a path may have " + std::to_string(most_path_bytes) + " bytes and " +
+                     std::to_string(most_path_components) + " components; one in \"" +
+                     std::string{path.substr(0, path.rfind('/', shown) + 1)} + "\" has more"};
+}
+
 }  // namespace
 
 bool all_held(const std::vector<taken>& locks) noexcept {
@@ -138,15 +166,40 @@ bool is_below(const mount_rules& rules, std::string_view path) {
          path.starts_with(rules.path) && path[rules.path.size()] == '/';
 }
 
-std::optional<refusal> check_path(const mount_rules& rules, std::string_view path) {
+std::optional<refusal> check_below(const mount_rules& rules, std::string_view path) {
   if (is_below(rules, path)) return std::nullopt;
   return refusal{refusal_kind::bad_path,
                  "\"" + std::string{path} + "\" is not the path of a node below " + rules.path};
 }
 
+std::optional<refusal> check_path(const mount_rules& rules, std::string_view path) {
+  if (auto wrong = check_size(path)) return wrong;
+  return check_below(rules, path);
+}
+
+std::optional<refusal> check_claimant(const party& who, std::string_view data) {
+  if (who.owner.size() <= most_owner_bytes && data.size() <= most_data_bytes) return std::nullopt;
+  return refusal{refusal_kind::over_limit, "an owner may have " + std::to_string(most_owner_bytes) +
+                                               " bytes, and the data of a claim " +
+                                               std::to_string(most_data_bytes)};
+}
+
 namespace {
 
+/// @param locks sorted by path.
+std::optional<refusal> check_apart(const std::vector<wanted_lock>& locks) {
+  for (auto one = locks.begin(); std::next(one) != locks.end(); ++one) {
+    const auto folder = one->path + '/';
+    const auto inner = std::partition_point(
+        one, locks.end(), [&](const wanted_lock& other) { return other.path < folder; });
+    if (inner != locks.end() && inner->path.starts_with(folder))
+      return refusal{refusal_kind::bad_request, inner->path + " is below the lock " + one->path};
+  }
+  return std::nullopt;
+}
+
 std::optional<refusal> check(const wanted_lock& one) {
+  if (auto wrong = check_size(one.as.eligible_if)) return wrong;
   if (one.as.is_special() && one.kind != claim_kind::leader)
     return refusal{refusal_kind::bad_request,
                    "only candidates have a priority or a condition, and " + one.path +
@@ -163,6 +216,7 @@ answer_or_refusal<acquire_ask> canonical(const mount_rules& rules, acquire_ask a
   if (ask.request == 0)
     return refusal{refusal_kind::bad_request, "a call that takes locks needs a request id"};
   if (ask.locks.empty()) return refusal{refusal_kind::bad_request, "no lock is named"};
+  if (auto wrong = check_claimant(ask.who, ask.data)) return *std::move(wrong);
   for (const auto& one : ask.locks) {
     if (auto wrong = check_path(rules, one.path)) return *std::move(wrong);
     if (auto wrong = check(one)) return *std::move(wrong);
@@ -173,6 +227,7 @@ answer_or_refusal<acquire_ask> canonical(const mount_rules& rules, acquire_ask a
                          [](const auto& a, const auto& b) { return a.path == b.path; });
   if (twice != ask.locks.end())
     return refusal{refusal_kind::bad_request, twice->path + " is named twice"};
+  if (auto wrong = check_apart(ask.locks)) return *std::move(wrong);
   return ask;
 }
 
@@ -182,8 +237,11 @@ answer_or_refusal<std::vector<taken>> acquire(troupe::decision_tree& tree, const
     return refusal{refusal_kind::session_lost, "the caller's session is gone"};
   std::vector<plan> plans;
   bool free = true;
+  site_check sites{tree, rules, ask.rights};
   for (const auto& want : ask.locks) {
     auto next = plan_for(tree, rules, want, ask.who);
+    if (!next || next->make)  // who may not is not told of others' claims either
+      if (auto wrong = sites.cannot_use(want.path)) return *std::move(wrong);
     if (!next) return next.error();
     free = free && (next->make ? next->free : next->now.held);
     plans.push_back(std::move(*next));
@@ -223,18 +281,11 @@ std::optional<std::vector<taken>> held_already(troupe::decision_tree& tree,
 }
 
 void ensure_path(troupe::decision_tree& tree, std::string_view path, troupe::node_kind kind) {
-  if (path == "/" || tree.node(path)) return;
-  ensure_path(tree, troupe::parent_path(path), kind);
-  troupe::create_op op;
-  op.path = path;
-  op.data = troupe::blob{std::string_view{}};
-  op.acl = open_to_all();
-  op.kind = kind;
-  const auto made = tree.create(std::move(op), {});
-  if (made.error != troupe::error_code::ok)
-    throw troupe::decision_refused(made.error,
-                                   "the node " + std::string{path} +
-                                       " cannot be made: " + std::string{to_string(made.error)});
+  std::vector<std::string_view> missing;
+  for (; path != "/" && !tree.node(path); path = troupe::parent_path(path))
+    missing.push_back(path);
+  for (auto one = missing.rbegin(); one != missing.rend(); ++one)
+    make_folder(tree, *one, kind);
 }
 
 std::string make_claim(troupe::decision_tree& tree, std::string path, bool sequential,

@@ -22,6 +22,10 @@ struct mount_rules {
   troupe::milliseconds lock_delay{0};
 };
 
+/// What a caller may name. The leader keeps it for each call that waits, and much for each lease.
+inline constexpr std::size_t most_path_bytes = 4096, most_path_components = 100;
+inline constexpr std::size_t most_owner_bytes = 1024, most_data_bytes = 64 << 10;
+
 struct wanted_lock {
   std::string path;
   claim_kind kind = claim_kind::mutex;
@@ -35,8 +39,9 @@ struct acquire_ask {
   std::vector<wanted_lock> locks;  ///< see `canonical`
   party who;
   std::uint64_t request = 0;
-  std::string data;   ///< of the nodes: what other clients see of the caller
-  bool wait = false;  ///< whether to stand in line if one of them is not free
+  std::string data;                ///< of the nodes: what other clients see of the caller
+  bool wait = false;               ///< whether to stand in line if one of them is not free
+  troupe::identities rights = {};  ///< of the caller, for access control lists
 };
 
 /// One lock of an ask, after a decision.
@@ -52,7 +57,8 @@ struct taken {
 };
 
 /// Sorts the locks of an ask by path, so that everybody takes them in the same order, and refuses
-/// what contradicts itself: no lock, two kinds for one path, paths that are not below the mount.
+/// what contradicts itself: no lock, two kinds for one path, a lock below another, paths that are
+/// not below the mount.
 answer_or_refusal<acquire_ask> canonical(const mount_rules& rules, acquire_ask ask);
 
 /// Makes a node for each lock of which the party has none yet, all in one transaction, if they are
@@ -61,7 +67,7 @@ answer_or_refusal<acquire_ask> canonical(const mount_rules& rules, acquire_ask a
 ///
 /// Who does not wait is refused. But if an earlier try of the same request has made claims, which
 /// would stay in the line for nobody, these are what is given, with empty names where there is
-/// none: the caller takes them back.
+/// none: the caller takes them back. Only a new claim needs the permission to create it.
 /// @param ask as `canonical` gave it.
 answer_or_refusal<std::vector<taken>> acquire(troupe::decision_tree& tree, const mount_rules& rules,
                                               const acquire_ask& ask);
@@ -83,6 +89,10 @@ std::string make_claim(troupe::decision_tree& tree, std::string path, bool seque
 /// Whether `path` is one of a node below the mount.
 bool is_below(const mount_rules& rules, std::string_view path);
 /// Refuses a path that is no node's, or not below the mount.
+std::optional<refusal> check_below(const mount_rules& rules, std::string_view path);
+/// And one that is too long or too deep. Not for giving back: what is held has to go in any case.
 std::optional<refusal> check_path(const mount_rules& rules, std::string_view path);
+/// Refuses an owner or data that are too long.
+std::optional<refusal> check_claimant(const party& who, std::string_view data);
 
 }  // namespace locks

@@ -36,23 +36,36 @@ std::string below(std::string_view path, std::string_view name) {
 
 answer_or_refusal<claims> claims::read(troupe::tree_view& tree, dialect how, std::string_view path,
                                        std::optional<claim_kind> kind) {
+  auto found = among_others(tree, how, path);
+  if (auto wrong = found.foreign()) return *std::move(wrong);
+  if (!kind) return found;
+  for (const auto& one : found.all_)
+    if (!fit_together(how, one.parsed.kind, *kind))
+      return refusal{refusal_kind::wrong_kind, std::string{path} + " is used as a lock of kind " +
+                                                   std::string{to_string(one.parsed.kind)} +
+                                                   " by " + one.name};
+  return found;
+}
+
+std::optional<refusal> claims::foreign() const {
+  if (foreign_.empty()) return std::nullopt;
+  return refusal{refusal_kind::foreign_node, below(path_, foreign_) +
+                                                 " is no claim in the mount's dialect: delete it, "
+                                                 "or use another path as the lock"};
+}
+
+claims claims::among_others(troupe::tree_view& tree, dialect how, std::string_view path) {
+  claims found;
   auto names = tree.children(path);
   std::vector<unsorted> line;
   line.reserve(names.size());
   for (auto& name : names) {
-    const auto parsed = parse_claim(how, name);
-    if (!parsed)
-      return refusal{refusal_kind::foreign_node, below(path, name) +
-                                                     " is no claim in the mount's dialect: delete "
-                                                     "it, or use another path as the lock"};
-    if (kind && !fit_together(how, parsed->kind, *kind))
-      return refusal{refusal_kind::wrong_kind, std::string{path} + " is used as a lock of kind " +
-                                                   std::string{to_string(parsed->kind)} + " by " +
-                                                   name};
-    line.push_back({&name, *parsed});
+    if (const auto parsed = parse_claim(how, name))
+      line.push_back({&name, *parsed});
+    else if (found.foreign_.empty())
+      found.foreign_ = name;
   }
   std::sort(line.begin(), line.end(), [](auto& a, auto& b) { return comes_before(a, b); });
-  claims found;
   found.path_ = path;
   found.all_.reserve(line.size());
   for (const auto& one : line)

@@ -36,7 +36,11 @@ public:
   /// together with `kind`, if that is given: who is the holder would depend on who is asked.
   static answer_or_refusal<claims> read(troupe::tree_view& tree, dialect how, std::string_view path,
                                         std::optional<claim_kind> kind = {});
+  /// The same for who gives back or takes away, whom no foreign node must keep from it.
+  static claims among_others(troupe::tree_view& tree, dialect how, std::string_view path);
 
+  /// What `read` would say of a node of another dialect; nothing if there is none.
+  [[nodiscard]] std::optional<refusal> foreign() const;
   /// In the order in which they get their turn.
   [[nodiscard]] const std::vector<claim>& all() const noexcept { return all_; }
   /// Whether a claim that comes now would hold at once.
@@ -53,6 +57,7 @@ private:
 
   std::string path_;
   std::vector<claim> all_;
+  std::string foreign_;  ///< the name of one node that is no claim
 };
 
 /// "/locks/a" + "x" = "/locks/a/x".

@@ -135,7 +135,7 @@ void desk::begin_ending(call_number number) {
   one.stage = stage::ending;
   if (const auto* permits = std::get_if<permits_ask>(&one.ask)) {
     if (has_company(one.queued)) return finish(number, one.why);
-    return ask({number, {}}, permits_withdraw_ask{*permits, one.unwanted, one.ring});
+    return ask({number, {}, true}, permits_withdraw_ask{*permits, one.unwanted, one.ring});
   }
   auto nodes = to_withdraw(one);
   if (nodes.empty()) return finish(number, one.why);
@@ -145,7 +145,30 @@ void desk::begin_ending(call_number number) {
       std::any_of(wish.locks.begin(), wish.locks.end(),
                   [&](const wanted_lock& lock) { return is_deciding_for(wish.who, lock.path); });
   if (asks_again) return void(held_up_.insert(number));
-  ask({number, paths_of(wish)}, withdraw_ask{wish, std::move(nodes), one.unwanted, one.ring});
+  if (one.bare) return take_back_singly(number, std::move(nodes));
+  ask({number, paths_of(wish), true}, withdraw_ask{wish, std::move(nodes), one.unwanted, one.ring});
+}
+
+/// To look at all locks and lines of a call, and at its ring, may be too much for one decision. To
+/// take back what it has never is. That goes whether its turn has come or not, so nobody is to be
+/// told of a turn any more.
+void desk::end_failed(call_number number, refusal why) {
+  auto& one = calls_.at(number);
+  if (one.bare) return finish(number, std::move(why));  // not as if nothing were left
+  one.bare = one.over = one.unwanted = true;
+  one.ring.clear();
+  begin_ending(number);
+}
+
+/// One node in each decision, which may have to read the line to find it; all at once, so that no
+/// other call of the party comes between. They tell of no lock: the deletions make the desk look.
+void desk::take_back_singly(call_number number, std::vector<std::string> nodes) {
+  auto& one = calls_.at(number);
+  const auto& wish = std::get<acquire_ask>(one.ask);
+  const acquire_ask whose{{}, wish.who, wish.request, {}, false};
+  one.parts = nodes.size();
+  for (auto& node : nodes)
+    ask({number, {}, true}, withdraw_ask{whose, {std::move(node)}, true, {}});
 }
 
 std::vector<std::string> desk::nodes_of(const call& one) const {

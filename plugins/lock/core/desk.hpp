@@ -110,7 +110,10 @@ public:
   /// This server leads no more: everybody is told.
   void clear(const refusal& why);
 
-  effects take_effects() { return std::exchange(effects_, {}); }
+  effects take_effects() {
+    steps_ = {};
+    return std::exchange(effects_, {});
+  }
   [[nodiscard]] std::size_t waiting() const noexcept { return calls_.size(); }
 
 private:
@@ -128,6 +131,8 @@ private:
     /// Ids of the claims that are to go with the wait: those that this request made, and those of
     /// an earlier request of the same party with which it waits.
     std::set<std::string> ids = {};
+    bool bare = false;      ///< its end has failed once: it only takes back what it has
+    std::size_t parts = 0;  ///< decisions by which it does that, and which are under way
   };
   struct deletion {
     std::string node;
@@ -147,6 +152,7 @@ private:
   struct ticket {
     call_number call = 0;            ///< zero if it is nobody's
     std::vector<std::string> paths;  ///< of the locks of which it will tell whose turn it is
+    bool ends = false;               ///< it is to end the call
   };
 
   // desk.cpp
@@ -155,6 +161,8 @@ private:
   void finish(call_number number, outcome with);
   void end(call_number number, refusal why, bool unwanted);
   void begin_ending(call_number number);
+  void take_back_singly(call_number number, std::vector<std::string> nodes);
+  void end_failed(call_number number, refusal why);
   [[nodiscard]] bool has_company(const std::string& node) const;
   [[nodiscard]] std::vector<std::string> to_withdraw(const call& one) const;
   void drop(call_number number);
@@ -196,6 +204,8 @@ private:
   std::map<std::string, int> expected_;  ///< decisions under way that will tell, by path
   std::uint64_t next_ticket_ = 1;
   wait_graph graph_;
+  /// For all looks for rings until the effects are taken: one outcome may tell of many locks.
+  step_budget steps_;
 };
 
 }  // namespace locks

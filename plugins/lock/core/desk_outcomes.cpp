@@ -94,7 +94,8 @@ void desk::take(const ticket& about, refusal why, troupe::zxid) {
   if (found == calls_.end()) return;
   auto& one = found->second;
   if (one.stage == stage::asking) return finish(about.call, std::move(why));
-  if (one.stage == stage::ending) return finish(about.call, one.why);
+  if (about.ends) return end_failed(about.call, std::move(why));
+  if (one.stage == stage::ending) return;  // a look, which came before its end
   end(about.call, std::move(why), true);
 }
 
@@ -148,7 +149,9 @@ void desk::take(const ticket& about, withdraw_done done, troupe::zxid as_of) {
   const auto found = calls_.find(about.call);
   if (found != calls_.end()) {
     auto& one = found->second;
-    if (done.withdrawn) {
+    if (one.parts > 1) {
+      --one.parts;
+    } else if (done.withdrawn) {
       finish(about.call, one.why);
     } else if (!done.held) {
       stay(about.call);
@@ -376,7 +379,7 @@ void desk::plain_waits(const std::vector<plain_line>& lines) {
 }
 
 void desk::break_ring(const std::string& path, call_number newcomer) {
-  auto ring = graph_.find(path, newcomer);
+  auto ring = graph_.find(path, newcomer, steps_);
   if (!ring) return;
   auto& victim = calls_.at(ring->youngest);
   if (victim.stage != stage::waiting) return;  // it is being broken

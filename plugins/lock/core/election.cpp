@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "core/access.hpp"
+
 namespace locks {
 
 namespace {
@@ -19,6 +21,7 @@ answer_or_refusal<election_look> look_at_election(troupe::decision_tree& tree,
   const auto queue = claims::read(tree, rules.how, path);
   if (!queue) return queue.error();
   election_look seen;
+  seen.is_public = is_public(tree, path);
   seen.floor = floor_of(tree, path);
   if (seen.floor && seen.floor->is_above_all())
     seen.leaders_place = std::exchange(seen.floor, std::nullopt)->place;
@@ -33,6 +36,7 @@ answer_or_refusal<election_look> look_at_election(troupe::decision_tree& tree,
     const auto node = tree.node(below(path, one.name));
     seen.leader =
         term{one.token, one.name, one.session, std::string{node->data.view()}, node->stat.version};
+    seen.leader->is_public = seen.is_public && is_public(tree, below(path, one.name));
   }
   return seen;
 }
@@ -58,6 +62,7 @@ void election::changed(std::string_view name, change_kind what, troupe::zxid at)
 }
 
 void election::looked(const election_look& what, troupe::zxid as_of) {
+  is_public_ = what.is_public;
   leaders_place_ = what.leaders_place;  // nobody who led before it was noted had a later one
   if (!loaded_) {
     load(what, as_of);
@@ -125,16 +130,28 @@ void election::end_of_transaction() {
   if (is_ghost_claim(how_, std::get<2>(where)) || is_candidate(where)) return;
   const bool stale = floor_ && std::get<0>(where) > floor_->place && token < floor_->token;
   if (stale || token <= newest_) return;
-  begin({token, std::get<2>(where), {}, {}, -1});
+  begin({token, std::get<2>(where), {}, {}, -1, is_public_});
 }
 
 void election::begin(term what) {
   newest_ = what.token;
   ++begun_;
+  forget_contents();
   terms_.push_back(std::move(what));
   if (terms_.size() <= most_terms) return;
   complete_from_ = terms_.front().token;
   terms_.pop_front();
+}
+
+void election::forget_contents() {
+  std::size_t bytes = 0;
+  for (auto one = terms_.rbegin(); one != terms_.rend(); ++one) {
+    bytes += one->data.size();
+    if (bytes <= most_content || one->data.empty()) continue;
+    std::string{}.swap(one->data);  // clearing it would keep the memory
+    one->session = {};
+    one->version = -1;
+  }
 }
 
 bool election::lasts(const term& one) const {

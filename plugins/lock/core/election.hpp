@@ -25,6 +25,7 @@ struct term {
   troupe::session_id session;
   std::string data;
   std::int32_t version = -1;  ///< of the data
+  bool is_public = false;     ///< everybody was allowed to read the lock and the holder's node
 };
 
 /// What a decision sees of an election.
@@ -38,6 +39,7 @@ struct election_look {
   std::optional<token_floor> floor;  ///< see token_floor.hpp
   /// In an election with priorities, which has no such floor: see ranks.hpp.
   std::optional<std::int32_t> leaders_place;
+  bool is_public = false;  ///< everybody may read the lock
 };
 /// Changes nothing. Refuses a lock below which there are nodes of another dialect.
 answer_or_refusal<election_look> look_at_election(troupe::decision_tree& tree,
@@ -51,6 +53,8 @@ class election {
 public:
   /// Older terms are forgotten.
   static constexpr std::size_t most_terms = 64;
+  /// Of the terms that are over, together. The oldest are told without their content then.
+  static constexpr std::size_t most_content = 256 << 10;
 
   explicit election(dialect how) : how_(how) {}
 
@@ -87,12 +91,14 @@ private:
   void apply(const change& one);
   void end_of_transaction();
   void begin(term what);
+  void forget_contents();
   [[nodiscard]] bool lasts(const term& one) const;
   [[nodiscard]] bool is_candidate(const place& where) const;
 
   const dialect how_;
   bool loaded_ = false;
   bool look_again_ = false;
+  bool is_public_ = false;  ///< the lock, at the last look
   std::map<place, troupe::zxid> claims_;
   std::vector<change> pending_;       ///< since the last look, from the first that mattered
   std::optional<change> gone_;        ///< the last claim that was deleted

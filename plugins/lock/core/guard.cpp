@@ -1,9 +1,8 @@
 #include "core/guard.hpp"
 
-#include <algorithm>
-
 #include <troupe/base/znode_path.hpp>
 
+#include "core/folders.hpp"
 #include "core/holding.hpp"
 #include "core/token_floor.hpp"
 
@@ -94,12 +93,7 @@ std::optional<std::string> dialect_guard::objection(troupe::tree_view& tree,
   const bool claim_like = what.sequential || what.node == troupe::node_kind::ephemeral ||
                           parse_claim(rules_.how, name).has_value();
   if (claim_like) return check_claim(tree, what);
-  if (troupe::parent_path(what.path) == rules_.path) return std::nullopt;  // the mount is no lock
-  const auto siblings = tree.children(troupe::parent_path(what.path));
-  const bool in_use = std::any_of(siblings.begin(), siblings.end(), [&](const std::string& one) {
-    return parse_claim(rules_.how, one).has_value();
-  });
-  if (!in_use) return std::nullopt;
+  if (!is_in_use(tree, rules_, troupe::parent_path(what.path))) return std::nullopt;
   return std::string{what.path} + " would stand among the claims on a lock, and be taken for one: "
                                   "make it elsewhere";
 }

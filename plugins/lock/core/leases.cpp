@@ -69,7 +69,7 @@ std::optional<lease_book::lost_token> lease_book::lost(const std::string& node) 
   held->second.nodes.erase(node);
   if (!held->second.nodes.empty()) return std::nullopt;
   const auto& numbers = held->second.leases;
-  lost_token gone{leases_.at(*numbers.begin()).session, key.first, key.second, numbers.size()};
+  lost_token gone{leases_.at(*numbers.begin()).session, key.first, key.second, numbers};
   for (const auto number : numbers) {
     auto& parts = leases_.at(number).tokens;
     std::erase_if(parts, [&](const lease::part& one) {

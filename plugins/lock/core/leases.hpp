@@ -51,7 +51,7 @@ public:
     troupe::session_id session;
     std::string path;
     troupe::zxid token;
-    std::size_t leases = 0;  ///< how many there were
+    std::set<std::uint64_t> leases;  ///< that there were
   };
   /// A node was deleted. Leases of what is held no more are forgotten.
   /// @return what that is, if there were leases of it.

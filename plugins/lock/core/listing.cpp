@@ -1,5 +1,7 @@
 #include "core/listing.hpp"
 
+#include "core/access.hpp"
+
 namespace locks {
 
 answer_or_refusal<std::vector<listed_claim>>
@@ -20,6 +22,19 @@ list(troupe::decision_tree& tree, const mount_rules& rules, const std::string& p
                    node->data, node->stat.ctime_ms, is_native(one.parsed.id),
                    is_ghost(one.parsed.id), owner_text(one.parsed.id, node->stat.ephemeral_owner)});
   }
+  return all;
+}
+
+answer_or_refusal<std::vector<listed_claim>> list_for(troupe::decision_tree& tree,
+                                                      const mount_rules& rules,
+                                                      const std::string& path,
+                                                      const troupe::identities& rights) {
+  if (is_below(rules, path)) demand(tree, path, troupe::permission_read, rights);
+  auto all = list(tree, rules, path);
+  if (!all) return all;
+  for (auto& one : *all)
+    if (!one.data.view().empty() && !tree.allows(one.node, troupe::permission_read, rights))
+      one.data = troupe::blob{std::string_view{}};
   return all;
 }
 

@@ -25,5 +25,11 @@ struct listed_claim {
 /// All claims on the lock, in the order of their turns. Changes nothing.
 answer_or_refusal<std::vector<listed_claim>>
 list(troupe::decision_tree& tree, const mount_rules& rules, const std::string& path);
+/// The same for a caller, who has to be allowed to read the lock: without the content of the nodes
+/// that it may not read.
+answer_or_refusal<std::vector<listed_claim>> list_for(troupe::decision_tree& tree,
+                                                      const mount_rules& rules,
+                                                      const std::string& path,
+                                                      const troupe::identities& rights);
 
 }  // namespace locks

@@ -6,18 +6,45 @@ namespace locks {
 
 /// Each leader's zxids are above those of the one before, and one change may take several away.
 const losses::loss& losses::add(troupe::session_id session, const std::string& path,
-                                troupe::zxid token, troupe::zxid by) {
-  const auto next = newest_.empty() ? 0 : newest_.back().second.at + 1;
-  if (newest_.size() == most_remembered) newest_.pop_front();
-  newest_.emplace_back(session, loss{path, token, std::max(by.value, next)});
-  return newest_.back().second;
+                                troupe::zxid token, troupe::zxid by,
+                                const std::set<std::uint64_t>& leases) {
+  newest_ = std::max(by.value, newest_ + 1);
+  const loss_key key{session, newest_};
+  for (const auto lease : leases)
+    by_lease_.emplace(lease, key);
+  return (all_[key] = {{path, token, newest_}, leases}).what;
 }
 
 std::vector<losses::loss> losses::after(troupe::session_id session, std::uint64_t at) const {
-  std::vector<loss> all;
-  for (const auto& [whose, one] : newest_)
-    if (whose == session && one.at > at) all.push_back(one);
-  return all;
+  std::vector<loss> next;
+  for (auto one = all_.upper_bound({session, at});
+       one != all_.end() && one->first.first == session && next.size() < most_told; ++one)
+    next.push_back(one->second.what);
+  return next;
+}
+
+void losses::forget_lease(std::uint64_t lease) {
+  auto one = by_lease_.lower_bound({lease, {}});
+  for (; one != by_lease_.end() && one->first == lease; one = by_lease_.erase(one)) {
+    auto& leases = all_.at(one->second).leases;
+    leases.erase(lease);
+    if (leases.empty()) all_.erase(one->second);
+  }
+}
+
+void losses::forget_session(troupe::session_id session) {
+  auto one = all_.lower_bound({session, 0});
+  for (; one != all_.end() && one->first.first == session; one = all_.erase(one))
+    for (const auto lease : one->second.leases)
+      by_lease_.erase({lease, one->first});
+}
+
+std::vector<troupe::session_id> losses::losers() const {
+  std::vector<troupe::session_id> sessions;
+  for (auto one = all_.begin(); one != all_.end();
+       one = all_.upper_bound({sessions.back(), newest_}))
+    sessions.push_back(one->first.first);
+  return sessions;
 }
 
 void losses::listen(call_number call, troupe::session_id session) {
@@ -42,7 +69,9 @@ void losses::drop(call_number call) {
 }
 
 void losses::clear() {
-  newest_.clear();
+  all_.clear();
+  by_lease_.clear();
+  newest_ = 0;
   listeners_.clear();
   sessions_.clear();
 }

@@ -23,6 +23,7 @@ enum class refusal_kind : std::uint8_t {
   bad_path,       ///< not a path below the mount
   bad_request,    ///< the call contradicts itself
   foreign_waits,  ///< a client of another make waits, and its token cannot be made newer
+  no_auth,        ///< an access control list does not let the caller
   not_leader,     ///< this server does not lead; nothing is known of the outcome
   failed,         ///< the server could not carry it out
 };

@@ -4,6 +4,8 @@
 
 #include <troupe/base/znode_path.hpp>
 
+#include "core/access.hpp"
+
 namespace locks {
 
 namespace {
@@ -26,20 +28,29 @@ struct place_in_line {
   claims line;
 };
 
-/// The holder with this token, or why there is none. Who is first in the line may hold nothing yet.
+/// Who is first in the line may hold nothing yet.
+std::optional<holder> holder_with(troupe::decision_tree& tree, const std::string& path,
+                                  const claims& line, troupe::zxid token) {
+  for (auto& one : who_holds(tree, path, line).holders)
+    if (one.token == token) return std::move(one);
+  return std::nullopt;
+}
+
+/// The holder with this token, or why there is none.
 answer_or_refusal<place_in_line> find_holder(troupe::decision_tree& tree, const mount_rules& rules,
                                              const std::string& path, troupe::zxid token) {
-  if (auto wrong = check_path(rules, path)) return *std::move(wrong);
-  auto line = claims::read(tree, rules.how, path);
-  if (!line) return line.error();
-  for (auto& one : who_holds(tree, path, line.value()).holders)
-    if (one.token == token) return place_in_line{std::move(one), std::move(line).value()};
-  return not_held(path, token);
+  if (auto wrong = check_below(rules, path)) return *std::move(wrong);
+  auto line = claims::among_others(tree, rules.how, path);
+  auto who = holder_with(tree, path, line, token);
+  if (!who) return not_held(path, token);
+  return place_in_line{*std::move(who), std::move(line)};
 }
+/// The same, of a lock without foreign nodes.
 answer_or_refusal<holder> current(troupe::decision_tree& tree, const mount_rules& rules,
                                   const std::string& path, troupe::zxid token) {
   auto found = find_holder(tree, rules, path, token);
   if (!found) return found.error();
+  if (auto wrong = found->line.foreign()) return *std::move(wrong);
   return std::move(found->who);
 }
 
@@ -81,7 +92,7 @@ bool is_due(troupe::decision_tree& tree, const mount_rules& rules, const withdra
 }
 
 /// Reads the line only where it has to: one of 5,000 claims fits three times into the budget of a
-/// decision, and a wait whose end exceeds it leaves its claim behind.
+/// decision, and a wait whose end exceeds it needs more of them.
 void take_back(troupe::decision_tree& tree, const mount_rules& rules, const std::string& node) {
   if (tree.node(node)) return remove(tree, node);
   for_each_noted(tree, rules, {node}, [&](const std::string& path, const claim* own, auto) {
@@ -101,6 +112,7 @@ bool concerns_others(const lock_state& after) {
 
 lock_state look_at(troupe::decision_tree& tree, const mount_rules& rules, const std::string& path,
                    const claims& line, const candidates& from) {
+  if (line.foreign()) return {path, {}, {}, false};  // its client may believe to be first
   if (is_ranked(tree, path)) return elect(tree, rules.how, path, line, from);
   return renew_first(tree, path, line);
 }
@@ -124,25 +136,26 @@ answer_or_refusal<lock_state> look(troupe::decision_tree& tree, const mount_rule
 
 answer_or_refusal<release_done> release(troupe::decision_tree& tree, const mount_rules& rules,
                                         const release_ask& ask) {
-  auto now = find_holder(tree, rules, ask.path, ask.token);
-  if (now) {
-    if (now->who.session != ask.session) return not_held(ask.path, ask.token);
-    auto done = give_back(tree, rules, ask.path, std::move(now).value());
+  if (auto wrong = check_below(rules, ask.path)) return *std::move(wrong);
+  auto line = claims::among_others(tree, rules.how, ask.path);
+  if (auto who = holder_with(tree, ask.path, line, ask.token)) {
+    if (who->session != ask.session) return not_held(ask.path, ask.token);
+    auto done = give_back(tree, rules, ask.path, {*std::move(who), std::move(line)});
     if (ask.dropped && !concerns_others(done.after)) tree.let_linger();
     return done;
   }
-  if (now.error().kind != refusal_kind::not_held) return now.error();
   // A token that was ever given is the zxid of a change of the lock's list of claims. A lock that
   // is not there any more has forgotten to whom it was given.
   const auto lock = tree.node(ask.path);
-  if (ask.token.value == 0 || (lock && ask.token > lock->stat.pzxid)) return now.error();
-  auto after = look(tree, rules, ask.path);
-  if (!after) return after.error();
-  return release_done{false, *std::move(after)};
+  if (ask.token.value == 0 || (lock && ask.token > lock->stat.pzxid))
+    return not_held(ask.path, ask.token);
+  return release_done{false, look_at(tree, rules, ask.path, line, {})};
 }
 
 answer_or_refusal<release_done> take_away(troupe::decision_tree& tree, const mount_rules& rules,
-                                          const std::string& path, troupe::zxid token) {
+                                          const std::string& path, troupe::zxid token,
+                                          const troupe::identities& rights) {
+  if (is_below(rules, path)) demand(tree, path, troupe::permission_delete, rights);
   auto now = find_holder(tree, rules, path, token);
   if (!now) return now.error();
   return give_back(tree, rules, path, std::move(now).value());
@@ -245,28 +258,30 @@ answer_or_refusal<transfer_done> transfer(troupe::decision_tree& tree, const mou
   if (!done.replaced.empty()) remove(tree, below(path, done.replaced));
   auto wanted = claim_prefix(rules.how, place.kind, id) + troupe::sequence_suffix(place.sequence);
   make_claim(tree, below(path, wanted), false, ask.to.session, ask.data);
-  raise_floor(tree, path, queue.value());
   done.given = {path, std::move(wanted), tree.next_zxid(), true, true, false, {}};
   const auto after = claims::read(tree, rules.how, path);
   if (!after) return after.error();
+  raise_floor(tree, path, after.value());
   done.after = who_holds(tree, path, after.value());
   return done;
 }
 
 answer_or_refusal<holder> revoke(troupe::decision_tree& tree, const mount_rules& rules,
-                                 const std::string& path, troupe::zxid token, bool force) {
-  auto now = current(tree, rules, path, token);
-  if (!now) return now;
-  const bool is_ghost = is_ghost_claim(rules.how, now->name);
+                                 const std::string& path, troupe::zxid token, bool force,
+                                 const troupe::identities& rights) {
+  if (is_below(rules, path))
+    demand(tree, path, force ? troupe::permission_delete : troupe::permission_read, rights);
+  const auto found = find_holder(tree, rules, path, token);
+  if (!found) return found.error();
+  const auto& now = found.value().who;
+  const bool is_ghost = is_ghost_claim(rules.how, now.name);
   if (is_ghost && force) return now;
   if (is_ghost)
     return refusal{refusal_kind::bad_request, "the session of who held " + path +
                                                   " has expired, and the lock is held back for "
                                                   "a while: `force` ends that"};
-  const auto error =
-      tree.set_data(below(path, now->name), troupe::blob{revoke_request}, troupe::any_version);
-  if (error != troupe::error_code::ok)
-    throw troupe::decision_refused(error, below(path, now->name) + " cannot be written");
+  demand(tree, below(path, now.name), troupe::permission_write, rights);
+  set_content(tree, below(path, now.name), revoke_request);
   return now;
 }
 

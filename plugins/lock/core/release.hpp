@@ -31,13 +31,14 @@ struct release_done {
 };
 /// Gives a lock back. A token that once may have held but does so no more is no error, so that a
 /// release can be asked for again; one that was never given, or that somebody else holds, is
-/// `not_held`.
+/// `not_held`. Beside a foreign node it is given back, too, but nobody gets it until that is gone.
 answer_or_refusal<release_done> release(troupe::decision_tree& tree, const mount_rules& rules,
                                         const release_ask& ask);
 
-/// The same by somebody who is not the holder: an administrator.
+/// The same by somebody who is not the holder, but may delete its node: an administrator.
 answer_or_refusal<release_done> take_away(troupe::decision_tree& tree, const mount_rules& rules,
-                                          const std::string& path, troupe::zxid token);
+                                          const std::string& path, troupe::zxid token,
+                                          const troupe::identities& rights = {});
 
 /// The end of a wait.
 struct withdraw_ask {
@@ -75,8 +76,10 @@ answer_or_refusal<transfer_done> transfer(troupe::decision_tree& tree, const mou
 
 /// Asks the holder to give the lock up, as Curator's Revoker does: by the content of its node. A
 /// ghost cannot be asked: it is refused, or with `force` given back as it is, to be taken away.
+/// The caller has to be allowed to write that node, and to find it or, with `force`, to delete it.
 answer_or_refusal<holder> revoke(troupe::decision_tree& tree, const mount_rules& rules,
-                                 const std::string& path, troupe::zxid token, bool force = false);
+                                 const std::string& path, troupe::zxid token, bool force = false,
+                                 const troupe::identities& rights = {});
 inline constexpr std::string_view revoke_request = "__REVOKE__";
 
 /// What a holder finds that wants to know whether it is to give up.

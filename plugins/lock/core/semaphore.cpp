@@ -3,6 +3,9 @@
 #include <algorithm>
 #include <charconv>
 
+#include "core/access.hpp"
+#include "core/folders.hpp"
+
 namespace locks {
 
 namespace {
@@ -11,6 +14,25 @@ std::string lease_id(const mount_rules& rules, const permits_ask& ask, std::int3
   // Where leases get sequence numbers, those of one request may share their id.
   const bool numbered = layout_of(rules.how, ask.path).sequential;
   return claim_id(ask.who, ask.request, numbered ? 0 : static_cast<std::uint32_t>(number));
+}
+
+/// Why the caller cannot set the number of permits.
+std::optional<refusal> cannot_set(troupe::decision_tree& tree, const mount_rules& rules,
+                                  const std::string& path, const troupe::identities& rights) {
+  const auto node = tree.node(path);
+  if (!node) return site_check{tree, rules, rights}.cannot_use(path);
+  demand(tree, path, troupe::permission_write, rights);
+  if (node->data.view().empty() || permits_of(tree, path) != 0) return std::nullopt;
+  return refusal{refusal_kind::wrong_kind,
+                 path + " has content that is no number of permits: use another path"};
+}
+
+/// Why the caller cannot get permits there. Curator's folder for them comes and goes, so the list
+/// of the semaphore's own node counts as well.
+std::optional<refusal> cannot_take(site_check& sites, const std::string& path,
+                                   const semaphore_layout& where) {
+  if (auto wrong = sites.cannot_use(path)) return wrong;
+  return where.leases == path ? std::nullopt : sites.cannot_use(where.leases);
 }
 
 void set_permits(troupe::decision_tree& tree, const std::string& path, std::int32_t permits) {
@@ -71,6 +93,12 @@ answer_or_refusal<leases> read_leases(troupe::decision_tree& tree, const mount_r
   return all;
 }
 
+/// One access, however long the line is.
+bool is_empty(troupe::tree_view& tree, const std::string& line) {
+  const auto node = tree.node(line);
+  return !node || node->stat.num_children == 0;
+}
+
 /// Deletes what must be there.
 void remove(troupe::decision_tree& tree, const std::string& path) {
   const auto error = tree.remove(path, troupe::any_version);
@@ -102,6 +130,7 @@ std::int32_t permits_of(troupe::decision_tree& tree, const std::string& path) {
 
 std::optional<refusal> check(const mount_rules& rules, const permits_ask& ask) {
   if (auto wrong = check_path(rules, ask.path)) return wrong;
+  if (auto wrong = check_claimant(ask.who, ask.data)) return wrong;
   if (ask.request == 0)
     return refusal{refusal_kind::bad_request, "a call that takes permits needs a request id"};
   if (ask.count < 1 || ask.permits < 0)
@@ -117,22 +146,31 @@ answer_or_refusal<permits_taken> acquire_permits(troupe::decision_tree& tree,
   if (!tree.is_open(ask.who.session))
     return refusal{refusal_kind::session_lost, "the caller's session is gone"};
   const auto all = read_leases(tree, rules, ask, true);
-  if (!all) return all.error();
-  if (!all.value().own.empty())
+  if (all && !all.value().own.empty())
     return permits_taken{true, all.value().token, all.value().own, {}, 0, {}};
-  const auto line_path = layout_of(rules.how, ask.path).queue;
+  const auto where = layout_of(rules.how, ask.path);
+  const auto& line_path = where.queue;
   const auto line = claims::read(tree, rules.how, line_path, claim_kind::mutex);
+  const auto* const own = line ? line.value().find(claim_id(ask.who, ask.request)) : nullptr;
+  site_check sites{tree, rules, ask.rights};
+  if (own == nullptr)
+    if (auto wrong = cannot_take(sites, ask.path, where)) return *std::move(wrong);
+  if (!all) return all.error();
   if (!line) return line.error();
   const auto permits = agreed_permits(tree, ask);
   if (!permits) return permits.error();
-  const auto* const own = line.value().find(claim_id(ask.who, ask.request));
   const bool first = own != nullptr ? own->holds : line.value().all().empty();
   const auto room = static_cast<std::int64_t>(permits.value()) -
                     static_cast<std::int64_t>(all.value().taken.size());
   const bool free = first && ask.count <= room;
   if (!free && !ask.wait && own == nullptr)
     return refusal{refusal_kind::busy, "too few permits of " + ask.path + " are free"};
-  if (permits_of(tree, ask.path) == 0) set_permits(tree, ask.path, ask.permits);
+  if (!free && own == nullptr)
+    if (auto wrong = sites.cannot_use(line_path)) return *std::move(wrong);
+  if (permits_of(tree, ask.path) == 0) {
+    if (auto wrong = cannot_set(tree, rules, ask.path, ask.rights)) return *std::move(wrong);
+    set_permits(tree, ask.path, ask.permits);
+  }
   if (free) {
     if (own != nullptr) remove(tree, below(line_path, own->name));
     return take(tree, rules, ask);
@@ -155,7 +193,7 @@ answer_or_refusal<permits_taken> acquire_permits(troupe::decision_tree& tree,
 
 answer_or_refusal<bool> release_permits(troupe::decision_tree& tree, const mount_rules& rules,
                                         const release_ask& ask) {
-  if (auto wrong = check_path(rules, ask.path)) return *std::move(wrong);
+  if (auto wrong = check_below(rules, ask.path)) return *std::move(wrong);
   const auto where = layout_of(rules.how, ask.path);
   const auto& folder = where.leases;
   bool found = false;
@@ -168,7 +206,7 @@ answer_or_refusal<bool> release_permits(troupe::decision_tree& tree, const mount
     remove(tree, below(folder, name));
     found = true;
   }
-  if (found && ask.dropped && tree.children(where.queue).empty()) tree.let_linger();
+  if (found && ask.dropped && is_empty(tree, where.queue)) tree.let_linger();
   if (found) return true;
   const auto node = tree.node(folder);
   if (ask.token.value == 0 || (node && ask.token > node->stat.pzxid))
@@ -187,6 +225,7 @@ answer_or_refusal<permits_taken> withdraw_permits(troupe::decision_tree& tree,
     return permits_taken{true, all.value().token, all.value().own, {}, 0, {}};
   for (const auto& path : all.value().own)
     remove(tree, path);
+  if (!all.value().own.empty()) return permits_taken{};  // it left the line when it took them
   const auto line_path = layout_of(rules.how, ask.path).queue;
   const auto line = claims::read(tree, rules.how, line_path);
   const auto* const own = line ? line.value().find(claim_id(ask.who, ask.request)) : nullptr;
@@ -198,11 +237,13 @@ answer_or_refusal<permits_taken> withdraw_permits(troupe::decision_tree& tree,
 }
 
 std::optional<refusal> resize(troupe::decision_tree& tree, const mount_rules& rules,
-                              const std::string& path, std::int32_t permits) {
+                              const std::string& path, std::int32_t permits,
+                              const troupe::identities& rights) {
   if (auto wrong = check_path(rules, path)) return wrong;
   if (permits < 1 || permits > rules.max_permits)
     return refusal{refusal_kind::over_limit, "a semaphore of this mount has 1 to " +
                                                  std::to_string(rules.max_permits) + " permits"};
+  if (auto wrong = cannot_set(tree, rules, path, rights)) return wrong;
   set_permits(tree, path, permits);
   return std::nullopt;
 }

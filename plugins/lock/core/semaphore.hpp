@@ -25,6 +25,7 @@ struct permits_ask {
   std::uint64_t request = 0;
   std::string data;
   bool wait = false;
+  troupe::identities rights = {};  ///< of the caller, for access control lists
 };
 
 struct permits_taken {
@@ -43,7 +44,8 @@ std::optional<refusal> check(const mount_rules& rules, const permits_ask& ask);
 /// Takes permits if nobody is before the caller and enough are free; otherwise the caller gets a
 /// place in the line. Asked again with the same request id, it finds what it has, and takes the
 /// permits as soon as it can: whoever waits in the line gets its turn by this very decision. Who
-/// does not wait any longer is told of that place, to give it up.
+/// does not wait any longer is told of that place, to give it up. Who has permits or a place
+/// needs no permission for them any more.
 answer_or_refusal<permits_taken> acquire_permits(troupe::decision_tree& tree,
                                                  const mount_rules& rules, const permits_ask& ask);
 
@@ -64,7 +66,9 @@ answer_or_refusal<permits_taken> withdraw_permits(troupe::decision_tree& tree,
 std::int32_t permits_of(troupe::decision_tree& tree, const std::string& path);
 
 /// Sets how many permits there are. Those that are taken stay so, even if they are too many.
+/// Refuses a node with other content than a number of permits.
 std::optional<refusal> resize(troupe::decision_tree& tree, const mount_rules& rules,
-                              const std::string& path, std::int32_t permits);
+                              const std::string& path, std::int32_t permits,
+                              const troupe::identities& rights = {});
 
 }  // namespace locks

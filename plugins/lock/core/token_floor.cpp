@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <charconv>
+#include <set>
 
 #include "core/acquire.hpp"
 
@@ -16,6 +17,21 @@ bool is_below(troupe::tree_view& tree, const std::string& path, const token_floo
   if (!is_native(one.parsed.id) || one.parsed.sequence <= floor.place) return false;
   const auto node = tree.node(below(path, one.name));
   return node && node->stat.czxid < floor.token;
+}
+
+/// All who stood behind the floor's place when it was written are stale, and whoever came later
+/// stands behind them. So the first of them tells, however long the line is.
+std::optional<std::int32_t> stale_by(troupe::tree_view& tree, const std::string& path,
+                                     const claims& queue, std::optional<token_floor> floor) {
+  if (!floor) return std::nullopt;
+  for (const auto& one : queue.all()) {
+    if (!is_native(one.parsed.id) || one.parsed.sequence <= floor->place) continue;
+    const auto node = tree.node(below(path, one.name));
+    if (!node || node->stat.czxid == floor->token) continue;  // gone, or given out of turn
+    if (node->stat.czxid < floor->token) return one.parsed.sequence;
+    break;
+  }
+  return std::nullopt;
 }
 
 /// The same claim with a newer token.
@@ -73,21 +89,18 @@ void set_content(troupe::decision_tree& tree, const std::string& path, std::stri
 
 std::optional<std::int32_t> first_stale(troupe::tree_view& tree, const std::string& path,
                                         const claims& queue) {
-  if (queue.all().empty()) return std::nullopt;
-  const auto floor = floor_of(tree, path);
-  if (!floor) return std::nullopt;
-  for (const auto& one : queue.all())
-    if (is_below(tree, path, *floor, one)) return one.parsed.sequence;
-  return std::nullopt;
+  return queue.all().empty() ? std::nullopt : stale_by(tree, path, queue, floor_of(tree, path));
 }
 
 lock_state who_holds(troupe::tree_view& tree, const std::string& path, const claims& queue) {
   lock_state state{path, queue.holders(tree), {}, false};
   const auto stale = first_stale(tree, path, queue);
   if (!stale) return state;
+  std::set<std::string_view> too_old;
   for (const auto& one : queue.all())
-    if (is_native(one.parsed.id) && one.parsed.sequence >= *stale)
-      std::erase_if(state.holders, [&](const holder& has) { return has.name == one.name; });
+    if (one.holds && is_native(one.parsed.id) && one.parsed.sequence >= *stale)
+      too_old.insert(one.name);
+  std::erase_if(state.holders, [&](const holder& has) { return too_old.contains(has.name); });
   const bool for_ever = floor_of(tree, path)->is_above_all();
   state.more = !for_ever;
   state.vacant = for_ever && state.holders.empty();
@@ -95,15 +108,20 @@ lock_state who_holds(troupe::tree_view& tree, const std::string& path, const cla
 }
 
 lock_state renew_first(troupe::decision_tree& tree, const std::string& path, const claims& queue) {
-  const auto stale = first_stale(tree, path, queue);
-  if (!stale || floor_of(tree, path)->is_above_all()) return who_holds(tree, path, queue);
-  const auto first = std::find_if(queue.all().begin(), queue.all().end(), [&](const claim& one) {
-    return one.parsed.sequence == *stale && is_native(one.parsed.id);
-  });
-  make_anew(tree, below(path, first->name));
-  set_content(tree, path, to_text({tree.next_zxid(), *stale}));
+  const auto floor = floor_of(tree, path);
+  if (!floor) return {path, queue.holders(tree), {}, false};
+  if (floor->is_above_all()) return who_holds(tree, path, queue);
+  std::vector<std::string> renewed;
+  if (const auto stale = stale_by(tree, path, queue, floor)) {
+    const auto first = std::find_if(queue.all().begin(), queue.all().end(), [&](const claim& one) {
+      return one.parsed.sequence == *stale && is_native(one.parsed.id);
+    });
+    make_anew(tree, below(path, first->name));
+    set_content(tree, path, to_text({tree.next_zxid(), *stale}));
+    renewed.push_back(first->name);
+  }
   auto state = who_holds(tree, path, queue);
-  state.renewed.push_back(first->name);
+  state.renewed = std::move(renewed);
   if (!state.more) set_content(tree, path, "");
   return state;
 }
@@ -140,10 +158,14 @@ std::optional<refusal> cannot_pass(troupe::decision_tree& tree, const std::strin
 }
 
 bool raise_floor(troupe::decision_tree& tree, const std::string& path, const claims& queue) {
-  if (!somebody_waits(queue)) return false;
-  if (const auto known = floor_of(tree, path); known && known->is_above_all()) return false;
+  const auto known = floor_of(tree, path);
+  if (known && known->is_above_all()) return false;
+  const auto stale = stale_by(tree, path, queue, known);
+  if (!somebody_waits(queue)) {
+    if (known && !stale) set_content(tree, path, "");
+    return false;
+  }
   token_floor floor{tree.next_zxid(), 0};
-  const auto stale = first_stale(tree, path, queue);
   for (const auto& one : queue.all())
     if (one.holds && (!stale || one.parsed.sequence < *stale))
       floor.place = std::max(floor.place, one.parsed.sequence);

@@ -59,7 +59,7 @@ struct lock_state {
 };
 
 /// Makes the first stale claim anew, and says who has the lock then. At most once for a lock in a
-/// decision that comes to pass with what it returns.
+/// decision that comes to pass with what it returns. The record goes when none is left.
 lock_state renew_first(troupe::decision_tree& tree, const std::string& path, const claims& queue);
 /// Says who has the lock.
 lock_state who_holds(troupe::tree_view& tree, const std::string& path, const claims& queue);
@@ -77,8 +77,8 @@ std::optional<refusal> cannot_note(troupe::tree_view& tree, const std::string& p
 std::optional<refusal> cannot_pass(troupe::decision_tree& tree, const std::string& path,
                                    const claims& queue);
 /// Leaves the record, if somebody waits: this very decision gives its zxid as a token. Whether it
-/// was needed.
-/// @param queue the claims before it.
+/// was needed. An earlier one goes if nobody waits or is stale.
+/// @param queue the claims, without those that the decision has deleted.
 bool raise_floor(troupe::decision_tree& tree, const std::string& path, const claims& queue);
 
 }  // namespace locks

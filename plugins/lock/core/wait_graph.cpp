@@ -1,33 +1,91 @@
 #include "core/wait_graph.hpp"
 
 #include <algorithm>
+#include <string_view>
 
 namespace locks {
 
-/// A walk along the waits, until it comes back to where it began.
+/// Walks along the waits, until one comes back to where it began. It passes each party and the
+/// holders of each lock once; and what leads into no ring is not passed by later walks either.
 struct wait_graph::search {
+  struct step {
+    call_number call = 0;
+    const std::string &path, &node;
+    const known_holder* to = nullptr;
+  };
   const wait_graph& graph;
-  std::string start;
-  std::set<std::string> seen;
-  std::vector<edge> trail;
+  step_budget& steps;
+  std::string_view start = {};
+  std::vector<step> trail = {};
+  /// The waits of parties and the holders of locks, and whether they are on the trail.
+  std::map<const void*, bool> seen = {};
+  bool tangled = false;  ///< something of what was seen may lead into a ring
 
-  /// Longer rings are not noticed: nobody is to make the walk use up the stack or the time of those
-  /// who wait for locks that have nothing to do with it.
+  /// Longer rings are not noticed: nobody is to make the walk use up the stack.
   static constexpr std::size_t longest_ring = 1000;
 
+  bool comes_home(const std::string& who) {
+    if (std::exchange(tangled, false)) seen.clear();
+    trail.clear();
+    start = who;
+    return walk(who);
+  }
+
   bool walk(const std::string& who) {
-    if (trail.size() >= longest_ring) return false;
-    for (auto& step : graph.from(who)) {
-      const bool home = step.to == start;
-      if (!home && !seen.insert(step.to).second) continue;
-      const auto next = step.to;
-      trail.push_back(std::move(step));
-      if (home || walk(next)) return true;
-      trail.pop_back();
+    if (trail.size() >= longest_ring) {
+      tangled = true;
+      return false;
+    }
+    if (const auto own = graph.by_party_.find(who); own != graph.by_party_.end())
+      return once(own->second, [this](call_number call) { return follow(call); });
+    const auto plain = graph.plain_.find(who);
+    return plain != graph.plain_.end() && once(plain->second, [this](const plain_wait& one) {
+             return pass({0, one.path, one.node}, *one.holders);
+           });
+  }
+
+  bool follow(call_number call) {
+    for (const auto& [path, node] : graph.calls_.at(call).nodes) {
+      steps.spend(1);
+      const auto known = graph.holders_.find(path);
+      if (known != graph.holders_.end() && pass({call, path, node}, known->second)) return true;
     }
     return false;
   }
+
+  bool pass(const step& by, const std::vector<known_holder>& holders) {
+    return once(holders, [&](const known_holder& one) {
+      if (one.node == by.node) return false;
+      trail.push_back({by.call, by.path, by.node, &one});
+      if (one.who == start || walk(one.who)) return tangled = true;
+      trail.pop_back();
+      return false;
+    });
+  }
+
+  /// Whether one of them leads home, unless they were seen before.
+  template <class All, class F>
+  bool once(const All& all, F leads_home) {
+    const auto [mark, is_new] = seen.emplace(&all, true);
+    if (!is_new) {
+      tangled = tangled || mark->second;
+      return false;
+    }
+    for (const auto& one : all) {
+      steps.spend(1);
+      if (leads_home(one)) return true;
+    }
+    mark->second = false;
+    return false;
+  }
 };
+
+void wait_graph::cycle::add(call_number call, blocking why) {
+  youngest = std::max(youngest, call);
+  if (!text.empty()) text += ", ";
+  text += to_text(why);
+  edges.push_back(std::move(why));
+}
 
 void wait_graph::waits(call_number call, const party& who, const std::string& path,
                        const std::string& node) {
@@ -83,64 +141,34 @@ void wait_graph::holds(const std::string& path, dialect how, const std::vector<h
 void wait_graph::plain_waits(dialect how, const std::vector<plain_line>& lines) {
   plain_.clear();
   for (const auto& line : lines) {
-    std::vector<known_holder> holders;
+    const auto holders = std::make_shared<std::vector<known_holder>>();
     for (const auto& one : line.holders)
-      holders.push_back({party_of(how, one), one.name});
+      holders->push_back({party_of(how, one), one.name});
     for (const auto& one : line.waiting)
       plain_[party_of(how, one)].push_back({line.path, one.name, holders});
   }
 }
 
-std::vector<wait_graph::edge> wait_graph::from(const std::string& who) const {
-  std::vector<edge> edges;
-  if (const auto plain = plain_.find(who); plain != plain_.end())
-    for (const auto& queued : plain->second)
-      for (const auto& one : queued.holders)
-        edges.push_back({0, {queued.path, queued.node, one.node, 0, {}}, one.who});
-  const auto own = by_party_.find(who);
-  if (own == by_party_.end()) return edges;
-  for (const auto call : own->second) {
-    for (const auto& [path, node] : calls_.at(call).nodes) {
-      const auto known = holders_.find(path);
-      if (known == holders_.end()) continue;
-      for (const auto& one : known->second)
-        if (one.node != node) edges.push_back({call, {path, node, one.node, 0, {}}, one.who});
-    }
+std::optional<wait_graph::cycle> wait_graph::find(const std::string& path, call_number call,
+                                                  step_budget& steps) const {
+  try {
+    if (auto ring = find_ring(path, steps)) return ring;
+    return semaphores_.empty() ? std::nullopt : find_stuck(path, call, steps);
+  } catch (const step_budget::used_up&) {
+    return std::nullopt;
   }
-  return edges;
 }
 
-std::optional<wait_graph::cycle> wait_graph::find(const std::string& path, call_number call) const {
-  if (auto ring = find_ring(path)) return ring;
-  if (semaphores_.empty()) return std::nullopt;
-  std::set<std::string> parties;
-  if (const auto own = calls_.find(call); own != calls_.end()) parties.insert(own->second.who);
-  if (const auto known = holders_.find(path); known != holders_.end())
-    for (const auto& one : known->second)
-      parties.insert(one.who);
-  if (const auto known = semaphores_.find(path); known != semaphores_.end())
-    for (const auto& [who, names] : known->second.leases)
-      parties.insert(who);
-  for (const auto& who : parties)
-    if (auto ring = find_stuck(who)) return ring;
-  return std::nullopt;
-}
-
-std::optional<wait_graph::cycle> wait_graph::find_ring(const std::string& path) const {
+std::optional<wait_graph::cycle> wait_graph::find_ring(const std::string& path,
+                                                       step_budget& steps) const {
   const auto known = holders_.find(path);
   if (known == holders_.end()) return std::nullopt;
+  search walks{*this, steps};
   for (const auto& one : known->second) {
-    // Only a party that waits itself can be part of a ring.
-    if (!waits(one.who)) continue;
-    search walk{*this, one.who, {}, {}};
-    if (!walk.walk(one.who)) continue;
+    if (!walks.comes_home(one.who)) continue;
     cycle ring;
-    for (auto& step : walk.trail) {
-      ring.youngest = std::max(ring.youngest, step.call);
-      if (!ring.text.empty()) ring.text += ", ";
-      ring.text += to_text(step.why);
-      ring.edges.push_back(std::move(step.why));
-    }
+    for (const auto& step : walks.trail)
+      ring.add(step.call, {step.path, step.node, step.to->node});
     if (ring.youngest != 0) return ring;  // others cannot be told
   }
   return std::nullopt;

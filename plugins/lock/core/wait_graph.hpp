@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <map>
+#include <memory>
 #include <optional>
 #include <set>
 #include <string>
@@ -12,6 +13,7 @@
 #include "core/party.hpp"
 #include "core/plain_waits.hpp"
 #include "core/release.hpp"
+#include "core/step_budget.hpp"
 
 namespace locks {
 
@@ -28,6 +30,8 @@ public:
     call_number youngest = 0;
     std::vector<blocking> edges;
     std::string text;  ///< for people
+    /// The next wait of the ring.
+    void add(call_number call, blocking why);
   };
 
   /// The call waits with this node below the lock at `path`.
@@ -60,16 +64,13 @@ public:
   [[nodiscard]] const std::set<std::string>& held_plainly() const noexcept { return held_plainly_; }
 
   /// A ring through one who waits for the lock at `path`, or through one who has permits of the
-  /// semaphore there, or through the party of `call`, if there is one.
-  [[nodiscard]] std::optional<cycle> find(const std::string& path, call_number call = 0) const;
+  /// semaphore there, or through the party of `call`, if there is one. Nothing, too, if the steps
+  /// do not suffice.
+  [[nodiscard]] std::optional<cycle> find(const std::string& path, call_number call,
+                                          step_budget& steps) const;
   [[nodiscard]] bool empty() const noexcept { return calls_.empty(); }
 
 private:
-  struct edge {
-    call_number call = 0;
-    blocking why;
-    std::string to;  ///< a party
-  };
   struct wait {
     std::string who;
     std::map<std::string, std::string> nodes = {};  ///< path to the caller's node
@@ -84,18 +85,14 @@ private:
   struct reduction;
 
   // wait_graph_permits.cpp
-  [[nodiscard]] std::optional<cycle> find_stuck(const std::string& who) const;
-  void add_neighbours(call_number call, std::vector<std::string>& to) const;
+  [[nodiscard]] std::optional<cycle> find_stuck(const std::string& path, call_number call,
+                                                step_budget& steps) const;
   void leave_line(call_number call, const permit_wait& what);
 
-  [[nodiscard]] std::vector<edge> from(const std::string& who) const;
   static std::string party_of(dialect how, const holder& one);
   static bool is_plain(const std::string& party) { return party.starts_with("0x"); }
-  [[nodiscard]] bool waits(const std::string& who) const {
-    return by_party_.contains(who) || plain_.contains(who);
-  }
 
-  [[nodiscard]] std::optional<cycle> find_ring(const std::string& path) const;
+  [[nodiscard]] std::optional<cycle> find_ring(const std::string& path, step_budget& steps) const;
 
   std::map<call_number, wait> calls_;
   std::map<std::string, std::set<call_number>> by_party_;
@@ -108,7 +105,7 @@ private:
   std::set<std::string> held_plainly_;  ///< of these, those that clients of other makes have
   struct plain_wait {
     std::string path, node;
-    std::vector<known_holder> holders;
+    std::shared_ptr<const std::vector<known_holder>> holders;  ///< one list for all who wait there
   };
   std::map<std::string, std::vector<plain_wait>> plain_;  ///< by party
   std::map<std::string, semaphore> semaphores_;

@@ -1,5 +1,6 @@
 // Rings through semaphores: somebody waits for ever only if all who could make room do.
 #include <algorithm>
+#include <string_view>
 #include <utility>
 
 #include "core/wait_graph.hpp"
@@ -8,96 +9,204 @@ namespace locks {
 
 /// Of the parties that somebody waits for, directly or not, those that can never go on: all that
 /// wait, without those that get everything as soon as others, who are not among them, give back
-/// what they have.
+/// what they have. A round looks once at each of their waits, and at each lock and line.
 struct wait_graph::reduction {
+  /// One who is stuck, and has a lock or permits.
+  struct keeper {
+    call_number youngest = 0;  ///< of its calls
+    std::string_view who;
+    std::string_view node;  ///< of a lock
+  };
+  /// What those who are stuck keep of one lock or semaphore.
+  struct kept {
+    std::vector<keeper> by;
+    std::int64_t permits = 0;
+    call_number lacking = 0;  ///< the first in the line for which too few permits are left
+  };
+  /// A wait that lasts as long as `to` is stuck. Without `behind` it is for permits that it has.
+  struct obstacle {
+    call_number call = 0;
+    std::string_view path, node, behind, to;
+  };
+
   const wait_graph& graph;
-  std::set<std::string> stuck;
+  step_budget& steps;
+  std::set<std::string> stuck = {};
+  std::map<std::string, kept> locks = {}, semaphores = {};  ///< that they wait for, by path
+  std::vector<std::string> unread = {};                     ///< parties whose waits are to follow
 
-  /// Larger crowds are not looked at: see `search` in wait_graph.cpp.
-  static constexpr std::size_t most_parties = 100;
-
-  /// False: there are too many.
-  bool reach(const std::string& start) {
-    std::vector<std::string> next{start};
-    while (!next.empty()) {
-      const auto who = std::move(next.back());
-      next.pop_back();
-      const auto own = graph.by_party_.find(who);
-      if (own == graph.by_party_.end() || !stuck.insert(who).second) continue;
-      if (stuck.size() > most_parties || own->second.size() > most_parties) return false;
-      for (const auto call : own->second)
-        graph.add_neighbours(call, next);
-    }
-    return true;
+  void reach(const std::string& who) {
+    steps.spend(1);
+    if (graph.by_party_.contains(who) && stuck.insert(who).second) unread.push_back(who);
   }
 
-  void reduce() {
-    for (bool again = true; std::exchange(again, false);) {
-      for (auto one = stuck.begin(); one != stuck.end();) {
-        const bool goes_on = obstacles(*one).empty();
-        one = goes_on ? stuck.erase(one) : std::next(one);
-        again = again || goes_on;
+  /// Adds all for whom those wait who were reached.
+  void spread() {
+    while (!unread.empty()) {
+      const auto& calls = graph.by_party_.at(unread.back());
+      unread.pop_back();
+      for (const auto call : calls) {
+        const auto& one = graph.calls_.at(call);
+        steps.spend(1 + one.nodes.size());
+        for (const auto& [path, node] : one.nodes)
+          reach_holders(path);
+        if (one.permits) reach_line(one.permits->path);
       }
     }
   }
 
-  [[nodiscard]] std::vector<edge> obstacles(const std::string& who) const {
-    std::vector<edge> all;
-    for (auto& one : graph.from(who))
-      if (one.to != who && stuck.contains(one.to)) all.push_back(std::move(one));
-    for (const auto call : graph.by_party_.at(who)) {
-      if (!graph.calls_.at(call).permits) continue;
-      for (auto& one : in_line(call))
-        all.push_back(std::move(one));
-    }
-    return all;
+  void reach_holders(const std::string& path) {
+    const auto known = graph.holders_.find(path);
+    if (known == graph.holders_.end() || !locks.try_emplace(path).second) return;
+    for (const auto& one : known->second)
+      reach(one.who);
   }
 
-  /// To the one who began to wait last: where many have permits, others may need it to go on.
-  [[nodiscard]] edge way_on(const std::string& who) const {
-    const auto all = obstacles(who);
-    return *std::max_element(all.begin(), all.end(), [this](const edge& a, const edge& b) {
-      return youngest(a.to) < youngest(b.to);
+  /// As long as nobody waits who has permits, all in the line will get theirs.
+  void reach_line(const std::string& path) {
+    if (!semaphores.try_emplace(path).second || !reach_leases(path)) return;
+    for (const auto& [place, call] : graph.semaphores_.at(path).line)
+      reach(graph.calls_.at(call).who);
+  }
+
+  /// Whether one of those who have them waits.
+  bool reach_leases(const std::string& path) {
+    const auto known = graph.semaphores_.find(path);
+    if (known == graph.semaphores_.end()) return false;
+    bool waits = false;
+    for (const auto& [who, names] : known->second.leases) {
+      reach(who);
+      waits = waits || stuck.contains(who);
+    }
+    return waits;
+  }
+
+  void reduce() {
+    while (!stuck.empty()) {
+      for (auto& [path, what] : locks)
+        what = of_lock(graph.holders_.at(path));
+      for (auto& [path, what] : semaphores)
+        what = of_semaphore(graph.semaphores_.at(path));
+      if (std::erase_if(stuck, [this](const auto& who) { return !way_on(who); }) == 0) return;
+    }
+  }
+
+  [[nodiscard]] call_number youngest(std::string_view who) const {
+    return *graph.by_party_.at(std::string{who}).rbegin();
+  }
+  static void sort(std::vector<keeper>& all) {
+    std::sort(all.begin(), all.end(), [](auto& a, auto& b) { return a.youngest > b.youngest; });
+  }
+  /// The youngest who is not this party; null if there is none.
+  static const keeper* other(const kept& what, std::string_view who) {
+    const auto found = std::find_if(what.by.begin(), what.by.end(),
+                                    [&](const keeper& one) { return one.who != who; });
+    return found == what.by.end() ? nullptr : &*found;
+  }
+
+  [[nodiscard]] kept of_lock(const std::vector<known_holder>& holders) const {
+    steps.spend(1 + holders.size());
+    kept what;
+    for (const auto& one : holders)
+      if (stuck.contains(one.who)) what.by.push_back({youngest(one.who), one.who, one.node});
+    sort(what.by);
+    return what;
+  }
+
+  [[nodiscard]] kept of_semaphore(const semaphore& from) const {
+    steps.spend(1 + from.leases.size());
+    kept what;
+    for (const auto& [who, names] : from.leases) {
+      if (!stuck.contains(who)) continue;
+      what.by.push_back({youngest(who), who, {}});
+      what.permits += std::ssize(names);
+    }
+    if (what.by.empty()) return what;
+    sort(what.by);
+    const auto first = std::find_if(from.line.begin(), from.line.end(), [&](const auto& one) {
+      return lacks(graph.calls_.at(one.second), from, what.permits);
     });
-  }
-  [[nodiscard]] call_number youngest(const std::string& who) const {
-    return *graph.by_party_.at(who).rbegin();
-  }
-
-  /// What keeps a call from its permits: that there will not be enough, for it or for one before.
-  [[nodiscard]] std::vector<edge> in_line(call_number call) const {
-    const auto& own = graph.calls_.at(call);
-    const auto& line = graph.semaphores_.at(own.permits->path).line;
-    std::vector<edge> all;
-    for (const auto& [place, before] : line) {
-      if (place > own.permits->place) break;
-      auto lacks = lacking(before);
-      if (!lacks) continue;
-      if (before == call)
-        all.push_back(*std::move(lacks));
-      else if (graph.calls_.at(before).who != own.who)
-        all.push_back({call,
-                       {own.permits->path, own.permits->node, graph.calls_.at(before).permits->node,
-                        own.permits->count},
-                       graph.calls_.at(before).who});
-    }
-    return all;
+    if (first != from.line.end()) what.lacking = first->second;
+    return what;
   }
 
   /// What the party itself has taken of the semaphore it may give back: another call got it.
-  [[nodiscard]] std::optional<edge> lacking(call_number call) const {
+  [[nodiscard]] bool lacks(const wait& one, const semaphore& from, std::int64_t taken) const {
+    steps.spend(1);
+    if (const auto own = from.leases.find(one.who); own != from.leases.end())
+      taken -= std::ssize(own->second);
+    return stuck.contains(one.who) && taken > 0 && from.total - taken < one.permits->count;
+  }
+
+  /// What keeps a call from its permits: that there will not be enough, for it or for one before.
+  [[nodiscard]] std::optional<obstacle> in_line(call_number call) const {
     const auto& own = graph.calls_.at(call);
-    if (!stuck.contains(own.who)) return std::nullopt;
-    const auto& from = graph.semaphores_.at(own.permits->path);
-    edge why{call, {own.permits->path, own.permits->node, "", own.permits->count}, ""};
-    for (const auto& [who, names] : from.leases) {
-      if (who == own.who || !stuck.contains(who)) continue;
-      why.why.leases.insert(why.why.leases.end(), names.begin(), names.end());
-      if (why.to.empty() || youngest(why.to) < youngest(who)) why.to = who;
+    if (!own.permits) return std::nullopt;
+    const auto& wish = *own.permits;
+    const auto& what = semaphores.at(wish.path);
+    if (what.lacking == 0) return std::nullopt;
+    if (what.lacking == call)
+      return obstacle{call, wish.path, wish.node, {}, other(what, own.who)->who};
+    const auto& first = graph.calls_.at(what.lacking);
+    if (first.who == own.who || first.permits->place > wish.place) return std::nullopt;
+    return obstacle{call, wish.path, wish.node, first.permits->node, first.who};
+  }
+
+  /// To the one who began to wait last: where many have permits, others may need it to go on.
+  /// Nothing: the party goes on.
+  [[nodiscard]] std::optional<obstacle> way_on(const std::string& who) const {
+    std::optional<obstacle> best;
+    const auto consider = [&](const obstacle& one) {
+      if (!best || youngest(best->to) < youngest(one.to)) best = one;
+    };
+    for (const auto call : graph.by_party_.at(who)) {
+      const auto& nodes = graph.calls_.at(call).nodes;
+      steps.spend(1 + nodes.size());
+      if (const auto one = in_line(call)) consider(*one);
+      for (const auto& [path, node] : nodes) {
+        const auto lock = locks.find(path);
+        const auto* const one = lock == locks.end() ? nullptr : other(lock->second, who);
+        if (one != nullptr) consider({call, path, node, one->node, one->who});
+      }
     }
-    const auto room = from.total - static_cast<std::int64_t>(why.why.leases.size());
-    if (why.to.empty() || room >= own.permits->count) return std::nullopt;
+    return best;
+  }
+
+  [[nodiscard]] blocking spelled_out(const obstacle& one) const {
+    const auto& own = graph.calls_.at(one.call);
+    blocking why{std::string{one.path}, std::string{one.node}, std::string{one.behind},
+                 own.permits ? own.permits->count : 0};
+    if (!one.behind.empty()) return why;
+    for (const auto& [who, names] : graph.semaphores_.at(why.path).leases) {
+      steps.spend(names.size());
+      if (who != own.who && stuck.contains(who))
+        why.leases.insert(why.leases.end(), names.begin(), names.end());
+    }
     return why;
+  }
+
+  /// Each who is stuck has one of them in its way, so this comes back to where it has been.
+  [[nodiscard]] cycle ring_from(std::string who) const {
+    std::set<std::string> passed, members;
+    while (passed.insert(who).second)
+      who = way_on(who)->to;
+    cycle ring;
+    std::set<call_number> calls;
+    while (members.insert(who).second) {
+      const auto next = *way_on(who);
+      ring.add(next.call, spelled_out(next));
+      calls.insert(next.call);
+      who = next.to;
+    }
+    // It is none any more as soon as anything of this has changed.
+    const auto depends_on = [&](const obstacle& one) {
+      if (calls.insert(one.call).second) ring.edges.push_back(spelled_out(one));
+    };
+    for (const auto& one : stuck)
+      depends_on(*way_on(one));
+    for (const auto& [path, what] : semaphores)
+      if (what.lacking != 0) depends_on(*in_line(what.lacking));
+    return ring;
   }
 };
 
@@ -130,52 +239,19 @@ void wait_graph::leave_line(call_number call, const permit_wait& what) {
   if (found->second.line.empty()) semaphores_.erase(found);
 }
 
-/// The parties for which it waits, if they could be in its way.
-void wait_graph::add_neighbours(call_number call, std::vector<std::string>& to) const {
-  const auto& one = calls_.at(call);
-  for (const auto& [path, node] : one.nodes)
-    if (const auto known = holders_.find(path); known != holders_.end())
-      for (const auto& holder : known->second)
-        to.push_back(holder.who);
-  if (!one.permits) return;
-  const auto& from = semaphores_.at(one.permits->path);
-  for (const auto& [who, names] : from.leases)
-    to.push_back(who);
-  for (const auto& [place, before] : from.line) {
-    if (place >= one.permits->place) break;
-    to.push_back(calls_.at(before).who);
-  }
-}
-
-std::optional<wait_graph::cycle> wait_graph::find_stuck(const std::string& who) const {
-  if (semaphores_.empty() || !by_party_.contains(who)) return std::nullopt;
-  reduction parties{*this, {}};
-  if (!parties.reach(who)) return std::nullopt;
+std::optional<wait_graph::cycle> wait_graph::find_stuck(const std::string& path, call_number call,
+                                                        step_budget& steps) const {
+  reduction parties{*this, steps};
+  if (const auto own = calls_.find(call); own != calls_.end()) parties.reach(own->second.who);
+  parties.reach_holders(path);
+  parties.reach_leases(path);
+  const auto starts = parties.unread;
+  parties.spread();
+  if (parties.semaphores.empty()) return std::nullopt;  // rings of locks are `find_ring`'s
   parties.reduce();
-  if (!parties.stuck.contains(who)) return std::nullopt;
-  // Each of them has one of them in its way, so this comes back to where it has been.
-  std::vector<std::pair<std::string, edge>> trail;
-  auto next = who;
-  const auto seen = [&] {
-    return std::find_if(trail.begin(), trail.end(),
-                        [&](const auto& step) { return step.first == next; });
-  };
-  for (auto home = seen(); home == trail.end(); home = seen()) {
-    auto step = parties.way_on(next);
-    const auto to = step.to;
-    trail.emplace_back(std::exchange(next, to), std::move(step));
-  }
-  cycle ring;
-  for (auto step = seen(); step != trail.end(); ++step) {
-    ring.youngest = std::max(ring.youngest, step->second.call);
-    if (!ring.text.empty()) ring.text += ", ";
-    ring.text += to_text(step->second.why);
-  }
-  // It is none any more as soon as anything of this has changed.
-  for (const auto& one : parties.stuck)
-    for (auto& step : parties.obstacles(one))
-      ring.edges.push_back(std::move(step.why));
-  return ring;
+  for (const auto& who : starts)
+    if (parties.stuck.contains(who)) return parties.ring_from(who);
+  return std::nullopt;
 }
 
 }  // namespace locks

@@ -6,6 +6,7 @@
 #include <optional>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include <troupe/client/lock.hpp>
 #include <troupe/sdk/log.hpp>
@@ -83,12 +84,20 @@ struct client_world {
     REQUIRE(ensemble.client(1).children(line).size() == claims);
   }
 
+  std::string page_at(std::uint32_t member, const std::string& url) {
+    auto stream = wait(ensemble.world().network().connect("client", host_of(member), 2180));
+    const std::string request = "GET " + url + " HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n";
+    wait(stream->write(request.data(), request.size()).then([] { return true; }));
+    return wait(stream->readAllText()).cStr();
+  }
+  /// A number in the status of the first member.
+  int fact(const std::string& name) {
+    const auto page = page_at(1, "/status");
+    return std::stoi(page.substr(page.find_first_of("0123456789", page.find(name))));
+  }
   /// @param label one of the labels of the series, as the page has it.
   int metric(std::uint32_t member, const std::string& name, const std::string& label = {}) {
-    auto stream = wait(ensemble.world().network().connect("client", host_of(member), 2180));
-    const std::string request = "GET /metrics HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n";
-    wait(stream->write(request.data(), request.size()).then([] { return true; }));
-    const std::string page = wait(stream->readAllText()).cStr();
+    const auto page = page_at(member, "/metrics");
     const auto series = page.find("\n" + name + "{");
     REQUIRE(series != std::string::npos);
     return std::stoi(page.substr(page.find("} ", page.find(label, series)) + 2));
@@ -181,6 +190,124 @@ TEST_CASE("no calls wait at a server that leads no more", "[simulation]") {
   w.ensemble.isolate(former);
   REQUIRE(w.ensemble.run_until([&] { return !w.ensemble.client(former).leads(); }));
   CHECK(w.metric(former, "lock_calls_waiting") == 0);
+}
+
+TEST_CASE("a holder hears of each loss, however many there are", "[simulation]") {
+  client_world w{6};
+  std::vector<client::lease> leases;
+  troupe::multi_op deletions;
+  const auto take = [&](int count) {
+    std::vector<client::wanted_lock> wanted;
+    for (int i = 0; i < count; ++i)
+      wanted.push_back({"/locks/" + std::to_string(leases.size()) + "-" + std::to_string(i)});
+    leases.push_back(w.granted(w.locks->acquire(std::move(wanted), {})));
+    for (const auto& one : leases.back().locks())
+      deletions.items.emplace_back(troupe::delete_op{one.nodes.front()});
+  };
+  for (const int count : {1, 1, 1, 400, 400, 400, 1})
+    take(count);
+  auto second = leases[1].lost(), last = leases.back().lost();
+  w.ensemble.run_for(1s);  // the session listens
+  REQUIRE(w.ensemble.client(1).write(deletions).value().front().error == error_code::ok);
+  CHECK(w.wait(std::move(last)).what == lock_fault::not_held);
+  CHECK(w.wait(std::move(second)).what == lock_fault::not_held);
+  // Also who asks when all of them were told.
+  CHECK(w.wait(leases[2].lost()).what == lock_fault::not_held);
+}
+
+TEST_CASE("losses are remembered until their lease or their session is gone", "[simulation]") {
+  client_world w{10};
+  auto first = w.granted(w.acquire("one"));
+  REQUIRE(w.wait(w.locks->revoke(path, first.token(), true)).ok());
+  w.ensemble.run_for(5s);
+  CHECK(w.fact("sessions_with_losses") == 1);
+  first = {};
+  const auto second = w.granted(w.acquire("one"));
+  CHECK(w.fact("sessions_with_losses") == 0);
+  REQUIRE(w.wait(w.locks->revoke(path, second.token(), true)).ok());
+  w.locks.reset();
+  w.session.reset();  // as if its process had ended
+  CHECK(w.fact("sessions_with_losses") == 1);
+  w.ensemble.run_for(20s);
+  CHECK(w.fact("sessions_with_losses") == 0);
+}
+
+/// A session that has not yet said who it is, and nodes that only one user may use.
+struct closed_world : client_world {
+  using client_world::client_world;
+  /// @param others what everybody may do there.
+  void close(const std::string& node, std::int32_t others = 0) {
+    const troupe::acl list{{troupe::permission_all, {"digest", "u:Jq7wMyA/w2Vd5WIDAKdu4OIIFEQ="}},
+                           {others | troupe::permission_admin, {"world", "anyone"}}};
+    const auto done = ensemble.client(1).write(troupe::set_acl_op{node, list});
+    REQUIRE(done.value().front().error == error_code::ok);
+  }
+  void log_in() {
+    REQUIRE(wait(session->authenticate({"digest", "u:p"})).what == client::fault::none);
+  }
+};
+
+bool is_no_auth(const client::lock_problem& why) {
+  return why.text.starts_with(to_string(error_code::no_auth));
+}
+
+TEST_CASE("taking needs the permission to create, giving back needs none", "[simulation]") {
+  closed_world w{7};
+  auto held = w.granted(w.acquire("one"));
+  w.close(path, troupe::permission_read);
+  w.close("/locks", troupe::permission_read);
+  CHECK(is_no_auth(w.wait(w.acquire("two", 0ms)).why));
+  CHECK(is_no_auth(w.wait(w.locks->acquire({{"/locks/new/b"}}, {})).why));
+  CHECK(is_no_auth(w.wait(w.locks->acquire_permits("/locks/s", 1, 1, {})).why));
+  CHECK(is_no_auth(w.wait(w.locks->resize("/locks/t", 1))));
+  CHECK(is_no_auth(w.wait(w.locks->transfer(path, held.token(), w.session->id(), "two"))));
+  // So a lease outlasts its connection.
+  CHECK(w.granted(w.acquire("one")).token() == held.token());
+  CHECK(w.wait(held.release()).ok());
+  w.log_in();
+  CHECK(w.wait(w.acquire("two", 0ms)).why.ok());
+  CHECK(w.wait(w.locks->acquire({{"/locks/new/b"}}, {})).why.ok());
+  CHECK(w.wait(w.locks->acquire_permits("/locks/s", 1, 1, {})).why.ok());
+  CHECK(w.wait(w.locks->resize("/locks/t", 1)).ok());
+}
+
+TEST_CASE("the number of permits is set by who may write it", "[simulation]") {
+  closed_world w{8};
+  for (const char* node : {"/locks", path})
+    w.ensemble.client(1).create(node);
+  w.close(path, troupe::permission_create);
+  CHECK(is_no_auth(w.wait(w.locks->resize(path, 1))));
+  CHECK(is_no_auth(w.wait(w.locks->acquire_permits(path, 1, 1, {0ms})).why));
+  w.close(path, troupe::permission_create | troupe::permission_write);
+  REQUIRE(w.wait(w.locks->resize(path, 1)).ok());
+  auto first = w.granted(w.permit("one"));
+  auto waits = w.permit("two");
+  w.until_in_line(1, "/locks/a/locks");
+  w.close(path, troupe::permission_read);
+  CHECK(is_no_auth(w.wait(w.permit("three", 0ms)).why));
+  CHECK(w.wait(first.release()).ok());
+  CHECK(w.wait(std::move(waits)).why.ok());  // who stands in the line keeps the place
+}
+
+TEST_CASE("a holder is seen and revoked by who may do that with its node", "[simulation]") {
+  closed_world w{9};
+  const auto leads = w.granted(w.stand("secret", 0));
+  const auto token = leads.token();
+  w.close(leads.locks().front().nodes.front());
+  CHECK(w.wait(w.locks->claims(path)).claims.at(0).data.empty());
+  const auto term = w.wait(w.locks->observe(path));
+  CHECK((term.token == token && term.data.empty()));
+  CHECK(is_no_auth(w.wait(w.locks->revoke(path, token, false))));
+  w.close(path);
+  CHECK(is_no_auth(w.wait(w.locks->claims(path)).why));
+  CHECK(is_no_auth(w.wait(w.locks->observe(path)).why));
+  CHECK(is_no_auth(w.wait(w.locks->revoke(path, token, true, 1s))));
+  CHECK(is_no_auth(w.wait(w.locks->revoke(path, token, true))));
+  w.log_in();
+  CHECK(w.wait(w.locks->claims(path)).claims.at(0).data == "secret");
+  CHECK(w.wait(w.locks->observe(path)).data == "secret");
+  CHECK(w.wait(w.locks->revoke(path, token, false)).ok());
+  CHECK(w.wait(w.locks->revoke(path, token, true)).ok());
 }
 
 }  // namespace

@@ -313,4 +313,17 @@ TEST_CASE("so it does where the best candidate is elected", "[election]") {
   CHECK(observe_random_elections(3) > 1000);
 }
 
+TEST_CASE("of terms that are over only so much content is kept", "[election]") {
+  election log{dialect::curator};
+  const std::string value(100'000, 'v');
+  for (std::uint64_t token = 1; token <= 5; ++token) {
+    election_look seen;
+    seen.leader = term{{token}, "node", {1}, value, 0};
+    log.looked(seen, {token});
+  }
+  CHECK(log.next({1}, 0)->what.data.size() == 0);
+  CHECK(log.next({1}, 0)->what.version == -1);
+  CHECK(log.next({2}, 0)->what.data.size() == value.size());
+}
+
 }  // namespace

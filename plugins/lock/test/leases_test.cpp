@@ -53,7 +53,8 @@ TEST_CASE("a lease of what is held no more is forgotten", "[leases]") {
   CHECK_FALSE(book.lost("/elsewhere"));
   const auto twice = book.lost("/a/node");
   REQUIRE(twice);
-  CHECK((twice->session == troupe::session_id{7} && twice->path == "/a" && twice->leases == 2));
+  CHECK((twice->session == troupe::session_id{7} && twice->path == "/a" &&
+         twice->leases.size() == 2));
   CHECK(twice->token == troupe::zxid{5});
   CHECK(book.size() == 2);
   CHECK_FALSE(book.lost("/s/1"));

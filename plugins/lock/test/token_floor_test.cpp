@@ -155,6 +155,18 @@ TEST_CASE("a writer that reads has a newer token, and those behind it one that i
   CHECK(w.turns().at(0).token > both[1].token);
 }
 
+TEST_CASE("a writer whose claim is yet to be made anew cannot read", "[tokens]") {
+  floor_world w;
+  const auto one = w.tree.open(), two = w.tree.open(), three = w.tree.open();
+  const auto first = w.take(w.ask(one, "/locks/a", claim_kind::write));
+  w.take(w.ask(two, "/locks/a", claim_kind::write));
+  REQUIRE(w.hand(first, one, three));
+  w.tree.close(three);
+  CHECK_FALSE(w.acquire(w.ask(two, "/locks/a", claim_kind::read)));
+  REQUIRE(w.turns().at(0).session == two);
+  CHECK(w.take(w.ask(two, "/locks/a", claim_kind::read)).held);
+}
+
 TEST_CASE("a retry is not told of an older token", "[tokens]") {
   floor_world w;
   const auto one = w.tree.open(), two = w.tree.open(), three = w.tree.open();
@@ -195,6 +207,29 @@ TEST_CASE("nothing is given past a client of another make, whose token cannot be
   CHECK(kind_of(w.acquire(w.ask(one, "/locks/b", claim_kind::read))) ==
         refusal_kind::foreign_waits);
   CHECK(w.holders("/locks/b").at(0).token == writes.token);
+}
+
+TEST_CASE("a lock that is handed to the only one who waits has no record", "[tokens]") {
+  floor_world w;
+  const auto one = w.tree.open(), two = w.tree.open(), three = w.tree.open();
+  const auto first = w.mutex(one);
+  w.mutex(two);
+  SECTION("at once") { REQUIRE(w.hand(first, one, two)); }
+  SECTION("after it was passed") {
+    REQUIRE(w.hand(w.hand(first, one, three).value().given, three, two));
+  }
+  CHECK(w.content().empty());
+}
+
+TEST_CASE("the record goes when those who were passed have gone", "[tokens]") {
+  floor_world w;
+  const auto one = w.tree.open(), two = w.tree.open();
+  const auto first = w.mutex(one);
+  w.mutex(two);
+  REQUIRE(w.hand(first, one, w.tree.open()));
+  w.tree.close(two);
+  CHECK(w.turns().size() == 1);
+  CHECK(w.content().empty());
 }
 
 TEST_CASE("the record is made only where somebody waits, and over nobody's content", "[tokens]") {

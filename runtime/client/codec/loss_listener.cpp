@@ -10,7 +10,7 @@ namespace {
 
 constexpr milliseconds for_ever{-1};
 constexpr std::uint64_t words_of_question = 8;
-/// As many as the server does, of all sessions.
+/// The server remembers the losses of all leases that are not dropped, and tells them again.
 constexpr std::size_t most_remembered = 1000;
 
 }  // namespace
@@ -40,7 +40,17 @@ private:
   const std::vector<held_lock>& held_;
 };
 
+/// A loss is newer than its token, so what was taken later makes nobody ask again.
+bool loss_listener::may_have_forgotten(const std::vector<held_lock>& held) const {
+  return std::any_of(held.begin(), held.end(),
+                     [this](const held_lock& one) { return one.token.value < forgotten_; });
+}
+
 kj::Promise<void> loss_listener::taken_away(const std::vector<held_lock>& held) {
+  if (may_have_forgotten(held)) {  // another call takes the place of the one that waits
+    heard_ = forgotten_ = 0;
+    listens_ = false;
+  }
   if (!std::exchange(listens_, true))
     listening_ = kj::evalNow([this] { return listen(); })
                      .catch_([](kj::Exception&&) {
@@ -76,6 +86,7 @@ kj::Promise<void> loss_listener::listen() {
     }
     for (auto* const who : waiting_)
       who->look();
+    if (in_order_.size() > most_remembered) forgotten_ = heard_;
     for (; in_order_.size() > most_remembered; in_order_.pop_front())
       lost_.erase(in_order_.front());
     return listen();

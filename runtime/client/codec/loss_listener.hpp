@@ -35,12 +35,14 @@ private:
   class waiting;
   using lock_set = std::set<std::pair<std::string, zxid>>;  ///< by path and token
   kj::Promise<void> listen();
+  [[nodiscard]] bool may_have_forgotten(const std::vector<held_lock>& held) const;
 
   const std::shared_ptr<recipe_calls> calls_;
   const std::string mount_;
   lock_set lost_;                            ///< what was taken away, for those who ask later
   std::deque<lock_set::iterator> in_order_;  ///< of that, the oldest first
   std::uint64_t heard_ = 0;                  ///< the newest of them
+  std::uint64_t forgotten_ = 0;              ///< no loss that is not among them any more is newer
   std::set<waiting*> waiting_;
   bool listens_ = false;
   kj::Promise<void> listening_ = nullptr;

@@ -3,11 +3,13 @@
 
 #include <catch2/catch.hpp>
 
+#include <limits>
 #include <map>
 #include <string>
 #include <utility>
 #include <vector>
 
+#include "budgeted_tree.hpp"
 #include "core/desk.hpp"
 #include "small_tree.hpp"
 
@@ -22,12 +24,22 @@ struct desk_driver {
       paused.push_back(one.path);
     for (auto& one : effects.answers)
       answers.emplace(one.call, std::move(one.result));
-    for (auto& one : effects.decisions) {
-      auto outcome = tree.run([&](auto& t) { return decide(t, rules, one.ask); });
+    for (const auto& one : effects.decisions)
+      carry_out(one);
+    return !effects.answers.empty() || !effects.decisions.empty();
+  }
+  void carry_out(const desk::decision& one) {
+    try {
+      auto outcome = tree.run([&](auto& whole) {
+        budgeted_tree t{whole, accesses};
+        return decide(t, rules, one.ask);
+      });
       tell();
       desk.decided(one.ticket, std::move(outcome), {tree.now_is().last_zxid});
+    } catch (const troupe::decision_over_budget& error) {
+      ++failures;
+      desk.failed(one.ticket, {refusal_kind::failed, error.what()});
     }
-    return !effects.answers.empty() || !effects.decisions.empty();
   }
   /// Until nothing is left to do.
   void pump() {
@@ -79,6 +91,8 @@ struct desk_driver {
   call_number calls = 0;
   std::uint64_t requests = 0;
   std::vector<std::string> paused;  ///< what is to be looked at again later
+  std::size_t accesses = std::numeric_limits<std::size_t>::max();  ///< that a decision may have
+  int failures = 0;                                                ///< decisions that needed more
 };
 
 }  // namespace locks::test

@@ -1,0 +1,47 @@
+#include "core/folders.hpp"
+
+#include <algorithm>
+
+#include <troupe/base/znode_path.hpp>
+
+#include "core/access.hpp"
+
+namespace locks {
+
+bool is_in_use(troupe::tree_view& tree, const mount_rules& rules, std::string_view path) {
+  if (!is_below(rules, path)) return false;  // the mount is no lock
+  const auto node = tree.node(path);
+  if (!node || node->stat.num_children > most_children_looked_at) return false;
+  const auto names = tree.children(path);
+  if (std::any_of(names.begin(), names.end(),
+                  [&](const std::string& one) { return parse_claim(rules.how, one).has_value(); }))
+    return true;
+  // A lock may have the name of a permit, too.
+  const auto permit = std::find_if(names.begin(), names.end(), [&](const std::string& one) {
+    return parse_lease(rules.how, one).has_value();
+  });
+  return permit != names.end() &&
+         tree.node(below(path, *permit))->kind == troupe::node_kind::ephemeral;
+}
+
+std::optional<refusal> site_check::cannot_use(std::string_view path) {
+  auto there = path;
+  while (there != "/" && !tree_.node(there)) {
+    if (parse_claim(rules_.how, troupe::base_name(there)))
+      return refusal{refusal_kind::bad_path,
+                     std::string{there} + " has the name of a claim: use another path"};
+    there = troupe::parent_path(there);
+    if (passed_.contains(there)) return std::nullopt;
+  }
+  demand(tree_, there, troupe::permission_create, rights_);
+  if (there == path) return std::nullopt;
+  if (is_in_use(tree_, rules_, there))
+    return refusal{refusal_kind::bad_path, std::string{path} + " would stand below " +
+                                               std::string{there} +
+                                               ", which is in use as a lock or semaphore: use "
+                                               "another path"};
+  passed_.emplace(there);
+  return std::nullopt;
+}
+
+}  // namespace locks
