@@ -13,10 +13,12 @@ struct held_outcome {
   bool lost = false;  ///< `lost` became readable, and the command was ended for that
 };
 
-/// Runs `words` with the caller's environment and `added` variables. When the descriptor `lost`
-/// becomes readable, the command is asked to end (SIGTERM), and killed after `grace_ms`. SIGINT and
-/// SIGTERM to this process are handed on to the command, which decides.
-/// @throws std::system_error if there is no such command, or it cannot be started.
+/// Runs `words` with the caller's environment and `added` variables. SIGHUP, SIGINT, SIGQUIT and
+/// SIGTERM to this process are handed on to the command, which decides. When the descriptor `lost`
+/// becomes readable, or the command ends after a signal, it and all its descendants are asked to
+/// end (SIGTERM) and killed after `grace_ms`; then this returns only when they are gone. A command
+/// that cannot be run is said on the standard error, and has the code 127 or 126.
+/// @throws std::system_error if no process can be made.
 held_outcome run_held(const std::vector<std::string>& words,
                       const std::vector<std::pair<std::string, std::string>>& added, int lost,
                       int grace_ms);

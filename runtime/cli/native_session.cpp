@@ -15,6 +15,7 @@
 #include <troupe/client/blocking_session.hpp>
 
 #include "runtime/cli/codec/native_tasks.hpp"
+#include "runtime/cli/ending_signals.hpp"
 #include "runtime/cli/native_feed.hpp"
 
 namespace troupe::cli {
@@ -143,7 +144,9 @@ public:
   }
 
   read_result read(read_op op) override {
-    auto got = client_.run(std::move(op));
+    auto got = client_.run(op);
+    const auto* const listing = std::get_if<get_children_op>(&op);
+    if (listing && got.why.what == client::fault::too_large) got = children_by_pages(listing->path);
     note(got.why);
     if (!got.ok()) got.read.error = error_of(got.why);
     return std::move(got.read);
@@ -177,8 +180,24 @@ public:
   task_door* tasks() override { return &tasks_; }
 
 private:
+  /// As the answer to a `get_children_op`, but not of one moment.
+  client::answer children_by_pages(const std::string& path) {
+    client::answer all;
+    for (client::list_op next{path};;) {
+      auto got = client_.run(next);
+      if (!got.ok()) return got;
+      all.read.stat = got.page.parent;
+      for (const auto& one : got.page.entries)
+        all.read.names.push_back(one.name);
+      if (!got.page.more || got.page.entries.empty()) return all;
+      next.after = got.page.entries.back().name;
+    }
+  }
+
   outcome acquire(const std::string& mount, const client::wanted_lock& wanted,
                   const client::lock_terms& terms) override {
+    // Or its place in the queue would stay for the session's timeout.
+    const before_ending leave{[this] { client_.close(); }};
     auto got = client_.call([&](client::session& one) {
       auto at = kj::heap<client::locks>(one, mount);
       auto asked = at->acquire({wanted}, terms);

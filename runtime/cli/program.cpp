@@ -1,3 +1,4 @@
+#include <algorithm>
 #include <exception>
 #include <ostream>
 
@@ -118,9 +119,7 @@ int explain(const CLI::App& app, const std::string& word, std::ostream& err) {
   return exit_usage;
 }
 
-}  // namespace
-
-int main_program(int argc, const char* const* argv, const surroundings& around) {
+int parse_and_do(int argc, const char* const* argv, const surroundings& around) {
   CLI::App app("Troupe: a coordination service composed from actors", "troupe");
   app.require_subcommand(1);
   app.set_version_flag("--version", "troupe " + std::string{troupe::version},
@@ -162,7 +161,7 @@ int main_program(int argc, const char* const* argv, const surroundings& around) 
     refuse_tree_options(app, *command);
 
   try {
-    app.parse(argc, argv);
+    parse_words(app, {argv + std::min(argc, 1), argv + argc});
   } catch (const CLI::ParseError& problem) {
     const auto unknown = app.remaining();
     if (problem.get_exit_code() != 0 && app.get_subcommands().empty() && !unknown.empty()) {
@@ -176,6 +175,15 @@ int main_program(int argc, const char* const* argv, const surroundings& around) 
     return exit_failure;
   }
   return code;
+}
+
+}  // namespace
+
+int main_program(int argc, const char* const* argv, const surroundings& around) {
+  const int code = parse_and_do(argc, argv, around);
+  if (around.out.flush()) return code;
+  around.err << "troupe: the output could not be written\n";
+  return code == exit_ok ? exit_failure : code;
 }
 
 }  // namespace troupe::cli

@@ -16,6 +16,7 @@ namespace troupe::client {
 class blocking_session::own_thread {
 public:
   own_thread(settings how, listener told) {
+    const embed::keep_sigpipe as_it_is;  // until the thread has made its loop
     std::promise<const kj::Executor*> begun;
     auto executor = begun.get_future();
     thread_ = std::thread{[this, &begun, how = std::move(how), told = std::move(told)]() mutable {

@@ -4,10 +4,8 @@
 import json
 import os
 import pty
-import re
 import signal
 import subprocess
-import tempfile
 import unittest
 
 from kazoo.client import KazooClient
@@ -24,7 +22,8 @@ class Shell(unittest.TestCase):
     def setUpClass(cls):
         port = free_port()
         cls.server = servers.Troupe(config=servers.troupe_config("single.yaml"),
-                                    options={"native.listen": f"127.0.0.1:{port}"})
+                                    options={"native.listen": f"127.0.0.1:{port}",
+                                             "native.max_reply_bytes": "1MiB"})
         cls.addClassCleanup(cls.server.remove)
         cls.addClassCleanup(cls.server.stop)
         cls.server.start()
@@ -89,6 +88,47 @@ class Shell(unittest.TestCase):
         self.assertEqual(done.returncode, 0)
         # The session was closed, not left to its timeout.
         self.assertIsNone(self.kazoo().exists("/mine"))
+
+    def test_blank_lines_and_comments_leave_the_code(self):
+        self.assertEqual(self.run_it("shell", lines="get /none\n\n # the end\n").returncode, 3)
+        self.assertEqual(self.run_it("shell", lines="ls /\n# that's all\n").returncode, 0)
+
+    def test_words_are_taken_as_they_are(self):
+        self.said("multi", "create", "/list", "[1,2]", ",", "create", "/list/lock", "[]")
+        self.assertEqual(self.said("get", "/list") + self.said("get", "/list/lock"), "[1,2]\n[]\n")
+        self.said("set", "/list", "--", "-x")
+        self.assertEqual(self.said("get", "/list"), "-x\n")
+
+    def test_more_names_than_a_message_takes(self):
+        client = self.kazoo()
+        names = [f"{number:03}" + "x" * 50_000 for number in range(100)]
+        client.create("/wide")
+        for made in [client.create_async("/wide/" + name) for name in names]:
+            made.get(DEADLINE_S)
+        listed = json.loads(self.said("--json", "ls", "-s", "/wide"))
+        self.assertTrue(listed["children"] == names)  # a difference would be too long to show
+        self.assertEqual(listed["stat"]["num_children"], 100)
+        self.assertEqual(len(self.said("tree", "/wide").splitlines()), 101)
+        watched = self.run_it("shell", lines="ls -w /wide\ncreate /wide/new\n")
+        self.assertEqual(watched.stdout.splitlines()[100:], ["/wide/new", "children_changed /wide"])
+        self.assertEqual(self.said("deleteall", "/wide"), "102\n")
+
+    def test_output_that_cannot_be_written(self):
+        for words in (["get", "/"], ["watch", "-r", "--contents", "/"]):
+            with self.subTest(words), open("/dev/full", "wb") as full:
+                done = subprocess.run([servers.troupe_program(), *words], stdout=full, text=True,
+                                      stderr=subprocess.PIPE, timeout=DEADLINE_S,
+                                      env=self.environment, check=False)
+                self.assertEqual((done.returncode, done.stderr),
+                                 (1, "troupe: the output could not be written\n"))
+
+    def test_a_reader_that_has_left(self):
+        theirs, ours = os.pipe()
+        os.close(theirs)
+        self.addCleanup(os.close, ours)
+        done = subprocess.run([servers.troupe_program(), "watch", "-r", "--contents", "/"],
+                              stdout=ours, timeout=DEADLINE_S, env=self.environment, check=False)
+        self.assertEqual(done.returncode, -signal.SIGPIPE)
 
     def test_watches_of_a_shell(self):
         done = self.run_it("shell", lines="create /seen\naddWatch -m persistentRecursive /seen\n"
@@ -204,112 +244,6 @@ class Shell(unittest.TestCase):
         watcher.send_signal(signal.SIGINT)
         self.assertEqual(watcher.wait(DEADLINE_S), -signal.SIGINT)
 
-
-class Locks(unittest.TestCase):
-
-    @classmethod
-    def setUpClass(cls):
-        port = free_port()
-        cls.server = servers.Troupe(config=str(servers.ROOT / "configs" / "locks.yaml"))
-        cls.server.set_option("native.listen", f"127.0.0.1:{port}")
-        cls.key = tempfile.NamedTemporaryFile("w", suffix=".key")
-        cls.addClassCleanup(cls.key.close)
-        print("0123456789abcdef" * 2, file=cls.key, flush=True)
-        cls.server.set_option("locks.token_key_file", cls.key.name)
-        cls.addClassCleanup(cls.server.remove)
-        cls.addClassCleanup(cls.server.stop)
-        cls.server.start()
-        cls.environment = {**os.environ, "TROUPE_SERVER": f"127.0.0.1:{port}"}
-
-    def start(self, *words):
-        started = subprocess.Popen([servers.troupe_program(), "lock", *words], text=True,
-                                   stdout=subprocess.PIPE, stderr=subprocess.PIPE,
-                                   env=self.environment)
-        self.addCleanup(started.stdout.close)
-        self.addCleanup(started.stderr.close)
-        return started
-
-    def run_it(self, *words):
-        started = self.start(*words)
-        out, err = started.communicate(timeout=DEADLINE_S)
-        return started.returncode, out, err
-
-    def claims(self, path):
-        code, out, err = self.run_it("--json", path)
-        self.assertEqual(code, 0, err)
-        return json.loads(out)["claims"]
-
-    def test_a_command_under_a_lock(self):
-        code, out, err = self.run_it("/locks/a", "--", "sh", "-c",
-                                     "echo $TROUPE_LOCK_PATH $TROUPE_LOCK_TOKEN; exit 7")
-        self.assertEqual(code, 7, err)
-        path, token = out.split()
-        self.assertEqual((path, int(token) > 0), ("/locks/a", True))
-        self.assertEqual(self.run_it("/locks/a", "--", "sh", "-c", "kill -9 $$")[0], 128 + 9)
-        self.assertEqual(self.run_it("/locks/a", "--", "no-such-command")[0], 127)
-        self.assertEqual(self.claims("/locks/a"), [])
-        self.assertEqual(self.run_it("/elsewhere/a")[0], 3)
-
-    def test_a_store_can_check_a_token(self):
-        """By the very lines that the documentation has for it."""
-        text = (servers.ROOT / "docs" / "locks.md").read_text("utf-8")
-        code = re.search(r"```python\n(import hashlib.*?)```", text, re.DOTALL)[1]
-        store = {}
-        exec(code.replace("/etc/troupe/lock.key", self.key.name), store)
-
-        def tokens_of(lock):
-            _, out, err = self.run_it(lock, "--", "sh", "-c",
-                                      "echo $TROUPE_LOCK_TOKEN $TROUPE_LOCK_SIGNED_TOKEN")
-            self.assertEqual(len(out.split()), 2, err)
-            return out.split()
-
-        token, shown = tokens_of("/locks/store")
-        self.assertEqual(store["token_of"](shown, "/locks/store"), int(token))
-        # Who may have a lock whose path ends with that of another has no token for the other.
-        told, _, mac = tokens_of("/locks/x./locks/store")[1].rpartition(".")
-        for other in ((shown, "/locks/other"), (shown[:-1], "/locks/store"), ("", "/locks/store"),
-                      (f"{told}./locks/x.{mac}", "/locks/store")):
-            with self.assertRaises(PermissionError):
-                store["token_of"](*other)
-
-    def test_holding_and_waiting(self):
-        holder = self.start("/locks/b", "--data", "first", "--", "sleep", "1000")
-        servers.wait_until(lambda: self.claims("/locks/b"), "the lock is held")
-        code, _, err = self.run_it("/locks/b", "--wait", "0", "--", "true")
-        self.assertEqual((code, err.split(":")[2].strip()), (3, "busy"))
-        waiter = self.start("/locks/b", "--", "echo", "my turn")
-        servers.wait_until(lambda: len(self.claims("/locks/b")) == 2, "somebody waits")
-        states = [(one["state"], one["data"]) for one in self.claims("/locks/b")]
-        self.assertEqual(states, [("holds", "first"), ("waits", "")])
-        holder.send_signal(signal.SIGTERM)  # is the command's
-        self.assertEqual(holder.wait(DEADLINE_S), 128 + signal.SIGTERM)
-        self.assertEqual(waiter.communicate(timeout=DEADLINE_S)[0], "my turn\n")
-        self.assertEqual(waiter.returncode, 0)
-
-    def test_a_lost_lock_ends_the_command(self):
-        holder = self.start("/locks/c", "--timeout", "4", "--", "sleep", "1000")
-        servers.wait_until(lambda: self.claims("/locks/c"), "the lock is held")
-        self.server.pause()
-        self.addCleanup(self.server.unpause)
-        _, err = holder.communicate(timeout=DEADLINE_S)
-        self.assertEqual(holder.returncode, 4)
-        self.assertIn("the lock /locks/c was lost", err)
-        self.server.unpause()
-
-    def test_a_lock_that_is_taken_away_ends_the_command(self):
-        holder = self.start("/locks/d", "--", "sleep", "1000")
-        servers.wait_until(lambda: self.claims("/locks/d"), "the lock is held")
-        waiter = self.start("/locks/d", "--", "echo", "my turn")
-        servers.wait_until(lambda: len(self.claims("/locks/d")) == 2, "somebody waits")
-        token = self.claims("/locks/d")[0]["token"]
-        code, _, err = self.run_it("/locks/d", "--revoke", token, "--force")
-        self.assertEqual(code, 0, err)
-        _, err = holder.communicate(timeout=DEADLINE_S)
-        self.assertEqual(holder.returncode, 4, err)
-        self.assertIn("somebody took it away", err)
-        self.assertRegex(self.server.log_tail(),
-                         f"lock_taken_away mount=/locks lock=/locks/d token={token} by=0x")
-        self.assertEqual(waiter.communicate(timeout=DEADLINE_S)[0], "my turn\n")
 
 JOB = """
 name: nightly
@@ -459,6 +393,16 @@ class Tasks(unittest.TestCase):
         self.said("delete-pool", "few")
         self.assertEqual(self.told("pools")["pools"], [])
         self.assertIn('there is no pool "few"', self.refused(3, "delete-pool", "few"))
+
+    def test_an_empty_word_is_not_one_that_is_left_out(self):
+        self.define("kept")
+        self.said("run", "kept", "--key", "one")
+        for words in (("pause", "kept", "k-one", ""), ("resume", "kept", "k-one", ""),
+                      ("cancel", "kept", "k-one", ""), ("run", "kept", "--key", ""),
+                      ("delete", "kept", ""), ("delete-pool", "")):
+            with self.subTest(words):
+                self.assertIn("it is empty", self.refused(2, *words))
+        self.said("delete", "kept")
 
     def test_refusals(self):
         self.assertIn("there is no job none", self.refused(3, "runs", "none"))

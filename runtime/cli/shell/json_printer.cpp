@@ -141,4 +141,6 @@ void json_printer::lines(const std::string& name, const std::vector<std::string>
 
 void json_printer::done() { say(out_, json::object()); }
 
+bool json_printer::failed() const { return out_.fail(); }
+
 }  // namespace troupe::cli

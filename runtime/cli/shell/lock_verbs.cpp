@@ -1,3 +1,4 @@
+#include <algorithm>
 #include <map>
 #include <memory>
 #include <ostream>
@@ -98,7 +99,7 @@ int hold(const lock_wish& wish, lock_door& door, workplace& at) {
                     got.got->lost(), grace_ms);
   } catch (const std::system_error& problem) {
     at.err << "troupe: the command could not be run: " << problem.what() << '\n';
-    return problem.code() == std::errc::no_such_file_or_directory ? 127 : 126;
+    return 126;
   }
   if (!done.lost) return done.code;
   at.err << "troupe: the lock " << wish.path
@@ -113,7 +114,7 @@ int lock(const lock_wish& wish, lock_door& door, workplace& at) {
 
 int observe(const lock_wish& wish, lock_door& door, workplace& at) {
   client::leadership known;
-  for (std::size_t i = 0; wish.count == 0 || i < wish.count; ++i) {
+  for (std::size_t i = 0; (wish.count == 0 || i < wish.count) && !at.show.failed(); ++i) {
     auto now = door.observe(mount_of(wish), wish.path, known);
     if (!now.why.ok()) return refused(at, wish.path, now.why);
     at.show.leader(now.token == known.token ? "proclaimed" : "elected", wish.path, now);
@@ -147,7 +148,8 @@ void add_lock(CLI::App& app, const take_job& take) {
   command
       .add_option("COMMAND", wish->command,
                   "Behind `--`; gets TROUPE_LOCK_TOKEN and TROUPE_LOCK_PATH")
-      ->take_all();
+      ->take_all()
+      ->allow_extra_args(false);  // see `take_held_command`
   add_mount(command, *wish);
   command.add_option("--kind", wish->kind, "exclusive, write, read or leader")
       ->check(CLI::IsMember({"exclusive", "write", "read", "leader"}));
@@ -175,7 +177,27 @@ void add_observe(CLI::App& app, const take_job& take) {
   command.callback([take, wish] { take(at_door(wish, observe)); });
 }
 
+/// The first word that is neither an option of `app` nor the value of one.
+std::string verb_in(const CLI::App& app, const std::vector<std::string>& words) {
+  for (std::size_t i = 0; i < words.size(); ++i) {
+    if (!words[i].starts_with('-')) return words[i];
+    const auto* const option = app.get_option_no_throw(words[i]);
+    if (option != nullptr && option->get_items_expected_min() > 0) ++i;
+  }
+  return {};
+}
+
 }  // namespace
+
+void take_held_command(CLI::App& app, std::vector<std::string>& words) {
+  const auto mark = std::find(words.begin(), words.end(), "--");
+  if (mark == words.end() || verb_in(app, words) != "lock") return;
+  if (mark + 1 == words.end())
+    throw CLI::ValidationError("troupe: lock", "a COMMAND is missing behind `--`");
+  app.get_subcommand("lock")->get_option("COMMAND")->add_result(
+      std::vector<std::string>(mark + 1, words.end()));
+  words.erase(mark, words.end());
+}
 
 void add_lock_verbs(CLI::App& app, const take_job& take) {
   add_lock(app, take);

@@ -41,6 +41,8 @@ public:
                      const std::vector<std::vector<std::string>>& all) = 0;
   /// An operation was done, and there is nothing else to say.
   virtual void done() = 0;
+  /// Something could not be written, so it is no use to go on.
+  [[nodiscard]] virtual bool failed() const = 0;
 };
 
 /// Text for people.
@@ -65,6 +67,7 @@ public:
   void lines(const std::string& name, const std::vector<std::string>& columns,
              const std::vector<std::vector<std::string>>& all) override;
   void done() override {}
+  [[nodiscard]] bool failed() const override;
 
 private:
   void table(const std::vector<std::pair<std::string, std::string>>& rows);
@@ -94,6 +97,7 @@ public:
   void lines(const std::string& name, const std::vector<std::string>& columns,
              const std::vector<std::vector<std::string>>& all) override;
   void done() override;
+  [[nodiscard]] bool failed() const override;
 
 private:
   std::ostream& out_;

@@ -21,6 +21,12 @@ bool is_quit(const std::string& word) {
   return std::find(std::begin(quit_names), std::end(quit_names), word) != std::end(quit_names);
 }
 
+/// It is blank or a comment, in which quotes mean nothing.
+bool has_no_command(const std::string& line) {
+  const auto first = line.find_first_not_of(" \t\n\r");
+  return first == std::string::npos || line[first] == '#';
+}
+
 /// Adds the names of commands below `of` that begin so.
 void add_names(const CLI::App& of, const std::string& beginning, std::vector<std::string>& to) {
   for (const auto* command : of.get_subcommands([](const CLI::App*) { return true; }))
@@ -46,12 +52,12 @@ shell::shell(begin_session begin, printer& show, std::ostream& out, std::ostream
 
 int shell::run(const ask_line& ask) {
   line_outcome last;
-  while (!last.quit) {
+  while (!last.quit && !show_.failed()) {
     const auto line = ask();
     if (!line) break;
     const auto before = last.code;
     last = run_line(*line);
-    if (last.quit) last.code = before;
+    if (last.quit || has_no_command(*line)) last.code = before;
     say_changes();
     out_.flush();
   }
@@ -59,6 +65,7 @@ int shell::run(const ask_line& ask) {
 }
 
 line_outcome shell::run_line(const std::string& line) {
+  if (has_no_command(line)) return {};
   std::vector<std::string> words;
   try {
     words = words_of(line);
@@ -66,16 +73,16 @@ line_outcome shell::run_line(const std::string& line) {
     err_ << "troupe: " << problem.what() << '\n';
     return {exit_usage};
   }
-  if (words.empty() || words.front().starts_with('#')) return {};
   if (is_quit(words.front())) return {exit_ok, true};
   remember(line, words.front());
   if (words.front() == "help") words = {"--help"};
   step chosen;
   const auto app = parser(chosen);
   try {
-    app->parse(std::vector<std::string>{words.rbegin(), words.rend()});  // from the end
+    parse_words(*app, words);
   } catch (const CLI::ParseError& problem) {
-    const bool unknown = problem.get_exit_code() != 0 && app->get_subcommands().empty();
+    const bool unknown = problem.get_exit_code() != 0 && app->get_subcommands().empty() &&
+                         words.front() != "lock";  // may be refused before it is parsed
     if (unknown) {
       err_ << "troupe: there is no command " << words.front() << "; `help` lists them\n";
       return {exit_usage};

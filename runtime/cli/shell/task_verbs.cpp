@@ -137,6 +137,10 @@ int with_door(task_job how, const task_wish& wish, workplace& at) {
   }
 }
 
+/// An empty word, as of a variable that is not set, must not count as left out: that means more,
+/// such as the whole job in place of one run.
+std::string not_empty_word(const std::string& word) { return word.empty() ? "it is empty" : ""; }
+
 /// Declares commands below `tasks`.
 class declarer {
 public:
@@ -156,7 +160,9 @@ public:
     const std::pair<const char*, std::string*> words[] = {
         {"JOB", &wish_->on.job}, {"RUN", &wish_->on.run}, {"TASK", &wish_->on.task}};
     for (int i = 0; i < most; ++i)
-      command.add_option(words[i].first, *words[i].second)->required(i < needed);
+      command.add_option(words[i].first, *words[i].second)
+          ->required(i < needed)
+          ->check(not_empty_word);
     return command;
   }
   task_wish& wish() { return *wish_; }
@@ -195,8 +201,9 @@ void add_beginnings(declarer& to) {
       .add_option("FILE", to.wish().file, "Fields as in schemas/scheduler.capnp, struct Job")
       ->required();
   auto& run_command = to.about(to.add("run", "Begin a run of a job now", run), 1, 1);
-  run_command.add_option("--key", to.wish().key,
-                         "The same key never makes two runs (default: a new one)");
+  run_command
+      .add_option("--key", to.wish().key, "The same key never makes two runs (default: a new one)")
+      ->check(not_empty_word);
   run_command.add_option("--parameters", to.wish().parameters, "Text for its workers");
   auto& range =
       to.about(to.add("backfill", "Runs for all instants of a past range", backfill), 1, 1);
@@ -222,11 +229,12 @@ void add_controls(declarer& to) {
       ->required();
   to.about(to.add("delete", "Delete a job with all its runs, or one run", remove), 1, 2);
   auto& pool = to.add("pool", "Say how many tasks of a pool may be with workers", set_pool);
-  pool.add_option("POOL", to.wish().pool, "Left out: of all tasks");
+  pool.add_option("POOL", to.wish().pool, "Left out: of all tasks")->check(not_empty_word);
   pool.add_option("--limit", to.wish().limit, "So many")->required();
   pool.add_flag("--pause", to.wish().paused, "For now none");
   to.add("delete-pool", "Limit a pool no longer that no tasks need", delete_pool)
-      .add_option("POOL", to.wish().pool, "Left out: of all tasks");
+      .add_option("POOL", to.wish().pool, "Left out: of all tasks")
+      ->check(not_empty_word);
 }
 
 }  // namespace

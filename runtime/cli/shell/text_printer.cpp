@@ -1,6 +1,7 @@
 #include <algorithm>
 #include <ctime>
 #include <ostream>
+#include <string_view>
 
 #include "runtime/cli/shell/acl_words.hpp"
 #include "runtime/cli/shell/printer.hpp"
@@ -32,6 +33,28 @@ rows rows_of(const stat& s) {
            {"children", std::to_string(s.num_children)}};
   if (s.ephemeral_owner) all.emplace_back("ephemeral of", to_string(s.ephemeral_owner));
   return all;
+}
+
+/// How many bytes the control character has with which `text` begins, in UTF-8; 0 if it is none.
+std::size_t control_bytes(std::string_view text) {
+  const auto byte = [&](std::size_t i) { return static_cast<unsigned char>(text[i]); };
+  if (byte(0) < 0x20 || byte(0) == 0x7f) return 1;
+  return text.size() > 1 && byte(0) == 0xc2 && byte(1) >= 0x80 && byte(1) < 0xa0 ? 2 : 0;
+}
+
+/// Control characters as \xNN, so that what others wrote neither forges lines nor steers a
+/// terminal.
+std::string harmless(std::string_view text) {
+  constexpr std::string_view digits = "0123456789abcdef";
+  std::string shown;
+  while (!text.empty()) {
+    const auto length = control_bytes(text);
+    if (length == 0) shown += text.front();
+    for (const char byte : text.substr(0, length))
+      shown += {'\\', 'x', digits[(byte >> 4) & 0xf], digits[byte & 0xf]};
+    text.remove_prefix(std::max<std::size_t>(length, 1));
+  }
+  return shown;
 }
 
 }  // namespace
@@ -104,7 +127,7 @@ void text_printer::change(const change_seen& seen) {
 
 void text_printer::told(const change_told& change) {
   out_ << change.event << ' ' << change.path;
-  if (change.data && change.data->size() > 0) out_ << ' ' << change.data->view();
+  if (change.data && change.data->size() > 0) out_ << ' ' << harmless(change.data->view());
   out_ << std::endl;
 }
 
@@ -113,7 +136,7 @@ void text_printer::leader(const std::string& event, const std::string& path,
   if (term.overrun) out_ << "overrun " << path << '\n';
   out_ << event << ' ' << path << ' ' << term.token.value;
   if (term.session) out_ << ' ' << to_string(term.session);
-  if (!term.data.empty()) out_ << ' ' << term.data;
+  if (!term.data.empty()) out_ << ' ' << harmless(term.data);
   out_ << std::endl;
 }
 
@@ -124,12 +147,13 @@ void text_printer::lines(const std::string&, const std::vector<std::string>& col
   std::vector<std::size_t> widths(columns.size());
   const auto measure = [&](const std::vector<std::string>& line) {
     for (std::size_t i = 0; i < line.size(); ++i)
-      widths[i] = std::max(widths[i], line[i].size());
+      widths[i] = std::max(widths[i], harmless(line[i]).size());
   };
   const auto show = [&](const std::vector<std::string>& line) {
-    for (std::size_t i = 0; i < line.size(); ++i)
-      out_ << line[i]
-           << (i + 1 < line.size() ? std::string(widths[i] - line[i].size() + 2, ' ') : "\n");
+    for (std::size_t i = 0; i < line.size(); ++i) {
+      const auto cell = harmless(line[i]);
+      out_ << cell << (i + 1 < line.size() ? std::string(widths[i] - cell.size() + 2, ' ') : "\n");
+    }
   };
   measure(columns);
   for (const auto& line : all)
@@ -138,5 +162,7 @@ void text_printer::lines(const std::string&, const std::vector<std::string>& col
   for (const auto& line : all)
     show(line);
 }
+
+bool text_printer::failed() const { return out_.fail(); }
 
 }  // namespace troupe::cli

@@ -97,6 +97,12 @@ int walk(workplace& at, const std::string& path,
   return exit_ok;
 }
 
+void parse_words(CLI::App& app, std::vector<std::string> words) {
+  take_held_command(app, words);
+  std::reverse(words.begin(), words.end());  // the parser takes them from the end
+  app.parse(std::move(words));
+}
+
 void add_verbs(CLI::App& app, const take_job& take) {
   add_reading_verbs(app, take);
   add_watch_verbs(app, take);

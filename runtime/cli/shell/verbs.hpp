@@ -4,6 +4,7 @@
 #include <functional>
 #include <iosfwd>
 #include <string>
+#include <vector>
 
 #include <CLI/App.hpp>
 
@@ -27,7 +28,11 @@ using take_job = std::function<void(job)>;
 /// Declares the commands; parsing one of them gives its job. zkCli's names are aliases.
 void add_verbs(CLI::App& app, const take_job& take);
 
-// Its parts.
+/// Parses `words` with an `app` that has these commands.
+/// @throws CLI::ParseError
+void parse_words(CLI::App& app, std::vector<std::string> words);
+
+// Their parts.
 void add_reading_verbs(CLI::App& app, const take_job& take);
 void add_watch_verbs(CLI::App& app, const take_job& take);
 void add_writing_verbs(CLI::App& app, const take_job& take);
@@ -37,6 +42,9 @@ void add_quota_verbs(CLI::App& app, const take_job& take);
 void add_session_verbs(CLI::App& app, const take_job& take);
 void add_lock_verbs(CLI::App& app, const take_job& take);
 void add_task_verbs(CLI::App& app, const take_job& take);
+/// If the words are those of `lock`, moves what is behind `--` to its COMMAND. The parser would
+/// take a word in brackets for a list, and cut it up.
+void take_held_command(CLI::App& app, std::vector<std::string>& words);
 
 /// Says why the server refused, and returns the exit code for that.
 /// @param meant what the error means here, if that is not what it usually does

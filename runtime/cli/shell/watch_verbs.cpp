@@ -33,7 +33,7 @@ int follow(const watching& wish, workplace& at) {
   const auto feed = at.with.follow(ask);
   if (!feed) throw not_connected("watching a subtree needs the native protocol");
   try {
-    for (std::size_t i = 0; wish.count == 0 || i < wish.count;) {
+    for (std::size_t i = 0; (wish.count == 0 || i < wish.count) && !at.show.failed();) {
       const auto one = feed->next();
       at.show.told(one);
       if (one.event != "contents") ++i;
@@ -47,7 +47,7 @@ int follow(const watching& wish, workplace& at) {
 
 /// Says changes as they come, until there were `count` of `path`; for ever, if that is zero.
 void say_changes(const std::string& path, std::size_t count, workplace& at) {
-  for (std::size_t i = 0; count == 0 || i < count;) {
+  for (std::size_t i = 0; (count == 0 || i < count) && !at.show.failed();) {
     const auto seen = at.with.next_change(std::nullopt);
     if (!seen) break;
     at.show.change(*seen);

@@ -1,3 +1,4 @@
+#include <algorithm>
 #include <memory>
 #include <ostream>
 #include <utility>
@@ -42,6 +43,26 @@ int carry_out(workplace& at, const multi_item& item, bool stat) {
   return exit_ok;
 }
 
+/// Of the paths in one multi: far below what servers take in a message, unless they are told less.
+constexpr std::size_t most_batch_bytes = std::size_t{256} * 1024;
+
+/// Deletes the last of the `paths`, and those before it that fit into the same multi.
+multi_op last_deletions(const std::vector<std::string>& paths, std::size_t at_once) {
+  multi_op batch;
+  std::size_t bytes = 0;
+  for (auto one = paths.rbegin(); one != paths.rend() && batch.items.size() < at_once; ++one) {
+    bytes += one->size();
+    if (bytes > most_batch_bytes && !batch.items.empty()) break;
+    batch.items.emplace_back(delete_op{*one, any_version});
+  }
+  return batch;
+}
+
+/// The other operations of a multi that failed say only that they were not done.
+bool is_the_failure(const write_result& result) {
+  return result.error != error_code::ok && result.error != error_code::runtime_inconsistency;
+}
+
 /// Children before their parents, many in one multi.
 int delete_all(const std::string& path, std::size_t at_once, workplace& at) {
   std::vector<std::string> paths;
@@ -50,17 +71,19 @@ int delete_all(const std::string& path, std::size_t at_once, workplace& at) {
     return exit_ok;
   });
   if (walked != exit_ok) return walked;
-  const auto count = static_cast<std::int64_t>(paths.size());
+  std::int64_t count = 0;
   while (!paths.empty()) {
-    multi_op batch;
-    for (; !paths.empty() && batch.items.size() < at_once; paths.pop_back())
-      batch.items.emplace_back(delete_op{paths.back(), any_version});
-    const auto items = batch.items;
-    const auto results = at.with.write(std::move(batch));
-    for (std::size_t i = 0; i < results.size(); ++i)
-      if (results[i].error != error_code::ok &&
-          results[i].error != error_code::runtime_inconsistency)
-        return refused(at, path_of(items[i]), results[i].error);
+    const auto batch = last_deletions(paths, at_once);
+    const auto results = at.with.write(batch);
+    const auto failed = std::find_if(results.begin(), results.end(), is_the_failure);
+    if (failed == results.end()) {
+      count += std::ssize(batch.items);
+      paths.resize(paths.size() - batch.items.size());
+      continue;
+    }
+    const auto culprit = paths.end() - 1 - (failed - results.begin());
+    if (failed->error != error_code::no_node) return refused(at, *culprit, failed->error);
+    paths.erase(culprit);  // somebody else has deleted it meanwhile
   }
   at.show.number("deleted", count);
   return exit_ok;

@@ -20,6 +20,7 @@ class small_tree final : public session {
 public:
   std::vector<write_result> write(write_op op) override {
     written.push_back(op);
+    nodes.erase(vanishes);
     if (const auto* multi = std::get_if<multi_op>(&op)) {
       const auto before = nodes;
       std::vector<write_result> results;
@@ -64,7 +65,8 @@ public:
   std::vector<write_op> written;
   std::vector<identity> who;
   std::deque<change_seen> changes;
-  std::string reason;  ///< said of every refusal
+  std::string reason;    ///< said of every refusal
+  std::string vanishes;  ///< somebody else deletes this node before a write
 
 private:
   std::vector<write_result> run_script(const script_op& script) {
@@ -243,6 +245,15 @@ TEST_CASE("shell: nodes are created, shown, changed and deleted", "[cli][shell]"
   CHECK(run.said("tree /") == "0 /\n  a\n    n-\n");
   CHECK(run.said("ls -R /a") == "0 /a\n/a/n-\n");
   CHECK(run.said("deleteall /a") == "0 2\n");
+  CHECK(run.tree.nodes.size() == 1);
+}
+
+TEST_CASE("shell: deleteall goes on when somebody else deletes a node", "[cli][shell]") {
+  terminal run;
+  for (const auto* const path : {"/a", "/a/1", "/a/2", "/a/3"})
+    run.tree.nodes[path] = {};
+  run.tree.vanishes = "/a/2";
+  CHECK(run.said("deleteall /a") == "0 3\n");
   CHECK(run.tree.nodes.size() == 1);
 }
 

@@ -1,69 +1,9 @@
 #include <catch2/catch.hpp>
 
-#include "actors/gateway/zookeeper/switchboard.hpp"
-#include "test/unit/zookeeper/client_script.hpp"
+#include "test/unit/zookeeper/switchboard_fixture.hpp"
 
-namespace troupe::zk {
+namespace troupe::zk::test::board {
 namespace {
-
-using namespace test;
-using phase = connection::phase;
-namespace tree = role::tree;
-
-constexpr std::uint32_t lane = 3;
-
-gateway_settings settings() {
-  gateway_settings made;
-  made.lane = lane;
-  made.four_letter_words = {"*"};
-  made.version = "3.9.4-troupe-0.1.0, built on 01/01/2026 00:00 GMT";
-  made.configuration = [] {
-    return named_values{{"clientPort", "2181"}, {"dataDirSize", "0"}, {"tickTime", "0"}};
-  };
-  made.environment = [] { return named_values{{"host.name", "here"}}; };
-  made.open_and_most_files = [] { return std::pair<std::uint64_t, std::uint64_t>{10, 1000}; };
-  return made;
-}
-
-struct fixture {
-  explicit fixture(gateway_settings with = settings())
-      : board(std::move(with), 1000, monotonic_time{std::chrono::seconds{5}}, wall_time{5000}) {
-    board.at(monotonic_time{std::chrono::seconds{5}}, wall_time{5000});
-  }
-  void serve(std::uint64_t applied = 0x100000001) {
-    board.on(
-        {true, role::broadcast::server_mode::standalone, true, zxid{applied}, server_id{1}, 4});
-  }
-  void is_alone(std::uint64_t token) {
-    role::broadcast::inspection answer;
-    answer.token = token;
-    board.on(answer);
-  }
-  connection& client() { return board.accept("10.0.0.7:99", "10.0.0.7"); }
-  connection& established(std::uint64_t session) {
-    auto& made = client();
-    board.receive(made, connect_bytes());
-    const auto turn = board.take_turn();
-    outcome(tree::session_reply{turn.opens.sessions.at(0).origin.sequence, zxid{0x100000002},
-                                error_code::ok, session_id{session}, milliseconds{4000},
-                                std::string(password_bytes, 's')});
-    made.sent(made.output().size());
-    return made;
-  }
-  void outcome(tree::output_item item, std::uint64_t applied = 0x100000002) {
-    tree::output message;
-    message.applied.value = applied;
-    message.items.push_back(std::move(item));
-    board.on(message);
-  }
-  std::string text(connection& from) {
-    std::string bytes{from.output()};
-    from.sent(bytes.size());
-    return bytes;
-  }
-
-  switchboard board;
-};
 
 TEST_CASE_METHOD(fixture, "a new session is asked for, once this server serves") {
   auto& it = client();
@@ -301,84 +241,6 @@ TEST_CASE_METHOD(fixture,
   }
 }
 
-TEST_CASE("limits of connections are named") {
-  auto with = settings();
-  with.max_connections = 3;
-  with.max_connections_per_address = 2;
-  fixture it{std::move(with)};
-  auto& first = it.client();
-  it.client();
-  CHECK(it.board.refuses("10.0.0.7")->limit == "max_connections_per_address is 2");
-  CHECK_FALSE(it.board.refuses("10.0.0.8").has_value());
-  it.board.accept("10.0.0.8:1", "10.0.0.8");
-  CHECK(it.board.refuses("10.0.0.9")->limit == "max_connections is 3");
-  it.board.remove(first);
-  CHECK_FALSE(it.board.refuses("10.0.0.7").has_value());
-}
-
-TEST_CASE("events count for what all connections hold, also within one batch") {
-  auto with = settings();
-  with.limits.held_bytes = 4 << 20;
-  fixture it{std::move(with)};
-  it.serve();
-  const auto number = it.established(1).number();
-  tree::output many;
-  for (int i = 0; i < 100; ++i)
-    many.items.emplace_back(tree::watch_event{
-        event_kind::node_deleted, "/" + std::string(100'000, 'x'), zxid{0x100000003}, {number}});
-  it.board.on(many);
-  CHECK(it.board.totals().closed_for_memory == 1);
-}
-
-TEST_CASE("when all connections hold too much, the one that holds most is closed") {
-  auto with = settings();
-  with.limits.held_bytes = 1000;
-  fixture it{std::move(with)};
-  it.serve();
-  auto& small = it.established(1);
-  auto& large = it.established(2);
-  auto& last = it.established(3);
-  const auto half_a_packet = [&](connection& of, std::size_t bytes) {
-    it.board.receive(of, std::string("\0\0\x10\0", 4) + std::string(bytes - 4, 'x'));
-    it.board.count_held(of);
-  };
-  half_a_packet(small, 200);
-  half_a_packet(large, 600);
-  CHECK(it.board.totals().held_bytes == 800);
-  half_a_packet(last, 300);
-  CHECK(large.state() == phase::closed);
-  CHECK(large.warns());
-  CHECK(large.why() ==
-        "it holds 600 bytes, more than any other, and all together hold more than max_held_bytes "
-        "(1000)");
-  CHECK(it.board.totals().held_bytes == 500);
-  CHECK(it.board.totals().closed_for_memory == 1);
-  CHECK(it.board.has_marked());
-  it.board.remove(large);
-  it.board.remove(last);
-  CHECK(it.board.totals().held_bytes == 200);
-  CHECK(small.state() == phase::serving);
-}
-
-TEST_CASE("a crowd that holds too much is thinned out once, not one by one") {
-  auto with = settings();
-  with.limits.held_bytes = 16'000;
-  fixture it{std::move(with)};
-  it.serve();
-  std::vector<connection*> crowd;
-  for (std::uint64_t i = 0; i < 40; ++i) {
-    crowd.push_back(&it.established(i + 1));
-    it.board.receive(*crowd.back(), std::string("\0\0\x10\0", 4) + std::string(396 + i % 2, 'x'));
-    it.board.count_held(*crowd.back());
-  }
-  // A sixteenth is free again, and no more than that was taken: from those who held most.
-  CHECK(it.board.totals().held_bytes <= 15'000);
-  CHECK(it.board.totals().held_bytes > 14'500);
-  CHECK(it.board.totals().closed_for_memory == 3);
-  CHECK(crowd[1]->state() == phase::closed);
-  CHECK(crowd[0]->state() == phase::serving);
-}
-
 TEST_CASE_METHOD(fixture, "four-letter words while the server does not serve") {
   const auto answer = [&](std::string_view word) {
     auto& it = client();
@@ -511,4 +373,4 @@ TEST_CASE_METHOD(fixture, "a stop that waited long enough gives up what was not 
 }
 
 }  // namespace
-}  // namespace troupe::zk
+}  // namespace troupe::zk::test::board
