@@ -14,6 +14,7 @@
 
 #include "codec/calls_codec.hpp"
 #include "decisions/calls/asked.hpp"
+#include "decisions/calls/rights.hpp"
 #include "decisions/nodes/ready_index.hpp"
 #include "decisions/work.hpp"
 #include "decisions/workers/batch_turns.hpp"
@@ -55,6 +56,13 @@ private:
 
   using method = void (scheduler_actor::*)(const troupe::sdk::recipe_call&);
 
+  /// A call, who makes it, and what for.
+  struct caller {
+    std::uint64_t call = 0;
+    troupe::identities who;
+    right needs;
+  };
+
   /// The answer to a call, and what was done for it.
   struct call_reply {
     troupe::blob bytes;
@@ -80,7 +88,7 @@ private:
   /// Has `f(book&)` decided and written, and the call answered with what `write` makes of it, or
   /// with what it was answered before.
   template <class F, class Write>
-  void decide(const char* what, std::uint64_t call, const asked_call& asked, F f, Write write);
+  void decide(const char* what, const caller& by, const asked_call& asked, F f, Write write);
   /// Counts what a decision did, and logs what people should hear of.
   void tell(const tally& seen) const;
   /// Logs what is tried again several times a second: once, as long as the reason stays the same.
@@ -158,15 +166,16 @@ private:
 };
 
 template <class F, class Write>
-void scheduler_actor::decide(const char* what, std::uint64_t call, const asked_call& asked, F f,
+void scheduler_actor::decide(const char* what, const caller& by, const asked_call& asked, F f,
                              Write write) {
   transact(
       what,
-      [with_all = common(), f, write, call, asked](troupe::decision_tree& tree) {
+      [with_all = common(), f, write, by, asked](troupe::decision_tree& tree) {
         if (auto before = answered_before(tree, with_all->paths, asked)) {
           return call_reply{std::move(*before), {}};
         }
-        book with{tree, *with_all, call};
+        demand_right(tree, with_all->paths, by.who, by.needs);
+        book with{tree, *with_all, by.call};
         auto reply = write(f(with));
         with.commit();
         remember_answer(tree, with_all->paths, asked, reply);
@@ -175,10 +184,10 @@ void scheduler_actor::decide(const char* what, std::uint64_t call, const asked_c
       [=, this](const troupe::sdk::decided<call_reply>& outcome) {
         if (outcome.value != nullptr) {
           tell(outcome.value->seen);
-          return answer(call, outcome.value->bytes);
+          return answer(by.call, outcome.value->bytes);
         }
-        if (put_aside(outcome.error, outcome.why)) return decide(what, call, asked, f, write);
-        refuse(call, outcome.error, outcome.why);
+        if (put_aside(outcome.error, outcome.why)) return decide(what, by, asked, f, write);
+        refuse(by.call, outcome.error, outcome.why);
       });
 }
 

@@ -136,7 +136,7 @@ void scheduler_actor::define_job(const recipe_call& call) {
   std::string why;
   if (!know_zone(job.zone, why)) throw bad_call(why);
   decide(
-      "define_job", call.number, read_asked(call),
+      "define_job", {call.number, call.who, right::to_control}, read_asked(call),
       [job = std::move(job)](book& with) { return scheduler::define_job(with, job); },
       write_defined);
 }
@@ -145,7 +145,7 @@ void scheduler_actor::start_run(const recipe_call& call) {
   auto ask = read_start_run(call);
   check_name("the job", ask.job);
   decide(
-      "start_run", call.number, read_asked(call),
+      "start_run", {call.number, call.who, right::to_control}, read_asked(call),
       [ask = std::move(ask)](book& with) { return request_run(with, ask); }, write_started);
 }
 
@@ -153,7 +153,7 @@ void scheduler_actor::start_backfill(const recipe_call& call) {
   const auto ask = read_backfill(call);
   check_name("the job", ask.job);
   decide(
-      "backfill", call.number, read_asked(call),
+      "backfill", {call.number, call.who, right::to_control}, read_asked(call),
       [ask](book& with) {
         backfill(with, ask.job, ask.from, ask.until, ask.at_a_time);
         return true;
@@ -165,14 +165,14 @@ void scheduler_actor::control(const recipe_call& call) {
   const auto ask = read_control(call);
   check_names(ask);
   decide(
-      "control", call.number, read_asked(call), [ask](book& with) { return do_control(with, ask); },
-      write_controlled);
+      "control", {call.number, call.who, right::to_control}, read_asked(call),
+      [ask](book& with) { return do_control(with, ask); }, write_controlled);
 }
 
 void scheduler_actor::limit_pool(const recipe_call& call) {
   const auto ask = read_set_pool(call);
   decide(
-      "set_pool", call.number, read_asked(call),
+      "set_pool", {call.number, call.who, right::to_control}, read_asked(call),
       [ask](book& with) {
         set_pool(with, ask.pool, ask.limit, ask.paused);
         return true;
@@ -182,7 +182,7 @@ void scheduler_actor::limit_pool(const recipe_call& call) {
 
 void scheduler_actor::delete_pool(const recipe_call& call) {
   decide(
-      "delete_pool", call.number, read_asked(call),
+      "delete_pool", {call.number, call.who, right::to_control}, read_asked(call),
       [pool = read_delete_pool(call)](book& with) {
         scheduler::delete_pool(with, pool);
         return true;
@@ -195,7 +195,7 @@ void scheduler_actor::describe_run(const recipe_call& call) {
   check_name("the job", job);
   if (!run.empty()) check_run(run);
   decide(
-      "describe_run", call.number, {},
+      "describe_run", {call.number, call.who, right::to_look}, {},
       [of_job = job, of_run = run](book& with) { return find_outcome(with, of_job, of_run); },
       write_described);
 }
@@ -204,14 +204,14 @@ void scheduler_actor::list_runs(const recipe_call& call) {
   auto ask = read_list_runs(call);
   if (!ask.job.empty()) check_name("the job", ask.job);
   decide(
-      "list_runs", call.number, {},
+      "list_runs", {call.number, call.who, right::to_look}, {},
       [ask = std::move(ask)](book& with) { return scheduler::list_runs(with, ask); }, write_runs);
 }
 
 void scheduler_actor::run_once(const recipe_call& call) {
   auto ask = read_run_once(call);
   decide(
-      "run_once", call.number, read_asked(call),
+      "run_once", {call.number, call.who, right::to_run_once}, read_asked(call),
       [ask = std::move(ask), session = call.session](book& with) {
         return scheduler::run_once(with, ask.name, ask.slot, session);
       },
@@ -221,7 +221,7 @@ void scheduler_actor::run_once(const recipe_call& call) {
 void scheduler_actor::register_caller(const recipe_call& call) {
   const auto [worker, record] = read_register(call);
   decide(
-      "register", call.number, {},
+      "register", {call.number, call.who, right::to_work}, {},
       [id = worker, text = record, session = call.session](book& with) {
         register_worker(with, id, text, session);
         return true;
@@ -233,7 +233,7 @@ void scheduler_actor::report(const recipe_call& call) {
   auto said = read_report_call(call);
   numbers_.reports.add(said.second.size());
   decide(
-      "report", call.number, {},
+      "report", {call.number, call.who, right::of_own_worker}, {},
       [said = std::move(said), session = call.session](book& with) {
         return hear(with, said.first, said.second, session);
       },
