@@ -172,7 +172,8 @@ void session::state_machine::disconnect() {
   // So are others: what they show is true, and in the next connection the events come first.
   for (auto& [events, one] : std::exchange(waits_for_events_, {}))
     one->fulfill();
-  // Events that waited are as if they had not come: their watches fire when they are set again.
+  // Events that waited are as if they had not come: watches that fire once do so when they are set
+  // again, and those that stay miss them, as they miss all until then.
   untold_.clear();
   watching_reads_.clear();
   wanted_.seen = seen();

@@ -49,6 +49,8 @@ void session::state_machine::answered(const shared_flight& batch, codec::answers
 }
 
 void session::state_machine::happened(std::vector<event> events) {
+  // Of a connection that was given up: it must not pass those that were dropped with it.
+  if (connection_.get() == nullptr) return;
   for (auto& one : events)
     untold_.push_back(std::move(one));
   show();
@@ -63,14 +65,20 @@ void session::state_machine::show() {
     wanted_.seen = std::max(wanted_.seen, one.zxid);
     if (told_.on_event) told_.on_event(one);
   }
-  while (!held_.empty() && held_.front().answers.events <= events_seen_) {
+  settle_held(nullptr);
+  while (!waits_for_events_.empty() && waits_for_events_.begin()->first <= events_seen_)
+    waits_for_events_.extract(waits_for_events_.begin()).mapped()->fulfill();
+  all_events_told();
+}
+
+/// Those whose events were told, in the order in which they came, up to that of `end`.
+void session::state_machine::settle_held(const flight* end) {
+  while (!held_.empty() && held_.front().of.get() != end &&
+         held_.front().answers.events <= events_seen_) {
     auto next = std::move(held_.front());
     held_.pop_front();
     settle(next.of, std::move(next.answers));
   }
-  while (!waits_for_events_.empty() && waits_for_events_.begin()->first <= events_seen_)
-    waits_for_events_.extract(waits_for_events_.begin()).mapped()->fulfill();
-  all_events_told();
 }
 
 /// Whether the read that set its watch may be among those that the application has no answer to.
@@ -86,6 +94,7 @@ bool session::state_machine::is_early(const event& one) {
   if (come == held_.end()) return true;
   const auto& its = come->answers.each[read.index];
   if (its.zxid >= one.zxid || its.why.what == fault::session_moved) return false;
+  settle_held(read.in);
   settle_what_was_done(*come->of, come->answers, read.index + 1);
   lets_answers_run_ = true;
   tasks_.add(kj::evalLater([this] {

@@ -134,6 +134,7 @@ private:
   void happened(std::vector<event> events) override;
   /// Tells the events and gives the answers whose turn it is.
   void show();
+  void settle_held(const flight* end);
   bool is_early(const event& one);
   void all_events_told();
 

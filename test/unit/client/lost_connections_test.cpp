@@ -33,16 +33,19 @@ struct fake_world {
     server.open.erase(server.open.begin());
     return first;
   }
-  /// The server tells that the data of this node has changed.
-  void changed(const char* path, std::uint64_t zxid) {
+  /// The server tells, in one call, that the data of these nodes has changed.
+  void changed(const std::vector<std::pair<const char*, std::uint64_t>>& nodes) {
     auto request = server.watchers.back().happenedRequest();
-    auto one = request.initEvents(1)[0];
-    one.setKind(api::EventKind::DATA_CHANGED);
-    one.setPath(path);
-    one.setZxid(zxid);
+    auto all = request.initEvents(static_cast<unsigned>(nodes.size()));
+    for (unsigned i = 0; i < all.size(); ++i) {
+      all[i].setKind(api::EventKind::DATA_CHANGED);
+      all[i].setPath(nodes[i].first);
+      all[i].setZxid(nodes[i].second);
+    }
     const auto told = request.send().ignoreResult().eagerlyEvaluate(nullptr);
     sim.run_for(10ms);
   }
+  void changed(const char* path, std::uint64_t zxid) { changed({{path, zxid}}); }
   /// Its answer is noted among the events.
   kj::Promise<void> ask(client::operation what, std::string name) {
     return session->submit(std::move(what))
@@ -181,6 +184,17 @@ TEST_CASE("client session: an event is behind the read that set its watch, and b
   world.until([&] { return world.server.resumed == 1; });
   world.sim.run_for(10ms);
   CHECK(world.server.open.size() == (expected.front() == "/a" ? 1 : 0));
+}
+
+TEST_CASE("client session: a read that an event waits for passes no earlier answer") {
+  fake_world world{14};
+  const auto first = world.ask(read_op{exists_op{"/x"}}, "first");
+  world.next()->stat(4, 1);
+  const auto watch = world.ask(read_op{exists_op{"/a", true}}, "watch");
+  world.next()->stat(5, 2);
+  world.sim.run_for(10ms);
+  world.changed({{"/b", 4}, {"/a", 6}});
+  CHECK(world.events == std::vector<std::string>{"/b", "first", "watch", "/a"});
 }
 
 TEST_CASE("client session: an event that waits for a read is not lost with the connection") {

@@ -13,7 +13,8 @@ struct write_request {
   session_id session;  ///< for create_session the new one
   identities who;
   /// Of native clients, for retries: a write that changed something is remembered under this number
-  /// for a while, and the session gets the same answer again. Zero: not remembered.
+  /// for a while, and the session gets the same answer again. Zero: not remembered. Numbers grow
+  /// within a session: another write below the newest is not done, and is `operation_timeout`.
   std::uint64_t request_id = 0;
   write_op op;
   /// What its server had applied when the connection of its client began; zero if that is not known

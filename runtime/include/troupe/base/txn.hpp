@@ -126,7 +126,7 @@ struct verdict {
   /// `kind_of` the operation: decides the shape of the answer at its origin.
   txn_kind kind = txn_kind::create;
   /// Not zero: no refusal, but a retry. `results` is empty; the answer is what the session
-  /// remembers under this request id, which it does when `after` is applied.
+  /// remembers under this request id when `after` is applied, or `operation_timeout` if nothing.
   std::uint64_t repeats = 0;
 };
 

@@ -72,8 +72,9 @@ struct listener {
 /// What is submitted in one turn of the event loop travels together, and operations are done in the
 /// order in which they are submitted. Operations wait while there is no connection. When the
 /// connection is lost, reads are asked again, and so are writes (`settings::retry_writes`). Without
-/// that, writes under way fail with `fault::connection_lost`; with it, only one whose outcome is
-/// not remembered: it was refused and a later one was done, or 128 later ones were.
+/// that, writes under way fail with `fault::connection_lost`. With it only one does whose outcome
+/// is not remembered: it changed nothing and a later one did, or 128 later ones did, or as many as
+/// have answers of 64 KiB.
 class session {
 public:
   session(environment around, settings how, listener told = {});
