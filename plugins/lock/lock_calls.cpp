@@ -214,9 +214,8 @@ void lock_actor::sign_token(const recipe_call& call) {
     return refused(refusal_kind::bad_request, "the mount has no key: see its `token_key_file`");
   transact(
       "sign_token",
-      [rules = rules_, ask, rights = call.who](decision_tree& tree) {
+      [rules = rules_, ask](decision_tree& tree) {
         if (!is_below(rules, ask.path)) return false;
-        demand(tree, ask.path, troupe::permission_read, rights);
         const auto now = sole_holder(tree, rules, ask.path);
         return now && now->token == ask.token && now->session == ask.session;
       },

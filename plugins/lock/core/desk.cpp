@@ -165,7 +165,8 @@ void desk::end_failed(call_number number, refusal why) {
 void desk::take_back_singly(call_number number, std::vector<std::string> nodes) {
   auto& one = calls_.at(number);
   const auto& wish = std::get<acquire_ask>(one.ask);
-  const acquire_ask whose{{}, wish.who, wish.request, {}, false};
+  // Of no request, so that every lease keeps its node: also one that a retry has got meanwhile.
+  const acquire_ask whose{{}, wish.who, 0, {}, false};
   one.parts = nodes.size();
   for (auto& node : nodes)
     ask({number, {}, true}, withdraw_ask{whose, {std::move(node)}, true, {}});

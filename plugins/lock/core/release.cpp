@@ -287,10 +287,10 @@ answer_or_refusal<holder> revoke(troupe::decision_tree& tree, const mount_rules&
 
 answer_or_refusal<revoke_look> look_for_revoke(troupe::decision_tree& tree,
                                                const mount_rules& rules, const release_ask& by) {
-  const auto now = current(tree, rules, by.path, by.token);
+  const auto now = find_holder(tree, rules, by.path, by.token);
   if (!now) return now.error();
-  if (now.value().session != by.session) return not_held(by.path, by.token);
-  auto node = below(by.path, now.value().name);
+  if (now.value().who.session != by.session) return not_held(by.path, by.token);
+  auto node = below(by.path, now.value().who.name);
   const bool asked = tree.node(node)->data.view() == revoke_request;
   return revoke_look{std::move(node), asked};
 }

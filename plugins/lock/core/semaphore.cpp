@@ -227,8 +227,8 @@ answer_or_refusal<permits_taken> withdraw_permits(troupe::decision_tree& tree,
     remove(tree, path);
   if (!all.value().own.empty()) return permits_taken{};  // it left the line when it took them
   const auto line_path = layout_of(rules.how, ask.path).queue;
-  const auto line = claims::read(tree, rules.how, line_path);
-  const auto* const own = line ? line.value().find(claim_id(ask.who, ask.request)) : nullptr;
+  const auto line = claims::among_others(tree, rules.how, line_path);
+  const auto* const own = line.find(claim_id(ask.who, ask.request));
   if (own == nullptr) return permits_taken{};
   if (!all_so(tree, rules, only_if))
     return permits_taken{false, {}, {}, below(line_path, own->name), 0, {}};

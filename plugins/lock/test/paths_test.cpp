@@ -127,6 +127,8 @@ TEST_CASE("a foreign node keeps nobody from giving back or taking away", "[paths
   const auto end = [&](auto& t) {
     if (!forced) return release(t, w.rules, {held.path, w.session, held.token});
     CHECK(revoke(t, w.rules, held.path, held.token, true));
+    const auto heard = look_for_revoke(t, w.rules, {held.path, w.session, held.token});
+    CHECK((heard && heard.value().asked));
     return take_away(t, w.rules, held.path, held.token);
   };
   const auto done = w.tree.run(end);
