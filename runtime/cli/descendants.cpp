@@ -2,6 +2,7 @@
 
 #include <fcntl.h>
 #include <sys/syscall.h>
+#include <unistd.h>
 
 #include <deque>
 #include <filesystem>
@@ -11,7 +12,7 @@
 #include <utility>
 #include <vector>
 
-#include "runtime/cli/descriptor.hpp"
+#include <kj/io.h>
 
 namespace troupe::cli {
 namespace {
@@ -28,7 +29,7 @@ public:
 
   /// The id of its parent; empty if it is gone itself.
   [[nodiscard]] std::string parent() const {
-    const descriptor file{::openat(folder_.get(), "stat", O_RDONLY | O_CLOEXEC)};
+    const kj::AutoCloseFd file{::openat(folder_.get(), "stat", O_RDONLY | O_CLOEXEC)};
     std::string line(256, '\0');
     if (file.get() < 0 || ::read(file.get(), line.data(), line.size()) <= 0) return {};
     // "ID (NAME) STATE PARENT …", where the name may be anything.
@@ -44,7 +45,7 @@ public:
 
 private:
   const std::string id_;
-  const descriptor folder_;
+  const kj::AutoCloseFd folder_;
 };
 
 /// The ids of all processes, by that of their parent.

@@ -2,11 +2,14 @@
 #pragma once
 
 #include <signal.h>
+#include <unistd.h>
 
 #include <functional>
 #include <thread>
 
-#include "runtime/cli/descriptor.hpp"
+#include <kj/io.h>
+
+#include "runtime/cli/or_throw.hpp"
 
 namespace troupe::cli {
 
@@ -26,7 +29,7 @@ public:
 
 private:
   const sigset_t taken_;
-  const descriptor told_;
+  const kj::AutoCloseFd told_;
   sigset_t before_{};
 };
 
@@ -39,7 +42,7 @@ public:
 
 private:
   const ending_signals signals_;
-  const descriptor over_;
+  const kj::AutoCloseFd over_;
   std::thread thread_;
 };
 

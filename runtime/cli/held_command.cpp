@@ -78,13 +78,13 @@ held_outcome run_held(const std::vector<std::string>& words,
   const ending_signals signals;
   int ends[2];
   or_throw(::socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, ends), "socketpair");
-  descriptor ours{ends[0]}, theirs{ends[1]};
+  kj::AutoCloseFd ours{ends[0]}, theirs{ends[1]};
   const auto child = or_throw(::fork(), "fork");
   if (child == 0) {
-    ours.close();
+    ours = nullptr;
     be_keeper(std::move(command), theirs.get(), signals);
   }
-  theirs.close();
+  theirs = nullptr;
   const bool was_lost = attend_keeper(ours.get(), signals, lost);
   return {code_of(child), was_lost};
 }

@@ -151,7 +151,7 @@ private:
   const int grace_ms_;
   int orders_;
   const ending_signals& signals_;
-  const descriptor ends_{ends_of_children()};
+  const kj::AutoCloseFd ends_{ends_of_children()};
   bool signalled_ = false;
   std::optional<int> status_;                 ///< of the command, once it has ended
   std::optional<clock::time_point> kill_at_;  ///< set once everything has to end

@@ -182,7 +182,8 @@ int parse_and_do(int argc, const char* const* argv, const surroundings& around) 
 int main_program(int argc, const char* const* argv, const surroundings& around) {
   const int code = parse_and_do(argc, argv, around);
   if (around.out.flush()) return code;
-  around.err << "troupe: the output could not be written\n";
+  around.err << "troupe: standard output could not be written, so it is not whole; look for a full "
+                "disk or a closed pipe\n";
   return code == exit_ok ? exit_failure : code;
 }
 

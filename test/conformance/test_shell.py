@@ -120,7 +120,8 @@ class Shell(unittest.TestCase):
                                       stderr=subprocess.PIPE, timeout=DEADLINE_S,
                                       env=self.environment, check=False)
                 self.assertEqual((done.returncode, done.stderr),
-                                 (1, "troupe: the output could not be written\n"))
+                                 (1, "troupe: standard output could not be written, so it is not "
+                                     "whole; look for a full disk or a closed pipe\n"))
 
     def test_a_reader_that_has_left(self):
         theirs, ours = os.pipe()

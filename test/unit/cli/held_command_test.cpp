@@ -7,22 +7,21 @@
 
 #include <string>
 
-#include "runtime/cli/descriptor.hpp"
 #include "runtime/cli/held_command.hpp"
+#include <kj/io.h>
 
 TEST_CASE("held command: a descendant that does not give way is killed", "[cli]") {
-  using troupe::cli::descriptor;
   // The descendant writes to it, which is the loss, and has it open as long as it lives.
   int ends[2];
   REQUIRE(::pipe(ends) == 0);
-  descriptor lost{ends[0]}, inherited{ends[1]};
+  kj::AutoCloseFd lost{ends[0]}, inherited{ends[1]};
   const auto stubborn =
       "trap '' TERM; echo > /dev/fd/" + std::to_string(inherited.get()) + "; exec sleep 100";
   const auto done = troupe::cli::run_held({"sh", "-c", "setsid sh -c \"$0\" & wait", stubborn}, {},
                                           lost.get(), 10);
   CHECK(done.lost);
   CHECK(done.code == 128 + SIGTERM);
-  inherited.close();
+  inherited = nullptr;
   pollfd writers{lost.get(), 0, 0};
   CHECK(::poll(&writers, 1, 0) == 1);  // none is left
 }
