@@ -263,6 +263,8 @@ struct install_begin {
   troupe::zxid zxid;
   std::uint64_t tree_digest = 0;
   std::uint64_t history_hash = 0;
+  /// The old history is known to differ in committed transactions, so storage must never delete it.
+  bool differs = false;
 };
 /// As `recovery::snapshot_chunk` or `snapshot_piece` had it, in the same order.
 struct install_chunk {
