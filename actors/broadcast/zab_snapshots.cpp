@@ -72,7 +72,7 @@ void zab_actor::carry_out(effect::install_begin& wanted) {
   if (truncating_) return behind_truncation_.push_back(wanted);
   const auto& [at, digest, hash] = wanted.header;
   sdk::log::info("snapshot_received", {{"zxid", to_string(at)}});
-  storage_.send(storage::install_begin{at, digest, hash});
+  storage_.send(storage::install_begin{at, digest, hash, wanted.differs});
 }
 
 void zab_actor::carry_out(effect::install_chunk& wanted) {

@@ -21,6 +21,7 @@
 #include "actors/storage/files/housekeeper.hpp"
 #include "actors/storage/files/log_reader.hpp"
 #include "actors/storage/files/log_writer.hpp"
+#include "actors/storage/files/old_history.hpp"
 #include "actors/storage/files/recovery.hpp"
 #include "actors/storage/files/snapshot_reader.hpp"
 #include "actors/storage/files/snapshot_writer.hpp"
@@ -211,6 +212,7 @@ private:
   bool snapshot_ending_ = false;
   std::shared_ptr<snapshot_writer> incoming_;  ///< of another server; jobs of the files' lane
   history_point incoming_base_;
+  old_history_plan outgoing_;  ///< What becomes of the history that `incoming_` replaces.
   zxid replaced_up_to_;  ///< by the newest snapshot of another server that took the place of all
   std::map<std::uint64_t, std::shared_ptr<reading>> readings_;  ///< by token
 

@@ -1,4 +1,5 @@
 // A snapshot of another server, which takes the place of the history.
+#include <algorithm>
 #include <utility>
 
 #include <troupe/sdk/log.hpp>
@@ -20,8 +21,14 @@ void wal_actor::begin_installation(const messages::install_begin& message) {
   incoming_base_ = {message.zxid, message.history_hash};
   incoming_ = std::make_shared<snapshot_writer>(
       ports_.disk, instance_, message.zxid, message.tree_digest, received_snapshot(message.zxid));
+  const auto now = static_cast<std::uint64_t>(std::max<std::int64_t>(ports_.clock.wall().ms, 1));
+  outgoing_ = {journal_->durable() != zxid{}, message.differs ? now : 0};
   run<sdk::io_status>(
-      file_lane_, [to = incoming_] { return to->begin(); },
+      file_lane_,
+      [&disk = ports_.disk, to = incoming_, plan = outgoing_] {
+        if (auto bad = plan_old_history(disk, plan)) return bad;
+        return to->begin();
+      },
       [this, to = incoming_](sdk::io_status& status) { use_installation_step(to, status); });
 }
 
@@ -91,9 +98,17 @@ void wal_actor::replace_history() {
 }
 
 void wal_actor::use_installed(const log_place& place) {
+  const auto kept_in = outgoing_.keep ? ports_.disk.full_path(outgoing_.directory()) : "";
+  if (outgoing_.keep && outgoing_.diverged != 0) {
+    sdk::log::error("history_quarantined",
+                    {{"path", kept_in},
+                     {"reason", "this server's history differed from the leader's"},
+                     {"do", "look there for writes that the ensemble lacks, then delete it"}});
+  }
   sdk::log::info("history_replaced", {{"snapshot_zxid", to_text(place.point.zxid)},
                                       {"was", to_text(journal_->durable())},
-                                      {"bytes", incoming_->bytes()}});
+                                      {"bytes", incoming_->bytes()},
+                                      {"kept_in", kept_in}});
   replaced_up_to_ = place.point.zxid;
   if (snapshot_) give_snapshot_up("its state was replaced while it began");
   journal_->restart(place.point, place.at, incoming_->plain_bytes());

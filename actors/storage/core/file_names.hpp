@@ -23,6 +23,8 @@ inline constexpr const char* shared_file = "shared";
 inline constexpr const char* cut_file = "cut";
 /// Its existence says that a damaged history was put aside and not made up for yet.
 inline constexpr const char* damaged_file = "damaged";
+/// Says where the old history goes, while a snapshot from the leader replaces it.
+inline constexpr const char* replacing_file = "replacing";
 inline constexpr const char* log_directory = "log";
 inline constexpr const char* snapshot_directory = "snapshots";
 /// A segment that is being written full of zeros.

@@ -5,6 +5,7 @@
 
 #include "actors/storage/core/file_names.hpp"
 #include "actors/storage/files/housekeeper.hpp"
+#include "actors/storage/files/old_history.hpp"
 #include "actors/storage/files/removal.hpp"
 #include "actors/storage/files/segment_reader.hpp"
 #include "actors/storage/files/snapshot_reader.hpp"
@@ -63,13 +64,29 @@ sdk::io_result<std::uint64_t> begin_log(sdk::disk& disk, std::uint64_t instance,
   return newest + 1;
 }
 
+/// Moves files of the old history out of `directory` as planned, or removes them.
+sdk::io_status put_away(sdk::disk& disk, const std::string& directory,
+                        const std::vector<std::string>& paths) {
+  const auto planned = planned_directory(disk);
+  if (!planned) return planned.error();
+  if (!*planned) return retire(disk, directory, paths);
+  const auto prefix = **planned + "/";
+  if (auto bad = disk.make_directory(prefix + directory)) return bad;
+  for (const auto& path : paths) {
+    if (auto bad = disk.rename(path, prefix + path)) return bad;
+  }
+  if (auto bad = disk.sync_directory(prefix + directory)) return bad;
+  return disk.sync_directory(directory);
+}
+
 sdk::io_status replace_snapshots(sdk::disk& disk, zxid at) {
   const auto old = list_snapshots(disk);
   if (!old) return old.error();
   std::vector<std::string> removed;
   for (const auto one : *old)
     removed.push_back(snapshot_path(one));
-  if (auto bad = retire(disk, snapshot_directory, removed)) return bad;
+  if (auto bad = put_away(disk, snapshot_directory, removed)) return bad;
+  if (auto bad = disk.remove(replacing_file)) return bad;
   if (auto bad = disk.rename(received_snapshot_path(at), snapshot_path(at))) return bad;
   return disk.sync_directory(snapshot_directory);
 }
@@ -87,7 +104,7 @@ sdk::io_result<log_place> settle_installation(sdk::disk& disk, std::uint64_t ins
   for (const auto number : *segments) {
     if (number != *begin) removed.push_back(segment_path(number));
   }
-  if (auto bad = retire(disk, log_directory, removed)) return *bad;
+  if (auto bad = put_away(disk, log_directory, removed)) return *bad;
   if (auto bad = replace_snapshots(disk, base.zxid)) return *bad;
   return log_place{{*begin, segment_header_size}, base};
 }

@@ -12,8 +12,8 @@
 namespace troupe::storage {
 
 /// The received snapshot of `base` is complete and has its name, durably (see `received_snapshot`):
-/// from then on it is the history. This removes the old one: begins a new log after `base`, removes
-/// the segments of the old one and all other snapshots, and last gives the snapshot its usual name.
+/// from then on it is the history. This begins a new log after `base`, moves the old segments and
+/// snapshots away (see old_history.hpp), and last gives the snapshot its usual name.
 /// Gives the log's new end. May be tried again after an error. Nothing may be written to the log,
 /// nor segments be made, meanwhile.
 sdk::io_result<log_place> settle_installation(sdk::disk& disk, std::uint64_t instance,

@@ -74,6 +74,31 @@ TEST_CASE("storage.wal takes the snapshot of another server for its history", "[
   CHECK(home.after(role_of::recover_next{}) == lines{"uncommitted 1"});
 }
 
+TEST_CASE("a history that differs from the leader's is kept for good", "[storage]") {
+  testing::sim_disk disk{1};
+  house home{disk, wal_type(), small_options()};
+  home.open();
+  fill(home, 1, 20);
+  snapshot(home, 15);
+  const auto install = [&](std::uint32_t at, bool differs) {
+    home.after(role_of::install_begin{zxid::of(1, at), 7, their_hash, differs});
+    home.after(role_of::install_chunk{blob{"tree"}});
+    home.after(role_of::install_end{});
+  };
+  install(50, true);
+  install(60, false);
+  install(70, false);
+  disk.crash();
+  CHECK(paths_in(disk, "replaced/snapshots") ==
+        lines{"replaced/snapshots/000000010000003c.snapshot"});
+  const auto names = disk.list("").value();
+  const auto diverged = std::find_if(
+      names.begin(), names.end(), [](const auto& name) { return name.starts_with("diverged-"); });
+  REQUIRE(diverged != names.end());
+  CHECK(disk.exists(*diverged + "/snapshots/000000010000000f.snapshot"));
+  CHECK_FALSE(paths_in(disk, *diverged + "/log").empty());
+}
+
 TEST_CASE("an installation that does not come to its end leaves the history alone (ZOOKEEPER-3642)",
           "[storage]") {
   testing::sim_disk disk{1};

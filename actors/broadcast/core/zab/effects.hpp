@@ -75,6 +75,7 @@ struct release_snapshot {
 /// `member::install_progress`, the end by `member::installed`, when the tree has it, too.
 struct install_begin {
   snapshot_begin header;
+  bool differs = false;  ///< The old history is known to differ from the ensemble's.
 };
 struct install_chunk {
   blob bytes;

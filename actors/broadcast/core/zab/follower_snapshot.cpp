@@ -15,7 +15,8 @@ outcome follower::take(const snapshot_begin& message) {
                    ", which is older than what is committed here, or of no epoch promised here");
   installing_ = installation::pieces;
   storing_ = true;
-  shared_.out.emplace_back(effect::install_begin{message});
+  shared_.out.emplace_back(
+      effect::install_begin{message, differs_ || shared_.doubts == doubt::history});
   return outcome::goes_on;
 }
 
