@@ -20,6 +20,13 @@ std::vector<sdk::option_spec> options() {
   return {
       sdk::option_spec::boolean("extended_types", "Allow nodes with a time to live.")
           .by_default(false),
+      sdk::option_spec::bytes("max_bytes",
+                              "Memory that znodes and ACLs may take. Beyond it, writes that make "
+                              "the tree grow are refused. If left out, a little under half of the "
+                              "memory that the process may use; 0 for no limit.")
+          .not_required()
+          .between(0, std::int64_t{1} << 44)
+          .for_example("4GiB"),
       sdk::option_spec::boolean("enforce_quota",
                                 "Refuse writes that would exceed the hard limits of a quota.")
           .by_default(false),

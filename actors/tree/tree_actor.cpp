@@ -8,6 +8,7 @@
 #include <troupe/sdk/log.hpp>
 
 #include "actors/tree/codec/txn_codec.hpp"
+#include "actors/tree/memory_limit.hpp"
 
 namespace troupe::tree {
 
@@ -16,7 +17,7 @@ namespace log = sdk::log;
 
 namespace {
 
-tree_options options_of(const sdk::option_values& values) {
+tree_options options_of(const sdk::option_values& values, sdk::disk& disk) {
   const auto& schemes = values.list("acl_schemes");
   const auto allows = [&](const char* scheme) {
     return std::find(schemes.begin(), schemes.end(), scheme) != schemes.end();
@@ -28,6 +29,10 @@ tree_options options_of(const sdk::option_values& values) {
   options.decision_accesses = static_cast<std::size_t>(values.integer("decision_accesses"));
   options.container_never_used = values.milliseconds("container_never_used");
   options.change_window_bytes = values.bytes("change_window");
+  if (values.has("max_bytes"))
+    options.max_bytes = values.bytes("max_bytes");
+  else if (const auto memory = available_memory(disk))
+    options.max_bytes = default_max_bytes(*memory);
   return options;
 }
 
@@ -58,8 +63,8 @@ tree_actor::tree_actor(caf::actor_config& config, sdk::reactor_unit& home,
     : sdk::pinned_actor(config, home, context.number, context.supervisor),
       storage_(context.wire<storage::actor>("storage")), clock_(context.ports.clock),
       timers_(context.ports.timers), reap_interval_(context.options.duration("reap_interval")),
-      reap_limit_(reap_limit(context.options)), tree_(options_of(context.options)),
-      hung_(context.ports.disk),
+      reap_limit_(reap_limit(context.options)),
+      tree_(options_of(context.options, context.ports.disk)), hung_(context.ports.disk),
       watchdog_(context.options.duration("decision_watchdog"),
                 [&disk = context.ports.disk](const auto& name, const auto& asked_by) {
                   decision_hangs(disk, name, asked_by);
@@ -130,6 +135,7 @@ void tree_actor::lead(role::tree::lead& message) {
   own_.clear();
   told_exhausted_ = false;
   tree_.lead(message.epoch, std::move(message.secret), message.ensemble);
+  tree_.preparing().deadline().set(message.max_prepare_time, [this] { return clock_.now(); });
   schedule_reap();
 }
 
@@ -177,8 +183,10 @@ void tree_actor::prepare(role::tree::prepare& message) {
   answer.epoch = tree_.preparing().epoch();
   answer.lingers = !message.requests.empty();
   answer.proposals.reserve(message.requests.size());
+  tree_.preparing().deadline().begin_batch();
   for (auto& one : message.requests) {
     auto outcome = prepare_one(one, now);
+    tree_.preparing().deadline().finished(one.origin);
     answer.lingers = answer.lingers && tree_.preparing().lingers();
     if (auto* decided = std::get_if<txn>(&outcome))
       answer.proposals.push_back(propose(std::move(*decided)));
@@ -314,6 +322,7 @@ lane_outputs tree_actor::new_outputs() const {
 }
 
 void tree_actor::flush() {
+  size_.observe(tree_.committed().size_bytes());
   auto outputs = new_outputs();
   auto effects = tree_.take_effects();
   outputs.expect(effects.size());

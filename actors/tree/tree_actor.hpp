@@ -23,6 +23,7 @@
 #include "actors/tree/core/tree.hpp"
 #include "actors/tree/courtesy.hpp"
 #include "actors/tree/lane_outputs.hpp"
+#include "actors/tree/size_monitor.hpp"
 #include "actors/tree/tree_metrics.hpp"
 
 namespace troupe::tree {
@@ -100,6 +101,7 @@ private:
   tree tree_;
   const sdk::hung_calls hung_;
   sdk::watchdog watchdog_;
+  sdk::log_budget size_refusals_{1, std::chrono::seconds{10}};
   sdk::log_budget complaints_{20, std::chrono::seconds{1}};
   role::tree::sequencer sequencer_;
   role::tree::session_listener sessions_;
@@ -122,6 +124,7 @@ private:
   bool snapshot_forgotten_ = false;  ///< storage still has one whose state was replaced
   const std::shared_ptr<sdk::metrics> all_metrics_;
   const tree_metrics metrics_;
+  size_monitor size_{tree_.options().max_bytes, *all_metrics_};
   std::uint64_t snapshots_begun_ = 0;
   zxid last_snapshot_;
   wall_time last_snapshot_at_;

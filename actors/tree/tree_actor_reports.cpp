@@ -19,7 +19,8 @@ void tree_actor::tell_changes(const role::tree::read_changes& asked) {
 /// Recipes and their callers can cause these as often as they like.
 void tree_actor::tell_complaints() {
   for (const auto& one : tree_.preparing().guards().take_complaints()) {
-    const auto left_out = complaints_.take(clock_.now());
+    auto& budget = one.what == complaint::kind::tree_full ? size_refusals_ : complaints_;
+    const auto left_out = budget.take(clock_.now());
     if (!left_out) continue;
     switch (one.what) {
     case complaint::kind::decision_failed:
@@ -41,6 +42,21 @@ void tree_actor::tell_complaints() {
                                                    {"path", one.path},
                                                    {"reason", one.reason},
                                                    {"not_told", *left_out}});
+      break;
+    case complaint::kind::too_slow:
+      sdk::log::warning("write_too_slow",
+                        {{"session", to_string(one.session)},
+                         {"reason", "preparing it takes more than three quarters of sync_limit"},
+                         {"do", "write less at once, or raise sync_limit"},
+                         {"not_told", *left_out}});
+      break;
+    case complaint::kind::tree_full:
+      sdk::log::error("tree_full", {{"session", to_string(one.session)},
+                                    {"size_bytes", tree_.committed().size_bytes()},
+                                    {"max_bytes", tree_.options().max_bytes},
+                                    {"effect", "writes that make the tree grow are refused"},
+                                    {"do", "delete znodes, or give the servers more memory"},
+                                    {"not_told", *left_out}});
       break;
     case complaint::kind::too_long:
       sdk::log::warning("write_too_long", {{"session", to_string(one.session)},
@@ -106,11 +122,14 @@ void tree_actor::report_status(std::uint64_t token) {
   metrics_.applied_zxid.set(state.applied().value);
   metrics_.parked_reads.set(std::uint64_t{tree_.parked_reads()});
   metrics_.unfinished_lists.set(std::uint64_t{tree_.unfinished_lists()});
-  supervisor_.send(role::component::status_report{
+  size_.publish();
+  role::component::status_report report{
       token,
       number_,
       {{"applied_zxid", to_string(state.applied())},
        {"nodes", std::to_string(state.nodes().size())},
+       {"size_bytes", std::to_string(state.size_bytes())},
+       {"max_bytes", std::to_string(tree_.options().max_bytes)},
        {"ephemerals", std::to_string(state.ephemeral_count())},
        {"sessions", std::to_string(state.sessions().size())},
        {"watches", std::to_string(tree_.watches().size())},
@@ -121,7 +140,10 @@ void tree_actor::report_status(std::uint64_t token) {
        {"epoch_exhausted", preparing.exhausted() ? "true" : "false"},
        {"proposals_in_flight", std::to_string(own_.size())},
        {"snapshot_in_progress", snapshot_ ? "true" : "false"},
-       {"last_snapshot_zxid", to_string(last_snapshot_)}}});
+       {"last_snapshot_zxid", to_string(last_snapshot_)}}};
+  if (auto text = size_.warning(); !text.empty())
+    report.facts.emplace_back("warning", std::move(text));
+  supervisor_.send(std::move(report));
 }
 
 }  // namespace troupe::tree

@@ -32,7 +32,7 @@ const char* meaning(error_code error) noexcept {
   case error_code::quota_exceeded:
     return "a quota is used up";
   case error_code::not_read_only:
-    return "the server has no space for writes";
+    return "the server has no space for writes: its disk is full, or the tree is at `max_bytes`";
   case error_code::no_watcher:
     return "this session does not watch it";
   case error_code::session_expired:

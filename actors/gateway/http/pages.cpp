@@ -217,6 +217,10 @@ page health_page(const role::overview::report& all, const health_facts& facts) {
   document shown;
   shown["status"] = state;
   shown["reason"] = well ? document{} : document(reason);
+  for (const auto& one : all.components) {
+    for (const auto& [fact, text] : one.facts)
+      if (fact == "warning") shown["warnings"].push_back(text);
+  }
   if (facts.has_broadcast) shown["mode"] = mode_name(facts.serving.mode);
   auto components = document::object();
   for (const auto& one : all.components)

@@ -4,6 +4,7 @@
 #include "actors/tree/core/state/acl_schemes.hpp"
 
 #include <cstddef>
+#include <cstdint>
 
 #include <troupe/base/time.hpp>
 
@@ -39,6 +40,8 @@ struct tree_options {
   std::size_t decision_accesses = 20'000;
   /// Of memory for the newest changes, for those who follow the tree; zero: none are kept.
   std::size_t change_window_bytes = 0;
+  /// The limit of `state::size_bytes`. Zero: none.
+  std::uint64_t max_bytes = 0;
 };
 
 }  // namespace troupe::tree

@@ -28,7 +28,7 @@ void put_names(List into, const name_list& names) {
 
 /// One write, or one operation of a multi.
 void put(api::Outcome::Builder into, const write_result& from, op::Reader asked) {
-  if (from.error != error_code::ok) return put_error(into, from.error, asked);
+  if (from.error != error_code::ok) return put(into.initError(), as_problem(from), path_of(asked));
   switch (asked.which()) {
   case op::CREATE: {
     auto created = into.initCreated();
@@ -47,7 +47,7 @@ void put(api::Outcome::Builder into, const write_result& from, op::Reader asked)
 void put_failed(api::Outcome::Builder into, const write_result& from, op::Reader asked) {
   const auto path = path_of(asked);
   auto error = into.initError();
-  put(error, as_problem(from.error), path);
+  put(error, as_problem(from), path);
   if (from.error == error_code::ok) error.setCode(api::ErrorCode::ROLLED_BACK);
   if (from.error == error_code::runtime_inconsistency) error.setCode(api::ErrorCode::NOT_TRIED);
 }

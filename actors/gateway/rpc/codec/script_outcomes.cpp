@@ -37,10 +37,7 @@ public:
 
 private:
   void put_error(api::Outcome::Builder into, const write_result& result, op::Reader asked) {
-    auto why = as_problem(result.error);
-    if (result.error == error_code::limit_exceeded)
-      why.limit = static_cast<std::uint64_t>(result.number);
-    put(into.initError(), why, result.path.empty() ? path_of(asked) : result.path);
+    put(into.initError(), as_problem(result), result.path.empty() ? path_of(asked) : result.path);
   }
   static void put_code(api::Outcome::Builder into, api::ErrorCode code, op::Reader asked) {
     auto error = into.initError();

@@ -106,6 +106,18 @@ problem as_problem(error_code error) {
   return why;
 }
 
+problem as_problem(const write_result& refused) {
+  auto why = as_problem(refused.error);
+  const bool tree_is_full = refused.error == error_code::not_read_only && refused.number != 0;
+  if (tree_is_full || refused.error == error_code::limit_exceeded)
+    why.limit = static_cast<std::uint64_t>(refused.number);
+  if (tree_is_full) {
+    why.text = "the tree has reached its limit of " + std::to_string(why.limit) +
+               " bytes (max_bytes of tree.znode); delete znodes";
+  }
+  return why;
+}
+
 void put(capnp::List<api::AclEntry>::Builder into, const acl& from) {
   for (unsigned i = 0; i < from.size(); ++i) {
     into[i].setPermissions(from[i].permissions);

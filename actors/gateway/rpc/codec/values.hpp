@@ -32,6 +32,8 @@ void put(api::Stat::Builder into, const stat& from);
 void put(api::Error::Builder into, const problem& from, std::string_view path);
 /// An error of the tree.
 problem as_problem(error_code error);
+/// With the limit that the write has met, if any.
+problem as_problem(const write_result& refused);
 void put(capnp::List<api::AclEntry>::Builder into, const acl& from);
 api::SessionEnd to_wire(session_end cause);
 api::EventKind to_wire(event_kind kind);

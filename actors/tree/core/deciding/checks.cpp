@@ -24,6 +24,9 @@ bool may(const check_context& in, const node_view& at, std::int32_t wanted) {
 
 void give_acl(const check_context& in, node_view& to, const acl& list) {
   to.give_acl(in.committed.shared(list));
+  // The table holds a second reference to each list that it has.
+  if (to.own_acl.use_count() == 1)
+    in.pending.grow(static_cast<std::int64_t>(in.committed.acls().bytes_to_add(list)));
   in.pending.permissions().forget(*to.acl);
 }
 
@@ -123,6 +126,7 @@ void draft_deletion(overlay& pending, std::string_view path, node_view&& node) {
 }
 
 void draft_deletion(overlay& pending, std::string_view path, node_view&& node, node_view&& parent) {
+  pending.grow(-state::node_bytes - static_cast<std::int64_t>(path.size()) - node.data_length);
   --parent.num_children;
   parent.children_at = pending.draft_at().counter();
   node.exists = false;
@@ -160,6 +164,7 @@ error_code check_and_draft(const check_context& in, create_op& op, std::vector<t
   const auto at = in.pending.draft_at().counter();
   parent.children_created =
       static_cast<std::int32_t>(static_cast<std::uint32_t>(parent.children_created) + 1U);
+  in.pending.grow(state::node_bytes + static_cast<std::int64_t>(path.size()) + length);
   ++parent.num_children;
   parent.children_at = at;
   node_view made;
@@ -216,6 +221,7 @@ error_code check_and_draft(const check_context& in, set_data_op& op,
       error != error_code::ok)
     return error;
   node.version = next_version(node.version);
+  in.pending.grow(length - node.data_length);
   node.data_length = length;
   node.data_at = in.pending.draft_at().counter();
   node.data = op.data;

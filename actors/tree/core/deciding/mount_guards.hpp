@@ -17,7 +17,14 @@ namespace troupe::tree {
 
 /// What a person should hear about code that recipes brought here, and about limits.
 struct complaint {
-  enum class kind : std::uint8_t { decision_failed, guard_objected, guard_failed, too_long };
+  enum class kind : std::uint8_t {
+    decision_failed,
+    guard_objected,
+    guard_failed,
+    too_long,
+    too_slow,
+    tree_full
+  };
   kind what = kind::decision_failed;
   std::string name;  ///< of the decision or guard
   std::string reason;

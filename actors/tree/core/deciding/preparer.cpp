@@ -12,6 +12,8 @@
 namespace troupe::tree {
 namespace {
 
+constexpr std::size_t uninterrupted_operations = 16;
+
 template <class... Fs>
 struct overloaded : Fs... {
   using Fs::operator()...;
@@ -36,6 +38,7 @@ bool is_remembered(const write_op& op) noexcept {
 void preparer::lead(std::uint32_t epoch, std::string secret, bool ensemble) {
   TROUPE_CHECK(epoch > committed_.applied().epoch(), "a new leader has an epoch of its own");
   overlay_.clear();
+  budget_.clear();
   owners_.begin(ensemble);
   epoch_ = epoch;
   last_ = zxid::of(epoch, 0);
@@ -45,6 +48,7 @@ void preparer::lead(std::uint32_t epoch, std::string secret, bool ensemble) {
 
 void preparer::stop() {
   overlay_.clear();
+  budget_.clear();
   owners_.begin(false);
   epoch_ = 0;
 }
@@ -54,7 +58,9 @@ bool preparer::exhausted() const noexcept {
 }
 
 void preparer::applied(zxid at) {
-  if (leading()) overlay_.applied(at);
+  if (!leading()) return;
+  overlay_.applied(at);
+  budget_.applied(at);
 }
 
 std::variant<txn, verdict> preparer::prepare(write_request request, wall_time now) {
@@ -77,6 +83,8 @@ std::variant<txn, verdict> preparer::prepare(write_request request, wall_time no
   if (what) return decide(request, *what->what, now);
   if (request.request_id != 0 && is_repeated(request))
     return verdict{request.origin, request.session, last_proposed_, {}, kind, request.request_id};
+  if (deadline_.overran_before(request.origin))
+    return refuse(request, refuse_too_slow(request), 0, kind);
   if (auto* script = std::get_if<script_op>(&request.op))
     return prepare_script(request, *script, now);
 
@@ -88,7 +96,14 @@ std::variant<txn, verdict> preparer::prepare(write_request request, wall_time no
     if (error == error_code::limit_exceeded) error = refuse_too_long(request);
     overlay_.drop();
     request.op = std::move(op);
-    return refuse(request, error, decided.changes.size() - before, kind);
+    // Native clients expect a timeout in the first result.
+    const bool of_all = error == error_code::operation_timeout;
+    return refuse(request, error, of_all ? 0 : decided.changes.size() - before, kind);
+  }
+  // A session must be able to end, although guards may leave nodes in its place.
+  if (is_remembered(op) && !has_room(request, size_budget::writer::client)) {
+    request.op = std::move(op);
+    return refuse_for_size(request, kind);
   }
   if (decided.request_id != 0 && is_remembered(op))
     decided.changes.emplace_back(change::answered{{}, true});
@@ -173,6 +188,9 @@ preparer::outcome preparer::prepare_op(const write_request& request, txn& into, 
 preparer::outcome preparer::prepare_multi(const write_request& request, txn& into, multi_op& op) {
   const auto in = context_of(request);
   for (auto& item : op.items) {
+    // A short multi may follow a slow write in its batch, and must not suffer for that.
+    if (into.changes.size() >= uninterrupted_operations && deadline_.expired())
+      return refuse_too_slow(request);
     const auto error =
         std::visit([&](auto& single) { return check_and_draft(in, single, into.changes); }, item);
     if (error != error_code::ok) return error;
@@ -189,6 +207,25 @@ preparer::outcome preparer::refuse_too_long(const write_request& request) {
                     request.session,
                     {}});
   return error_code::quota_exceeded;
+}
+
+preparer::outcome preparer::refuse_too_slow(const write_request& request) {
+  guards_.complain({complaint::kind::too_slow, {}, {}, request.session, {}});
+  return error_code::operation_timeout;
+}
+
+bool preparer::has_room(const write_request& request, size_budget::writer who) {
+  if (budget_.allows(committed_.size_bytes(), overlay_.growth(), who)) return true;
+  guards_.complain({complaint::kind::tree_full, {}, {}, request.session, {}});
+  return false;
+}
+
+/// Every ZooKeeper client knows NOTREADONLY. Older ones end their session at QUOTAEXCEEDED.
+verdict preparer::refuse_for_size(const write_request& request, txn_kind kind) {
+  overlay_.drop();
+  auto refusal = refuse(request, error_code::not_read_only, 0, kind);
+  refusal.results.front().number = static_cast<std::int64_t>(budget_.limit());
+  return refusal;
 }
 
 verdict preparer::refuse(const write_request& request, outcome error, std::size_t failed_at,
@@ -214,6 +251,7 @@ void preparer::finish(txn& decided) {
     if (const auto* told = std::get_if<change::answered>(&decided.changes.back());
         told && told->remembered)
       overlay_.remember(decided.session, decided.request_id);
+  budget_.proposed(last_, overlay_.growth());
   overlay_.merge();
   secret_.clear();
 }

@@ -13,7 +13,9 @@
 #include "actors/tree/core/deciding/kept_replies.hpp"
 #include "actors/tree/core/deciding/mount_guards.hpp"
 #include "actors/tree/core/deciding/overlay.hpp"
+#include "actors/tree/core/deciding/prepare_deadline.hpp"
 #include "actors/tree/core/deciding/session_owners.hpp"
+#include "actors/tree/core/deciding/size_budget.hpp"
 #include "actors/tree/core/options.hpp"
 #include "actors/tree/core/state/state.hpp"
 
@@ -40,7 +42,7 @@ class preparer {
 public:
   preparer(const state& committed, const tree_options& options)
       : committed_(committed), options_(options), overlay_(committed),
-        guards_(committed, options, overlay_) {}
+        guards_(committed, options, overlay_), budget_(options.max_bytes) {}
   preparer(const preparer&) = delete;
   preparer& operator=(const preparer&) = delete;
 
@@ -69,6 +71,7 @@ public:
   /// What decisions said, and what people should hear of them and of guards.
   [[nodiscard]] kept_replies& replies() noexcept { return replies_; }
   [[nodiscard]] mount_guards& guards() noexcept { return guards_; }
+  [[nodiscard]] prepare_deadline& deadline() noexcept { return deadline_; }
 
   /// Transactions up to `at` are in the committed state.
   void applied(zxid at);
@@ -91,6 +94,11 @@ private:
   outcome prepare_op(const write_request& request, txn& into, write_op& op);
   outcome prepare_multi(const write_request& request, txn& into, multi_op& op);
   [[nodiscard]] outcome refuse_too_long(const write_request& request);
+  [[nodiscard]] outcome refuse_too_slow(const write_request& request);
+  /// Whether the tree has room for the draft. If not, that is reported.
+  [[nodiscard]] bool has_room(const write_request& request, size_budget::writer who);
+  /// Drops the draft. The first result carries the limit.
+  verdict refuse_for_size(const write_request& request, txn_kind kind);
   verdict refuse(const write_request& request, outcome error, std::size_t failed_at,
                  txn_kind kind) const;
   void finish(txn& decided);
@@ -114,6 +122,8 @@ private:
   const tree_options& options_;
   overlay overlay_;
   mount_guards guards_;
+  size_budget budget_;
+  prepare_deadline deadline_;
   kept_replies replies_;
   session_owners owners_;
   std::uint32_t epoch_ = 0;

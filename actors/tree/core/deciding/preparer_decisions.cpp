@@ -1,5 +1,6 @@
 // Decisions and scripts in the prepare stage.
 #include <exception>
+#include <string>
 #include <utility>
 
 #include "actors/tree/core/deciding/decision_run.hpp"
@@ -45,6 +46,12 @@ preparer::outcome preparer::run(const write_request& request, const decision& wh
     auto reply = what.decide(view);
     if (view.exceeded())
       return failed(error_code::limit_exceeded, "it went on after it had exceeded its budget");
+    if (!has_room(request, size_budget::writer::recipe)) {
+      throw decision_refused{error_code::not_read_only,
+                             "the tree has reached its limit of " +
+                                 std::to_string(budget_.limit()) +
+                                 " bytes (max_bytes of tree.znode); delete znodes"};
+    }
     replies_.keep(request.origin, error_code::ok, std::move(reply));
     lingers_ = view.lingers();
     return error_code::ok;
@@ -74,6 +81,8 @@ std::variant<txn, verdict> preparer::prepare_script(const write_request& request
   const auto error = run.run(script);
   if (error != error_code::ok) in_vain_.accesses += run.accesses();
   if (error == error_code::ok && run.changes_something()) {
+    if (!has_room(request, size_budget::writer::client))
+      return refuse_for_size(request, txn_kind::multi);
     decided.changes.emplace_back(change::answered{std::move(run.told()), decided.request_id != 0});
     finish(decided);
     return decided;

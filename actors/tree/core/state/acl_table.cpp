@@ -14,6 +14,11 @@ std::uint64_t mix(std::uint64_t seed, std::string_view text) noexcept {
   return fast_hash(text, seed);
 }
 
+std::uint64_t memory_of(const acl& list) noexcept {
+  constexpr std::size_t table_entry_bytes = 160;
+  return table_entry_bytes + bytes_of(list) + list.size() * sizeof(acl::value_type);
+}
+
 }  // namespace
 
 std::uint64_t hash_of(const acl& list) noexcept {
@@ -35,6 +40,7 @@ std::uint32_t acl_table::acquire(const acl& list) {
   do
     ++next_;
   while (by_number_.contains(next_));
+  bytes_ += memory_of(list);
   auto kept = std::make_shared<const acl>(list);
   by_number_.emplace(next_, entry{kept, hash_of(list), 1, allowed_to_anyone(list)});
   by_content_.emplace(std::move(kept), next_);
@@ -50,11 +56,17 @@ void acl_table::release(std::uint32_t number) {
   const auto found = by_number_.find(number);
   TROUPE_CHECK(found != by_number_.end(), "a node uses an access control list that is gone");
   if (--found->second.users != 0) return;
+  bytes_ -= memory_of(*found->second.list);
   by_content_.erase(found->second.list);
   by_number_.erase(found);
 }
 
+std::uint64_t acl_table::bytes_to_add(const acl& list) const {
+  return by_content_.contains(acl_pointer{acl_pointer{}, &list}) ? 0 : memory_of(list);
+}
+
 void acl_table::clear() {
+  bytes_ = 0;
   by_content_.clear();
   by_number_.clear();
 }

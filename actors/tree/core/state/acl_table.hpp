@@ -37,6 +37,10 @@ public:
     return by_number_.find(number)->second;
   }
   [[nodiscard]] std::size_t size() const noexcept { return by_number_.size(); }
+  /// The memory that all lists take, estimated.
+  [[nodiscard]] std::uint64_t bytes() const noexcept { return bytes_; }
+  /// What `bytes` would grow by if a node used `list`.
+  [[nodiscard]] std::uint64_t bytes_to_add(const acl& list) const;
   void clear();
 
 private:
@@ -49,6 +53,7 @@ private:
   };
   absl::flat_hash_map<acl_pointer, std::uint32_t, content_hash, same_content> by_content_;
   std::uint32_t next_ = 0;
+  std::uint64_t bytes_ = 0;
 };
 
 }  // namespace troupe::tree

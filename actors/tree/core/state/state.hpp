@@ -74,6 +74,13 @@ public:
   [[nodiscard]] std::uint64_t ephemeral_count() const noexcept { return ephemeral_count_; }
   /// Lengths of all paths and data.
   [[nodiscard]] std::uint64_t approximate_bytes() const noexcept { return approximate_bytes_; }
+  /// What a znode takes besides its path and data: its record and its entries in indexes.
+  static constexpr std::int64_t node_bytes = 160;
+  /// The memory that znodes and ACLs take, estimated. Equal on all servers.
+  [[nodiscard]] std::uint64_t size_bytes() const noexcept {
+    return approximate_bytes_ + nodes_.size() * node_bytes + acls_.bytes();
+  }
+  [[nodiscard]] const acl_table& acls() const noexcept { return acls_; }
 
 private:
   friend class listing_line;

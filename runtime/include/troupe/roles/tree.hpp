@@ -199,6 +199,8 @@ struct lead {
   std::uint32_t epoch = 0;
   std::string secret;
   bool ensemble = false;  ///< writes may come through other servers, see `session_owned`
+  /// The other members elect a new leader if one `prepare` takes much longer. Zero: no limit.
+  nanoseconds max_prepare_time{0};
 };
 /// To the leading tree of an ensemble, from the session component: from now on the session's writes
 /// come through `server`. Those through any other are refused with `session_moved`. Of a session of

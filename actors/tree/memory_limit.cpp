@@ -1,0 +1,89 @@
+#include "actors/tree/memory_limit.hpp"
+
+#include <algorithm>
+#include <cstddef>
+#include <limits>
+#include <span>
+#include <sstream>
+#include <string>
+#include <string_view>
+
+namespace troupe::tree {
+namespace {
+
+constexpr auto unlimited = std::numeric_limits<std::uint64_t>::max();
+
+/// Empty if the file cannot be read.
+std::string read_kernel_file(sdk::disk& disk, const std::string& path) {
+  const auto file = disk.open(path, sdk::disk::mode::read);
+  if (!file) return {};
+  std::string text(std::size_t{16} << 10U, '\0');
+  const auto size = (*file)->read_at(0, std::as_writable_bytes(std::span{text}));
+  text.resize(size ? *size : 0);
+  return text;
+}
+
+/// The number after `label`, times `unit`. The kernel writes a word where there is no limit.
+std::uint64_t number_after(const std::string& text, std::string_view label, std::uint64_t unit) {
+  const auto at = text.find(label);
+  if (at == std::string::npos) return unlimited;
+  std::istringstream rest{text.substr(at + label.size())};
+  std::uint64_t number = 0;
+  return rest >> number && number < unlimited / unit ? number * unit : unlimited;
+}
+
+/// The smallest limit of the cgroup `path` and of its ancestors.
+std::uint64_t limit_along(sdk::disk& disk, const std::string& root, std::string path,
+                          const char* file) {
+  auto limit = unlimited;
+  for (;;) {
+    limit = std::min(limit, number_after(read_kernel_file(disk, root + path + file), "", 1));
+    const auto slash = path.rfind('/');
+    if (slash == std::string::npos) return limit;
+    path.resize(slash);
+  }
+}
+
+std::uint64_t cgroup_limit(sdk::disk& disk) {
+  constexpr std::string_view version_2 = "0::", version_1 = ":memory:";
+  auto limit = unlimited;
+  std::istringstream lines{read_kernel_file(disk, "/proc/self/cgroup")};
+  for (std::string line; std::getline(lines, line);) {
+    if (line.starts_with(version_2)) {
+      limit = std::min(
+          limit, limit_along(disk, "/sys/fs/cgroup", line.substr(version_2.size()), "/memory.max"));
+    } else if (const auto at = line.find(version_1); at != std::string::npos) {
+      limit = std::min(limit,
+                       limit_along(disk, "/sys/fs/cgroup/memory",
+                                   line.substr(at + version_1.size()), "/memory.limit_in_bytes"));
+    }
+  }
+  return limit;
+}
+
+/// What is left of a resource limit. These limits also count mappings that take no memory.
+std::uint64_t left_of(std::uint64_t limit, std::uint64_t mapped) {
+  if (limit == unlimited || mapped == unlimited) return limit;
+  return limit - std::min(mapped, limit - limit / 8);
+}
+
+}  // namespace
+
+std::optional<std::uint64_t> available_memory(sdk::disk& disk) {
+  const auto limits = read_kernel_file(disk, "/proc/self/limits");
+  const auto status = read_kernel_file(disk, "/proc/self/status");
+  const auto least = std::min(
+      {number_after(read_kernel_file(disk, "/proc/meminfo"), "MemTotal:", 1024), cgroup_limit(disk),
+       left_of(number_after(limits, "Max data size", 1), number_after(status, "VmData:", 1024)),
+       left_of(number_after(limits, "Max address space", 1),
+               number_after(status, "VmSize:", 1024))});
+  if (least == unlimited) return std::nullopt;
+  return least;
+}
+
+std::uint64_t default_max_bytes(std::uint64_t memory) {
+  constexpr std::uint64_t mebibyte = std::uint64_t{1} << 20U, fixed_cost = 64 * mebibyte;
+  return std::max({(memory - std::min(memory, fixed_cost)) / 2, memory / 8, mebibyte});
+}
+
+}  // namespace troupe::tree
