@@ -68,6 +68,10 @@ components:
     type: tree.znode
     # Allow nodes with a time to live. (true or false)
     extended_types: false
+    # Memory that znodes and ACLs may take. Beyond it, writes that make the tree grow are refused.
+    # If left out, a little under half of the memory that the process may use; 0 for no limit.
+    # (size, from 0B to 16TiB)
+    # max_bytes: 4GiB
     # Refuse writes that would exceed the hard limits of a quota. (true or false)
     enforce_quota: false
     # Schemes that access control lists may use beside world and auth: digest, ip, x509, sasl.
@@ -249,6 +253,10 @@ components:
     # A connection without a session, or with an unanswered four-letter word, is closed after this
     # time. (duration, from 10ms to 1h)
     handshake_timeout: 10s
+    # After so long without a leader, the server closes its client connections, so that the
+    # clients try other members. It refuses new connections after a third of this time. (duration,
+    # from 3ms to 1h)
+    max_leader_wait: 1500ms
     # Four-letter words that are answered, or "*" for all. The default leaves out those that name
     # znodes, cost much or change something: crst, dump, srst, stmk, wchc, wchp. The same list
     # applies to their equivalents under /commands. (list of texts)
@@ -308,6 +316,10 @@ components:
     max_held_bytes: 512MiB
     # A connection without a session is closed after this time. (duration, from 10ms to 1h)
     handshake_timeout: 10s
+    # After so long without a leader, the server closes its client connections, so that the
+    # clients try other members. It refuses new connections after a third of this time. (duration,
+    # from 3ms to 1h)
+    max_leader_wait: 1500ms
     # Digest of the super user, for whom no ACL counts: super:BASE64(SHA1("super:password")).
     # (text)
     # super_digest: super:D/InIHSb7yEEbrWz8b9l71RjZJU=

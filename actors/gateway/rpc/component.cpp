@@ -8,6 +8,7 @@
 #include <troupe/roles/session.hpp>
 #include <troupe/roles/tree.hpp>
 #include <troupe/sdk/component_context.hpp>
+#include <troupe/sdk/leader_wait.hpp>
 
 #include "actors/gateway/rpc/gateway_actor.hpp"
 
@@ -104,7 +105,8 @@ std::vector<option_spec> bounds() {
       option_spec::duration("handshake_timeout",
                             "A connection without a session is closed after this time.")
           .by_default(10s)
-          .between(10ms, 1h)};
+          .between(10ms, 1h),
+      sdk::leader_wait::option()};
 }
 
 std::vector<option_spec> options() {

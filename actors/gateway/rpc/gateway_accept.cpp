@@ -106,6 +106,8 @@ void gateway_actor::accepted(kj::Own<kj::AsyncIoStream> socket) {
   ++per_address_[peer->address];
   auto made = new_link(ports_, kj::mv(socket), {number, name, peer->address}, desk_, recipes_,
                        limits_, static_cast<link_owner&>(*this));
+  if (leader_wait_.current() != sdk::leader_wait::stage::patient)
+    made->end(sdk::leader_wait::reason, false);
   link_changed(*made);
   links_.emplace(number, std::move(made));
   start_ticking();

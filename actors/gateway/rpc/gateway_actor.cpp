@@ -63,7 +63,8 @@ gateway_actor::gateway_actor(caf::actor_config& config, sdk::reactor_unit& home,
       desk_({context.number, limits_.reply_bytes, limits_.stream_bytes},
             static_cast<std::uint64_t>(ports_.clock.now().since_start.count()) + 1,
             [this] { schedule_turn(); }),
-      metrics_(context.metrics) {}
+      metrics_(context.metrics),
+      leader_wait_(component_, context.options, ports_.timers, [this] { turn_clients_away(); }) {}
 
 caf::behavior gateway_actor::make_behavior() {
   return handlers<role::component::actor, role::tree::lane, role::session::lane,
@@ -97,6 +98,7 @@ caf::behavior gateway_actor::make_behavior() {
 
 void gateway_actor::on_exit() {
   timer_.reset();
+  leader_wait_.stop();
   retry_.reset();
   listening_ = nullptr;
   links_.clear();
@@ -126,6 +128,8 @@ void gateway_actor::stop() {
 }
 
 void gateway_actor::serving_changed(const role::broadcast::serving_changed& message) {
+  if (desk_.server().serving) first_unserved_link_ = next_link_;
+  leader_wait_.update(message.serving);
   take(message);
   recipes_->applied_is(desk_.applied());
   find_leader();
@@ -134,6 +138,13 @@ void gateway_actor::serving_changed(const role::broadcast::serving_changed& mess
     if (message.serving && message.replaced)
       one->end("the tree of this server was replaced as a whole", false);
     link_changed(*one);  // its calls waited
+  }
+}
+
+void gateway_actor::turn_clients_away() {
+  const bool all = leader_wait_.current() == sdk::leader_wait::stage::closing;
+  for (const auto& [number, one] : links_) {
+    if (all || number >= first_unserved_link_) one->end(sdk::leader_wait::reason, false);
   }
 }
 

@@ -18,6 +18,7 @@
 #include <troupe/roles/session.hpp>
 #include <troupe/roles/tree.hpp>
 #include <troupe/sdk/component_context.hpp>
+#include <troupe/sdk/leader_wait.hpp>
 #include <troupe/sdk/log_budget.hpp>
 
 #include "actors/gateway/rpc/desk.hpp"
@@ -53,6 +54,7 @@ public:
 private:
   void start();
   void stop();
+  void turn_clients_away();
   void serving_changed(const role::broadcast::serving_changed& message);
 
   // gateway_accept.cpp
@@ -120,8 +122,10 @@ private:
   std::uint64_t leader_question_ = 0;  ///< the newest; an answer to an older one is not taken
   sdk::timer retry_;
   gateway_metrics metrics_;
+  sdk::leader_wait leader_wait_;
   connection_counters counters_;
   std::uint64_t next_link_ = 1;
+  std::uint64_t first_unserved_link_ = 1;  ///< Links from this one on came after the leader's loss.
   bool stopping_ = false;
   monotonic_time stopped_at_;
   bool turn_scheduled_ = false;

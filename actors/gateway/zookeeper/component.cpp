@@ -8,6 +8,7 @@
 #include <troupe/roles/session.hpp>
 #include <troupe/roles/tree.hpp>
 #include <troupe/sdk/component_context.hpp>
+#include <troupe/sdk/leader_wait.hpp>
 
 #include "actors/gateway/zookeeper/gateway_actor.hpp"
 #include "actors/gateway/zookeeper/words/four_letter_word.hpp"
@@ -72,7 +73,8 @@ std::vector<option_spec> limits() {
                             "A connection without a session, or with an unanswered four-letter "
                             "word, is closed after this time.")
           .by_default(10s)
-          .between(10ms, 1h)};
+          .between(10ms, 1h),
+      sdk::leader_wait::option()};
 }
 
 std::vector<option_spec> options() {

@@ -44,7 +44,8 @@ gateway_actor::gateway_actor(caf::actor_config& config, sdk::reactor_unit& home,
       board_(settings_of(context),
              static_cast<std::uint64_t>(ports_.clock.now().since_start.count()) + 1,
              ports_.clock.now(), ports_.clock.wall()),
-      metrics_(context.metrics) {}
+      metrics_(context.metrics),
+      leader_wait_(component_, context.options, ports_.timers, [this] { turn_clients_away(); }) {}
 
 gateway_settings gateway_actor::settings_of(sdk::component_context& context) {
   const auto& options = context.options;
@@ -97,7 +98,10 @@ caf::behavior gateway_actor::make_behavior() {
         m.items.empty() ? board_.on(m) : take(m);
       },
       [this](role::session::resumed& m) { take(m); }, [this](role::session::moved& m) { take(m); },
-      [this](role::broadcast::serving_changed& m) { take(m); },
+      [this](role::broadcast::serving_changed& m) {
+        leader_wait_.update(m.serving);
+        take(m);
+      },
       [this](role::tree::inspection& m) { take(m); },
       [this](role::session::inspection& m) { take(m); },
       [this](role::broadcast::inspection& m) { take(m); },
@@ -111,6 +115,7 @@ caf::behavior gateway_actor::make_behavior() {
 void gateway_actor::on_exit() {
   *alive_ = nullptr;
   timer_.reset();
+  leader_wait_.stop();
   listening_ = nullptr;
   streams_.clear();
   receiver_ = nullptr;
@@ -132,6 +137,12 @@ void gateway_actor::stop() {
   receiver_ = nullptr;
   read_clocks();
   board_.drain();
+  schedule_turn();
+}
+
+void gateway_actor::turn_clients_away() {
+  board_.turn_away(sdk::leader_wait::reason,
+                   leader_wait_.current() == sdk::leader_wait::stage::closing);
   schedule_turn();
 }
 

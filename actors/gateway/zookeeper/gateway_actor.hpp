@@ -17,6 +17,7 @@
 #include <troupe/roles/session.hpp>
 #include <troupe/roles/tree.hpp>
 #include <troupe/sdk/component_context.hpp>
+#include <troupe/sdk/leader_wait.hpp>
 #include <troupe/sdk/log_budget.hpp>
 
 #include "actors/gateway/zookeeper/gateway_metrics.hpp"
@@ -52,6 +53,7 @@ private:
 
   void start();
   void stop();
+  void turn_clients_away();
   void listen();
   void listening(kj::Own<kj::ConnectionReceiver> receiver);
   kj::Promise<void> accept_next();
@@ -100,6 +102,7 @@ private:
 
   switchboard board_;
   gateway_metrics metrics_;
+  sdk::leader_wait leader_wait_;
   bool stopping_ = false;
   monotonic_time stopped_at_;
   bool turn_scheduled_ = false;

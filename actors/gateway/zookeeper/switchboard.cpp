@@ -179,6 +179,17 @@ void switchboard::tick() {
   }
 }
 
+void switchboard::turn_away(std::string_view reason, bool sessions) {
+  turning_away_ = reason;
+  for (const auto& [number, one] : connections_) {
+    const auto state = one->state();
+    const bool has_session = state == connection::phase::serving;
+    if (has_session ? !sessions : state != connection::phase::connecting) continue;
+    one->close(reason);
+    mark(*one);
+  }
+}
+
 void switchboard::drain() {
   for (const auto& [number, one] : connections_) {
     one->drain();
@@ -252,7 +263,8 @@ void switchboard::identities_changed(connection& from) {
 
 void switchboard::connect(connection& from, connect_request request) {
   if (takes_requests()) return admit(from, request);
-  // Rather than being refused, clients wait for a server that starts, up to handshake_timeout.
+  if (!turning_away_.empty()) return from.close(turning_away_);
+  // The client waits for a quick election, until `turn_away`.
   arrivals_.push_back({from.number(), std::move(request)});
 }
 
@@ -286,6 +298,7 @@ void switchboard::on(const role::broadcast::serving_changed& message) {
   // Before the first connection no event can be overtaken.
   if (sessions_.empty()) applied_ = std::max(applied_, message.applied);
   if (!serving_.serving) return;
+  turning_away_.clear();
   for (const auto& [number, one] : connections_) {
     if (message.replaced && one->session() != session_id{})
       one->close("the tree of this server was replaced as a whole");

@@ -110,6 +110,9 @@ public:
 
   /// Looks at the deadlines of all connections.
   void tick();
+  /// Closes connections that ask for a session, now and until the server serves again. With
+  /// `sessions`, also closes those that have one. Four-letter words are still answered.
+  void turn_away(std::string_view reason, bool sessions);
   /// Lets every connection finish what it asked for, and no more.
   void drain();
   /// Ends the connections whose answers have not come; with `farewells` also those that have only
@@ -222,6 +225,7 @@ private:
   monotonic_time readers_told_;   ///< when broadcast was told that somebody reads
 
   role::broadcast::serving_changed serving_;
+  std::string turning_away_;  ///< The reason; empty while connections may wait for a leader.
   zxid applied_;        ///< everything up to here has been handed to the connections
   zxid known_applied_;  ///< at least this is in the tree
   gateway_counters counters_;

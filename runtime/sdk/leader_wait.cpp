@@ -1,0 +1,51 @@
+#include <troupe/sdk/leader_wait.hpp>
+
+#include <chrono>
+#include <utility>
+
+#include <troupe/sdk/log.hpp>
+
+namespace troupe::sdk {
+namespace {
+
+/// The part of the limit that a new connection waits. Its session's timeout is already running.
+nanoseconds wait_of_new_connections(nanoseconds limit) { return limit / 3; }
+
+}  // namespace
+
+option_spec leader_wait::option() {
+  return option_spec::duration("max_leader_wait",
+                               "After so long without a leader, the server closes its client "
+                               "connections, so that the clients try other members. It refuses new "
+                               "connections after a third of this time.")
+      .by_default(std::chrono::milliseconds{1500})
+      .between(std::chrono::milliseconds{3}, std::chrono::hours{1});
+}
+
+leader_wait::leader_wait(std::string component, const option_values& options, timers& clock,
+                         std::function<void()> advanced)
+    : component_(std::move(component)), limit_(options.duration("max_leader_wait")), timers_(clock),
+      advanced_(std::move(advanced)) {}
+
+void leader_wait::update(bool serving) {
+  if (serving) {
+    timer_.reset();
+    stage_ = stage::patient;
+  } else if (!timer_) {
+    timer_ = timers_.after(wait_of_new_connections(limit_), [this] { advance(); });
+  }
+}
+
+void leader_wait::advance() {
+  if (stage_ == stage::patient) {
+    stage_ = stage::refusing;
+    timer_ = timers_.after(limit_ - wait_of_new_connections(limit_), [this] { advance(); });
+  } else {
+    stage_ = stage::closing;
+    log::info("clients_turned_away",
+              {{"component", component_}, {"reason", "no leader for max_leader_wait"}});
+  }
+  advanced_();
+}
+
+}  // namespace troupe::sdk
