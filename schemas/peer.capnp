@@ -20,6 +20,9 @@ struct PeerHello {
   hasSecret @5 :Bool;
   instance @6 :UInt64;         # of the process: random, another one after every start
   nonce @7 :Data;              # 32 random bytes
+  hasEnsembleIds @8 :Bool;     # False from release 0.1.0, which lacks the next two fields.
+  ensemble @9 :UInt64;         # The sender's ensemble id, or 0 if it has none.
+  empty @10 :Bool;             # The sender has claimed no epoch.
 }
 
 enum PeerRefusalReason {
@@ -30,6 +33,7 @@ enum PeerRefusalReason {
   wrongSecret @4;
   secretMissing @5;            # one of us has a secret and the other has none
   notReady @6;                 # nobody uses this channel here yet; try again
+  otherEnsemble @7;            # The histories belong to different ensembles.
 }
 
 struct PeerRefusal {
@@ -37,4 +41,5 @@ struct PeerRefusal {
   leastVersion @1 :UInt16;     # of the one who refuses
   newestVersion @2 :UInt16;
   server @3 :UInt32;           # its id
+  ensemble @4 :UInt64;         # The refusing server's ensemble id, or 0 if it has none.
 }

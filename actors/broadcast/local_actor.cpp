@@ -9,6 +9,8 @@
 
 #include <troupe/sdk/log.hpp>
 
+#include "actors/broadcast/ensemble_file.hpp"
+
 namespace troupe::broadcast {
 
 namespace storage = role::storage;
@@ -28,7 +30,7 @@ local_actor::local_actor(caf::actor_config& config, sdk::reactor_unit& home,
       storage_(context.wire<storage::actor>("storage")),
       tree_(context.wire<role::tree::actor>("tree")), entropy_(context.ports.entropy),
       clock_(context.ports.clock), timers_(context.ports.timers),
-      server_(context.deployment.server), data_dir_(context.ports.disk.full_path("")),
+      server_(context.deployment.server), disk_(context.ports.disk),
       leave_ensemble_(context.options.boolean("leave_ensemble")),
       min_epoch_(static_cast<std::uint32_t>(context.options.integer("min_epoch"))),
       epoch_limit_(static_cast<std::uint32_t>(context.options.integer("epoch_transactions"))),
@@ -137,6 +139,9 @@ void local_actor::take_piece(storage::recovery::end& end) {
     return;
   }
   if (!may_run_alone(end.epochs)) return;
+  // The history leaves its ensemble here. An ensemble that it founds later gets a new id.
+  if (const auto bad = disk_.remove(ensemble_file); bad && end.epochs.shared)
+    return fail(bad->message);
   recovered_end_ = end;
   history_known_ = true;
   // A quorum of one: what is durable here is committed, known to be or not.
@@ -155,11 +160,11 @@ bool local_actor::may_run_alone(const storage::epochs& stored) {
   if (!stored.shared && !is_joining) return true;
   if (leave_ensemble_) {
     log::warning(
-        "leaving_ensemble",
-        {{"path", data_dir_}, {"do", "never start the other members with their old data again"}});
+        "leaving_ensemble", {{"path", disk_.full_path("")},
+                             {"do", "give the other members empty data directories"}});
     return true;
   }
-  fail("the data directory " + data_dir_ +
+  fail("the data directory " + disk_.full_path("") +
        " belongs to a member of an ensemble, but this deployment file describes a single server, "
        "whose writes the ensemble would never accept. Start the member with the ensemble's file. "
        "Only to restore a backup, or if the other members are lost for good, start it once with "

@@ -60,7 +60,7 @@ private:
   sdk::clock& clock_;
   sdk::timers& timers_;
   const server_id server_;
-  const std::string data_dir_;
+  sdk::disk& disk_;
   const bool leave_ensemble_;      ///< The operator allows this server to take a member's history.
   const std::uint32_t min_epoch_;  ///< No new epoch is lower; at least 1.
   const std::uint32_t epoch_limit_;

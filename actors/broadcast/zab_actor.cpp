@@ -137,7 +137,7 @@ void zab_actor::start() {
   storage_.send(storage::attach_log{self<storage::log_client>()});
   storage_.send(storage::attach_history{self<storage::history_client>()});
   election_.send(role::election::attach{self<role::election::client>()});
-  peers_.send(role::peer::attach{role::peer::channel::broadcast, self<role::peer::client>()});
+  attach_to_peers({.pending = true});
   recovering_.emplace(zxid{}, settings_.keep_bytes);
   storage_.send(storage::recover_next{});
 }
@@ -177,13 +177,14 @@ void zab_actor::recovered(storage::recovered& message) {
 }
 
 void zab_actor::begin_if_known() {
-  if (!members_known_ || !recovered_end_ || core_) return;
+  if (!identity_ || !recovered_end_ || core_) return;
   const auto& on_disk = recovered_end_->epochs;
   if (auto why = objection_to_voters(ports_.disk, settings_.voters, on_disk.shared))
     return fail(std::move(*why));
-  core_.emplace(settings_, std::move(*recovering_),
-                zab::epochs{on_disk.accepted, on_disk.current, on_disk.member, on_disk.shared},
-                ports_.clock.now());
+  const zab::epochs epochs{on_disk.accepted, on_disk.current, on_disk.member, on_disk.shared};
+  identity_->load(epochs);
+  if (!identity_->error().empty()) return fail(identity_->error());
+  core_.emplace(settings_, std::move(*recovering_), epochs, ports_.clock.now());
   recovering_.reset();
   last_delivered_ = core_->log().committed();
   phase_ = phase::running;
@@ -215,6 +216,7 @@ void zab_actor::tick() {
   step([this](zab::member& core) {
     resign_if_stood_still(core);
     core.tick();
+    identity_->review(core);
   });
   log_again_if_possible();
   leave_if_too_much_waits();
@@ -244,6 +246,10 @@ void zab_actor::leave() {
 
 // ---------------------------------------------------------------- peers
 
+void zab_actor::attach_to_peers(const role::peer::affiliation& own) {
+  peers_.send(role::peer::attach{role::peer::channel::broadcast, self<role::peer::client>(), own});
+}
+
 void zab_actor::link_up(const role::peer::link_up& message) {
   links_[message.peer] = message.link;
   step([&](zab::member& core) { core.link_up(message.peer); });
@@ -267,10 +273,15 @@ void zab_actor::received(role::peer::received& message) {
                    {{"server", message.from.value}, {"reason", said.error().message}});
       continue;
     }
-    if (std::holds_alternative<zab::join>(said->body))
-      join_when_prepared(message.from, std::move(*said));
-    else
-      step([&](zab::member& core) { core.received(message.from, std::move(*said)); });
+    bool joins = false;
+    step([&](zab::member& core) {
+      if (!identity_->admit(core, message.from, *said)) return;
+      joins = std::holds_alternative<zab::join>(said->body);
+      const bool accepts = std::holds_alternative<zab::leader_accepted>(said->body);
+      if (!joins) core.received(message.from, std::move(*said));
+      if (accepts) identity_->review(core);
+    });
+    if (joins) join_when_prepared(message.from, std::move(*said));
   }
 }
 

@@ -22,6 +22,7 @@
 #include "actors/broadcast/codec/message_codec.hpp"
 #include "actors/broadcast/core/unresolved_writes.hpp"
 #include "actors/broadcast/core/zab/member.hpp"
+#include "actors/broadcast/ensemble_identity.hpp"
 #include "actors/broadcast/zab_metrics.hpp"
 
 namespace troupe::broadcast {
@@ -51,6 +52,7 @@ private:
   void link_up(const role::peer::link_up& message);
   void link_down(const role::peer::link_down& message);
   void received(role::peer::received& message);
+  void attach_to_peers(const role::peer::affiliation& own);
   void attach(const role::broadcast::listener& listener);
   void schedule_tick();
   void tick_in_time();
@@ -153,7 +155,7 @@ private:
   std::vector<std::pair<server_id, std::string>> voters_, observers_;  ///< with addresses
 
   phase phase_ = phase::waiting;
-  bool members_known_ = false;
+  std::optional<ensemble_identity> identity_;  ///< Exists once the members are known.
   bool leaving_ = false;  ///< it hands over, then stops
   std::optional<zab::history> recovering_;
   std::optional<role::storage::recovery::end> recovered_end_;

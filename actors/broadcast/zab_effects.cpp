@@ -10,6 +10,11 @@ namespace effect = zab::effect;
 namespace log = sdk::log;
 
 void zab_actor::carry_out() {
+  if (!identity_->error().empty() && phase_ == phase::running) {
+    phase_ = phase::stopping;
+    return fail(identity_->error());
+  }
+  if (const auto own = identity_->take_affiliation(core_->on_disk())) attach_to_peers(*own);
   for (auto& any : core_->take_effects())
     std::visit([this](auto& one) { carry_out(one); }, any);
   encoder_.forget();
@@ -28,6 +33,7 @@ void zab_actor::carry_out() {
 
 void zab_actor::carry_out(effect::send& wanted) {
   auto& messages = outbox_[wanted.to];
+  wanted.message.ensemble = identity_->tag();
   if (std::holds_alternative<zab::entries>(wanted.message.body))
     messages.push_back(encoder_.encode(wanted.message));
   else
@@ -76,7 +82,8 @@ void zab_actor::carry_out(effect::deliver& wanted) {
 }
 
 void zab_actor::carry_out(effect::lead& wanted) {
-  tree_.send(role::tree::lead{wanted.epoch, ports_.entropy.secret(32), true});
+  tree_.send(role::tree::lead{wanted.epoch, ports_.entropy.secret(32), true,
+                              settings_.sync_limit * 3 / 4});
   log::info("leading", {{"epoch", wanted.epoch}, {"last_zxid", to_string(core_->log().last())}});
 }
 

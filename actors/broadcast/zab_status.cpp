@@ -3,6 +3,7 @@
 #include <chrono>
 #include <string>
 
+#include "actors/broadcast/ensemble_file.hpp"
 #include "actors/broadcast/zab_actor.hpp"
 
 namespace troupe::broadcast {
@@ -93,7 +94,7 @@ void zab_actor::members(const role::peer::membership& message) {
   observers_.clear();
   for (const auto& [id, address] : message.addresses)
     (message.voters.is_voter(id) ? voters_ : observers_).emplace_back(id, address);
-  members_known_ = true;
+  identity_.emplace(ports_, message);
   begin_if_known();
 }
 
@@ -109,6 +110,9 @@ void zab_actor::report_status(std::uint64_t token) {
   add("serving", serving_.serves ? "true" : "false");
   add("leading", serving_.leads ? "true" : "false");
   if (core_) {
+    const auto& tag = identity_->tag();
+    add("ensemble_id", tag.id == 0 ? "none" : ensemble_id_text(tag.id));
+    add("ensemble_strict", tag.strict ? "true" : "false");
     add("phase", now.phase);
     add("logging", logs ? "true" : "false");
     add("leader", now.leader ? std::to_string(now.leader->value) : "none");

@@ -6,6 +6,7 @@
 
 #include <troupe/sdk/log.hpp>
 
+#include "actors/peer/link/affiliation.hpp"
 #include "actors/peer/settings.hpp"
 
 namespace troupe::peer {
@@ -165,7 +166,20 @@ bool peer_actor::may_finish() const {
 
 // ---------------------------------------------------------------- messages
 
+void peer_actor::affiliate(const role::peer::affiliation& own) {
+  identity_.affiliation = own;
+  for (const auto& [number, stream] : streams_) {
+    const auto& other = stream->state().other();
+    // A linked server without an id is not foreign: it may have stored the id since its hello.
+    if (own.pending) end_link(*stream, "this server is still reading its history");
+    if (ids_differ(own, other)) end_link(*stream, describe_foreign(own.ensemble, other.ensemble));
+  }
+  for (const auto on : role::peer::all_channels)
+    dial_all(on);
+}
+
 void peer_actor::attach(const role::peer::attach& m) {
+  if (m.affiliation) affiliate(*m.affiliation);
   auto& client = clients_[static_cast<std::size_t>(m.channel)];
   if (stopping_ || (client && client.pointer() == m.client.pointer())) return;
   for (const auto& [number, stream] : streams_) {

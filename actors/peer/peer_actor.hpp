@@ -70,6 +70,7 @@ private:
   void stop();
   void read_secret();
   void attach(const role::peer::attach& m);
+  void affiliate(const role::peer::affiliation& own);
   void send(const role::peer::send& m);
   void read_again(std::uint64_t link);
   void schedule_turn();

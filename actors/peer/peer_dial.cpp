@@ -61,6 +61,10 @@ void peer_actor::dial(route& to) {
 
 void peer_actor::dialed(route& to, std::uint64_t attempt, kj::Own<kj::AsyncIoStream> socket) {
   to.timer.reset();
+  if (identity_.affiliation.pending) {
+    to.dial = 0;  // The hello must name the ensemble. The affiliation starts the next attempt.
+    return;
+  }
   auto first = own_hello();
   first.to = to.server;
   first.channel = to.on;

@@ -27,6 +27,7 @@ hello peer_actor::own_hello() {
   first.has_secret = !identity_.secret.empty();
   first.instance = identity_.instance;
   first.nonce = ports_.entropy.secret(nonce_bytes);
+  first.has_ensemble_ids = true;
   return first;
 }
 
@@ -51,7 +52,7 @@ peer_actor::route* peer_actor::find(server_id server, channel on) {
 }
 
 bool peer_actor::is_used(channel on) const {
-  return !stopping_ && clients_[static_cast<std::size_t>(on)];
+  return !stopping_ && !identity_.affiliation.pending && clients_[static_cast<std::size_t>(on)];
 }
 
 bool peer_actor::is_superseded(server_id server, std::uint64_t instance) const {

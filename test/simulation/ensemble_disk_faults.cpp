@@ -4,6 +4,7 @@
 
 #include "actors/storage/core/file_names.hpp"
 #include "test/simulation/ensemble_faults.hpp"
+#include "test/simulation/foreign_directory.hpp"
 
 namespace troupe::test {
 
@@ -71,7 +72,7 @@ void ensemble_faults::full_disk() {
 /// What one member has lost, all others must have.
 bool ensemble_faults::all_are_whole() const {
   return std::all_of(all_.members.begin(), all_.members.end(), [](const ensemble_member& one) {
-    return !one.lost_directory && !one.damaged && ensemble::is_member(one);
+    return !one.lost_directory && !one.damaged && !one.foreign && ensemble::is_member(one);
   });
 }
 
@@ -125,6 +126,33 @@ void ensemble_faults::started_alone() {
   for_a_while(1500, [this, &member, starts = ++member.starts] {
     if (member.starts != starts) return;
     crash(member);
+    start(member);
+  });
+}
+
+/// An operator mounts the disk of another ensemble's member, and corrects that a while later.
+void ensemble_faults::foreign_directory() {
+  auto& member = leader_or_somebody();
+  const bool protected_by_ids =
+      std::all_of(all_.members.begin(), all_.members.end(),
+                  [](const ensemble_member& one) { return has_ensemble_id(one.server->disk()); });
+  if (!all_are_whole() || !protected_by_ids || member.excuse) return void(chosen_happened_ = false);
+  crash(member);
+  // The crash may have undone a claim that was not durable yet.
+  if (!all_are_whole()) {
+    chosen_happened_ = false;
+    return start_later(member, 1500);
+  }
+  auto own = files_of(member.server->disk());
+  replace_files(member.server->disk(), foreign_files(member.id));
+  member.foreign = true;
+  start(member);
+  for_a_while(4000, [this, &member, own = std::move(own)] {
+    crash(member);
+    if (!is_foreign_and_untouched(member.server->disk()))
+      facts_.violation(member.server->host() + " has changed the data of another ensemble");
+    replace_files(member.server->disk(), own);
+    member.foreign = false;
     start(member);
   });
 }

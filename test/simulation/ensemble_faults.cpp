@@ -40,7 +40,8 @@ const std::vector<ensemble_faults::kind>& ensemble_faults::kinds() {
                                      {"lost write", 1, &self::lost_write},
                                      {"misdirected write", 1, &self::misdirected_write},
                                      {"lost end of the log", 2, &self::lost_log_end},
-                                     {"started alone", 1, &self::started_alone}};
+                                     {"started alone", 1, &self::started_alone},
+                                     {"foreign directory", 1, &self::foreign_directory}};
   return all;
 }
 

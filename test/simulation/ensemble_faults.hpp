@@ -81,6 +81,7 @@ private:
   void misdirected_write();
   void lost_log_end();
   void started_alone();
+  void foreign_directory();
 
   ensemble_member& somebody();
   ensemble_member* leading();

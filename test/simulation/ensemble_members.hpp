@@ -47,6 +47,7 @@ struct ensemble_member {
   bool stop_noted = false;      ///< that it stopped by itself
   bool lost_directory = false;  ///< and has not been given everything since
   bool damaged = false;         ///< its history, and it is not known to be made up for
+  bool foreign = false;         ///< It runs on the data directory of another ensemble.
 };
 
 /// The machines, down at first, and who of them may decide.

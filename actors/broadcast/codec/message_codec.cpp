@@ -191,6 +191,11 @@ nanoseconds get_bound(reader from) {
   return nanoseconds{std::min(from.getBound(), longest)};
 }
 
+std::optional<zab::ensemble_tag> get_ensemble(reader from) {
+  if (!from.getHasEnsembleIds()) return std::nullopt;
+  return zab::ensemble_tag{from.getEnsemble(), from.getEnsemble() != 0 && from.getEnsembleStrict()};
+}
+
 zab::body get_body(reader from) {
   switch (from.which()) {
   case wire::ZabMessage::JOIN: {
@@ -274,6 +279,11 @@ kj::Array<capnp::word> flatten(const zab::message& said) {
   capnp::MallocMessageBuilder message{words_for(said)};
   auto into = message.initRoot<wire::ZabMessage>();
   into.setConversation(said.conversation);
+  if (said.ensemble) {
+    into.setHasEnsembleIds(true);
+    into.setEnsemble(said.ensemble->id);
+    into.setEnsembleStrict(said.ensemble->strict);
+  }
   std::visit([&](const auto& body) { put_body(into, body); }, said.body);
   return capnp::messageToFlatArray(message);
 }
@@ -327,8 +337,9 @@ void encode_in_parts(zab::message said, std::size_t most_bytes, std::vector<blob
   auto rest = bytes.size() > most_bytes ? take_half(said.body) : std::nullopt;
   if (!rest) return into.push_back(std::move(bytes));
   const auto conversation = said.conversation;
+  const auto ensemble = said.ensemble;
   encode_in_parts(std::move(said), most_bytes, into);
-  encode_in_parts({conversation, *std::move(rest)}, most_bytes, into);
+  encode_in_parts({conversation, *std::move(rest), ensemble}, most_bytes, into);
 }
 
 blob step_encoder::encode(const zab::message& said) {
@@ -377,7 +388,7 @@ result<zab::message> decode(const blob& bytes) {
     capnp::FlatArrayMessageReader message{
         {reinterpret_cast<const capnp::word*>(words), view.size() / sizeof(capnp::word)}, limits};
     const auto root = message.getRoot<wire::ZabMessage>();
-    return zab::message{root.getConversation(), get_body(root)};
+    return zab::message{root.getConversation(), get_body(root), get_ensemble(root)};
   } catch (const kj::Exception& e) {
     return refusal(e.getDescription().cStr());
   } catch (const not_understood& e) {

@@ -51,6 +51,9 @@ std::string encode(const hello& what) {
     root.setHasSecret(what.has_secret);
     root.setInstance(what.instance);
     root.setNonce({reinterpret_cast<const kj::byte*>(what.nonce.data()), what.nonce.size()});
+    root.setHasEnsembleIds(what.has_ensemble_ids);
+    root.setEnsemble(what.ensemble);
+    root.setEmpty(what.empty);
   });
 }
 
@@ -61,6 +64,7 @@ std::string encode(const refusal& what) {
     root.setLeastVersion(what.least_version);
     root.setNewestVersion(what.newest_version);
     root.setServer(what.server.value);
+    root.setEnsemble(what.ensemble);
   });
 }
 
@@ -73,7 +77,9 @@ std::optional<hello> decode_hello(std::string_view bytes) {
         root.getLeastVersion(),       root.getNewestVersion(),
         server_id{root.getFrom()},    server_id{root.getTo()},
         static_cast<channel>(number), root.getHasSecret(),
-        root.getInstance(),           {reinterpret_cast<const char*>(nonce.begin()), nonce.size()}};
+        root.getInstance(),           {reinterpret_cast<const char*>(nonce.begin()), nonce.size()},
+        root.getHasEnsembleIds(),     root.getEnsemble(),
+        root.getEmpty()};
   });
 }
 
@@ -83,7 +89,7 @@ std::optional<refusal> decode_refusal(std::string_view bytes) {
         const auto number = static_cast<std::uint16_t>(root.getReason());
         if (number >= refusal_reasons) return std::nullopt;
         return refusal{static_cast<refusal_reason>(number), root.getLeastVersion(),
-                       root.getNewestVersion(), server_id{root.getServer()}};
+                       root.getNewestVersion(), server_id{root.getServer()}, root.getEnsemble()};
       });
 }
 

@@ -30,6 +30,9 @@ struct hello {
   bool has_secret = false;
   std::uint64_t instance = 0;  ///< of the process: random, another one after every start
   std::string nonce;           ///< `nonce_bytes` random bytes
+  bool has_ensemble_ids = false;  ///< False from release 0.1.0, which lacks the next two fields.
+  std::uint64_t ensemble = 0;     ///< As in `role::peer::affiliation`.
+  bool empty = false;             ///< As in `role::peer::affiliation`.
   bool operator==(const hello&) const = default;
 };
 
@@ -41,14 +44,16 @@ enum class refusal_reason : std::uint8_t {
   wrong_secret,    ///< the proof does not hold
   secret_missing,  ///< one of the two has a secret and the other has none
   not_ready,       ///< nobody uses the channel there yet; try again
+  other_ensemble,  ///< The histories belong to different ensembles.
 };
-inline constexpr std::size_t refusal_reasons = 7;
+inline constexpr std::size_t refusal_reasons = 8;
 
 struct refusal {
   refusal_reason reason = refusal_reason::not_ready;
   std::uint16_t least_version = peer::least_version;
   std::uint16_t newest_version = peer::newest_version;
   server_id server;  ///< who refuses
+  std::uint64_t ensemble = 0;  ///< The ensemble id of the refusing server.
   bool operator==(const refusal&) const = default;
 };
 

@@ -44,6 +44,7 @@ public:
   [[nodiscard]] server_id server() const noexcept { return handshake_.server(); }
   [[nodiscard]] channel on() const noexcept { return handshake_.on(); }
   [[nodiscard]] std::uint64_t instance() const noexcept { return handshake_.other().instance; }
+  [[nodiscard]] const hello& other() const noexcept { return handshake_.other(); }
   [[nodiscard]] side end() const noexcept { return side_; }
 
   // ------------------------------------------------------------ from the socket

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "actors/peer/link/affiliation.hpp"
+
 namespace troupe::peer {
 namespace {
 
@@ -51,6 +53,8 @@ std::string told(const refusal& what, const identity& own) {
                               : "it has no secret, this server has one";
   case refusal_reason::not_ready:
     return "it is not ready yet";
+  case refusal_reason::other_ensemble:
+    return describe_foreign(own.affiliation.ensemble, what.ensemble);
   }
   return {};
 }
@@ -64,7 +68,14 @@ server_id handshake::server() const noexcept {
   return side_ == side::dialed ? own_.to : other_.from;
 }
 
+/// The affiliation can change between the connection and the hello.
+void handshake::add_affiliation() {
+  own_.ensemble = identity_.affiliation.ensemble;
+  own_.empty = identity_.affiliation.empty;
+}
+
 std::string handshake::begin() {
+  add_affiliation();
   dialers_hello_ = encode(own_);
   return frame_of(frame_kind::hello, dialers_hello_);
 }
@@ -98,6 +109,7 @@ std::string handshake::on_hello(std::string_view payload) {
     return frame_of(frame_kind::proof, own_proof(side::dialed));
   }
   own_.to = other_.from;
+  add_affiliation();
   dialers_hello_ = payload;
   acceptors_hello_ = encode(own_);
   expects_ = expects::proof;
@@ -146,6 +158,14 @@ std::optional<handshake::objection> handshake::objection_to(const hello& greetin
                          " of the servers' protocol, this server " +
                          versions(own_.least_version, own_.newest_version)};
   }
+  if (identity_.affiliation.pending) {
+    return objection{reason::not_ready, "this server is still reading its history"};
+  }
+  if (is_foreign(identity_.affiliation, greeting)) {
+    // Release 0.1.0 cannot decode the newer reason.
+    return objection{greeting.has_ensemble_ids ? reason::other_ensemble : reason::not_a_member,
+                     describe_foreign(identity_.affiliation.ensemble, greeting.ensemble)};
+  }
   const auto self = identity_.self;
   if (greeting.from == self) {
     return objection{reason::same_id, "it has the id " + text_of(self) + ", as this server has"};
@@ -192,7 +212,8 @@ std::string handshake::refuse(refusal_reason reason, std::string why) {
   state_ = state::refused;
   failure_ = {std::move(why), reason != refusal_reason::not_ready, false};
   return frame_of(frame_kind::refusal,
-                  encode(refusal{reason, own_.least_version, own_.newest_version, identity_.self}));
+                  encode(refusal{reason, own_.least_version, own_.newest_version, identity_.self,
+                                 identity_.affiliation.ensemble}));
 }
 
 void handshake::malformed(std::string why) {

@@ -19,6 +19,8 @@ struct identity {
   std::set<server_id> members;  ///< of the deployment, itself included
   std::string secret;           ///< empty: none
   std::uint64_t instance = 0;
+  /// Until the broadcast says otherwise, the server has nothing that could be foreign.
+  role::peer::affiliation affiliation = {.empty = true};
 };
 
 /// What decides about a link beside identities.
@@ -79,6 +81,7 @@ public:
 private:
   enum class expects { hello, proof, welcome, nothing };
 
+  void add_affiliation();
   std::string on_hello(std::string_view payload);
   std::string on_proof(std::string_view payload);
   void on_welcome(std::string_view payload);

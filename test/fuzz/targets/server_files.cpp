@@ -4,6 +4,7 @@
 #include <troupe/base/check.hpp>
 #include <troupe/testing/sim_disk.hpp>
 
+#include "actors/broadcast/ensemble_file.hpp"
 #include "actors/storage/core/file_names.hpp"
 #include "actors/storage/files/clean_mark.hpp"
 #include "actors/storage/files/server_files.hpp"
@@ -35,6 +36,10 @@ void server_files(std::string_view input) {
   script in{input};
   const auto which = in.u8();
   const auto text = in.rest();
+  if (which == 'E') {
+    return round_trip(broadcast::ensemble_file, text, broadcast::read_ensemble_file,
+                      broadcast::write_ensemble_file);
+  }
   if (which % 3 == 0) return round_trip(identity_file, text, read_identity, write_identity);
   if (which % 3 == 1)
     return round_trip(

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <variant>
 #include <vector>
@@ -170,12 +171,20 @@ using body =
                  snapshot_chunk, snapshot_end, entries, new_leader, commit, ping, tree_differs,
                  leave, session_claims, session_answers, sessions_moved>;
 
+/// What a server has stored of its ensemble's id.
+struct ensemble_tag {
+  std::uint64_t id = 0;  ///< 0: the server has no id yet.
+  bool strict = false;   ///< Every member has stored the id. Never true without an id.
+  bool operator==(const ensemble_tag&) const = default;
+};
+
 /// A learner numbers its conversations, and both sides drop what belongs to another one: a message
 /// that was on its way while its sender changed its role means nothing any more. No two servers
 /// give the same numbers.
 struct message {
   std::uint64_t conversation = 0;
   zab::body body;
+  std::optional<ensemble_tag> ensemble = {};  ///< The sender's. Release 0.1.0 sends none.
 };
 
 }  // namespace troupe::broadcast::zab

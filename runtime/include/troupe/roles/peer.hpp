@@ -6,6 +6,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -60,11 +61,22 @@ struct received {
 
 using client = handle<membership, link_up, link_down, received>;
 
+/// The ensemble that a server's history belongs to. Servers of different ensembles get no link.
+struct affiliation {
+  bool pending = false;  ///< The history is still being read. The server makes no links meanwhile.
+  std::uint64_t ensemble = 0;  ///< The ensemble id, or 0 if the server has none yet.
+  bool empty = false;          ///< The server has claimed no epoch, so any ensemble may take it.
+  bool strict = false;  ///< Every member has stored the id, so a history without an id is foreign.
+  bool operator==(const affiliation&) const = default;
+};
+
 /// One client per channel. Links of the channel exist only while it has a client; a new one gets
 /// links of its own, because it knows nothing of what came before.
 struct attach {
   peer::channel channel = peer::channel::election;
   peer::client client;
+  /// Applies to all channels. The broadcast attaches again, with the same client, to change it.
+  std::optional<peer::affiliation> affiliation = {};
 };
 
 /// Dropped if the link is not that one any more. All that is sent in one turn of the loop leaves

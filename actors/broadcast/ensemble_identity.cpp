@@ -1,0 +1,83 @@
+#include "actors/broadcast/ensemble_identity.hpp"
+
+#include <algorithm>
+#include <cerrno>
+#include <utility>
+#include <variant>
+#include <vector>
+
+#include <troupe/sdk/log.hpp>
+
+#include "actors/broadcast/ensemble_file.hpp"
+
+namespace troupe::broadcast {
+
+ensemble_identity::ensemble_identity(sdk::ports& ports, const role::peer::membership& members)
+    : disk_(ports.disk), entropy_(ports.entropy),
+      agreement_(members.self, members.voters.voters(), members.observers) {}
+
+void ensemble_identity::load(const zab::epochs& stored) {
+  if (stored.current == 0) {
+    // An id belongs to a history. A file that has outlived its history means nothing.
+    static_cast<void>(disk_.remove(ensemble_file));
+    return;
+  }
+  const auto found = read_ensemble_file(disk_);
+  if (!found)
+    error_ = found.error().message;
+  else if (const auto& tag = *found)
+    agreement_.stored(*tag);
+  else if (stored.founds())
+    store({new_id(), false});
+}
+
+bool ensemble_identity::admit(zab::member& core, server_id from, const zab::message& message) {
+  if (!agreement_.received(from, message.ensemble)) return false;
+  if (tag().strict || core.leader_id() != from) return true;
+  if (std::holds_alternative<zab::new_leader>(message.body)) {
+    // The claim follows this message. Strict members refuse a claim without an id.
+    if (store(agreement_.as_learner(from))) return true;
+    core.resign("the ensemble id cannot be stored");
+    return false;
+  }
+  // After a failure the next ping tries again.
+  if (core.serves() && (tag().id == 0 || std::holds_alternative<zab::ping>(message.body)))
+    store(agreement_.as_learner(from));
+  return true;
+}
+
+void ensemble_identity::review(const zab::member& core) {
+  if (tag().strict || !core.leads()) return;
+  std::vector<server_id> synced;
+  for (const auto& learner : core.look_around().learners) {
+    if (learner.synced) synced.push_back(learner.server);
+  }
+  store(agreement_.as_leader(synced, [this] { return new_id(); }));
+}
+
+std::optional<role::peer::affiliation>
+ensemble_identity::take_affiliation(const zab::epochs& stored) {
+  const role::peer::affiliation now{false, tag().id, stored.current == 0, tag().strict};
+  if (std::exchange(announced_, now) == now) return std::nullopt;
+  return now;
+}
+
+bool ensemble_identity::store(const zab::ensemble_tag& next) {
+  if (next == tag()) return true;
+  if (const auto bad = write_ensemble_file(disk_, next)) {
+    if (bad->may_pass()) return false;
+    // With storage.memory the data directory may be missing or read-only.
+    if (bad->code != ENOENT && bad->code != EROFS && bad->code != EACCES) {
+      error_ = "the ensemble id cannot be stored: " + bad->message;
+      return false;
+    }
+  }
+  agreement_.stored(next);
+  sdk::log::info("ensemble_id_stored",
+                 {{"ensemble", ensemble_id_text(next.id)}, {"strict", next.strict}});
+  return true;
+}
+
+std::uint64_t ensemble_identity::new_id() { return std::max(entropy_.number(), std::uint64_t{1}); }
+
+}  // namespace troupe::broadcast
