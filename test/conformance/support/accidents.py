@@ -6,6 +6,10 @@ import unittest
 from . import servers, wire
 from .ensemble import Ensemble
 
+# Members keep so little log that a member which is 300 writes behind needs a snapshot.
+TRIMMED_LOG = ("log.segment_bytes=16KiB", "log.first_segment_bytes=16KiB",
+               "log.snapshot_transactions=50", "log.snapshots_kept=1", "broadcast.keep_bytes=1KiB")
+
 
 class AccidentCase(unittest.TestCase):
     """Makes servers that end with the test, and writes and reads the children of /all."""
@@ -17,9 +21,9 @@ class AccidentCase(unittest.TestCase):
         self.addCleanup(server.stop)
         return server
 
-    def ensemble(self):
+    def ensemble(self, settings=(), **kwargs):
         """Returns three members that serve."""
-        ensemble = Ensemble()
+        ensemble = Ensemble(settings=settings, **kwargs)
         self.addCleanup(ensemble.remove)
         ensemble.start_all()
         return ensemble
@@ -27,6 +31,24 @@ class AccidentCase(unittest.TestCase):
     @staticmethod
     def directory(ensemble, number):
         return pathlib.Path(ensemble.folder, "data", "ensemble-3", str(number))
+
+    @staticmethod
+    def ensemble_id(ensemble):
+        """Waits until the running members are strict about one id, and returns it."""
+        def agreed():
+            facts = [ensemble.facts(number, "broadcast") for number in ensemble.running]
+            ids = {one["ensemble_id"] for one in facts}
+            return all(one["ensemble_strict"] == "true" for one in facts) and len(ids) == 1 \
+                and ids.pop()
+        return servers.wait_until(agreed, "one ensemble id on all members", 30.0)
+
+    @staticmethod
+    def wait_for_log(ensemble, number, text):
+        """Returns the first line with `text` in the member's log."""
+        def find():
+            lines = ensemble.log_path(number).read_text().splitlines()
+            return next((line for line in lines if text in line), None)
+        return servers.wait_until(find, f"{text} in the log of member {number}", 30.0)
 
     def connect(self, address):
         link = wire.Wire.open(address)

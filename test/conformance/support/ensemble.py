@@ -33,12 +33,14 @@ class Ensemble:
         self._wrapped = wrapped or {}
         self._settings = list(settings)
         self.environment = {}
+        self.programs = dict.fromkeys(numbers, servers.troupe_program())
         ports = [free_port() for _ in range(4 * len(numbers))]
         self.ports = {number: ports.pop() for number in numbers}
         self._http_ports = {number: ports.pop() for number in numbers}
         self.native_ports = {number: ports.pop() for number in numbers}
+        self.peers = {number: (self._hosts[number], ports.pop()) for number in numbers}
         text = re.sub(r'"127\.0\.0\.1:288(\d)"',
-                      lambda found: f'"{self._hosts[int(found[1])]}:{ports.pop()}"', text)
+                      lambda found: '"{}:{}"'.format(*self.peers[int(found[1])]), text)
         text = self._replaced(text, "127.0.0.1:218${node.id}", "${HOST}:${PORT}")
         text = self._replaced(text, "127.0.0.1:217${node.id}", "${HOST}:${HTTP_PORT}")
         text = self._replaced(text, "127.0.0.1:219${node.id}", "${HOST}:${NATIVE_PORT}")
@@ -69,7 +71,7 @@ class Ensemble:
         return sorted(self._processes)
 
     def start(self, number):
-        command = [*self._wrapped.get(number, []), servers.troupe_program(), "run",
+        command = [*self._wrapped.get(number, []), self.programs[number], "run",
                    str(self.files[number]), "--set", f"node.id={number}"]
         for setting in self._settings:
             command += ["--set", setting]
