@@ -47,4 +47,6 @@ void notify_service_manager(std::string_view state) {
   }
 }
 
+bool has_service_manager() { return std::getenv("NOTIFY_SOCKET") != nullptr; }
+
 }  // namespace troupe::cli

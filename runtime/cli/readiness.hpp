@@ -10,4 +10,7 @@ namespace troupe::cli {
 /// a manager that does not listen is logged and otherwise ignored.
 void notify_service_manager(std::string_view state);
 
+/// Returns whether NOTIFY_SOCKET names a service manager.
+[[nodiscard]] bool has_service_manager();
+
 }  // namespace troupe::cli

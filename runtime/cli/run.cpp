@@ -5,17 +5,22 @@
 #include <sys/resource.h>
 #include <unistd.h>
 
+#include <algorithm>
+#include <functional>
 #include <iostream>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include <caf/actor_system.hpp>
 #include <caf/actor_system_config.hpp>
+#include <kj/common.h>
 
 #include <troupe/sdk/log.hpp>
 
 #include "runtime/cli/readiness.hpp"
+#include "runtime/cli/service_status.hpp"
 #include "runtime/embed/host.hpp"
 #include "runtime/observe/process_facts.hpp"
 #include <troupe/commands/exit_codes.hpp>
@@ -36,16 +41,15 @@ struct system_config : caf::actor_system_config {
 /// Ends at the first signal with a staged stop, at the second at once.
 class signal_watch {
 public:
-  signal_watch(kj::UnixEventPort& port, int number, compose::deployment& target)
-      : port_(port), number_(number), target_(target), watch_(wait()) {}
+  signal_watch(kj::UnixEventPort& port, int number, std::function<void()> stop)
+      : port_(port), number_(number), stop_(std::move(stop)), watch_(wait()) {}
 
 private:
   kj::Promise<void> wait() {
     return port_.onSignal(number_)
         .then([this](siginfo_t) {
           log::info("signal", {{"number", number_}});
-          notify_service_manager("STOPPING=1");
-          target_.stop();
+          stop_();
           return port_.onSignal(number_);
         })
         .then([this](siginfo_t) {
@@ -57,7 +61,7 @@ private:
 
   kj::UnixEventPort& port_;
   const int number_;
-  compose::deployment& target_;
+  const std::function<void()> stop_;
   kj::Promise<void> watch_;
 };
 
@@ -102,9 +106,9 @@ kj::Promise<void> ignore_hangups(kj::UnixEventPort& port) {
   });
 }
 
-compose::outcome run_with_signals(embed::host& host) {
-  const signal_watch terminate{host.loop().event_port(), SIGTERM, host.deployment()};
-  const signal_watch interrupt{host.loop().event_port(), SIGINT, host.deployment()};
+compose::outcome run_with_signals(embed::host& host, const std::function<void()>& stop) {
+  const signal_watch terminate{host.loop().event_port(), SIGTERM, stop};
+  const signal_watch interrupt{host.loop().event_port(), SIGINT, stop};
   const status_watch status{host.loop().event_port(), host.deployment()};
   const auto hangups = ignore_hangups(host.loop().event_port()).eagerlyEvaluate(nullptr);
   return host.run();
@@ -121,6 +125,9 @@ void raise_file_limit() {
 
 void report(const compose::plan& plan, const compose::outcome& outcome) {
   std::cerr << "troupe: " << plan.source << ": " << outcome.reason << '\n';
+  auto status = "STATUS=Failed: " + outcome.reason;
+  std::replace(status.begin(), status.end(), '\n', ' ');  // A line end would start another field.
+  notify_service_manager(status);
 }
 
 }  // namespace
@@ -147,11 +154,24 @@ int run_deployment(const compose::plan& plan) {
   caf::actor_system system{config};
   compose::outcome outcome;
   {
+    std::optional<status_notifier> notifier;
+    // A member is ready without a quorum: otherwise `systemctl start` of the first member would
+    // block until the operator had started the second. The status says whether the member serves.
     embed::host host{system,
                      plan,
-                     {.on_ready = [] { notify_service_manager("READY=1"); },
+                     {.on_ready =
+                          [&] {
+                            notify_service_manager("READY=1");
+                            notifier.emplace(host.deployment(), host.loop().ports().timers);
+                          },
                       .process_facts = observe::process_facts}};
-    outcome = run_with_signals(host);
+    // The notifier's timer must end before the host's reactor.
+    KJ_DEFER(if (notifier) notifier->stop());
+    outcome = run_with_signals(host, [&] {
+      notify_service_manager("STOPPING=1");
+      if (notifier) notifier->stop();
+      host.deployment().stop();
+    });
     if (outcome.stuck) {
       // Whatever holds the component up would hold up the end of its thread as well, perhaps for
       // ever; and a server manager that waits for this process could not start another.

@@ -92,12 +92,15 @@ class Manager:
         return mock.patch.dict(os.environ, {"NOTIFY_SOCKET": self.path})
 
     def next(self):
-        return self._socket.recv(4096).decode()
+        """The next change of state. test_service_status.py checks the status lines."""
+        while (message := self._socket.recv(4096).decode()).startswith("STATUS="):
+            pass
+        return message
 
     def nothing_more(self):
         self._socket.setblocking(False)
         with contextlib.suppress(BlockingIOError):
-            return self._socket.recv(4096).decode()
+            return self.next()
         return None
 
 
