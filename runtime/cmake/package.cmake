@@ -12,16 +12,29 @@ install(FILES "${package_files}/troupe.service" DESTINATION /lib/systemd/system
 file(GLOB documents CONFIGURE_DEPENDS "${PROJECT_SOURCE_DIR}/docs/*.md")
 install(FILES ${documents} "${PROJECT_SOURCE_DIR}/CHANGELOG.md" # docs/README.md is the index
         DESTINATION share/doc/troupe COMPONENT service EXCLUDE_FROM_ALL)
-install(FILES "${PROJECT_SOURCE_DIR}/LICENSE" DESTINATION share/doc/troupe RENAME copyright
-        COMPONENT service EXCLUDE_FROM_ALL)
-install(FILES "${PROJECT_SOURCE_DIR}/LICENSE" DESTINATION share/doc/libtroupe-dev RENAME copyright
+
+# Writes SOURCE to package_files/NAME.gz in the build folder, compressed as Debian's policy requires.
+set(compressed "${PROJECT_BINARY_DIR}/package_files")
+function(_troupe_compress source name)
+  file(MAKE_DIRECTORY "${compressed}")
+  set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS "${source}")
+  execute_process(COMMAND gzip -9n INPUT_FILE "${source}" OUTPUT_FILE "${compressed}/${name}.gz"
+                  COMMAND_ERROR_IS_FATAL ANY)
+endfunction()
+
+_troupe_compress("${package_files}/changelog" changelog.Debian)
+_troupe_compress("${package_files}/troupe.1" troupe.1)
+install(FILES "${compressed}/troupe.1.gz" DESTINATION "${CMAKE_INSTALL_MANDIR}/man1")
+set(debian_documents "${package_files}/copyright" "${compressed}/changelog.Debian.gz")
+install(FILES ${debian_documents} DESTINATION share/doc/troupe COMPONENT service EXCLUDE_FROM_ALL)
+install(FILES ${debian_documents} DESTINATION share/doc/libtroupe-dev
         COMPONENT development_service EXCLUDE_FROM_ALL)
 
 set(CPACK_GENERATOR DEB)
 set(CPACK_PACKAGE_NAME troupe)
 set(CPACK_PACKAGE_VENDOR Troupe)
-set(CPACK_PACKAGE_CONTACT "The Troupe project <troupe@localhost>")
-set(CPACK_PACKAGE_DESCRIPTION_SUMMARY "${PROJECT_DESCRIPTION}")
+set(CPACK_PACKAGE_CONTACT "The Troupe project <maintainers@troupe.example>")
+set(CPACK_PACKAGE_DESCRIPTION_SUMMARY "coordination service composed from actors")
 set(CPACK_RESOURCE_FILE_LICENSE "${PROJECT_SOURCE_DIR}/LICENSE")
 set(CPACK_OUTPUT_FILE_PREFIX "${CMAKE_BINARY_DIR}/package")
 set(CPACK_STRIP_FILES ON)
@@ -53,11 +66,13 @@ set(CPACK_COMPONENT_SERVER_DESCRIPTION
  leader election, locks, queues and membership. It speaks ZooKeeper's client\n\
  protocol and is composed from actors by a YAML file.")
 set(CPACK_DEBIAN_SERVER_PACKAGE_CONTROL_EXTRA
-    "${package_files}/conffiles;${package_files}/postinst;${package_files}/prerm;\
-${package_files}/postrm")
+    conffiles triggers preinst postinst prerm postrm)
+list(TRANSFORM CPACK_DEBIAN_SERVER_PACKAGE_CONTROL_EXTRA PREPEND "${package_files}/")
 
 set(CPACK_DEBIAN_DEVELOPMENT_FILES_PACKAGE_NAME libtroupe-dev)
 set(CPACK_DEBIAN_DEVELOPMENT_FILES_PACKAGE_SECTION libdevel)
+set(CPACK_DEBIAN_DEVELOPMENT_FILES_PACKAGE_SHLIBDEPS ON)
+set(CPACK_DEBIAN_DEVELOPMENT_FILES_PACKAGE_CONTROL_EXTRA "${package_files}/triggers")
 set(CPACK_DEBIAN_DEVELOPMENT_FILES_PACKAGE_DEPENDS
     "troupe (= ${PROJECT_VERSION}-1), libcaf-dev, libcapnp-dev, capnproto, pkg-config")
 set(CPACK_COMPONENT_DEVELOPMENT_FILES_DESCRIPTION

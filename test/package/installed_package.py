@@ -3,9 +3,11 @@
 usage: installed_package.py LIBTROUPE-DEV.deb TROUPE.deb; configs/embedded is beside this file.
 """
 
+import gzip
 import os
 import pathlib
 import pwd
+import re
 import shutil
 import signal
 import socket
@@ -149,6 +151,41 @@ def remove():
     check(any(DATA.iterdir()) and str(DATA) in said, "and leaves the data, and says so")
 
 
+def check_manual_page():
+    page = gzip.decompress(pathlib.Path("/usr/share/man/man1/troupe.1.gz").read_bytes()).decode()
+    section = page.partition(".SH COMMANDS")[2].partition("\n.SH ")[0]
+    commands = re.findall(r"^\.TP\n\.BI? \"?([a-z\\-]+)", section, re.MULTILINE)
+    usage = run("troupe", "--help")
+    unknown = [name for name in commands
+               if not re.search(rf"^  {name.replace(chr(92), '')}[ ,]", usage, re.MULTILINE)]
+    check("run" in commands and not unknown, f"the manual page's commands exist: {unknown}")
+
+
+def check_service_state(server):
+    """systemd cannot run in this copy of the system, so systemctl.sh keeps the service's state."""
+    pathlib.Path("/run/systemd/system").mkdir(parents=True, exist_ok=True)
+    # Container images have this file, which forbids packages to start services.
+    pathlib.Path("/usr/sbin/policy-rc.d").unlink(missing_ok=True)
+    shutil.copy(pathlib.Path(__file__).parent / "systemctl.sh", "/usr/local/bin/systemctl")
+    os.environ["PATH"] = "/usr/local/bin:" + os.environ["PATH"]
+    starts = pathlib.Path("/run/troupe-test-starts")
+
+    def starts_after(*command):
+        run(*command)
+        return len(starts.read_text().splitlines()) if starts.exists() else 0
+
+    run("dpkg", "--purge", "troupe")
+    check(starts_after("dpkg", "--install", server) == 1, "installing starts the service")
+    check(starts_after("dpkg", "--install", server) == 2, "an upgrade restarts it")
+    check(starts_after("dpkg", "--remove", "troupe") == 0, "removing stops it")
+    check(starts_after("dpkg", "--install", server) == 1, "installing again starts it")
+    run("systemctl", "stop", "troupe.service")
+    check(starts_after("dpkg", "--install", server) == 0, "an upgrade leaves it stopped")
+    run("systemctl", "disable", "troupe.service")
+    run("dpkg", "--remove", "troupe")
+    check(starts_after("dpkg", "--install", server) == 0, "a disabled service is not started")
+
+
 def main():
     development, server = map(pathlib.Path, sys.argv[1:])
     run("ip", "link", "set", "lo", "up")
@@ -158,12 +195,14 @@ def main():
     install(development, server)
     check(try_server() == b"1", "with nothing before")
     try_recipes()
+    check_manual_page()
     upgrade(server)
     check(try_server() == b"1+", "the data is there after a restart")
     build_with_it()
     remove()
     run("dpkg", "--install", server)
     check(try_server() == b"1++", "and is there after the next installation")
+    check_service_state(server)
 
 
 main()

@@ -37,6 +37,7 @@ SERVER_FILES = {
     "./usr/bin/troupe", "./usr/lib/libtroupe.so", "./etc/troupe/troupe.yaml",
     "./lib/systemd/system/troupe.service", "./usr/share/troupe/configs/single.yaml",
     "./usr/share/doc/troupe/copyright", "./usr/share/doc/troupe/operations.md",
+    "./usr/share/doc/troupe/changelog.Debian.gz", "./usr/share/man/man1/troupe.1.gz",
 }
 DEVELOPMENT_FILES = {
     "./usr/include/troupe/embed/deployment.hpp", "./usr/include/troupe/sdk/plugin.h",
@@ -87,6 +88,17 @@ def check_content(development, server):
           f"dependencies are found out: {depends.strip()[:60]}…")
 
 
+def check_policy(development, server):
+    version = run("dpkg-deb", "--field", server, "Version").strip()
+    changelog = HERE.parents[1] / "runtime/cmake/package/changelog"
+    check(run("dpkg-parsechangelog", "-l", changelog, "-S", "Version").strip() == version,
+          f"the newest entry of the Debian changelog is for {version}")
+    if not shutil.which("lintian"):
+        skip("lintian is not installed")
+    run("lintian", "--fail-on", "error", development, server)
+    print("ok: lintian reports no error", flush=True)
+
+
 def as_root():
     """The words before a command that make it root's, or None."""
     if os.geteuid() == 0:
@@ -113,6 +125,7 @@ def main():
         folder = pathlib.Path(name)
         packages = make_packages(build, folder)
         check_content(*packages)
+        check_policy(*packages)
         prefix = as_root()
         if prefix is None:
             skip("installing needs root, or sudo without a password")
@@ -122,7 +135,7 @@ def main():
             skip(f"this system allows no overlay over /: {tried.stdout.strip()}")
         if not shutil.which("ip"):
             skip("iproute2 is not installed")
-        for path in (*packages, HERE / "installed_package.py"):
+        for path in (*packages, HERE / "installed_package.py", HERE / "systemctl.sh"):
             shutil.copy(path, folder / "mnt")
         shutil.copytree(HERE.parents[1] / "configs" / "embedded", folder / "mnt" / "embedded")
         done = subprocess.run(enter(prefix, folder, "/usr/bin/python3", "-W", "ignore", "-B",
