@@ -1,4 +1,10 @@
 cmake_minimum_required(VERSION 3.25)
+if(NOT CMAKE_SOURCE_DIR STREQUAL CMAKE_CURRENT_SOURCE_DIR AND NOT CMAKE_PROJECT_VERSION)
+  # Otherwise project() would give Troupe's version to a parent project that has none.
+  foreach(part "" _MAJOR _MINOR _PATCH _TWEAK)
+    set(CMAKE_PROJECT_VERSION${part} 0)
+  endforeach()
+endif()
 project(troupe VERSION 0.1.0 LANGUAGES CXX
         DESCRIPTION "A coordination service composed from actors")
 
@@ -9,27 +15,30 @@ option(TROUPE_PCH "Use precompiled headers; OFF finds missing includes" ON)
 option(TROUPE_UNITY "Compile sources in groups, which more than halves a full build" ON)
 set(TROUPE_SANITIZE "" CACHE STRING "Sanitizers for everything, such as address,undefined")
 
-list(APPEND CMAKE_MODULE_PATH "${CMAKE_CURRENT_SOURCE_DIR}/runtime/cmake")
+list(PREPEND CMAKE_MODULE_PATH "${CMAKE_CURRENT_SOURCE_DIR}/runtime/cmake")
 include(GNUInstallDirs)
 include(toolchain_options)
 include(dependencies)
 include(TroupePlugin)
 
-set(CMAKE_RUNTIME_OUTPUT_DIRECTORY "${CMAKE_BINARY_DIR}/bin")
-set(CMAKE_LIBRARY_OUTPUT_DIRECTORY "${CMAKE_BINARY_DIR}/lib")
-set(CMAKE_ARCHIVE_OUTPUT_DIRECTORY "${CMAKE_BINARY_DIR}/lib")
-set(TROUPE_PLUGIN_DIR "${CMAKE_BINARY_DIR}/lib/troupe/plugins")
+set(CMAKE_RUNTIME_OUTPUT_DIRECTORY "${PROJECT_BINARY_DIR}/bin")
+set(CMAKE_LIBRARY_OUTPUT_DIRECTORY "${PROJECT_BINARY_DIR}/lib")
+set(CMAKE_ARCHIVE_OUTPUT_DIRECTORY "${PROJECT_BINARY_DIR}/lib")
+set(TROUPE_PLUGIN_DIR "${PROJECT_BINARY_DIR}/lib/troupe/plugins")
 set(TROUPE_PLUGIN_TESTS "${TROUPE_TESTS}")
 # Links to the schemas of the core and of the plugins, in their installed layout.
-set(TROUPE_SCHEMA_DIR "${CMAKE_BINARY_DIR}/${CMAKE_INSTALL_DATADIR}/troupe/schemas")
+set(TROUPE_SCHEMA_DIR "${PROJECT_BINARY_DIR}/${CMAKE_INSTALL_DATADIR}/troupe/schemas")
 set(TROUPE_GENERATED_SCHEMA_DIR "${CMAKE_CURRENT_BINARY_DIR}/schemas")
 file(MAKE_DIRECTORY "${TROUPE_PLUGIN_DIR}" "${TROUPE_SCHEMA_DIR}")
 if(TROUPE_TESTS OR TROUPE_FUZZ)
   enable_testing()
 endif()
+if(NOT PROJECT_IS_TOP_LEVEL)
+  include(subproject)
+endif()
 
 configure_file(runtime/cmake/version.hpp.in
-               "${CMAKE_BINARY_DIR}/include/troupe/version.hpp" @ONLY)
+               "${PROJECT_BINARY_DIR}/include/troupe/version.hpp" @ONLY)
 
 # What is installed and says nothing else; see runtime/cmake/package.cmake.
 set(CMAKE_INSTALL_DEFAULT_COMPONENT_NAME runtime)
@@ -57,4 +66,6 @@ endif()
 
 install(DIRECTORY configs/ DESTINATION "${CMAKE_INSTALL_DATADIR}/troupe/configs"
         FILES_MATCHING PATTERN "*.yaml")
-include(package)
+if(PROJECT_IS_TOP_LEVEL)
+  include(package)
+endif()

@@ -16,7 +16,7 @@ foreach(folder IN LISTS sdk_folders)
   file(GLOB_RECURSE headers CONFIGURE_DEPENDS "${folder}/*.hpp" "${folder}/*.h")
   list(APPEND sdk_headers ${headers})
 endforeach()
-set(sdk_abi_header "${CMAKE_BINARY_DIR}/include/troupe/sdk_abi.hpp")
+set(sdk_abi_header "${PROJECT_BINARY_DIR}/include/troupe/sdk_abi.hpp")
 set(sdk_abi_script "${CMAKE_CURRENT_SOURCE_DIR}/cmake/sdk_abi.cmake")
 add_custom_command(
   OUTPUT "${sdk_abi_header}"
@@ -36,7 +36,7 @@ target_include_directories(
          "$<INSTALL_INTERFACE:${CMAKE_INSTALL_INCLUDEDIR}>"
   PRIVATE "${PROJECT_SOURCE_DIR}")
 target_include_directories(troupe_client SYSTEM
-                           PUBLIC "$<BUILD_INTERFACE:${CMAKE_BINARY_DIR}/include>")
+                           PUBLIC "$<BUILD_INTERFACE:${PROJECT_BINARY_DIR}/include>")
 target_link_libraries(troupe_client PUBLIC PkgConfig::CAPNP Threads::Threads
                       PRIVATE troupe_client_schemas OpenSSL::Crypto)
 
@@ -90,15 +90,15 @@ set_source_files_properties(cli/parser.cpp PROPERTIES COMPILE_OPTIONS -g0)
 set_source_files_properties(
   cli/skeleton.cpp PROPERTIES COMPILE_DEFINITIONS
                               "TROUPE_SKELETON=\"../${CMAKE_INSTALL_DATADIR}/troupe/skeleton\"")
-file(MAKE_DIRECTORY "${CMAKE_BINARY_DIR}/${CMAKE_INSTALL_DATADIR}/troupe")
+file(MAKE_DIRECTORY "${PROJECT_BINARY_DIR}/${CMAKE_INSTALL_DATADIR}/troupe")
 file(CREATE_LINK "${CMAKE_CURRENT_SOURCE_DIR}/cli/skeleton"
-     "${CMAKE_BINARY_DIR}/${CMAKE_INSTALL_DATADIR}/troupe/skeleton" SYMBOLIC)
+     "${PROJECT_BINARY_DIR}/${CMAKE_INSTALL_DATADIR}/troupe/skeleton" SYMBOLIC)
 install(DIRECTORY cli/skeleton DESTINATION "${CMAKE_INSTALL_DATADIR}/troupe"
         COMPONENT development)
 
 install(DIRECTORY include/ DESTINATION "${CMAKE_INSTALL_INCLUDEDIR}" COMPONENT development
         FILES_MATCHING PATTERN "*.hpp" PATTERN "*.h")
-install(FILES "${CMAKE_BINARY_DIR}/include/troupe/version.hpp" "${sdk_abi_header}"
+install(FILES "${PROJECT_BINARY_DIR}/include/troupe/version.hpp" "${sdk_abi_header}"
         DESTINATION "${CMAKE_INSTALL_INCLUDEDIR}/troupe" COMPONENT development)
 
 # find_package(Troupe)
@@ -115,7 +115,7 @@ write_basic_package_version_file("${CMAKE_CURRENT_BINARY_DIR}/TroupeConfigVersio
 install(EXPORT TroupeTargets NAMESPACE Troupe:: DESTINATION "${package_folder}"
         COMPONENT development)
 install(FILES cmake/FindCAF.cmake cmake/TroupePlugin.cmake cmake/plugin_exports.map
-              cmake/command_exports.map
+              cmake/command_exports.map cmake/TroupeTestCases.cmake
               "${CMAKE_CURRENT_BINARY_DIR}/TroupeConfig.cmake"
               "${CMAKE_CURRENT_BINARY_DIR}/TroupeConfigVersion.cmake"
         DESTINATION "${package_folder}" COMPONENT development)

@@ -28,7 +28,8 @@ foreach(schema IN LISTS schema_files)
     list(APPEND server_files "${stem}.c++" "${stem}.h")
   endif()
 endforeach()
-file(CREATE_LINK "${CMAKE_CURRENT_BINARY_DIR}" "${CMAKE_BINARY_DIR}/include/troupe/schemas" SYMBOLIC)
+file(CREATE_LINK "${CMAKE_CURRENT_BINARY_DIR}" "${PROJECT_BINARY_DIR}/include/troupe/schemas"
+     SYMBOLIC)
 
 add_library(troupe_client_schemas OBJECT ${client_files})
 add_library(troupe_schemas OBJECT ${server_files})

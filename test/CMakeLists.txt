@@ -29,7 +29,6 @@ set(Python3_EXECUTABLE /usr/bin/python3 CACHE FILEPATH "Interpreter of the tests
 find_package(Python3 REQUIRED COMPONENTS Interpreter)
 find_package(Catch2 2.13 REQUIRED)
 find_package(rapidcheck REQUIRED)
-include(Catch)
 
 add_subdirectory(tidy)
 

@@ -3,8 +3,8 @@
 #
 # Makes libtroupe_NAME.so, a plugin that exports nothing but its constant, from SOURCES and the
 # Cap'n Proto SCHEMAS, linked with LIBRARIES. The same in Troupe's own tree and, after
-# find_package(Troupe), outside of it. Sources include their own headers relative to the folder of
-# the CMakeLists.txt, a generated one as "schemas/NAME.capnp.h". TROUPE_PLUGIN_NAME and
+# find_package(Troupe) or FetchContent, outside of it. Sources include their own headers relative to
+# the folder of the CMakeLists.txt, a generated one as "schemas/NAME.capnp.h". TROUPE_PLUGIN_NAME and
 # TROUPE_PLUGIN_VERSION (the project's version) are defined for the macro TROUPE_PLUGIN.
 #
 # COMMANDS are sources that add commands to `troupe` and `troupe shell` (troupe/commands/plugin.hpp).
@@ -32,6 +32,12 @@ function(troupe_add_plugin name)
 
   if(NOT TROUPE_PLUGIN_SDK)
     set(TROUPE_PLUGIN_SDK Troupe::troupe)
+  endif()
+  if(NOT DEFINED TROUPE_PLUGIN_DIR)
+    set(TROUPE_PLUGIN_DIR "${CMAKE_BINARY_DIR}/plugins")
+  endif()
+  if(NOT DEFINED TROUPE_PLUGIN_TESTS AND DEFINED BUILD_TESTING)
+    set(TROUPE_PLUGIN_TESTS "${BUILD_TESTING}")
   endif()
   set(code plugin_${name}_code)
   _troupe_add_objects(${name} ${code} ${arg_SOURCES})
@@ -106,7 +112,9 @@ function(troupe_publish_schema file variable)
   cmake_path(GET file FILENAME name)
   include(GNUInstallDirs)
   set(folder "${CMAKE_BINARY_DIR}/${CMAKE_INSTALL_DATADIR}/troupe/schemas")
-  if(NOT folder STREQUAL TROUPE_SCHEMA_DIR)
+  if(TARGET troupe_schemas) # Troupe is part of this build, so its schema folder is writable.
+    set(folder "${TROUPE_SCHEMA_DIR}")
+  elseif(NOT folder STREQUAL TROUPE_SCHEMA_DIR)
     file(MAKE_DIRECTORY "${folder}")
     foreach(neighbour recipe.capnp coordination.capnp)
       file(CREATE_LINK "${TROUPE_SCHEMA_DIR}/${neighbour}" "${folder}/${neighbour}" SYMBOLIC)
@@ -164,7 +172,6 @@ endfunction()
 
 function(_troupe_add_plugin_tests name)
   find_package(Catch2 2.13 REQUIRED)
-  include(Catch)
   set(tests plugin_${name}_tests)
   add_executable(${tests} ${ARGN})
   target_link_libraries(${tests} PRIVATE plugin_${name}_code Troupe::troupe Catch2::Catch2WithMain)
@@ -191,10 +198,21 @@ function(_troupe_add_cases program prefix label)
   if(label STREQUAL "simulation") # the long ones first, or one processor has nothing to do at the end
     list(APPEND properties COST 50)
   endif()
-  catch_discover_tests(
-    ${program}
-    TEST_PREFIX "${prefix}"
-    EXTRA_ARGS -w NoTests # a name that ctest mangled must fail, not run nothing
-    WORKING_DIRECTORY "${PROJECT_SOURCE_DIR}"
-    PROPERTIES ${properties})
+  set(cases "${CMAKE_CURRENT_BINARY_DIR}/${program}_cases.cmake")
+  add_custom_command(
+    TARGET ${program} POST_BUILD
+    BYPRODUCTS "${cases}"
+    COMMAND "${CMAKE_COMMAND}" "-DPROGRAM=$<TARGET_FILE:${program}>" "-DPREFIX=${prefix}"
+            "-DFOLDER=${PROJECT_SOURCE_DIR}" "-DPROPERTIES=${properties}" "-DOUTPUT=${cases}"
+            -P "${CMAKE_CURRENT_FUNCTION_LIST_DIR}/TroupeTestCases.cmake"
+    VERBATIM)
+  # A program that was not built appears as one failing entry.
+  set(entries "${CMAKE_CURRENT_BINARY_DIR}/${program}_entries.cmake")
+  file(CONFIGURE OUTPUT "${entries}" @ONLY CONTENT [[
+include("@cases@" OPTIONAL RESULT_VARIABLE built)
+if(NOT built)
+  add_test(@program@_NOT_BUILT @program@_NOT_BUILT)
+endif()
+]])
+  set_property(DIRECTORY APPEND PROPERTY TEST_INCLUDE_FILES "${entries}")
 endfunction()

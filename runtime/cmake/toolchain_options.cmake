@@ -9,16 +9,19 @@ set(CMAKE_BUILD_RPATH_USE_ORIGIN ON)
 # such, and tables that the loader reads count as memory of every process.
 set(CMAKE_VISIBILITY_INLINES_HIDDEN ON)
 
-if(NOT CMAKE_BUILD_TYPE)
-  set(CMAKE_BUILD_TYPE Release CACHE STRING "Release or Debug" FORCE)
+# A parent project chooses the build type and its flags.
+if(PROJECT_IS_TOP_LEVEL)
+  if(NOT CMAKE_BUILD_TYPE)
+    set(CMAKE_BUILD_TYPE Release CACHE STRING "Release or Debug" FORCE)
+  endif()
+  # -g1 keeps function names and lines in backtraces at a fraction of the build's size.
+  set(CMAKE_CXX_FLAGS_RELEASE "-O2 -g1 -DNDEBUG")
+  # Without -D_GLIBCXX_ASSERTIONS: CAF 0.17.6 dereferences an empty shared_ptr whenever it spawns a
+  # function without arguments. The null check of UBSan is off below for the same reason; a null
+  # pointer that is really used still ends in AddressSanitizer's report.
+  # -Og compiles a fifth faster than -O1, and this build is the longest part of all tests.
+  set(CMAKE_CXX_FLAGS_DEBUG "-Og -g1 -fno-omit-frame-pointer")
 endif()
-# -g1 keeps function names and lines in backtraces at a fraction of the build's size.
-set(CMAKE_CXX_FLAGS_RELEASE "-O2 -g1 -DNDEBUG")
-# Without -D_GLIBCXX_ASSERTIONS: CAF 0.17.6 dereferences an empty shared_ptr whenever it spawns a
-# function without arguments. The null check of UBSan is off below for the same reason; a null
-# pointer that is really used still ends in AddressSanitizer's report.
-# -Og compiles a fifth faster than -O1, and this build is the longest part of all tests.
-set(CMAKE_CXX_FLAGS_DEBUG "-Og -g1 -fno-omit-frame-pointer")
 
 # Not -Wnon-virtual-dtor and -Woverloaded-virtual: every implementation of a KJ or Cap'n Proto
 # interface trips over them. (-Wall has -Wdelete-non-virtual-dtor, which finds the real mistake.)
@@ -57,7 +60,7 @@ endif()
 # For code that runs at start-up or once per command.
 set(TROUPE_COLD_CODE_OPTIONS $<$<CONFIG:Release>:-O1>)
 
-# What tests run with. One variable only: catch_discover_tests takes no list here.
+# What tests run with. One variable only: _troupe_add_cases takes no list here.
 if(TROUPE_SANITIZE STREQUAL "thread")
   set(TROUPE_TEST_ENVIRONMENT
       "TSAN_OPTIONS=suppressions=${CMAKE_CURRENT_LIST_DIR}/tsan.supp")

@@ -70,4 +70,10 @@ if(TARGET troupe_program AND NOT TROUPE_SANITIZE)
            COMMAND /usr/bin/python3 -B "${CMAKE_CURRENT_SOURCE_DIR}/test_guide.py"
                    "${CMAKE_BINARY_DIR}")
   set_tests_properties("install:guide" PROPERTIES LABELS install TIMEOUT 600)
+  foreach(part subproject case_names)
+    add_test(NAME "cmake:${part}"
+             COMMAND /usr/bin/python3 -B "${CMAKE_CURRENT_SOURCE_DIR}/test_${part}.py")
+    set_tests_properties("cmake:${part}" PROPERTIES LABELS cmake TIMEOUT 3600 SKIP_RETURN_CODE 77
+                                                    ENVIRONMENT "TROUPE_SUITE=cmake:${part}")
+  endforeach()
 endif()

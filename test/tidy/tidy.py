@@ -95,14 +95,6 @@ def check_words(file):
                 yield number, message
 
 
-def check_test_names(file):
-    if not file.is_test or not file.is_cpp:
-        return
-    for number, line in enumerate(file.lines, 1):
-        if re.search(r'\b(TEST_CASE|SCENARIO)\w*\(\s*"[^"]*;', line):
-            yield number, "a semicolon in a test's name: ctest splits the name there"
-
-
 FILE_RULES = {
     "layering": check_layering,
     "length": check_length,
@@ -112,7 +104,6 @@ FILE_RULES = {
     "sleeps": check_sleeps,
     "code": check_code,
     "words": check_words,
-    "test-names": check_test_names,
 }
 
 

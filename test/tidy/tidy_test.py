@@ -43,7 +43,6 @@ VIOLATIONS = [
     ("words", "runtime/base/a.cpp", "// TODO: later\n"),
     ("words", "docs/a.md", "see /home/ann/notes\n"),
     ("words", "dev", "cd /home/somebody/troupe\n"),
-    ("test-names", "test/unit/a.cpp", 'TEST_CASE("one; two") {}\n'),
     ("configs", "configs/lonely.yaml", "troupe: 1\n"),
     ("past-bugs", "docs/zookeeper-bugs.md", "| 7 | it broke | it cannot | |\n"),
     ("words", "docs/b.md", "<<<<<<< ours\n"),

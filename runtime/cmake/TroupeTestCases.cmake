@@ -1,0 +1,45 @@
+# Writes OUTPUT, a ctest script with one entry for each case of the Catch2 program PROGRAM.
+# Usage: cmake -DPROGRAM=... -DPREFIX=... -DFOLDER=... -DPROPERTIES=NAME;VALUE;... -DOUTPUT=... -P
+#
+# Catch2's own script keeps the names in a CMake list, which splits a name at a semicolon and joins
+# names after an open bracket. This script treats them as text.
+
+cmake_minimum_required(VERSION 3.25)
+
+execute_process(COMMAND "${PROGRAM}" --list-test-names-only WORKING_DIRECTORY "${FOLDER}"
+                OUTPUT_VARIABLE names ERROR_VARIABLE errors RESULT_VARIABLE result)
+# The exit code is the number of cases, so only a signal or an empty list shows a failure.
+if(NOT result MATCHES "^[0-9]+$" OR names STREQUAL "")
+  message(FATAL_ERROR "${PROGRAM} lists no test cases (result: ${result})\n${errors}")
+endif()
+
+# Sets VARIABLE to TEXT as a quoted CMake argument.
+function(quote variable text)
+  string(REGEX REPLACE "([\\\"$])" "\\\\\\1" text "${text}")
+  set(${variable} "\"${text}\"" PARENT_SCOPE)
+endfunction()
+
+quote(program "${PROGRAM}")
+quote(folder "${FOLDER}")
+set(properties "WORKING_DIRECTORY ${folder}")
+foreach(word IN LISTS PROPERTIES)
+  quote(word "${word}")
+  string(APPEND properties " ${word}")
+endforeach()
+
+set(script "")
+while(names MATCHES "^([^\n]*)\n(.*)$")
+  set(name "${CMAKE_MATCH_1}")
+  set(names "${CMAKE_MATCH_2}")
+  if(name MATCHES "^\"(#.*)\"$") # Catch2 quotes a name that starts with #.
+    set(name "${CMAKE_MATCH_1}")
+  endif()
+  # These characters have a meaning in Catch2's filters.
+  string(REGEX REPLACE "([][\\,~\"])" "\\\\\\1" filter "${name}")
+  quote(filter "${filter}")
+  quote(entry "${PREFIX}${name}")
+  # With -w NoTests, a filter that matches no case fails.
+  string(APPEND script "add_test(${entry} ${program} ${filter} -w NoTests)\n"
+                       "set_tests_properties(${entry} PROPERTIES ${properties})\n")
+endwhile()
+file(WRITE "${OUTPUT}" "${script}")
