@@ -169,7 +169,7 @@ def test_installed(build, _programs, home):
     run("cmake", "--install", build, "--prefix", prefix)
     source = home / "application"
     shutil.copytree(FOLDER, source)
-    run("cmake", "-G", "Ninja", "-S", source, "-B", source / "build",
+    run("cmake", "-G", "Ninja", "-S", source, "-B", source / "build", "-DCMAKE_UNITY_BUILD=ON",
         f"-DCMAKE_PREFIX_PATH={prefix}", "-DCMAKE_CXX_FLAGS=-Wall -Wextra -Wpedantic -Werror")
     run("cmake", "--build", source / "build")
     try_smallest(source / "build", home)

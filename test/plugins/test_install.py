@@ -14,6 +14,7 @@ import json
 import logging
 import os
 import pathlib
+import re
 import shutil
 import signal
 import subprocess
@@ -41,7 +42,7 @@ find_package(Troupe 0.1 REQUIRED)
 file(GLOB alone "${CMAKE_CURRENT_SOURCE_DIR}/alone/*.cpp")
 add_library(alone OBJECT ${alone})
 target_link_libraries(alone PRIVATE Troupe::troupe)
-target_compile_options(alone PRIVATE -Wall -Wextra -Wpedantic -Werror)
+target_compile_options(alone PRIVATE -fsyntax-only -Wall -Wextra -Wpedantic -Werror)
 add_library(c_entry OBJECT entry.c)
 set_target_properties(c_entry PROPERTIES C_STANDARD 11 C_EXTENSIONS OFF)
 target_include_directories(c_entry PRIVATE
@@ -102,6 +103,31 @@ def exported(library):
 
 # ---------------------------------------------------------------------------------- headers
 
+def reachable(include, header):
+    """The installed headers that `header` includes, directly or not, and itself."""
+    found, pending = {header}, [header]
+    while pending:
+        for name in re.findall(r"^#include <(.+)>", (include / pending.pop()).read_text(), re.M):
+            if name not in found and (include / name).is_file():
+                found.add(name)
+                pending.append(name)
+    return found
+
+
+def include_chains(include, headers):
+    """Splits the headers into lists in which each header includes all earlier ones anyway. One
+    compiler run checks a list, because no header sees more than it would see alone."""
+    closures = {header: reachable(include, header) for header in headers}
+    chains = []
+    for header in sorted(headers, key=lambda name: -len(closures[name])):
+        fitting = [chain for chain in chains if header in closures[chain[0]]]
+        if fitting:
+            min(fitting, key=lambda chain: len(closures[chain[0]])).insert(0, header)
+        else:
+            chains.append([header])
+    return chains
+
+
 def test_headers(build, work):
     prefix = work / "prefix"
     install(build, prefix)
@@ -110,9 +136,10 @@ def test_headers(build, work):
                      for path in include.rglob("*") if path.suffix in {".hpp", ".h"})
     source = work / "headers"
     (source / "alone").mkdir(parents=True)
-    for header in headers:
-        name = header.replace("/", "_") + ".cpp"
-        (source / "alone" / name).write_text(f"#include <{header}>\n#include <{header}>\n")
+    for chain in include_chains(include, headers):
+        name = chain[-1].replace("/", "_") + ".cpp"
+        (source / "alone" / name).write_text(
+            "".join(f"#include <{header}>\n" * 2 for header in chain))
     (source / "CMakeLists.txt").write_text(HEADERS_PROJECT)
     (source / "entry.c").write_text("#include <troupe/sdk/plugin.h>\n"
                                     "extern const struct troupe_plugin_info troupe_plugin;\n")
@@ -250,7 +277,7 @@ def test_example(build, work):
     install(build, work / "first_prefix")
     source = work / "author" / "queue_handler"
     shutil.copytree(ROOT / "plugins" / "queue_handler", source)
-    author_build = configure(source, work / "first_prefix")
+    author_build = configure(source, work / "first_prefix", "-DCMAKE_UNITY_BUILD=ON")
     run("cmake", "--build", author_build)
     text = run("ctest", "--test-dir", author_build, "--no-tests=error")
     check("100% tests passed" in text, text.strip().splitlines()[-3])
