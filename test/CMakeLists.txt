@@ -62,7 +62,7 @@ target_link_libraries(unit_tests PRIVATE troupe_cli)
 add_dependencies(unit_tests program_and_plugins)
 troupe_test_program(simulation_tests simulation simulation)
 add_custom_target(simulations)
-add_dependencies(simulations simulation_tests ${plugin_tests})
+add_dependencies(simulations simulation_tests unit_tests ${plugin_tests})
 
 if(NOT TROUPE_FUZZ)
   add_subdirectory(fuzz)

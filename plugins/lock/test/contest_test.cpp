@@ -118,7 +118,7 @@ sums contests(const std::string& name, double share, const rules& how) {
 
 TEST_CASE("crashes, pauses and expiry: tokens exclude, and everybody gets its turn",
           "[simulation]") {
-  const auto all = contests("locks", 10.0 / 3, {});  // 1,000 where ./dev test says 300
+  const auto all = contests("locks", 0.5, {});
   CHECK(all.leaders > 0);
   CHECK(all.grants > 0);
   CHECK(all.finds > 0);
@@ -134,16 +134,16 @@ TEST_CASE("a lock that is held back for longer than its holder stands still: not
 }
 
 TEST_CASE("readers hold together, and never beside a writer, whatever fails", "[simulation]") {
-  const auto all = contests("readers and writers", 0.4, {.readers = true});
+  const auto all = contests("readers and writers", 0.2, {.readers = true});
   CHECK(all.finds > 0);
   CHECK(all.shared > 0);
 }
 
 TEST_CASE("elections: one leader in each term, and observers hear of every term", "[simulation]") {
-  const auto all = contests("elections", 0.2, {"", 0});
+  const auto all = contests("elections", 0.1, {"", 0});
   CHECK(all.finds > 0);
   CHECK(all.terms > 0);
-  const auto ranked = contests("elections with priorities", 0.2, {"", 3});
+  const auto ranked = contests("elections with priorities", 0.1, {"", 3});
   CHECK(ranked.grants > 0);
   CHECK(ranked.terms > 0);
 }

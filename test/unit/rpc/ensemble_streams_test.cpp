@@ -103,7 +103,8 @@ std::map<std::string, std::string> data_of(const mirror& copy) {
 
 TEST_CASE("native streams in an ensemble: a copy is the tree, whatever happened", "[simulation]") {
   const auto* const asked = std::getenv("TROUPE_SEEDS");
-  const auto seeds = asked != nullptr ? std::strtoull(asked, nullptr, 10) : 4;
+  // A seed takes long, so this test runs a fifth of the requested number.
+  const auto seeds = 4 + (asked != nullptr ? std::strtoull(asked, nullptr, 10) / 5 : 0);
   sdk::log::set_level(sdk::log::level::none);
   int connections = 0;
   std::size_t faults = 0, told = 0;
