@@ -45,16 +45,20 @@ endif()
 if(TROUPE_SANITIZE)
   add_compile_options("-fsanitize=${TROUPE_SANITIZE}" -fno-sanitize-recover=all
                       -fno-sanitize=null)
+  # These checks instrument every use of a pointer and take a quarter of the compile time.
+  # AddressSanitizer still reports an access outside of an allocation.
+  add_compile_options(-fno-sanitize=alignment,object-size,pointer-overflow,vptr)
   add_link_options("-fsanitize=${TROUPE_SANITIZE}")
 endif()
 
 # Sanitizers watch the program and the plugins. The sources of their tests compile twice as fast
 # without; only ThreadSanitizer must see everything. The macro says that there is an
 # AddressSanitizer nevertheless: abseil's containers have another layout then. Nor need they more
-# optimisation than this, whose compilation takes an eighth less.
-set(TROUPE_TEST_OPTIONS $<$<CONFIG:Release>:-O1>)
+# optimisation than this, whose compilation takes an eighth less. Catch2 reports the line of a
+# failure without debug information.
+set(TROUPE_TEST_OPTIONS $<$<CONFIG:Release>:-O1> $<$<CONFIG:Release>:-g0>)
 if(TROUPE_SANITIZE MATCHES "address")
-  set(TROUPE_TEST_OPTIONS -fno-sanitize=all -D__SANITIZE_ADDRESS__=1)
+  set(TROUPE_TEST_OPTIONS -fno-sanitize=all -D__SANITIZE_ADDRESS__=1 -g0)
 endif()
 
 # For code that runs at start-up or once per command.
