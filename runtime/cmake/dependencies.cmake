@@ -16,6 +16,7 @@ find_package(PkgConfig REQUIRED)
 pkg_check_modules(CAPNP REQUIRED IMPORTED_TARGET capnp-rpc>=0.9 kj-http>=0.9 kj-tls>=0.9)
 find_program(CAPNP_EXECUTABLE capnp REQUIRED)
 find_program(CAPNPC_CXX_EXECUTABLE capnpc-c++ REQUIRED)
+pkg_check_modules(ISAL REQUIRED IMPORTED_TARGET libisal)
 pkg_check_modules(XXHASH REQUIRED IMPORTED_TARGET libxxhash)
 pkg_check_modules(URING REQUIRED IMPORTED_TARGET liburing)
 
@@ -31,6 +32,7 @@ target_link_libraries(
             nlohmann_json::nlohmann_json
             prometheus-cpp::core
             absl::flat_hash_map absl::flat_hash_set absl::btree absl::hash absl::strings
+            PkgConfig::ISAL
             PkgConfig::XXHASH
             PkgConfig::URING
             Threads::Threads)

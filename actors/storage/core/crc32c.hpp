@@ -11,7 +11,4 @@ namespace troupe::storage {
 /// client has chosen.
 std::uint32_t crc32c(std::string_view bytes, std::uint32_t before = 0) noexcept;
 
-/// The same in portable code; for machines without the instruction, and for tests.
-std::uint32_t crc32c_portable(std::string_view bytes, std::uint32_t before = 0) noexcept;
-
 }  // namespace troupe::storage

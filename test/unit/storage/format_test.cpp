@@ -19,13 +19,22 @@ TEST_CASE("crc32c gives the published values", "[storage]") {
   CHECK(crc32c("") == 0);
 }
 
-TEST_CASE("crc32c is the same with and without the instruction, and in pieces", "[storage]") {
+TEST_CASE("crc32c agrees with its bitwise definition, also in chunks", "[storage]") {
+  const auto bitwise = [](std::string_view bytes) {
+    std::uint32_t crc = ~0U;
+    for (const char byte : bytes) {
+      crc ^= static_cast<unsigned char>(byte);
+      for (int bit = 0; bit < 8; ++bit)
+        crc = (crc >> 1) ^ ((crc & 1U) != 0 ? 0x82F63B78U : 0);
+    }
+    return ~crc;
+  };
   prng random{5};
-  for (std::size_t size = 0; size < 70; ++size) {
+  for (std::size_t size = 0; size < 70'000; size += 1 + size / 16) {
     std::string bytes(size, '\0');
     for (auto& byte : bytes)
       byte = static_cast<char>(random());
-    CHECK(crc32c(bytes) == crc32c_portable(bytes));
+    CHECK(crc32c(bytes) == bitwise(bytes));
     const auto all = std::string_view{bytes};
     CHECK(crc32c(all.substr(size / 3), crc32c(all.substr(0, size / 3))) == crc32c(all));
   }
