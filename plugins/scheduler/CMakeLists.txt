@@ -3,6 +3,7 @@ project(scheduler VERSION 0.1.0 LANGUAGES CXX)
 
 if(NOT COMMAND troupe_add_plugin) # otherwise this is Troupe's own tree
   find_package(Troupe 0.1 REQUIRED)
+  find_package(absl REQUIRED)
   find_package(nlohmann_json REQUIRED)
   find_package(yaml-cpp REQUIRED)
   enable_testing()
@@ -26,8 +27,9 @@ troupe_add_plugin(
   scheduler
   SOURCES ${sources}
   SCHEMAS "${TROUPE_SCHEMA_DIR}/recipe.capnp" "${schema}"
+  LIBRARIES absl::time nlohmann_json::nlohmann_json
   COMMANDS ${commands}
-  COMMAND_LIBRARIES nlohmann_json::nlohmann_json yaml-cpp
+  COMMAND_LIBRARIES yaml-cpp
   TESTS ${tests})
 target_include_directories(plugin_scheduler_code SYSTEM PRIVATE "${LEMON_HEADERS}")
 if(TROUPE_FUZZ)

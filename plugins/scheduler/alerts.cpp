@@ -3,9 +3,9 @@
 #include <algorithm>
 #include <chrono>
 #include <memory>
-#include <string_view>
 #include <utility>
 
+#include <nlohmann/json.hpp>
 #include <troupe/sdk/log.hpp>
 #include <troupe/sdk/sockets.hpp>
 
@@ -18,25 +18,16 @@ constexpr std::size_t most_in_a_request = 100;
 constexpr std::chrono::minutes longest_pause{1};
 constexpr auto answer_limit = 10 * kj::SECONDS;
 
-/// Control characters have no place in a line that people read.
-std::string json_text(std::string_view text) {
-  std::string quoted = "\"";
-  for (const char c : text) {
-    if (c == '"' || c == '\\') quoted += '\\';
-    quoted += static_cast<unsigned char>(c) < 0x20 ? ' ' : c;
-  }
-  return quoted + '"';
-}
-
-/// A label without a value is none.
-std::string label(std::string_view name, std::string_view value) {
-  return value.empty() ? std::string{} : "," + json_text(name) + ":" + json_text(value);
-}
-
 std::string alert_of(const std::string& mount, const notice& what) {
-  return "{\"labels\":{\"alertname\":" + json_text(what.event) + label("mount", mount) +
-         label("job", what.job) + label("run", what.run) + label("task", what.task) +
-         "},\"annotations\":{\"summary\":" + json_text(what.reason) + "}}";
+  nlohmann::ordered_json alert;
+  auto& labels = alert["labels"];
+  labels["alertname"] = what.event;
+  // Alertmanager treats an empty label as an absent one.
+  for (const auto& [name, value] : {std::pair{"mount", &mount}, std::pair{"job", &what.job},
+                                    std::pair{"run", &what.run}, std::pair{"task", &what.task}})
+    if (!value->empty()) labels[name] = *value;
+  alert["annotations"]["summary"] = what.reason;
+  return alert.dump(-1, ' ', false, nlohmann::ordered_json::error_handler_t::replace);
 }
 
 troupe::sdk::counter alerts(const troupe::sdk::component_context& context, const char* outcome) {

@@ -2,15 +2,12 @@
 
 #include <filesystem>
 #include <fstream>
-#include <iterator>
 
 namespace scheduler {
 
 namespace {
 
 constexpr const char* folder = "/usr/share/zoneinfo/";
-/// The largest file of the database has some 4 KiB.
-constexpr std::size_t most_bytes = 1 << 20;
 
 }  // namespace
 
@@ -21,13 +18,16 @@ troupe::result<time_zone> read_zone(const std::string& name) {
     return troupe::failure{"\"" + name + "\" is a group of time zones; name one of those in " +
                            folder + name + ", such as Europe/Berlin or Canada/Eastern"};
   }
-  std::ifstream file{folder + name, std::ios::binary};
-  std::string bytes{std::istreambuf_iterator<char>{file}, {}};
-  if (!file || bytes.size() > most_bytes) {
+  // Abseil caches failures, so it must not look for a zone that may be installed later.
+  if (!std::ifstream{folder + name}) {
     return troupe::failure{"the time zone " + name + " is not in " + folder +
                            "; install tzdata, or correct the name"};
   }
-  return time_zone::from_tzif(bytes);
+  // With an absolute path, the variables TZ and TZDIR have no effect.
+  if (absl::TimeZone zone; absl::LoadTimeZone(folder + name, &zone)) return time_zone{zone};
+  return troupe::failure{folder + name +
+                         " is not a zoneinfo file, or counts leap seconds as those below right/ "
+                         "do; name a zone such as Europe/Berlin"};
 }
 
 }  // namespace scheduler

@@ -5,6 +5,8 @@
 #include <map>
 #include <string>
 
+#include <troupe/base/result.hpp>
+
 #include "core/time_zone.hpp"
 
 namespace scheduler {

@@ -1,6 +1,6 @@
 #include <catch2/catch.hpp>
-#include <rapidcheck.h>
 
+#include <algorithm>
 #include <cstdlib>
 #include <ctime>
 
@@ -9,7 +9,6 @@
 using namespace scheduler;
 using scheduler_tests::at;
 using scheduler_tests::zone;
-using scheduler_tests::zone_bytes;
 
 namespace {
 
@@ -18,6 +17,13 @@ const std::vector<std::string> names = {
     "Asia/Kolkata",  "America/Sao_Paulo", "Africa/Casablanca", "Pacific/Apia",
     "Europe/Dublin", "Antarctica/Troll",  "Asia/Tehran",       "Pacific/Chatham",
     "America/Nuuk",  "America/Caracas",   "Etc/GMT+5",         "Asia/Gaza"};
+
+std::int64_t libc_offset(std::int64_t utc) {
+  const auto seconds = static_cast<std::time_t>(utc);
+  std::tm local{};
+  localtime_r(&seconds, &local);
+  return local.tm_gmtoff;
+}
 
 TEST_CASE("offsets are those of the C library, for two centuries", "[zone]") {
   for (const auto& name : names) {
@@ -28,10 +34,7 @@ TEST_CASE("offsets are those of the C library, for two centuries", "[zone]") {
     std::int64_t differ = 0;
     // A prime number of seconds, so that all times of the day come up.
     for (auto utc = at(1950, 1, 1); utc < at(2150, 1, 1); utc += 36'011) {
-      const auto seconds = static_cast<std::time_t>(utc);
-      std::tm local{};
-      localtime_r(&seconds, &local);
-      if (here.at(utc).offset != local.tm_gmtoff) ++differ;
+      if (here.at(utc).offset != libc_offset(utc)) ++differ;
     }
     CHECK(differ == 0);
   }
@@ -54,75 +57,38 @@ TEST_CASE("periods are contiguous, and differ from their neighbours", "[zone]") 
   }
 }
 
-TEST_CASE("a local time is found again, or was skipped", "[zone]") {
-  const bool held = rc::check([] {
-    const auto here = zone(*rc::gen::elementOf(names));
-    const auto local = *rc::gen::inRange(at(1995, 1, 1), at(2090, 1, 1));
-    const auto found = here.when(local);
-    const auto shows = [&](std::int64_t utc) { return utc + here.at(utc).offset; };
-    switch (found.how) {
-    case time_zone::kind::once:
-      RC_ASSERT(shows(found.first) == local);
-      break;
-    case time_zone::kind::twice:
-      RC_ASSERT(shows(found.first) == local);
-      RC_ASSERT(shows(found.second) == local);
-      RC_ASSERT(found.first < found.second);
-      break;
-    case time_zone::kind::never:
-      RC_ASSERT(shows(found.first - 1) < local);
-      RC_ASSERT(shows(found.first) > local);
-      break;
+TEST_CASE("periods agree with the C library after the years that Abseil lists", "[zone]") {
+  for (const auto& name : names) {
+    CAPTURE(name);
+    const auto here = zone(name);
+    REQUIRE(setenv("TZ", name.c_str(), 1) == 0);
+    tzset();
+    std::int64_t differ = 0;
+    for (auto utc = at(2380, 1, 1); utc < at(3300, 1, 1); utc += 40 * 86400) {
+      const auto now = here.at(utc);
+      const auto last = std::min(now.end - 1, utc + 200 * 86400);
+      if (utc < now.begin || utc >= now.end || libc_offset(utc) != now.offset) ++differ;
+      if (libc_offset(last) != now.offset) ++differ;
     }
-  });
-  CHECK(held);
+    CHECK(differ == 0);
+  }
+  REQUIRE(unsetenv("TZ") == 0);
+  tzset();
 }
 
 TEST_CASE("the clocks change in Berlin, also in the year 2100", "[zone]") {
   const auto here = zone("Europe/Berlin");
-  const auto skipped = here.when(at(2026, 3, 29, 2, 30));
-  CHECK(skipped.how == time_zone::kind::never);
-  CHECK(skipped.first == at(2026, 3, 29, 1));
-  const auto twice = here.when(at(2026, 10, 25, 2, 30));
-  CHECK(twice.how == time_zone::kind::twice);
-  CHECK(twice.first == at(2026, 10, 25, 0, 30));
-  CHECK(twice.second == at(2026, 10, 25, 1, 30));
+  const auto summer = here.at(at(2026, 7, 1));
+  CHECK(summer.begin == at(2026, 3, 29, 1));
+  CHECK(summer.end == at(2026, 10, 25, 1));
   CHECK(here.at(at(2100, 7, 1)).offset == 7200);
   CHECK(here.at(at(2100, 12, 1)).offset == 3600);
 }
 
-TEST_CASE("rules in all their forms", "[zone]") {
-  for (const char* text : {"UTC0", "<+0330>-3:30", "CET-1CEST,M3.5.0,M10.5.0/3",
-                           "XXX3EDT4,0/0,J365/23", "<-02>2<-01>,M3.5.0/-1,M10.5.0/0",
-                           "IST-1GMT0,M10.5.0,M3.5.0/1", "AAA-12:45:30BBB,J60/24:30,364/167"}) {
-    CAPTURE(text);
-    CHECK(posix_rule::parse(text));
-  }
-  for (const char* text : {"U0", "CET", "CET-1CEST", "CET-1CEST,M13.1.0,M1.1.0", "CET-1x",
-                           "CET-1CEST,M3.5.0", "CET-1CEST,M3.5.0,M10.5.7", "<CET-1", "CET-200",
-                           "CET-1CEST,M3.5.0,M10.5.0 ", "CET-1CEST,J0,J1", "CET-1:60"}) {
-    CAPTURE(text);
-    CHECK_FALSE(posix_rule::parse(text));
-  }
-}
-
-TEST_CASE("bytes that are no zone are refused with a reason, and never hurt", "[zone]") {
-  CHECK(time_zone::from_tzif("").error().message ==
-        "this is not a zoneinfo file: it does not begin with TZif and a header");
-  const auto good = zone_bytes("Europe/Berlin");
-  for (std::size_t length = 0; length < good.size(); ++length)
-    CHECK_FALSE(time_zone::from_tzif(good.substr(0, length)));
-  const bool held = rc::check([&] {
-    auto bytes = good;
-    const auto changes = *rc::gen::inRange(1, 8);
-    for (int i = 0; i < changes; ++i) {
-      const auto where = *rc::gen::inRange<std::size_t>(0, bytes.size());
-      bytes[where] = static_cast<char>(*rc::gen::inRange(0, 256));
-    }
-    const auto read = time_zone::from_tzif(bytes);
-    if (read) (void)read->when(read->at(at(2026, 1, 1)).offset);
-  });
-  CHECK(held);
+TEST_CASE("a file that is no zone is refused with a reason", "[zone]") {
+  CHECK_THAT(read_zone("leapseconds").error().message, Catch::Contains("not a zoneinfo file"));
+  CHECK_THAT(read_zone("Europe/Berlim").error().message, Catch::Contains("install tzdata"));
+  CHECK_FALSE(read_zone("right/Europe/Berlin"));
 }
 
 TEST_CASE("a zone's name leads nowhere else", "[zone]") {

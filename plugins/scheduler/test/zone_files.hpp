@@ -2,23 +2,15 @@
 #pragma once
 
 #include <chrono>
-#include <fstream>
-#include <iterator>
 #include <stdexcept>
 #include <string>
 
-#include "core/time_zone.hpp"
+#include "../zone_files.hpp"
 
 namespace scheduler_tests {
 
-inline std::string zone_bytes(const std::string& name) {
-  std::ifstream file{"/usr/share/zoneinfo/" + name, std::ios::binary};
-  if (!file) throw std::runtime_error("no zone " + name + "; is the package tzdata installed?");
-  return {std::istreambuf_iterator<char>{file}, {}};
-}
-
 inline scheduler::time_zone zone(const std::string& name) {
-  auto read = scheduler::time_zone::from_tzif(zone_bytes(name));
+  auto read = scheduler::read_zone(name);
   if (!read) throw std::runtime_error(name + ": " + read.error().message);
   return *read;
 }
