@@ -19,7 +19,8 @@ interface Scheduler {
   # Runs for all instants of a range, so many at a time.
   backfill @2 (call :Recipe.CallOptions, job :Text, fromMs :Int64, untilMs :Int64,
                atATime :UInt32) -> ();
-  # `run` and `task` are what the action is about, or empty.
+  # `run` and `task` are what the action is about, or empty. cancelRun, rerun and deleteRun
+  # return after their last batch.
   control @3 (call :Recipe.CallOptions, action :Action, job :Text, run :Text, task :Text,
               priority :Int32) -> (tasks :UInt32);
   setPool @4 (call :Recipe.CallOptions, pool :Text, limit :UInt32, paused :Bool) -> ();
@@ -220,6 +221,13 @@ struct RunRecord {
   withdrawn @10 :Bool;
   overdue @11 :Bool;            # later than promised, and told
   timer @12 :Text;
+}
+
+struct BulkRecord {             # an operation on a run that takes several transactions
+  phase @0 :UInt8;              # bulk_phase
+  why @1 :UInt8;                # reason, of a cancellation
+  definition @2 :UInt32;        # the cursor: a task of the job's definition,
+  position @3 :UInt32;          # and how many of that task and its items are done
 }
 
 struct Attempt {

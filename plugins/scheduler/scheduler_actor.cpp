@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include <troupe/base/znode_path.hpp>
 #include <troupe/sdk/log.hpp>
 
 #include "alerts.hpp"
@@ -21,6 +22,11 @@ constexpr milliseconds retry_delay{200};
 ageing growth_of(const troupe::sdk::option_values& options) {
   const auto period = std::chrono::duration_cast<milliseconds>(options.duration("ageing"));
   return {100, period.count()};
+}
+
+bool is_transient(troupe::error_code error) {
+  return error == troupe::error_code::throttled || error == troupe::error_code::not_read_only ||
+         error == troupe::error_code::operation_timeout;
 }
 
 /// True if there was something.
@@ -120,6 +126,11 @@ void scheduler_actor::on_change(const troupe::sdk::recipe_change& change) {
   if (folder == "timers" && !deleted && rest.find('/') == rest.npos) time_ = true;
   if (folder == "jobs")
     compact_.try_emplace(std::string{rest.substr(0, rest.find('/'))});  // perhaps deleted
+  if (folder == "runs" && !deleted && troupe::base_name(change.path) == bulk_znode) {
+    const auto run = troupe::parent_path(change.path);
+    bulk_.push({std::string{troupe::base_name(troupe::parent_path(run))},
+                std::string{troupe::base_name(run)}});
+  }
   if (folder == "events" && !deleted && rest.find('/') != rest.npos) {
     fire_.emplace(rest.substr(0, rest.find('/')));
   }
@@ -208,7 +219,7 @@ bool scheduler_actor::is_busy() const {
 }
 
 bool scheduler_actor::is_something_large() const {
-  return preempt_ || balance_ || !compact_.empty();
+  return preempt_ || balance_ || !bulk_.empty() || !compact_.empty();
 }
 
 work scheduler_actor::take_work() {
@@ -225,6 +236,8 @@ work scheduler_actor::take_work() {
     what.preempt = std::exchange(preempt_, false);
   } else if (alone_ && balance_) {
     what.balance = std::exchange(balance_, false);
+  } else if (alone_ && !bulk_.empty()) {
+    what.bulk = bulk_.pop();
   } else if (alone_) {
     auto next = compact_.extract(compact_.begin());
     what.compact = next.key();
@@ -256,6 +269,7 @@ void scheduler_actor::worked(const work& what, const troupe::sdk::decided<work_d
   working_ = false;
   if (outcome.value == nullptr) {
     const auto why = outcome.why.empty() ? std::string{to_string(outcome.error)} : outcome.why;
+    if (what.bulk) return bulk_failed(*what.bulk, outcome.error, why);
     return failed(what, outcome.error, why);
   }
   if (careful_ > 0) {
@@ -272,8 +286,15 @@ void scheduler_actor::worked(const work& what, const troupe::sdk::decided<work_d
   gone_.insert(result.gone_again.begin(), result.gone_again.end());
   reports_.insert(result.reports_again.begin(), result.reports_again.end());
   if (result.compact_again) compact_.emplace(what.compact, result.compact_next);
+  for (const auto& run : result.bulk_runs)
+    bulk_.push(run);
+  if (what.bulk && result.bulk_runs.empty()) {
+    for (const auto& call : bulk_.take_calls(*what.bulk))
+      answer(call.number, call.reply);
+  }
   time_ = time_ || result.time_again;
-  assign_ = assign_ || result.assign_again;
+  // The tasks of a run that is stopping may have been ahead of others in their queue.
+  assign_ = assign_ || result.assign_again || what.bulk.has_value();
   if (what.time) wait_for_timer(result.wait);
   if (what.balance) balanced_ = result.balanced;
   if (result.assigned) {
@@ -285,13 +306,26 @@ void scheduler_actor::worked(const work& what, const troupe::sdk::decided<work_d
   pump();
 }
 
+/// After a lasting error, the next compaction of the job queues the run again.
+void scheduler_actor::bulk_failed(const run_name& run, troupe::error_code error,
+                                  const std::string& why) {
+  if (is_transient(error)) {
+    bulk_.push(run);
+    return failed({}, error, why);
+  }
+  // A second quarantine of the run would extend to its job.
+  if (aside_.contains(paths_.run(run.job, run.run)) || !put_aside(error, why))
+    complain("scheduler_work_left", error, why);
+  for (const auto& call : bulk_.take_calls(run))
+    refuse(call.number, error, "the operation is incomplete, and is retried every minute: " + why);
+  pump();
+}
+
 /// Nothing of it happened. Done again one by one, it is found out what cannot be done; that is left
 /// for a while, with a line in the log. What has nothing to do with the work passes, and the work
 /// stays.
 void scheduler_actor::failed(const work& what, troupe::error_code error, const std::string& why) {
-  const bool passes = error == troupe::error_code::throttled ||
-                      error == troupe::error_code::not_read_only ||
-                      error == troupe::error_code::operation_timeout;
+  const bool passes = is_transient(error);
   if (!what.compact.empty() || what.balance || what.preempt) {  // soon again
     // These look at much: where that was too much, it is not for the run that came last.
     if (!passes && (error == troupe::error_code::limit_exceeded || !put_aside(error, why))) {

@@ -12,6 +12,7 @@
 
 #include <troupe/sdk/recipe.hpp>
 
+#include "bulk_queue.hpp"
 #include "codec/calls_codec.hpp"
 #include "decisions/calls/asked.hpp"
 #include "decisions/calls/rights.hpp"
@@ -61,12 +62,14 @@ private:
     std::uint64_t call = 0;
     troupe::identities who;
     right needs;
+    std::optional<run_name> awaits = {};  ///< The reply waits for this run's bulk operation.
   };
 
   /// The answer to a call, and what was done for it.
   struct call_reply {
     troupe::blob bytes;
     tally seen;
+    bool held_back = false;  ///< The bulk operation that the caller awaits is unfinished.
   };
 
   void serve_all();
@@ -121,6 +124,7 @@ private:
   [[nodiscard]] bool is_something_large() const;
   void worked(const work& what, const troupe::sdk::decided<work_done>& outcome);
   void failed(const work& what, troupe::error_code error, const std::string& why);
+  void bulk_failed(const run_name& run, troupe::error_code error, const std::string& why);
   void look_again(std::uint64_t call, bool last);
   void wait_for_timer(std::optional<duration> wait);
   void compact_later();
@@ -157,6 +161,7 @@ private:
   bool time_ = false, assign_ = false, balance_ = false, preempt_ = false;
   bool stuck_ = false;  ///< some tasks fit no worker when that was last tried
   batch_turns turns_;
+  bulk_queue bulk_;
   std::string balanced_;
   queue_age measured_;  ///< so far
   std::map<std::uint64_t, waiting_poll> polls_;
@@ -171,20 +176,25 @@ void scheduler_actor::decide(const char* what, const caller& by, const asked_cal
   transact(
       what,
       [with_all = common(), f, write, by, asked](troupe::decision_tree& tree) {
+        const auto held_back = [&] {
+          return by.awaits && tree.node(with_all->paths.bulk(by.awaits->job, by.awaits->run));
+        };
         if (auto before = answered_before(tree, with_all->paths, asked)) {
-          return call_reply{std::move(*before), {}};
+          return call_reply{std::move(*before), {}, held_back()};
         }
         demand_right(tree, with_all->paths, by.who, by.needs);
         book with{tree, *with_all, by.call};
         auto reply = write(f(with));
         with.commit();
         remember_answer(tree, with_all->paths, asked, reply);
-        return call_reply{std::move(reply), std::move(with.seen)};
+        return call_reply{std::move(reply), std::move(with.seen), held_back()};
       },
       [=, this](const troupe::sdk::decided<call_reply>& outcome) {
         if (outcome.value != nullptr) {
           tell(outcome.value->seen);
-          return answer(by.call, outcome.value->bytes);
+          if (!outcome.value->held_back) return answer(by.call, outcome.value->bytes);
+          bulk_.add_call({by.call, *by.awaits, outcome.value->bytes});
+          return pump();
         }
         if (put_aside(outcome.error, outcome.why)) return decide(what, by, asked, f, write);
         refuse(by.call, outcome.error, outcome.why);

@@ -82,6 +82,10 @@ void check_name(std::string_view what, std::string_view name) {
                  "\": a name is 1 to 64 of a-z A-Z 0-9 _ and -");
 }
 
+bool is_about_whole_run(action what) {
+  return what == action::cancel_run || what == action::rerun || what == action::delete_run;
+}
+
 void check_names(const control_call& call) {
   if (call.what == action::pause_all || call.what == action::resume_all) return;
   check_name("the job", call.on.job);
@@ -90,10 +94,7 @@ void check_names(const control_call& call) {
     return;
   }
   check_run(call.on.run);
-  if (call.what == action::cancel_run || call.what == action::rerun ||
-      call.what == action::delete_run) {
-    return;
-  }
+  if (is_about_whole_run(call.what)) return;
   if (!task_of(entry_of(call.on)))
     throw bad_call("the task \"" + call.on.task.substr(0, 80) +
                    "\": a task is called as in the job's definition, one of many with ~ and its "
@@ -165,9 +166,11 @@ void scheduler_actor::start_backfill(const recipe_call& call) {
 void scheduler_actor::control(const recipe_call& call) {
   const auto ask = read_control(call);
   check_names(ask);
+  caller by{call.number, call.who, right::to_control};
+  if (is_about_whole_run(ask.what)) by.awaits = run_name{ask.on.job, ask.on.run};
   decide(
-      "control", {call.number, call.who, right::to_control}, read_asked(call),
-      [ask](book& with) { return do_control(with, ask); }, write_controlled);
+      "control", by, read_asked(call), [ask](book& with) { return do_control(with, ask); },
+      write_controlled);
 }
 
 void scheduler_actor::limit_pool(const recipe_call& call) {
@@ -297,12 +300,13 @@ void scheduler_actor::look_again(std::uint64_t call, bool last) {
 void scheduler_actor::on_cancel(std::uint64_t call) {
   const auto early =
       std::erase_if(early_, [&](const auto& one) { return one.first.number == call; });
-  if (polls_.erase(call) > 0 || early > 0)
+  if (polls_.erase(call) > 0 || early > 0 || bulk_.remove_call(call))
     refuse(call, troupe::error_code::operation_timeout, "cancelled");
 }
 
 void scheduler_actor::on_forget(std::uint64_t call) {
   polls_.erase(call);
+  bulk_.remove_call(call);
   std::erase_if(early_, [&](const auto& one) { return one.first.number == call; });
 }
 

@@ -33,6 +33,7 @@ void scheduler_actor::on_leader(bool leading) {
   reports_.clear();
   polls_.clear();  // the base answers
   early_.clear();
+  bulk_ = {};
   timer_.reset();
   compacting_.reset();
   balancing_.reset();

@@ -43,6 +43,16 @@ class JobCommands(CommandCase):
             self.assertIn(message, self.check(JOB.replace(old, new), code=2).stderr)
         self.assertIn("never fires", self.check(JOB.replace("* * *", "31 2 *")).stdout)
 
+    def test_check_warns_of_a_fan_out_that_can_exceed_a_limit(self):
+        job = "name: wide\ntasks:\n  - { name: list }\n" + "".join(
+            f"  - {{ name: e{i}, depends_on: list, for_each: list, max_items: 1000 }}\n"
+            for i in range(10))
+        for output in (self.troupe("tasks", "define", "-", stdin=job).stderr,
+                       self.check(job).stdout):
+            self.assertIn("10011 tasks in one run, but the limit is 10000", output)
+            self.assertIn("from the items of list, but the limit is 2000", output)
+        self.assertNotIn("warning", self.check(job.replace("1000", "200")).stdout)
+
     def test_check_reads_stdin(self):
         for name in ("-", "/dev/stdin"):
             self.assertIn("ok, job etl", self.troupe("check", name, stdin=JOB).stdout)

@@ -144,6 +144,23 @@ bool decode(std::string_view bytes, run_record& to) {
   });
 }
 
+troupe::blob encode(const bulk_record& record) {
+  return encoded<wire::BulkRecord>([&](wire::BulkRecord::Builder root) {
+    root.setPhase(static_cast<std::uint8_t>(record.phase));
+    root.setWhy(static_cast<std::uint8_t>(record.why));
+    root.setDefinition(record.definition);
+    root.setPosition(record.position);
+  });
+}
+
+bool decode(std::string_view bytes, bulk_record& to) {
+  return read_into<wire::BulkRecord>(bytes, [&](wire::BulkRecord::Reader root) {
+    to.definition = root.getDefinition();
+    to.position = root.getPosition();
+    return read_enum(root.getPhase(), 4, to.phase) && read_enum(root.getWhy(), reasons, to.why);
+  });
+}
+
 troupe::blob encode(const holding_record& record) {
   return encoded<wire::HoldingRecord>([&](wire::HoldingRecord::Builder root) {
     root.setSession(record.session);

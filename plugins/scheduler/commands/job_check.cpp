@@ -1,5 +1,6 @@
 #include "commands/job_check.hpp"
 
+#include <map>
 #include <ostream>
 #include <set>
 #include <sstream>
@@ -11,6 +12,7 @@
 #include "commands/codec/job_file.hpp"
 #include "commands/json_output.hpp"
 #include "core/schedule_warnings.hpp"
+#include "decisions/tasks/settle.hpp"
 #include "zone_files.hpp"
 
 namespace troupe::cli {
@@ -44,8 +46,30 @@ struct schedule_preview {
   std::string zone;  ///< Empty for UTC.
 };
 
+/// The number of items is unknown until a run produces them, so the job itself is valid.
+std::vector<std::string> size_warnings(const scheduler::job_definition& job) {
+  auto tasks = scheduler::tasks_at_first(job);
+  std::map<std::string, std::size_t> items_by_source;
+  for (const auto& task : job.tasks) {
+    if (task.each_of.empty()) continue;
+    tasks += task.most_items;
+    items_by_source[task.each_of] += task.most_items;
+  }
+  std::vector<std::string> warnings;
+  const auto warn = [&](const std::string& subject, std::size_t count, std::size_t limit) {
+    if (count <= limit) return;
+    warnings.push_back("max_items allows " + std::to_string(count) + " tasks " + subject +
+                       ", but the limit is " + std::to_string(limit) +
+                       "; a task whose items exceed the limit fails");
+  };
+  warn("in one run", tasks, scheduler::most_tasks_of_run);
+  for (const auto& [source, count] : items_by_source)
+    warn("from the items of " + source, count, scheduler::most_made);
+  return warnings;
+}
+
 result<schedule_preview> preview_schedule(const scheduler::job_definition& job) {
-  schedule_preview preview{{}, {}, job.zone};
+  schedule_preview preview{{}, size_warnings(job), job.zone};
   auto text = job.schedule;
   if (auto error = scheduler::move_zone_prefix(text, preview.zone)) return *error;
   const auto zone =
@@ -55,7 +79,8 @@ result<schedule_preview> preview_schedule(const scheduler::job_definition& job) 
   const auto schedule = scheduler::parse_schedule(text, *zone, job.repeat_dst);
   if (!schedule) return schedule.error();
   const auto now = wall_clock_ms();
-  preview.warnings = scheduler::schedule_warnings(text, *schedule, now);
+  for (auto& warning : scheduler::schedule_warnings(text, *schedule, now))
+    preview.warnings.push_back(std::move(warning));
   for (auto at = next_after(*schedule, now); at && preview.times.size() < fire_times_shown;
        at = next_after(*schedule, *at)) {
     auto local = utc_text(*at + std::int64_t{1000} * zone->at(*at / 1000).offset);
@@ -121,7 +146,8 @@ std::optional<int> check_job_file(const std::string& name, const std::string& te
 
 std::string describe_schedule(const std::string& encoded_job) {
   const auto job = scheduler::decode_job(encoded_job);
-  if (!job || job->schedule.empty()) return {};
+  if (!job) return {};
+  if (job->schedule.empty()) return preview_text({{}, size_warnings(*job), {}});
   const auto preview = preview_schedule(*job);
   if (preview) return preview_text(*preview);
   return "warning: this machine cannot compute the fire times: " +

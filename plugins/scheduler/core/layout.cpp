@@ -112,6 +112,10 @@ std::string layout::run(std::string_view job, std::string_view run) const {
   return joined({root_, "runs", job, run});
 }
 
+std::string layout::bulk(std::string_view job, std::string_view run) const {
+  return joined({root_, "runs", job, run, bulk_znode});
+}
+
 std::string layout::task(const task_name& task) const {
   return joined({root_, "runs", task.job, task.run, task.task});
 }

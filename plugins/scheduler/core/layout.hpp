@@ -8,6 +8,7 @@
 ///           /runs/<job>/<run>                a run
 ///           /runs/<job>/<run>/<task>         a task
 ///           /runs/<job>/<run>/~params        what the run was given
+///           /runs/<job>/<run>/~bulk          progress of a cancellation, rerun or deletion
 ///           /workers/<worker>                ephemeral, written by the worker
 ///           /inbox/<worker>                  what it has
 ///           /inbox/<worker>/<assignment>     a task that it has; text
@@ -57,6 +58,9 @@ std::string day_of(instant when);
 /// The name of the pool of all tasks.
 inline constexpr std::string_view all_tasks = "~all";
 
+/// The name of a run's `bulk_record`.
+inline constexpr std::string_view bulk_znode = "~bulk";
+
 /// The paths below a root, which is the mount of the recipe.
 class layout {
 public:
@@ -70,6 +74,7 @@ public:
   [[nodiscard]] std::string dropped(std::string_view job) const;
   [[nodiscard]] std::string runs(std::string_view job) const;
   [[nodiscard]] std::string run(std::string_view job, std::string_view run) const;
+  [[nodiscard]] std::string bulk(std::string_view job, std::string_view run) const;
   [[nodiscard]] std::string task(const task_name& task) const;
   [[nodiscard]] std::string worker(std::string_view worker) const;
   [[nodiscard]] std::string inbox(std::string_view worker) const;

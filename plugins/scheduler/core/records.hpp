@@ -61,6 +61,19 @@ struct run_record {
   bool operator==(const run_record&) const = default;
 };
 
+/// The numbers are stored. A rerun first resets its tasks to BLOCKED, and then releases them.
+enum class bulk_phase : std::uint8_t { cancel, reset, release, remove };
+
+/// runs/<job>/<run>/~bulk: an operation on the whole run that takes several transactions. It has a
+/// znode of its own because a leader of release 0.1.0 would drop new fields of the run's record.
+struct bulk_record {
+  bulk_phase phase = bulk_phase::cancel;
+  reason why = reason::cancel_requested;  ///< The reason that cancelled tasks get.
+  std::uint32_t definition = 0;           ///< Earlier tasks of the job's definition are done.
+  std::uint32_t position = 0;             ///< How many of that task and its items are done.
+  bool operator==(const bulk_record&) const = default;
+};
+
 /// One attempt of a task, for its history.
 struct attempt_record {
   std::uint32_t number = 0;
@@ -104,7 +117,7 @@ struct task_record {
   std::string timer;        ///< the path of its entry among the timers; empty: none
   std::vector<attempt_record> attempts;  ///< oldest first; the last one is the present one
   bool overdue = false;                  ///< it is later than promised, and that was told
-  /// It is many, and they have yet to go or be skipped, for which its timer is due.
+  /// It is many, and they have yet to go, be skipped or be cancelled; its timer is due.
   bool behind = false;
   bool operator==(const task_record&) const = default;
 };

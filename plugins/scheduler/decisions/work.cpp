@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "decisions/runs/bulk.hpp"
 #include "decisions/runs/runs.hpp"
 #include "decisions/runs/triggers.hpp"
 #include "decisions/tasks/life.hpp"
@@ -88,6 +89,8 @@ work_done do_work(book& with, const work& what) {
   done.assign_again = what.assign && is_enough;
   if (what.assign && !done.assign_again)
     done.assigned = assign_batch(with, what.limits, what.after_class, what.after_worker);
+  if (what.bulk && continue_bulk(with, what.bulk->job, what.bulk->run))
+    done.bulk_runs.push_back(*what.bulk);
   if (what.preempt) preempt(with, what.limits);
   if (what.balance) {
     done.balanced = rebalance(with, what.balancing, what.balance_after).last_worker;
@@ -97,6 +100,8 @@ work_done do_work(book& with, const work& what) {
         compact(with, what.compact, with.now() - what.keep, most_compacted, what.compact_from);
     done.compact_again = compacted.more;
     done.compact_next = std::move(compacted.next);
+    for (const auto& run : compacted.bulk_runs)
+      done.bulk_runs.push_back({what.compact, run});
   }
   with.commit();
   done.seen = std::move(with.seen);

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "decisions/nodes/book.hpp"
+#include "decisions/nodes/timers.hpp"
 #include "decisions/runs/history.hpp"
 #include "decisions/workers/assigning.hpp"
 #include "decisions/workers/preempting.hpp"
@@ -27,6 +28,8 @@ struct work {
   bool time = false;              ///< timers may be due
   std::size_t timers = 64;        ///< handled at most
   bool assign = false;            ///< tasks may be given out
+  /// A run whose bulk operation continues; alone, because a batch is large.
+  std::optional<run_name> bulk;
   /// Each of these three alone, because it looks at much.
   bool preempt = false;        ///< tasks may give way to others
   bool balance = false;        ///< they may move from busy workers to others
@@ -47,6 +50,8 @@ struct work_done {
   bool compact_again = false;    ///< the job has more to compact
   compact_place compact_next;    ///< where that goes on
   std::optional<duration> wait;  ///< until the next timer; nothing: there is none
+  /// Runs that have an unfinished bulk operation.
+  std::vector<run_name> bulk_runs;
   std::optional<batch_reply> assigned;
   std::string balanced;               ///< the last worker that was looked at to move tasks
   std::vector<std::string> problems;  ///< sentences for the log

@@ -118,6 +118,7 @@ void for_each_record(F f) {
   run.overdue = true;
   run.timer = "/timer";
   f("run-2", run);
+  f("bulk-1", bulk_record{bulk_phase::release, reason::run_replaced, 3, 700});
   f("task-1", sample_task());
   f("task-2", fuller_task());
   holding_record holding{7, true, 2, 5, {{"cpu", 500}}, {"apart"}};

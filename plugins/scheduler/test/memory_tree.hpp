@@ -3,6 +3,7 @@
 #pragma once
 
 #include <algorithm>
+#include <iterator>
 #include <optional>
 #include <set>
 #include <stdexcept>
@@ -62,6 +63,16 @@ public:
     }
     spend(1 + found->second.children.size());
     return {found->second.children.begin(), found->second.children.end()};
+  }
+  std::vector<std::string> sample_children(std::string_view path) override {
+    constexpr std::size_t sample_size = 8;  // as in the server
+    spend(1 + sample_size);
+    std::vector<std::string> names;
+    const auto found = nodes_.find(std::string{path});
+    if (found == nodes_.end()) return names;
+    const auto& all = found->second.children;
+    std::copy_n(all.begin(), std::min(all.size(), sample_size), std::back_inserter(names));
+    return names;
   }
   bool is_open(troupe::session_id session) override {
     spend(1);

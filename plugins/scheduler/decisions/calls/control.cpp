@@ -6,7 +6,6 @@
 #include "decisions/runs/runs.hpp"
 #include "decisions/runs/triggers.hpp"
 #include "decisions/tasks/life.hpp"
-#include "decisions/tasks/promises.hpp"
 #include "decisions/tasks/settle.hpp"
 
 namespace scheduler {
@@ -16,35 +15,10 @@ using troupe::error_code;
 namespace {
 
 task_record& existing(book& with, const task_name& name) {
+  refuse_during_bulk(with, name.job, name.run);
   auto* task = with.task(name);
   if (task == nullptr) refuse(error_code::no_node, "there is no task " + entry_of(name));
   return *task;
-}
-
-/// Takes back what those that wait for it, and its run, know of a task's end.
-void take_back(book& with, const task_name& name, const task_record& task, run_record& run) {
-  --run.over;
-  if (task.state == task_state::dead) --run.failed;
-  if (task.state == task_state::cancelled) --run.cancelled;
-  if (const auto tilde = name.task.find('~'); tilde != name.task.npos) {
-    auto* group = with.task({name.job, name.run, name.task.substr(0, tilde)});
-    if (group != nullptr && group->expanded) group->upstream.take_back(task.state);
-    return;
-  }
-  const auto& known = with.definition(name.job, run.revision);
-  for (const auto next : known.downstream.at(task.definition)) {
-    auto* successor = with.task({name.job, name.run, known.job.tasks[next].name});
-    if (successor != nullptr && !successor->expanded) successor->upstream.take_back(task.state);
-  }
-}
-
-/// One of many, for which somebody has said that all are done before they could begin. They never
-/// will: they wait for the one that stands for them, and that stays as it is.
-bool is_not_needed(book& with, const task_name& name) {
-  const auto tilde = name.task.find('~');
-  if (tilde == name.task.npos) return false;
-  const auto& group = existing(with, {name.job, name.run, name.task.substr(0, tilde)});
-  return group.state == task_state::succeeded && !group.expanded;
 }
 
 /// How many tasks workers have.
@@ -74,21 +48,6 @@ std::string who_waits_for(book& with, const std::string& pool) {
     if (one.needs.pool == pool) return std::move(one.job);
   }
   return {};
-}
-
-void cancel(book& with, const task_name& name, task_record& task) {
-  const auto* run = with.run(name.job, name.run);
-  const bool works = task.state == task_state::assigned || task.state == task_state::running;
-  task.until = with.now() + with.definition(name.job, run->revision).job.cancel_grace;
-  move(with, name, task, works ? task_state::cancelling : task_state::cancelled,
-       reason::cancel_requested);
-}
-
-void wait_again(book& with, const task_name& name, task_record& task) {
-  task.forgiven = task.attempt;
-  task.losses = 0;
-  task.first_ready = 0;
-  move(with, name, task, task_state::blocked, reason::rerun);
 }
 
 }  // namespace
@@ -156,19 +115,14 @@ void resume_task(book& with, const task_name& name) {
 
 void cancel_task(book& with, const task_name& name) {
   auto& task = existing(with, name);
-  cancel(with, name, task);
-  for (std::uint32_t i = 0; task.expanded && i < task.items; ++i) {
-    const task_name one{name.job, name.run, name.task + "~" + std::to_string(i)};
-    auto& item = existing(with, one);
-    if (!is_over(item.state) && item.state != task_state::cancelling) cancel(with, one, item);
-  }
+  cancel(with, name, task, reason::cancel_requested);
+  if (task.expanded) cancel_items(with, name, task);
   settle(with);
 }
 
 void cancel_all(book& with, const std::string& job, const std::string& run) {
   if (with.run(job, run) == nullptr) refuse(error_code::no_node, "there is no run " + run);
   cancel_run(with, job, run, reason::cancel_requested);
-  settle(with);
 }
 
 void skip_task(book& with, const task_name& name) {
@@ -179,38 +133,6 @@ void skip_task(book& with, const task_name& name) {
 void mark_success(book& with, const task_name& name) {
   move(with, name, existing(with, name), task_state::succeeded, reason::marked_success);
   settle(with);
-}
-
-std::size_t rerun(book& with, const std::string& job, const std::string& run) {
-  auto* record = with.run(job, run);
-  if (record == nullptr) refuse(error_code::no_node, "there is no run " + run);
-  auto all = tasks_of(with, job, run);
-  if (all.size() < record->tasks) {
-    refuse(error_code::no_node,
-           "run " + run + " is becoming history, with fewer tasks already; start another one");
-  }
-  std::vector<task_name> again;
-  for (auto& name : all) {
-    const auto state = existing(with, name).state;
-    if (!is_over(state) || state == task_state::succeeded || is_not_needed(with, name)) continue;
-    again.push_back(std::move(name));
-  }
-  if (again.empty()) return 0;
-  record->withdrawn = false;
-  for (const auto& name : again)
-    take_back(with, name, existing(with, name), *record);
-  for (const auto& name : again)
-    wait_again(with, name, existing(with, name));
-  if (record->state != run_state::active) {
-    record->state = run_state::active;
-    record->ended = 0;
-    with.trigger(job)->active.push_back(run);
-    arm_promise(with, job, run, *record);
-  }
-  for (const auto& name : again)
-    reconsider(with, name, existing(with, name));
-  settle(with);
-  return again.size();
 }
 
 void set_priority(book& with, const task_name& name, std::int32_t priority) {

@@ -4,6 +4,7 @@
 #include <string>
 
 #include "decisions/nodes/book.hpp"
+#include "decisions/runs/bulk.hpp"
 
 namespace scheduler {
 
@@ -35,11 +36,6 @@ void cancel_all(book& with, const std::string& job, const std::string& run);
 /// Ends a task that no worker has as if it were not needed, or as if it had succeeded.
 void skip_task(book& with, const task_name& name);
 void mark_success(book& with, const task_name& name);
-
-/// Everything of a run that ended without success waits again, and begins when what is upstream
-/// allows it; what succeeded stays. Earlier attempts do not count. Returns how many tasks these
-/// are. Refuses if the run is on its way into the history.
-std::size_t rerun(book& with, const std::string& job, const std::string& run);
 
 /// Also of a task that waits.
 void set_priority(book& with, const task_name& name, std::int32_t priority);

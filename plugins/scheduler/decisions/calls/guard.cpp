@@ -95,6 +95,8 @@ bool nodes_guard::is_broken(troupe::tree_view& tree, std::string_view path) cons
   if (folder == "triggers") {
     return first ? !decodes<trigger_record>(bytes) : !decodes<dropped_record>(bytes);
   }
+  if (folder == "runs" && troupe::base_name(path) == bulk_znode)
+    return !decodes<bulk_record>(bytes);
   if (folder == "runs" && !first)
     return second ? !decodes<run_record>(bytes)
                   : troupe::base_name(path) != "~params" && !decodes<task_record>(bytes);

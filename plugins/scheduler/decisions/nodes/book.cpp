@@ -27,6 +27,10 @@ run_record* book::run(std::string_view job, std::string_view run) {
   return runs_.find(tree_, paths().run(job, run));
 }
 
+bulk_record* book::bulk(std::string_view job, std::string_view run) {
+  return bulks_.find(tree_, paths().bulk(job, run));
+}
+
 task_record* book::task(const task_name& name) { return tasks_.find(tree_, paths().task(name)); }
 
 pool_record* book::pool(std::string_view pool) { return pools_.find(tree_, paths().pool(pool)); }
@@ -51,6 +55,20 @@ dropped_record& book::add_dropped(std::string_view job) {
 
 run_record& book::add_run(std::string_view job, std::string_view run, run_record record) {
   return runs_.add(paths().run(job, run), std::move(record));
+}
+
+void book::set_bulk(std::string_view job, std::string_view run, bulk_record record) {
+  if (auto* present = bulk(job, run)) {
+    *present = record;
+  } else {
+    bulks_.add(paths().bulk(job, run), record);
+  }
+}
+
+void book::drop_bulk(std::string_view job, std::string_view run) {
+  const auto path = paths().bulk(job, run);
+  bulks_.forget(path);
+  if (tree_.node(path)) must(tree_.remove(path, troupe::any_version), "remove", path);
 }
 
 task_record& book::add_task(const task_name& name, task_record record) {
@@ -116,6 +134,7 @@ void book::commit() {
   pools_.commit(tree_);
   holdings_.commit(tree_);
   runs_.commit(tree_);
+  bulks_.commit(tree_);
   tasks_.commit(tree_);
   for (auto& [path, data] : later_)
     create_node(tree_, path, troupe::blob{data});

@@ -71,6 +71,7 @@ public:
   trigger_record* trigger(std::string_view job);
   dropped_record* dropped(std::string_view job);
   run_record* run(std::string_view job, std::string_view run);
+  bulk_record* bulk(std::string_view job, std::string_view run);
   task_record* task(const task_name& name);
   pool_record* pool(std::string_view pool);
   holding_record* holding(std::string_view worker);
@@ -80,6 +81,10 @@ public:
   /// Of a job whose trigger exists.
   dropped_record& add_dropped(std::string_view job);
   run_record& add_run(std::string_view job, std::string_view run, run_record record);
+  /// Creates or replaces the run's bulk record.
+  void set_bulk(std::string_view job, std::string_view run, bulk_record record);
+  /// Removes the record at once, if it exists, without reading it.
+  void drop_bulk(std::string_view job, std::string_view run);
   task_record& add_task(const task_name& name, task_record record);
   void add_pool(std::string_view pool, pool_record record);
   /// Removes it at once.
@@ -100,8 +105,7 @@ public:
 
   /// Tasks of the runs that this decision has begun or cancelled, about.
   std::size_t begun_tasks = 0;
-  /// Shards and items that this decision has let go, or skipped, after the one that stands for
-  /// them.
+  /// Tasks that this decision has changed for their group or for a bulk operation.
   std::size_t followed = 0;
   /// Bytes of payloads, parameters, results and items that this decision writes, about.
   std::size_t copied = 0;
@@ -123,6 +127,7 @@ private:
   table<trigger_record> triggers_;
   table<dropped_record> dropped_;
   table<run_record> runs_;
+  table<bulk_record> bulks_;
   table<task_record> tasks_;
   table<pool_record> pools_;
   table<holding_record> holdings_;

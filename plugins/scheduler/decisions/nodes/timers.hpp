@@ -22,6 +22,7 @@ std::string timer_of(std::string_view job);
 std::string timer_of(std::string_view job, std::string_view run);
 struct run_name {
   std::string job, run;
+  bool operator==(const run_name&) const = default;
 };
 /// Whose entry it is: exactly one of them.
 struct timer_owner {

@@ -1,7 +1,6 @@
 #include "decisions/runs/deleting.hpp"
 
 #include <algorithm>
-#include <limits>
 #include <utility>
 
 #include "decisions/nodes/timers.hpp"
@@ -16,7 +15,7 @@ using troupe::error_code;
 
 namespace {
 
-/// Of a run that goes with its job; what more it has goes with the next decisions.
+/// Tasks of a run that one decision removes. A task in an index or an inbox counts twice.
 constexpr std::size_t most_tasks_removed = 1'000;
 
 void remove_node(book& with, const std::string& path) {
@@ -27,7 +26,8 @@ void remove_node(book& with, const std::string& path) {
 void let_go(book& with, const task_name& name, task_record& task) {
   if (std::exchange(task.behind, false)) rearm(with, name, task);
   if (task.state == task_state::assigned || task.state == task_state::running) {
-    move(with, name, task, task_state::cancelling, reason::cancel_requested);
+    // `move` would rewrite the assignment, with its payload, only to remove it.
+    task.state = task_state::cancelling;
   }
   if (task.state == task_state::cancelling) {
     move(with, name, task, task_state::cancelled, reason::cancel_forced);
@@ -36,39 +36,46 @@ void let_go(book& with, const task_name& name, task_record& task) {
   }
 }
 
-/// Removes a run with all its tasks, or `most` of these if it has more. Returns how many nodes that
-/// were.
-std::size_t remove_run(book& with, const std::string& job, const std::string& run,
-                       std::size_t most = std::numeric_limits<std::size_t>::max()) {
+/// Removes a child of a run. Returns the cost, in the unit of `most_tasks_removed`.
+std::size_t remove_child(book& with, const task_name& name, bool run_is_readable) {
+  const auto path = with.paths().task(name);
+  const auto node = with.tree().node(path);
+  std::size_t cost = 1;
+  // What cannot be read is in indexes that find out by themselves that it is gone.
+  task_record probe;
+  if (run_is_readable && node && !name.task.starts_with('~') && decode(node->data.view(), probe)) {
+    auto& task = *with.task(name);
+    if (!is_over(task.state) && task.state != task_state::blocked) cost = 2;
+    let_go(with, name, task);
+    keep_fence(with, name.job, task);
+  }
+  with.forget_task(name);
+  remove_node(with, path);
+  return cost;
+}
+
+/// Removes a run, or one batch of its tasks. Adds the cost to `spent`, and returns true if more
+/// remains.
+bool remove_run(book& with, const std::string& job, const std::string& run, std::size_t& spent) {
   const auto path = with.paths().run(job, run);
   const auto facts = with.tree().node(path);
   run_record whole;
   const bool known = facts && decode(facts->data.view(), whole);
+  const auto limit = spent + most_tasks_removed;
   auto children = with.tree().children(path);
-  const bool goes = children.size() <= most;
-  if (!goes) children.resize(most);
-  for (const auto& child : children) {
-    const task_name name{job, run, child};
-    const auto of_task = with.tree().node(path + "/" + child);
-    // What cannot be read is in indexes that find out by themselves that it is gone.
-    task_record probe;
-    const bool readable =
-        known && of_task && decode(of_task->data.view(), probe) && !child.starts_with('~');
-    if (readable) {
-      auto& task = *with.task(name);
-      let_go(with, name, task);
-      keep_fence(with, job, task);
-    }
-    with.forget_task(name);
-    remove_node(with, path + "/" + child);
-  }
+  std::erase(children, bulk_znode);
+  auto child = children.begin();
+  for (; child != children.end() && spent < limit; ++child)
+    spent += remove_child(with, {job, run, *child}, known);
   with.ended.clear();  // nobody is left to hear of it
-  if (!goes) return children.size();
+  if (child != children.end()) return true;
   if (known) arm(with, timer_of(job, run), 0, with.run(job, run)->timer);
+  with.drop_bulk(job, run);
   remove_node(with, path);
   with.forget_run(job, run);
   if (auto* trigger = with.trigger(job)) std::erase(trigger->active, run);
-  return children.size() + 1;
+  ++spent;
+  return false;
 }
 
 /// Removes leaves below `path`, and `path` itself when nothing is below it. True if there is more.
@@ -108,12 +115,16 @@ void delete_job(book& with, const std::string& job) {
 
 bool delete_some(book& with, const std::string& job, std::size_t most) {
   std::size_t removed = 0;
-  for (const auto& run : with.tree().children(with.paths().runs(job))) {
-    const auto facts = with.tree().node(with.paths().run(job, run));
-    const auto tasks = facts ? static_cast<std::size_t>(facts->stat.num_children) : 0;
-    if (removed > 0 && removed + tasks > most) return true;
-    removed += remove_run(with, job, run, most_tasks_removed);
-    if (tasks > most_tasks_removed) return true;
+  // The names of all runs and those of a large run's tasks do not fit one decision together.
+  for (;;) {
+    const auto runs = with.tree().sample_children(with.paths().runs(job));
+    if (runs.empty()) break;
+    for (const auto& run : runs) {
+      const auto facts = with.tree().node(with.paths().run(job, run));
+      const auto tasks = facts ? static_cast<std::size_t>(facts->stat.num_children) : 0;
+      if (removed > 0 && removed + tasks > most) return true;
+      if (remove_run(with, job, run, removed)) return true;
+    }
   }
   bequeath_fence(with, job);
   auto left = most - std::min(removed, most);
@@ -126,13 +137,27 @@ bool delete_some(book& with, const std::string& job, std::size_t most) {
 
 void delete_run(book& with, const std::string& job, const std::string& run) {
   if (with.tree().node(with.paths().run(job, run))) {
-    remove_run(with, job, run);
-    arm_trigger(with, job);
+    with.drop_bulk(job, run);
+    if (continue_deleting_run(with, job, run)) with.set_bulk(job, run, {bulk_phase::remove});
     return;
   }
   const auto path = history_of(with, job, run);
   if (path.empty()) refuse(error_code::no_node, "there is no run " + run + " of job " + job);
   remove_node(with, path);
+}
+
+bool continue_deleting_run(book& with, const std::string& job, const std::string& run) {
+  std::size_t spent = 0;
+  if (remove_run(with, job, run, spent)) return true;
+  arm_trigger(with, job);
+  return false;
+}
+
+bool is_being_deleted(book& with, const std::string& job, const std::string& run) {
+  const auto* record = with.job(job);
+  if (record == nullptr || record->deleted) return true;
+  const auto* bulk = with.bulk(job, run);
+  return bulk != nullptr && bulk->phase == bulk_phase::remove;
 }
 
 }  // namespace scheduler

@@ -17,7 +17,15 @@ void delete_job(book& with, const std::string& job);
 bool delete_some(book& with, const std::string& job, std::size_t most);
 
 /// Removes a run, or what the history has of it, whatever its tasks do: workers that have some hear
-/// that these are not theirs. Also what cannot be read. Refuses if there is none.
+/// that these are not theirs. Also what cannot be read. Refuses if there is none. A large run gets
+/// a bulk record (bulk.hpp), and `continue_deleting_run` removes the rest.
 void delete_run(book& with, const std::string& job, const std::string& run);
+
+/// Removes the next batch of a run's tasks, and the run after the last. Returns true if more
+/// remains.
+bool continue_deleting_run(book& with, const std::string& job, const std::string& run);
+
+/// Returns true if the run or its job is being deleted, so that any of its tasks may be missing.
+bool is_being_deleted(book& with, const std::string& job, const std::string& run);
 
 }  // namespace scheduler

@@ -94,11 +94,19 @@ std::string place_for(book& with, const std::string& of_day, const std::string& 
 /// Of a run with so many tasks, in accesses.
 std::size_t cost_of_moving(std::size_t tasks) { return 8 + 4 * tasks; }
 
+/// Returns true if the run has too many tasks left to move to the history in one decision.
+bool is_oversized(book& with, const std::string& job, const std::string& run) {
+  const auto node = with.tree().node(with.paths().run(job, run));
+  const std::size_t parameters = 1;
+  return node && static_cast<std::size_t>(node->stat.num_children) > most_together + parameters;
+}
+
 /// Of a run that is too large to go as a whole, the last tasks go before it: its outcome would have
-/// no room for them. False if it is small enough.
-bool shorten(book& with, const std::string& job, const std::string& run) {
+/// no room for them.
+void shorten(book& with, const std::string& job, const std::string& run) {
+  const auto* record = with.run(job, run);
+  if (record == nullptr || record->state == run_state::active || with.bulk(job, run)) return;
   auto names = tasks_of(with, job, run);
-  if (names.size() <= most_together) return false;
   for (std::size_t i = 0; i < most_before && names.size() > most_together; ++i) {
     const auto& name = names.back();
     if (const auto* task = with.task(name)) keep_fence(with, job, *task);
@@ -107,7 +115,6 @@ bool shorten(book& with, const std::string& job, const std::string& run) {
     with.forget_task(name);
     names.pop_back();
   }
-  return true;
 }
 
 /// Moves one run into the history. Returns about how many accesses that took.
@@ -246,11 +253,12 @@ std::string outcome_of(book& with, const std::string& job, const std::string& ru
       " due=" + std::to_string(record->due) + " begun=" + std::to_string(record->begun) +
       " ended=" + std::to_string(record->ended) + " revision=" + std::to_string(record->revision) +
       " tasks=" + std::to_string(record->tasks) + (record->overdue ? " overdue=1" : "") + "\n";
-  for (const auto& name : tasks_of(with, job, run)) {
+  const auto names = tasks_of(with, job, run);
+  for (const auto& name : names) {
     if (text.size() > most_outcome) return text + "and more tasks\n";
     if (const auto* task = with.task(name)) text += line_of(name, *task);
   }
-  return text;
+  return names.size() < record->tasks ? text + "and more tasks\n" : text;
 }
 
 compact_reply compact(book& with, const std::string& job, instant before, std::size_t most,
@@ -265,6 +273,12 @@ compact_reply compact(book& with, const std::string& job, instant before, std::s
   auto& place = reply.next;
   place = from;
   if (place.newest == 0) place.newest = what->revision;
+  if (!place.to_shorten.empty()) {
+    shorten(with, job, place.to_shorten);
+    place.to_shorten.clear();
+    reply.more = true;
+    return reply;
+  }
   const auto runs = with.tree().children(with.paths().runs(job));
   auto surplus = runs.size() - std::min(runs.size(), most_runs_kept);
   std::size_t spent = 0, looked_at = 0;
@@ -273,12 +287,22 @@ compact_reply compact(book& with, const std::string& job, instant before, std::s
     if (reply.more) break;
     const auto* record =
         with.aside().has_run(with.paths(), job, *run) ? nullptr : with.run(job, *run);
-    if (record != nullptr && record->state != run_state::active &&
+    const bool has_bulk = with.tree().node(with.paths().bulk(job, *run)).has_value();
+    if (has_bulk) reply.bulk_runs.push_back(*run);
+    if (record != nullptr && record->state != run_state::active && !has_bulk &&
         (record->ended < before || surplus > 0)) {
       reply.more = spent > 0 && spent + cost_of_moving(record->tasks) > most;
       if (reply.more) break;
-      reply.more = record->tasks > most_together && shorten(with, job, *run);
-      if (reply.more) break;
+      reply.more = record->tasks > most_together && is_oversized(with, job, *run);
+      if (reply.more) {
+        // The names of many runs leave no room for the names of the tasks.
+        if (runs.size() > most_looked_at) {
+          place.to_shorten = *run;
+        } else {
+          shorten(with, job, *run);
+        }
+        break;
+      }
       spent += move_into_history(with, job, *run, record->ended);
       ++reply.compacted;
       if (surplus > 0) --surplus;

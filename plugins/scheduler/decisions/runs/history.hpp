@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <set>
 #include <string>
+#include <vector>
 
 #include "decisions/nodes/book.hpp"
 
@@ -16,6 +17,7 @@ struct compact_place {
   std::uint32_t newest = 0;             ///< the job's definition when this began
   std::set<std::uint32_t> needed = {};  ///< definitions of the runs that were looked at, and stay
   bool knows_all = true;                ///< every run could be read
+  std::string to_shorten = {};          ///< A large run that gets the next decision to itself.
 };
 
 struct compact_reply {
@@ -23,6 +25,7 @@ struct compact_reply {
   std::size_t forgotten = 0;  ///< outcomes of days that are no longer kept, and definitions
   bool more = false;
   compact_place next;
+  std::vector<std::string> bulk_runs;  ///< Runs with an unfinished bulk operation.
 };
 
 /// Runs of a job that stay with all their tasks, however short ago they ended.

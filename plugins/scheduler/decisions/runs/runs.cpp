@@ -16,9 +16,6 @@ using troupe::error_code;
 
 namespace {
 
-/// Of a run, in tasks: its tasks are listed, for which all records are written.
-constexpr std::size_t cost_of_cancelling = 8;
-
 /// Of a new job: no job that is gone had one above it.
 std::uint32_t first_fence(book& with) {
   const auto folder = with.tree().node(with.paths().folder("triggers"));
@@ -222,20 +219,13 @@ std::vector<task_name> tasks_of(book& with, const std::string& job, const std::s
   return names;
 }
 
-void cancel_run(book& with, const std::string& job, const std::string& run, reason why) {
-  auto* record = with.run(job, run);
-  if (record == nullptr || record->state != run_state::active || record->withdrawn) return;
-  record->withdrawn = true;
-  with.begun_tasks += cost_of_cancelling + record->tasks;
-  for (const auto& name : tasks_of(with, job, run)) {
-    auto* task = with.task(name);
-    if (task == nullptr || is_over(task->state) || task->state == task_state::cancelling) continue;
-    const bool held = task->state == task_state::assigned || task->state == task_state::running;
-    with.copied += task->item.size();
-    if (held) with.copied += task->item.size() + with.definition(name, *task).payload.size();
-    task->until = with.now() + with.definition(job, record->revision).job.cancel_grace;
-    move(with, name, *task, held ? task_state::cancelling : task_state::cancelled, why);
-  }
+void reactivate_run(book& with, const std::string& job, const std::string& run,
+                    run_record& record) {
+  if (record.state == run_state::active) return;
+  record.state = run_state::active;
+  record.ended = 0;
+  trigger_of(with, job).active.push_back(run);
+  arm_promise(with, job, run, record);
 }
 
 }  // namespace scheduler

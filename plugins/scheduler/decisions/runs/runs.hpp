@@ -40,8 +40,8 @@ struct run_reply {
 };
 run_reply request_run(book& with, const run_request& request);
 
-/// Cancels all tasks of a run that are not over.
-void cancel_run(book& with, const std::string& job, const std::string& run, reason why);
+/// Makes a finished run active again. Does nothing to an active run.
+void reactivate_run(book& with, const std::string& job, const std::string& run, run_record& record);
 
 /// The tasks of a run, in the order of their names.
 std::vector<task_name> tasks_of(book& with, const std::string& job, const std::string& run);

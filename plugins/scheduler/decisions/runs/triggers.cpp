@@ -5,6 +5,8 @@
 
 #include "core/firing.hpp"
 #include "decisions/nodes/timers.hpp"
+#include "decisions/runs/bulk.hpp"
+#include "decisions/runs/deleting.hpp"
 #include "decisions/runs/explaining.hpp"
 #include "decisions/runs/following.hpp"
 #include "decisions/runs/runs.hpp"
@@ -57,10 +59,10 @@ bool can_cancel(book& with, const run_record& run) {
 bool make_way(book& with, const std::string& job) {
   for (const auto& run : active_beside_backfill(with, job)) {
     const auto* record = with.run(job, run);
-    if (record == nullptr || record->withdrawn) continue;
+    if (record == nullptr || record->withdrawn || is_being_deleted(with, job, run)) continue;
     if (!can_cancel(with, *record)) return false;
     cancel_run(with, job, run, reason::run_replaced);
-    settle(with);
+    if (is_stopping(with, job, run)) return false;
   }
   return true;
 }

@@ -13,6 +13,9 @@ namespace scheduler {
 /// `until` before. Those that are over go to `book::ended`.
 void move(book& with, const task_name& name, task_record& task, task_state to, reason why);
 
+/// Cancels the task at once, or asks its worker to stop within the job's `cancel_grace`.
+void cancel(book& with, const task_name& name, task_record& task, reason why);
+
 /// Arms the task's timer for what comes next; after a change that is no step.
 void rearm(book& with, const task_name& name, task_record& task);
 

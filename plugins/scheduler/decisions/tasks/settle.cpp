@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "decisions/runs/bulk.hpp"
+#include "decisions/runs/deleting.hpp"
 #include "decisions/runs/runs.hpp"
 #include "decisions/runs/triggers.hpp"
 #include "decisions/tasks/life.hpp"
@@ -13,16 +15,14 @@ namespace {
 
 /// Shards and items that one decision lets go, or skips: up to nine accesses each.
 constexpr std::size_t most_followed_at_once = 1'000;
+/// The stored size of an attempt without its error, explanation and log, at most.
+constexpr std::size_t bytes_per_attempt = 160;
 
 /// The one that stands for this one of many; nothing if it is not one of many.
 std::optional<task_name> group_of(const task_name& name) {
   const auto tilde = name.task.find('~');
   if (tilde == name.task.npos) return std::nullopt;
   return task_name{name.job, name.run, name.task.substr(0, tilde)};
-}
-
-task_name item_name(const task_name& group, std::uint32_t number) {
-  return {group.job, group.run, group.task + "~" + std::to_string(number)};
 }
 
 /// The record of a task of this run, which exists.
@@ -32,17 +32,11 @@ task_record& task_in(book& with, const task_name& name) {
   return *task;
 }
 
-/// A job that is being deleted goes in pieces: what would follow there may be gone already.
-bool is_going(book& with, const std::string& job) {
-  const auto* record = with.job(job);
-  return record == nullptr || record->deleted;
-}
-
 /// The one that stands for many ends with the last of them.
 void judge_group(book& with, const task_name& name, task_record& group) {
   if (group.state != task_state::blocked || !group.expanded) return;
   const auto& ends = group.upstream;
-  if (ends.over() < ends.total) return;
+  if (ends.over() < ends.total || is_frozen(with, name.job, name.run)) return;
   if (ends.succeeded == ends.total) {
     move(with, name, group, task_state::succeeded, reason::upstream_done);
   } else {
@@ -69,16 +63,10 @@ void make_many(book& with, const task_name& name, task_record& group,
 
 /// Whether this decision has done enough for tasks that are many. Then the group's timer goes on.
 bool put_off(book& with, const task_name& name, task_record& group) {
-  if (with.followed < most_followed_at_once && with.copied < most_copied) return false;
+  if (!is_batch_full(with)) return false;
   group.behind = true;
   rearm(with, name, group);
   return true;
-}
-
-/// Its record is written anew, with its item.
-void count_followed(book& with, const task_record& one) {
-  ++with.followed;
-  with.copied += one.item.size();
 }
 
 /// It has gone: those of its many that still wait for it follow.
@@ -88,7 +76,7 @@ void let_many_go(book& with, const task_name& name, task_record& group) {
     auto& task = task_in(with, one);
     if (task.state != task_state::blocked) continue;
     if (put_off(with, name, group)) return;
-    count_followed(with, task);
+    count_in_batch(with, task);
     reconsider(with, one, task);
   }
 }
@@ -114,7 +102,7 @@ void skip_group(book& with, const task_name& name, task_record& group) {
     auto& task = task_in(with, one);
     if (task.state != task_state::blocked && task.state != task_state::paused) continue;
     if (put_off(with, name, group)) return;
-    count_followed(with, task);
+    count_in_batch(with, task);
     move(with, one, task, task_state::skipped,
          task.state == task_state::blocked ? reason::upstream_rule : reason::skip_requested);
   }
@@ -145,7 +133,15 @@ void tell_run(book& with, const task_name& name, task_state end) {
   ++run.over;
   if (end == task_state::dead) ++run.failed;
   if (end == task_state::cancelled) ++run.cancelled;
+  end_run_if_over(with, name.job, name.run);
+}
+
+}  // namespace
+
+void end_run_if_over(book& with, const std::string& job, const std::string& name) {
+  auto& run = *with.run(job, name);
   if (run.over < run.tasks || run.state != run_state::active) return;
+  if (with.bulk(job, name) != nullptr) return;
   run.ended = with.now();
   run.state = run.failed > 0      ? run_state::failed
               : run.cancelled > 0 ? run_state::cancelled
@@ -154,14 +150,42 @@ void tell_run(book& with, const task_name& name, task_state end) {
   ++(run.state == run_state::succeeded ? seen.runs_succeeded
      : run.state == run_state::failed  ? seen.runs_failed
                                        : seen.runs_cancelled);
-  check_promise(with, name.job, name.run, run);
-  run_ended(with, name.job, name.run);
+  check_promise(with, job, name, run);
+  run_ended(with, job, name);
 }
 
-}  // namespace
+task_name item_name(const task_name& group, std::uint32_t number) {
+  return {group.job, group.run, group.task + "~" + std::to_string(number)};
+}
+
+bool is_batch_full(const book& with) {
+  return with.followed >= most_followed_at_once || with.copied >= most_copied;
+}
+
+void count_in_batch(book& with, const task_record& task) {
+  with.followed += is_held(task.state) ? 2 : 1;  // The worker's inbox and the timers change too.
+  with.copied += task.item.size() + task.progress.size();
+  for (const auto& attempt : task.attempts)
+    with.copied += bytes_per_attempt + attempt.error.size() + attempt.explanation.size() +
+                   attempt.log.size();
+}
+
+void cancel_unfinished(book& with, const task_name& name, task_record& task, reason why) {
+  if (is_over(task.state) || task.state == task_state::cancelling) return;
+  count_in_batch(with, task);
+  cancel(with, name, task, why);
+}
+
+void cancel_items(book& with, const task_name& name, task_record& group) {
+  for (std::uint32_t i = 0; i < group.items; ++i) {
+    if (put_off(with, name, group)) return;
+    const auto item = item_name(name, i);
+    cancel_unfinished(with, item, task_in(with, item), group.why);
+  }
+}
 
 void reconsider(book& with, const task_name& name, task_record& task) {
-  if (task.state != task_state::blocked) return;
+  if (task.state != task_state::blocked || is_frozen(with, name.job, name.run)) return;
   if (task.expanded) return judge_group(with, name, task);
   const auto& definition = with.definition(name, task);
   const auto group = group_of(name);
@@ -186,14 +210,17 @@ void catch_up(book& with, const task_name& name, task_record& group) {
   group.behind = false;
   const auto* run = with.run(name.job, name.run);
   // Then its many may be gone already.
-  if (is_going(with, name.job) || run == nullptr || run->state != run_state::active) return;
+  if (run == nullptr || run->state != run_state::active) return;
+  if (is_being_deleted(with, name.job, name.run)) return;
+  if (group.expanded && group.state == task_state::cancelled)
+    return cancel_items(with, name, group);
   if (group.expanded) return let_many_go(with, name, group);
   if (is_over(group.state)) return skip_group(with, name, group);
   reconsider(with, name, group);
 }
 
 void make_items(book& with, const task_name& name, const std::vector<std::string>& items) {
-  if (items.empty() || is_going(with, name.job)) return;
+  if (items.empty() || is_being_deleted(with, name.job, name.run)) return;
   const auto revision = with.run(name.job, name.run)->revision;
   const auto& tasks = with.definition(name.job, revision).job.tasks;
   for (std::uint32_t i = 0; i < tasks.size(); ++i) {
@@ -238,7 +265,7 @@ void settle(book& with) {
   while (!with.ended.empty()) {
     const auto name = with.ended.front();
     with.ended.pop_front();
-    if (is_going(with, name.job)) continue;
+    if (is_being_deleted(with, name.job, name.run)) continue;
     auto& task = task_in(with, name);
     tell_successors(with, name, task);
     tell_run(with, name, task.state);

@@ -10,6 +10,22 @@ namespace scheduler {
 /// makes room for what waits behind it.
 void settle(book& with);
 
+/// Ends an active run if all its tasks have ended and it has no bulk operation.
+void end_run_if_over(book& with, const std::string& job, const std::string& name);
+
+/// Returns the name of a group's shard or item.
+task_name item_name(const task_name& group, std::uint32_t number);
+
+/// Returns true if this decision must leave further tasks of a group or run to the next decision.
+bool is_batch_full(const book& with);
+/// Counts a task that is about to be rewritten towards `is_batch_full`.
+void count_in_batch(book& with, const task_record& task);
+
+/// Cancels and counts the task, unless it has ended or is being cancelled.
+void cancel_unfinished(book& with, const task_name& name, task_record& task, reason why);
+/// Cancels the items of a cancelled group. The group's timer continues if the batch is full.
+void cancel_items(book& with, const task_name& name, task_record& group);
+
 /// Lets a blocked task go if what is upstream allows it, or skips it.
 void reconsider(book& with, const task_name& name, task_record& task);
 

@@ -96,7 +96,12 @@ std::string problem_of(book& with, const task_name& name, const task_record& tas
   }
   const auto most = most_items_of(with, name, task);
   if (items.size() > most) {
-    return "the result has " + std::to_string(items.size()) + " items; at most " +
+    const auto tasks = with.run(name.job, name.run)->tasks;
+    const auto of_run = tasks + items.size() <= most_tasks_of_run
+                            ? ""
+                            : ", and the run has " + std::to_string(tasks) + " of at most " +
+                                  std::to_string(most_tasks_of_run) + " tasks";
+    return "the result has " + std::to_string(items.size()) + " items" + of_run + "; at most " +
            std::to_string(most) + " are taken";
   }
   std::size_t bytes = 0;

@@ -6,6 +6,7 @@
 #include "core/assignment.hpp"
 #include "decisions/nodes/chunked_list.hpp"
 #include "decisions/nodes/ready_index.hpp"
+#include "decisions/runs/bulk.hpp"
 #include "decisions/tasks/life.hpp"
 #include "decisions/workers/placing.hpp"
 #include "decisions/workers/roster.hpp"
@@ -172,6 +173,7 @@ batch_reply assign_batch(book& with, const batch_limits& limits, std::string_vie
       remove_entry(with.tree(), chosen[i].which->entry, with.paths().folder("ready"));
       continue;
     }
+    if (is_stopping(with, name.job, name.run)) continue;
     const auto why = explain(tasks, workers, given, i, alternatives_kept);
     on_behalf_of(chosen[i].of->path, [&] {
       hand_out(with, name, *task, workers[*given[i]].id, explanation_of(why, workers));

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "decisions/nodes/ready_index.hpp"
+#include "decisions/runs/bulk.hpp"
 #include "decisions/tasks/life.hpp"
 #include "decisions/workers/roster.hpp"
 
@@ -151,6 +152,7 @@ std::size_t preempt(book& with, const batch_limits& limits) {
   for (const auto& one : waiting) {
     if (placed == limits.tasks || with.copied >= most_copied) break;
     if (hopeless.contains(one.kind) || !may_begin(with, one.what)) continue;
+    if (is_stopping(with, one.which.name.job, one.which.name.run)) continue;
     if (found.place(one.which, one.what)) {
       ++placed;
     } else {
