@@ -36,6 +36,14 @@ std::optional<std::string> read_contents(const std::string& path) {
   return contents;
 }
 
+/// For a plugin's file: returns the exit code if the request has `--set` options.
+std::optional<int> refuse_settings(const deployment_request& request, std::ostream& err) {
+  if (request.settings.empty()) return std::nullopt;
+  err << "troupe: --set applies only to a deployment file, so " << request.path
+      << " was checked as written; edit the file instead\n";
+  return exit_usage;
+}
+
 int check(const deployment_request& request, const std::optional<compose::plan>& deployment,
           bool json, printer& show, const surroundings& around) {
   if (!deployment) return exit_usage;
@@ -76,7 +84,8 @@ int check_file(const deployment_request& request, const std::vector<file_checker
     const auto contents = read_contents(request.path);
     if (contents)
       for (const auto& checker : checkers)
-        if (const auto code = checker(request.path, *contents, at)) return *code;
+        if (const auto code = checker(request.path, *contents, at))
+          return refuse_settings(request, at.err).value_or(*code);
     return check(request, load(request, around, contents), output.json, at.show, around);
   };
   return work_standalone(output, work, around);

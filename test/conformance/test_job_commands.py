@@ -3,12 +3,13 @@
 
 import datetime
 import signal
+import subprocess
 import zoneinfo
 
 from support.case import main
 from support.commands import CommandCase
 from support.ensemble import Ensemble
-from support.servers import wait_until
+from support.servers import troupe_program, wait_until
 
 JOB = """name: etl
 schedule: "0 3 * * *"
@@ -52,6 +53,34 @@ class JobCommands(CommandCase):
             self.assertIn("10011 tasks in one run, but the limit is 10000", output)
             self.assertIn("from the items of list, but the limit is 2000", output)
         self.assertNotIn("warning", self.check(job.replace("1000", "200")).stdout)
+
+    def test_check_refuses_set_for_a_job_file(self):
+        self.assertIn("--set applies only to a deployment file",
+                      self.check(JOB, "--set", "name=other", code=2).stderr)
+
+    def test_lock_warns_of_arguments_without_effect(self):
+        done = self.troupe("lock", "backup", "--force", "--", "echo", "held")
+        self.assertEqual(done.stdout, "held\n")
+        self.assertIn("--force has no effect without --revoke", done.stderr)
+        self.assertIn("the command is not run",
+                      self.troupe("lock", "backup", "--revoke", "1", "--", "true", code=3).stderr)
+
+    def test_wait_names_pauses_and_full_pools(self):
+        self.define("held", {"name": "a", "pool": "db"})
+        self.troupe("tasks", "pause", "held")
+        self.addCleanup(self.troupe, "tasks", "resume", "--all")
+        waiter = self.enterContext(subprocess.Popen(
+            [troupe_program(), "tasks", "run", "held", "--key", "1", "--wait"],
+            stdout=subprocess.DEVNULL, stderr=subprocess.PIPE, env=self.environment))
+        self.addCleanup(waiter.kill)
+        self.read_until(waiter.stderr.fileno(), "waiting: the job is paused")
+        for command, reason in (("pool db --limit 0", "the pool db is full (limit 0)"),
+                                ("pool db --limit 1 --pause", "the pool db is paused"),
+                                ("pause --all", "all jobs are paused")):
+            self.troupe("tasks", *command.split())
+            self.read_until(waiter.stderr.fileno(), reason)
+        self.troupe("tasks", "cancel", "held", "1")
+        self.assertEqual(waiter.wait(60), 1)
 
     def test_check_reads_stdin(self):
         for name in ("-", "/dev/stdin"):

@@ -105,7 +105,12 @@ int hold(const lock_wish& wish, lock_calls& door, workplace& at) {
 }
 
 int lock(const lock_wish& wish, lock_calls& door, workplace& at) {
+  if (wish.revoke != 0 && !wish.command.empty())
+    at.err << "troupe: warning: the command is not run, because --revoke acquires no lock\n";
   if (wish.revoke != 0) return revoke(wish, door, at);
+  if (wish.force)
+    at.err << "troupe: warning: --force has no effect without --revoke TOKEN; `troupe lock "
+           << harmless(wish.path) << "` shows the holder's token\n";
   return wish.command.empty() ? show_claims(wish, door, at) : hold(wish, door, at);
 }
 

@@ -1,5 +1,6 @@
 /// The commands that follow one run: `explain`, `result` and `run --wait`.
 #include <map>
+#include <mutex>
 #include <optional>
 #include <ostream>
 
@@ -9,6 +10,7 @@
 #include "codec/record_codec.hpp"
 #include "commands/explanation.hpp"
 #include "commands/task_verbs.hpp"
+#include "commands/wait_reporter.hpp"
 #include "core/layout.hpp"
 
 namespace troupe::cli {
@@ -53,7 +55,9 @@ std::string task_status(const task_record& task) {
 class run_follower {
 public:
   run_follower(const task_wish& wish, workplace& at)
-      : path_(scheduler::layout{wish.mount}.run(wish.on.job, wish.on.run)), at_(at) {}
+      : path_(scheduler::layout{wish.mount}.run(wish.on.job, wish.on.run)), at_(at),
+        reporter_(at.with.native(), scheduler::layout{wish.mount}, wish.on.job,
+                  [this](const std::string& reason) { print_line("waiting: " + reason); }) {}
 
   void follow() {
     // A run can be too large to be sent with its contents, and a stream can fall behind.
@@ -101,10 +105,15 @@ private:
     const std::string name{base_name(change.path)};
     task_record task;
     if (name.starts_with('~') || !change.data || !decode(change.data->view(), task)) return;
+    reporter_.update(name, task);
     if (task.state == task_state::blocked || task.state == task_state::assigned) return;
     const auto status = task_status(task);
-    if (std::exchange(printed_[name], status) != status)
-      at_.err << utc_text(wall_clock_ms()) << ' ' << name << ' ' << harmless(status) << std::endl;
+    if (std::exchange(printed_[name], status) != status) print_line(name + ' ' + status);
+  }
+
+  void print_line(const std::string& line) {
+    const std::lock_guard lock{printing_};
+    at_.err << utc_text(wall_clock_ms()) << ' ' << harmless(line) << std::endl;
   }
 
   const std::string path_;
@@ -112,6 +121,8 @@ private:
   std::map<std::string, std::string> printed_;  ///< The last printed status of each task.
   int restarts_ = 0;                            ///< Streams that ended without a change.
   bool is_over_ = false;
+  std::mutex printing_;
+  wait_reporter reporter_;  ///< Last, because its thread uses the other members.
 };
 
 int no_result(const task_wish& wish, const std::string& reason, workplace& at) {
