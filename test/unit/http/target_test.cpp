@@ -16,8 +16,8 @@ TEST_CASE("http target: path and arguments are taken apart and decoded") {
 }
 
 TEST_CASE("http target: what cannot be decoded is refused") {
-  for (const auto* bad :
-       {"", "x", "http://host/", "*", "/%", "/%1", "/%zz", "/%+1", "/?a=%", "/?%g0=1"}) {
+  for (const auto* bad : {"", "x", "http:///", "http://user@host/", "ftp://host/", "*", "/%", "/%1",
+                          "/%zz", "/%+1", "/?a=%", "/?%g0=1"}) {
     CAPTURE(bad);
     CHECK_FALSE(http::parse_target(bad));
   }

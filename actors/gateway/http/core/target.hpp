@@ -13,10 +13,12 @@ namespace troupe::http {
 struct target {
   std::string path;
   std::vector<std::pair<std::string, std::string>> arguments;
+  /// The host and port of an absolute target, which replace the Host header. Otherwise empty.
+  std::string authority = {};
 };
 
-/// Takes `/path?name=value&...` apart; nothing if it does not begin with a slash, or if a percent
-/// sign is not followed by two hexadecimal digits.
+/// Parses `/path?name=value&...`, or the same after `http://authority` (RFC 9112, section 3.2).
+/// Returns nothing for other forms, or if two hexadecimal digits do not follow a percent sign.
 std::optional<target> parse_target(std::string_view text);
 
 }  // namespace troupe::http

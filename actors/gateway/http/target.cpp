@@ -1,0 +1,37 @@
+/// Parses request targets with `kj::Url`. A core may not include KJ, so this file is outside it.
+#include "actors/gateway/http/core/target.hpp"
+
+#include <kj/compat/url.h>
+
+namespace troupe::http {
+namespace {
+
+/// Keeps decoded zero bytes.
+std::string url_part(const kj::String& part) { return {part.cStr(), part.size()}; }
+
+}  // namespace
+
+std::optional<target> parse_target(std::string_view text) {
+  const std::string without_fragment{text.substr(0, text.find('#'))};
+  const bool absolute = !text.starts_with('/');
+  const auto parsed =
+      kj::Url::tryParse({without_fragment.c_str(), without_fragment.size()},
+                        absolute ? kj::Url::HTTP_PROXY_REQUEST : kj::Url::HTTP_REQUEST,
+                        {.percentDecode = true, .allowEmpty = true});
+  KJ_IF_MAYBE (url, parsed) {
+    if (absolute && (url->host.size() == 0 || (url->scheme != "http" && url->scheme != "https")))
+      return std::nullopt;
+    target found;
+    found.authority = url_part(url->host);
+    for (const auto& segment : url->path)
+      found.path += '/' + url_part(segment);
+    if (url->hasTrailingSlash || found.path.empty()) found.path += '/';
+    for (const auto& [name, value] : url->query)
+      if (name.size() > 0 || value.size() > 0)
+        found.arguments.emplace_back(url_part(name), url_part(value));
+    return found;
+  }
+  return std::nullopt;
+}
+
+}  // namespace troupe::http
