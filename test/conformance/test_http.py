@@ -94,6 +94,26 @@ class Pages(HttpCase):
         self.assertTrue(not answer or answer.startswith(b"HTTP/1.1 405 "), answer[:100])
         self.assertTrue(self.http.answers())
 
+    def test_the_server_closes_when_the_client_expects_it(self):
+        for head in (b"GET /health/live HTTP/1.0\r\n", b"GET /health/live  HTTP/1.0\r\nHost: a\r\n",
+                     b"GET /health/live HTTP/1.1\r\nConnection: TE, Close\r\n"):
+            # The socket's timeout is below idle_timeout.
+            with self.subTest(head=head), \
+                    socket.create_connection(("127.0.0.1", self.http.port), timeout=20) as link:
+                link.sendall(head + b"\r\n")
+                answer = link.makefile("rb").read()
+                self.assertTrue(answer.startswith(b"HTTP/1.1 200 "), answer)
+                self.assertIn(b"\r\nConnection: close\r\n", answer)
+
+    def test_absolute_targets_are_served(self):
+        for target, status, text in ((b"http://127.0.0.1/health/live", b"200", b"alive"),
+                                     (b"HTTP://localhost:1?a=/b", b"200", b"/metrics"),
+                                     (b"http:///health/live", b"400", b"error")):
+            with self.subTest(target=target):
+                answer = self.raw(b"GET " + target + b" HTTP/1.1\r\nHost: localhost\r\n\r\n")
+                self.assertEqual(answer.split()[1], status)
+                self.assertIn(text, answer)
+
     def test_pipelined_requests_are_answered_in_order(self):
         answer = self.raw(b"GET /health/live HTTP/1.1\r\n\r\nGET /nosuch HTTP/1.1\r\n\r\n"
                           b"GET / HTTP/1.1\r\n\r\n")

@@ -6,6 +6,10 @@
 #include <memory>
 #include <utility>
 
+#include <absl/strings/ascii.h>
+#include <absl/strings/match.h>
+#include <absl/strings/str_split.h>
+
 namespace troupe::http {
 namespace {
 
@@ -14,9 +18,19 @@ using namespace std::chrono_literals;
 /// Whether the client waits for the end of the connection, as old ones do.
 bool asks_for_end(const kj::HttpHeaders& headers) {
   KJ_IF_MAYBE (value, headers.get(kj::HttpHeaderId::CONNECTION)) {
-    return strcasecmp(value->cStr(), "close") == 0;
+    for (const auto option : absl::StrSplit(value->cStr(), ','))
+      if (absl::EqualsIgnoreCase(absl::StripAsciiWhitespace(option), "close")) return true;
   }
   return false;
+}
+
+/// KJ does not report a request's version. It parses the request line in place, so the version
+/// follows the target's terminating zero. The comparison stops at the end of the line.
+bool is_http_1_0(kj::StringPtr url) {
+  const char* version = url.end() + 1;
+  while (*version == ' ' || *version == '\t')
+    ++version;
+  return strncasecmp(version, "HTTP/1.0", 8) == 0;
 }
 
 /// How long an answer may take to be made. Longer than the overview waits for a component that does
@@ -69,7 +83,7 @@ kj::Promise<void> send_page(page what, bool head, client_owner& owner,
 kj::Promise<void> http_client::request(kj::HttpMethod method, kj::StringPtr url,
                                        const kj::HttpHeaders& headers, kj::AsyncInputStream&,
                                        Response& response) {
-  asked_for_end_ = asks_for_end(headers);
+  asked_for_end_ = asks_for_end(headers) || is_http_1_0(url);
   busy_ = true;
   status_ = 0;
   const bool head = method == kj::HttpMethod::HEAD;
