@@ -115,7 +115,7 @@ write_basic_package_version_file("${CMAKE_CURRENT_BINARY_DIR}/TroupeConfigVersio
 install(EXPORT TroupeTargets NAMESPACE Troupe:: DESTINATION "${package_folder}"
         COMPONENT development)
 install(FILES cmake/FindCAF.cmake cmake/TroupePlugin.cmake cmake/plugin_exports.map
-              cmake/command_exports.map cmake/TroupeTestCases.cmake
+              cmake/command_exports.map cmake/TroupeTestCases.cmake cmake/embed_schemas.cmake
               "${CMAKE_CURRENT_BINARY_DIR}/TroupeConfig.cmake"
               "${CMAKE_CURRENT_BINARY_DIR}/TroupeConfigVersion.cmake"
         DESTINATION "${package_folder}" COMPONENT development)

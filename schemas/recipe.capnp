@@ -4,19 +4,60 @@
 using Cxx = import "/capnp/c++.capnp";
 $Cxx.namespace("troupe::api");
 
+annotation stands @0xf2c0a7d3916b58e4 (method) :Void;
 # What such a method did stands, whatever becomes of the capabilities in its answer. A client that
 # gave up the call of any other method whose answer has capabilities makes it again after a lost
 # connection, with the same request id, to drop what it gives.
-annotation stands @0xf2c0a7d3916b58e4 (method) :Void;
 
-# The first parameter of every method that changes something.
+# The following annotations shape calls in JSON (docs/json-calls.md). None changes the wire format.
+
+annotation jsonName @0xc81d5e2f7a4b9301 (field, param, group, union, method, enumerant) :Text;
+# The public name, in snake_case. The schema's name is still accepted on input.
+
+annotation jsonInline @0xc81d5e2f7a4b9302 (field, param, group, union) :Void;
+# The fields of this struct appear directly in the enclosing object.
+
+annotation jsonEnum @0xc81d5e2f7a4b9303 (field, param) :List(Text);
+# Names for the values 0, 1, ... of an integer.
+
+annotation jsonError @0xc81d5e2f7a4b9304 (struct) :Void;
+# A result of this type turns the call into an error if it is set. The struct's first enum is the
+# error's code, and its first Text is the message.
+
+annotation jsonHidden @0xc81d5e2f7a4b9305 (field, param, method) :Void;
+# Not available in JSON.
+
+annotation needsSession @0xc81d5e2f7a4b9306 (method) :Void;
+# The method is useful only in a session that outlives the call. Results with capabilities imply it.
+
+annotation sessionless @0xc81d5e2f7a4b9307 (method) :Void;
+# The handler accepts session zero, so a caller without a session does not cost a temporary one.
+
 struct CallOptions {
-  # Given by the client, never twice in a session for different calls, never zero. The same call
-  # made again with the same number finds what the first one did, on whatever server.
+  # The first parameter of every method that changes something or waits.
+
   requestId @0 :UInt64;
-  # How long the call may wait for its turn. Zero: not at all; negative: for ever.
+  # Chosen by the client: never zero, and unique within the session. A call that is repeated with
+  # the same id finds what the first one did, on any server.
   timeoutMs @1 :Int64;
-  # The client wanted no more of the call when it lost its connection, and makes it again only to drop
-  # what it gave. For statistics.
+  # How long the call may wait. Zero: not at all. Negative: without limit.
   takesBack @2 :Bool;
+  # The client cancelled the call while it had no connection, and repeats it only to drop the
+  # results. For statistics.
+  detached @3 :Bool;
+  # The caller receives no capabilities, and so never releases any. Set in every JSON call.
+}
+
+interface DetachedCalls {
+  # For clients without generated code for a recipe. The gateway serves this interface on the
+  # capability of every mount.
+
+  describe @0 () -> (schema :Data, interfaces :List(UInt64));
+  # Returns the plugin's schemas as a sequence of CodeGeneratorRequest messages, and the ids of the
+  # interfaces that the recipe serves. `schema` is empty if the plugin embeds none.
+
+  invoke @1 (call :CallOptions, interfaceId :UInt64, method :UInt16, params :AnyPointer)
+      -> (results :Data);
+  # Calls a method and returns its results as a flat message. The gateway forgets the capabilities
+  # in them without releasing them. The recipe sees only the options inside `params`.
 }

@@ -6,6 +6,7 @@
 # find_package(Troupe) or FetchContent, outside of it. Sources include their own headers relative to
 # the folder of the CMakeLists.txt, a generated one as "schemas/NAME.capnp.h". TROUPE_PLUGIN_NAME and
 # TROUPE_PLUGIN_VERSION (the project's version) are defined for the macro TROUPE_PLUGIN.
+# The library embeds the compiled SCHEMAS with their doc comments, for calls in JSON.
 #
 # COMMANDS are sources that add commands to `troupe` and `troupe shell` (troupe/commands/plugin.hpp).
 # They become troupe_NAME_commands.so beside the plugin, linked with COMMAND_LIBRARIES, and may call
@@ -47,6 +48,7 @@ function(troupe_add_plugin name)
     target_precompile_headers(${code} PRIVATE ${TROUPE_PLUGIN_PCH})
   endif()
   _troupe_add_module(plugin_${name} libtroupe_${name} plugin_exports.map ${code})
+  _troupe_embed_schemas(plugin_${name} ${arg_SCHEMAS})
 
   if(arg_COMMANDS)
     set(commands plugin_${name}_commands)
@@ -168,6 +170,29 @@ function(_troupe_add_schemas target scope)
     add_custom_target(${target}_schemas DEPENDS ${headers})
     add_dependencies(${target} ${target}_schemas)
   endif()
+endfunction()
+
+# Defines troupe_embedded_schema (troupe/sdk/embedded_schema.hpp) in TARGET for the schemas ARGN.
+function(_troupe_embed_schemas target)
+  if(NOT ARGN)
+    return()
+  endif()
+  set(schemas)
+  foreach(schema IN LISTS ARGN)
+    cmake_path(ABSOLUTE_PATH schema NORMALIZE)
+    list(APPEND schemas "${schema}")
+  endforeach()
+  set(script "${CMAKE_CURRENT_FUNCTION_LIST_DIR}/embed_schemas.cmake")
+  set(source "${CMAKE_CURRENT_BINARY_DIR}/generated/${target}_embedded_schema.c++")
+  add_custom_command(
+    OUTPUT "${source}"
+    COMMAND "${CMAKE_COMMAND}" "-DCAPNP=${CAPNP_EXECUTABLE}" "-DIMPORTS=${TROUPE_SCHEMA_DIR}"
+            "-DSCHEMAS=${schemas}" "-DOUTPUT=${source}" -P "${script}"
+    DEPENDS ${schemas} "${script}"
+    COMMENT "Embedding the schemas of ${target}"
+    VERBATIM)
+  set_source_files_properties("${source}" PROPERTIES LANGUAGE CXX)
+  target_sources(${target} PRIVATE "${source}")
 endfunction()
 
 function(_troupe_add_plugin_tests name)

@@ -1,6 +1,7 @@
 #include <troupe/sdk/recipe.hpp>
 
 #include <chrono>
+#include <set>
 #include <utility>
 
 #include "runtime/sdk/acl_inheritance.hpp"
@@ -44,7 +45,7 @@ recipe_actor::counters::counters(sdk::metrics& made_by, const std::string& mount
                                    {{"mount", mount}})) {}
 
 recipe_actor::recipe_actor(caf::actor_config& config, reactor_unit& home,
-                           component_context& context)
+                           component_context& context, blob schema)
     : pinned_actor(config, home, context.number, context.supervisor), context_(context),
       mount_(context.options.text("mount")), title_(recipe_title(context)),
       max_calls_(count_of(context, "max_calls")),
@@ -52,8 +53,9 @@ recipe_actor::recipe_actor(caf::actor_config& config, reactor_unit& home,
       max_decisions_(count_of(context, "max_decisions")),
       coordinator_(context.wire<coordinator::actor>("coordinator")),
       broadcast_(context.wire<role::broadcast::actor>("broadcast")),
-      host_(context.wire<role::recipe::host>("host")), counters_(*context.metrics, mount_),
-      throttled_lines_(5, 1s), hung_(context.ports.disk), watchdog_(recipe_watchdog(context)) {}
+      host_(context.wire<role::recipe::host>("host")), schema_(std::move(schema)),
+      counters_(*context.metrics, mount_), throttled_lines_(5, 1s), hung_(context.ports.disk),
+      watchdog_(recipe_watchdog(context)) {}
 
 caf::behavior recipe_actor::make_behavior() {
   using namespace role;
@@ -112,8 +114,12 @@ void recipe_actor::attached(std::uint64_t client) {
   client_ = client;
   if (guard_) coordinator_.send(coordinator::guard_mount{client_, mount_, guard_});
   broadcast_.send(role::broadcast::attach{self<role::broadcast::listener>()});
-  host_.send(
-      role::recipe::mounted{mount_, self<role::recipe::actor>(), context_.name, context_.type});
+  std::set<std::uint64_t> served;
+  for (const auto& [method, how] : methods_)
+    if (method.first != role::recipe::page_interface) served.insert(method.first);
+  host_.send(role::recipe::mounted{mount_, self<role::recipe::actor>(), context_.name,
+                                   context_.type, schema_,
+                                   std::vector<std::uint64_t>(served.begin(), served.end())});
   report_ready();
 }
 
@@ -156,7 +162,7 @@ void recipe_actor::watch_set() {
 void recipe_actor::lose_lead() {
   constexpr const char* why = "this server does not lead any more";
   for (const auto& one : std::exchange(early_, {})) {
-    count_down(one.session);
+    count_down(counted_as(one));
     tell(one.from, {one.number, error_code::not_leader, why, {}, {}});
   }
   if (!std::exchange(leads_, false)) return;

@@ -91,13 +91,14 @@ void recipe_actor::take(const role::recipe::call& message) {
   };
   if (!server_leads_ || stopping_)
     return refused(counters_.not_led, error_code::not_leader, "this server does not lead");
-  if (const auto limit = over_limit(message.session)) return refuse_throttled(message, *limit);
+  const auto session = counted_as(message);
+  if (const auto limit = over_limit(session)) return refuse_throttled(message, *limit);
   const bool is_page = message.interface_id == role::recipe::page_interface;
   const bool client_wants_page = is_page && message.session.value != 0;
   if (client_wants_page || !methods_.contains({message.interface_id, message.method}))
     return refused(counters_.unknown_method, error_code::unimplemented,
                    "what is mounted here has no such method");
-  auto& waiting = of_session_[message.session.value];
+  auto& waiting = of_session_[session.value];
   if (is_page && waiting >= most_pages)
     return refuse_throttled(message, {"too many ask for its pages at once", most_pages});
   ++waiting;
@@ -145,7 +146,7 @@ void recipe_actor::run(const role::recipe::call& message) {
   const auto& called = methods_.at({message.interface_id, message.method});
   const auto number = next_call_++;
   asked_by_ = identity_of(message);
-  calls_[number] = {message.from, message.number, message.session, asked_by_};
+  calls_[number] = {message.from, message.number, counted_as(message), asked_by_};
   numbers_[{message.from.pointer().get(), message.number}] = number;
   called.calls.add();
   try {
@@ -192,7 +193,7 @@ bool recipe_actor::take_early(const role::recipe::caller& from, std::uint64_t nu
     return one.number == number && one.from.pointer() == from.pointer();
   });
   if (found == early_.end()) return false;
-  count_down(found->session);
+  count_down(counted_as(*found));
   early_.erase(found);
   return true;
 }
@@ -205,6 +206,12 @@ std::optional<recipe_actor::open_call> recipe_actor::take_call(std::uint64_t cal
   count_down(one.session);
   numbers_.erase({one.from.pointer().get(), one.number});
   return one;
+}
+
+/// Calls without a session share one count, apart from that of the pages.
+session_id recipe_actor::counted_as(const role::recipe::call& message) {
+  const bool is_page = message.interface_id == role::recipe::page_interface;
+  return message.session.value == 0 && !is_page ? session_id{~std::uint64_t{0}} : message.session;
 }
 
 void recipe_actor::count_down(session_id session) {

@@ -12,9 +12,10 @@ namespace troupe::rpc {
 namespace {
 
 /// Hands the answer on, under the number that the asker gave.
-class page_sink final : public recipe_sink {
+class forwarding_sink final : public recipe_sink {
 public:
-  page_sink(role::recipe::caller to, std::uint64_t number) : to_(std::move(to)), number_(number) {}
+  forwarding_sink(role::recipe::caller to, std::uint64_t number)
+      : to_(std::move(to)), number_(number) {}
   void answered(role::recipe::answered&& with, std::uint64_t /*generation*/) override {
     with.call = number_;
     to_.send(std::move(with));
@@ -88,7 +89,13 @@ void recipe_desk::show(const role::recipe::show& message) {
   role::recipe::call made;
   made.interface_id = role::recipe::page_interface;
   made.params = blob{std::string_view{message.path}};
-  call(at->first, {}, std::move(made), std::make_unique<page_sink>(message.from, message.number));
+  call(at->first, {}, std::move(made),
+       std::make_unique<forwarding_sink>(message.from, message.number));
+}
+
+void recipe_desk::invoke(const role::recipe::invoke& message) {
+  const auto& what = message.what;
+  call(message.mount, {}, what, std::make_unique<forwarding_sink>(what.from, what.number));
 }
 
 void recipe_desk::close() {
@@ -248,13 +255,14 @@ void recipe_desk::tick() {
 std::vector<role::recipe::mounted> recipe_desk::mounts() const {
   std::vector<role::recipe::mounted> all;
   for (const auto& [path, one] : mounts_)
-    all.push_back({path, one.recipe, one.component, one.type});
+    all.push_back({path, one.recipe, one.component, one.type, one.schema, one.interfaces});
   return all;
 }
 
 void recipe_desk::on(const role::recipe::mounted& message) {
   if (mounts_.contains(message.mount)) ++era_;
-  mounts_[message.mount] = {message.recipe, around_.random(), message.component, message.type};
+  mounts_[message.mount] = {message.recipe, around_.random(), message.component,
+                            message.type,   message.schema,   message.interfaces};
   // One that was made anew knows nothing of the calls before.
   std::vector<std::uint64_t> lost;
   for (const auto& [number, one] : guests_)

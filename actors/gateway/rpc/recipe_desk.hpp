@@ -11,6 +11,7 @@
 #include <string>
 #include <utility>
 #include <variant>
+#include <vector>
 
 #include <troupe/base/ids.hpp>
 #include <troupe/base/time.hpp>
@@ -75,6 +76,8 @@ public:
   /// Another gateway of this server wants a recipe's page. It is refused where nobody leads: who
   /// asks does not wait for that.
   void show(const role::recipe::show& message);
+  /// Makes a call for another actor of this process, and sends the answer to that actor.
+  void invoke(const role::recipe::invoke& message);
   /// The gateway ends; nothing more is told to anybody, although calls may still hold this.
   void close();
 
@@ -105,6 +108,8 @@ private:
     role::recipe::actor recipe;
     std::uint64_t generation = 0;
     std::string component = {}, type = {};
+    blob schema = {};
+    std::vector<std::uint64_t> interfaces = {};
   };
   enum class place : std::uint8_t { nowhere, here, elsewhere };
   /// Of a client of this gateway. A release is a call without a method.

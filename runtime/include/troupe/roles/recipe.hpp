@@ -51,7 +51,7 @@ struct call {
   std::uint64_t interface_id = 0;  ///< Cap'n Proto's id of the interface
   std::uint16_t method = 0;        ///< its ordinal
   blob params;                     ///< the parameter struct as one flat message
-  session_id session;              ///< of the client; zero only with `page_interface`
+  session_id session;              ///< of the client; zero for pages and `$sessionless` methods
   identities who;
   std::uint64_t request_id = 0;  ///< of the client, the same if it makes the call again; or zero
 };
@@ -88,6 +88,9 @@ struct mounted {
   recipe::actor recipe;
   std::string component = {};  ///< The component's name in the deployment file.
   std::string type = {};       ///< The component's type, by which commands find the mount.
+  /// The plugin's compiled schemas, for `sdk::recipe_schema`. Null if the plugin embeds none.
+  blob schema = {};
+  std::vector<std::uint64_t> interfaces = {};  ///< The ids of the interfaces that it serves.
 };
 /// To a host, from who shows documents to people and their tools: what does the recipe show at
 /// `path`, which is its mount or below it? Answered like a call, with JSON as plain text for
@@ -101,8 +104,27 @@ struct show {
 /// to no client: without a session, and with the path as plain text for parameters.
 inline constexpr std::uint64_t page_interface = 0;
 
+/// The answer to `list_mounts`.
+struct mounts_listed {
+  std::uint64_t number = 0;
+  std::vector<mounted> all;
+};
+/// Asks a host for the recipes that are mounted on this server.
+struct list_mounts {
+  handle<mounts_listed> from;
+  std::uint64_t number = 0;
+};
+/// Asks a host to call a recipe for a caller in this process. The host takes the call to the leader
+/// and repeats it after a leader change. It never releases the capabilities of the answer.
+struct invoke {
+  std::string mount;
+  call what;
+};
+
 /// A host, seen from recipes and from who shows them.
 using host = handle<mounted, show>;
+/// What `gateway.rpc` offers beyond the role of a host.
+using local_host = handle<list_mounts, invoke>;
 
 inline constexpr const char* name = "recipe";
 inline constexpr int version = 1;
@@ -119,3 +141,6 @@ TROUPE_MESSAGE(troupe::role::recipe::forget)
 TROUPE_MESSAGE(troupe::role::recipe::released)
 TROUPE_MESSAGE(troupe::role::recipe::mounted)
 TROUPE_MESSAGE(troupe::role::recipe::show)
+TROUPE_MESSAGE(troupe::role::recipe::mounts_listed)
+TROUPE_MESSAGE(troupe::role::recipe::list_mounts)
+TROUPE_MESSAGE(troupe::role::recipe::invoke)

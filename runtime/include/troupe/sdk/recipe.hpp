@@ -22,6 +22,7 @@
 #include <troupe/roles/recipe.hpp>
 #include <troupe/sdk/component_context.hpp>
 #include <troupe/sdk/component_type.hpp>
+#include <troupe/sdk/embedded_schema.hpp>
 #include <troupe/sdk/hung_calls.hpp>
 #include <troupe/sdk/log_budget.hpp>
 #include <troupe/sdk/watchdog.hpp>
@@ -78,7 +79,10 @@ struct decided {
 /// message that names it, and it is made anew.
 class recipe_actor : public pinned_actor {
 public:
-  recipe_actor(caf::actor_config& config, reactor_unit& home, component_context& context);
+  /// @param schema the output of `capnp compile -o-`, from which hosts derive JSON calls. The
+  ///        default is evaluated in the caller's library, so a plugin passes its own.
+  recipe_actor(caf::actor_config& config, reactor_unit& home, component_context& context,
+               blob schema = embedded_schema());
 
   caf::behavior make_behavior() override;
   void on_exit() override;
@@ -152,7 +156,7 @@ private:
   struct open_call {
     role::recipe::caller from;
     std::uint64_t number = 0;
-    session_id session;
+    session_id session;  ///< The key under which `of_session_` counts the call.
     call_identity identity;
   };
   /// What is counted of every recipe.
@@ -194,6 +198,7 @@ private:
   [[nodiscard]] std::optional<std::uint64_t> find(const role::recipe::caller& from,
                                                   std::uint64_t number) const;
   std::optional<open_call> take_call(std::uint64_t call);
+  static session_id counted_as(const role::recipe::call& message);
   void count_down(session_id session);
   bool take_early(const role::recipe::caller& from, std::uint64_t number);
   void submit(std::shared_ptr<const decision> what, finish_decision then);
@@ -209,6 +214,7 @@ private:
   const role::coordinator::actor coordinator_;
   const role::broadcast::actor broadcast_;
   const role::recipe::host host_;
+  const blob schema_;
   std::shared_ptr<const mount_guard> guard_;
 
   std::map<std::pair<std::uint64_t, std::uint16_t>, served_method> methods_;
