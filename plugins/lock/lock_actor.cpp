@@ -150,7 +150,8 @@ void lock_actor::on_forget(std::uint64_t call) {
 void lock_actor::acquire(const recipe_call& call) {
   auto read = read_acquire(call);
   begin_wait(call.number,
-             {method::acquire, {}, read.ask.who, read.ask.request, nullptr, read.takes_back},
+             {method::acquire, {}, read.ask.who, read.ask.request, nullptr, read.takes_back,
+              read.detached},
              read.timeout_ms);
   desk_.acquire(call.number, std::move(read.ask));
   carry_out();
@@ -159,7 +160,8 @@ void lock_actor::acquire(const recipe_call& call) {
 void lock_actor::acquire_permits(const recipe_call& call) {
   auto read = read_acquire_permits(call);
   begin_wait(call.number,
-             {method::acquire_permits, read.ask.path, read.ask.who, read.ask.request, nullptr},
+             {method::acquire_permits, read.ask.path, read.ask.who, read.ask.request, nullptr,
+              false, read.detached},
              read.timeout_ms);
   desk_.acquire(call.number, std::move(read.ask));
   carry_out();
@@ -250,6 +252,7 @@ void lock_actor::answer_call(const desk::answer& one) {
   granted_.add();
   lease held{
       call.who.session, call.request, call.of == method::acquire_permits, {}, call.who.owner};
+  held.detached = call.detached;
   if (const auto* permits = std::get_if<permits_taken>(&one.result)) {
     held.tokens.push_back({call.path, permits->token, permits->leases});
     auto encoded = write_granted(call.path, *permits, new_lease(std::move(held)));

@@ -48,6 +48,7 @@ private:
     std::uint64_t request = 0;
     troupe::sdk::timer limit;
     bool takes_back = false;  ///< it will drop what it gets
+    bool detached = false;    ///< It receives no capability.
   };
   struct observing_call {
     troupe::identities rights;
@@ -103,6 +104,7 @@ private:
   bool give_back_later(const release_ask& ask, bool permits, troupe::error_code error,
                        until_released held);
   std::uint64_t new_lease(lease what);
+  void pin_reentered(lease& what);
 
   const mount_rules rules_;
   const std::string token_key_;

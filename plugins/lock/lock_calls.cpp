@@ -40,9 +40,22 @@ void lock_actor::serve_all() {
 
 /// Numbers of different times of leading never meet: a late `released` is for nobody else.
 std::uint64_t lock_actor::new_lease(lease what) {
+  if (what.detached) pin_reentered(what);
   const auto number = lead_ << 40 | next_lease_++;
   if (!what.tokens.empty()) leases_.add(number, std::move(what));
   return number;
+}
+
+/// A detached caller drops no lease, so each time that it re-enters a lock would add one. Such a
+/// lock moves to a lease whose number no caller learns, and which the next re-entry replaces.
+void lock_actor::pin_reentered(lease& what) {
+  std::erase_if(what.tokens, [&](const lease::part& part) {
+    if (leases_.count(part.path, part.token) == 0) return false;
+    const auto request = ~(std::hash<std::string>{}(part.path) ^ part.token.value);
+    leases_.add(lead_ << 40 | next_lease_++,
+                {what.session, request, what.permits, {part}, what.owner, true});
+    return true;
+  });
 }
 
 void lock_actor::on_released(std::uint64_t capability) { drop(capability, releasing()); }

@@ -27,7 +27,8 @@ void lock_actor::await_loss(const troupe::sdk::recipe_call& call) {
 /// by another call, too, whoever asked for that does not know.
 void lock_actor::tell_loss(const troupe::sdk::recipe_change& deletion) {
   const auto gone = leases_.lost(deletion.path);
-  if (!gone) return;
+  // A detached caller uses awaitRevoke, and would never drop the lease that the loss waits for.
+  if (!gone || gone->detached) return;
   if (gone->leases.size() == 1 && releasing_now_.contains({gone->session, gone->path, gone->token}))
     return;
   const auto& what =

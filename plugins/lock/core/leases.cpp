@@ -70,6 +70,8 @@ std::optional<lease_book::lost_token> lease_book::lost(const std::string& node) 
   if (!held->second.nodes.empty()) return std::nullopt;
   const auto& numbers = held->second.leases;
   lost_token gone{leases_.at(*numbers.begin()).session, key.first, key.second, numbers};
+  gone.detached = std::all_of(numbers.begin(), numbers.end(),
+                              [&](const auto number) { return leases_.at(number).detached; });
   for (const auto number : numbers) {
     auto& parts = leases_.at(number).tokens;
     std::erase_if(parts, [&](const lease::part& one) {

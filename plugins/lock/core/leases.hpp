@@ -25,6 +25,7 @@ struct lease {
   bool permits = false;
   std::vector<part> tokens;
   std::string owner = {};  ///< with the session, who has it
+  bool detached = false;   ///< The caller has no capability, and releases by token.
 };
 
 /// The leases of one mount, while one server leads. A party that holds a lock by two calls has two
@@ -52,6 +53,7 @@ public:
     std::string path;
     troupe::zxid token;
     std::set<std::uint64_t> leases;  ///< that there were
+    bool detached = false;           ///< All of them were detached.
   };
   /// A node was deleted. Leases of what is held no more are forgotten.
   /// @return what that is, if there were leases of it.
