@@ -33,7 +33,8 @@ troupe_add_plugin(
   TESTS ${tests})
 target_include_directories(plugin_scheduler_code SYSTEM PRIVATE "${LEMON_HEADERS}")
 if(TROUPE_FUZZ)
-  add_executable(fuzz_explanation test/fuzz/explanation_fuzz.cpp commands/explanation.cpp)
+  add_executable(fuzz_explanation test/fuzz/explanation_fuzz.cpp commands/explanation.cpp
+                 core/explanation_lines.cpp)
   target_include_directories(fuzz_explanation PRIVATE "${CMAKE_CURRENT_SOURCE_DIR}")
   target_link_libraries(fuzz_explanation PRIVATE Troupe::commands nlohmann_json::nlohmann_json)
   target_link_options(fuzz_explanation PRIVATE -fsanitize=fuzzer)

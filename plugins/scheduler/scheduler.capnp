@@ -1,66 +1,126 @@
 @0x975075e6c8ae94eb;
-# What the scheduler's nodes contain (plugins/scheduler/core/layout.hpp). Whatever plain ZooKeeper
-# clients read or write is text instead. Times are milliseconds since the Unix epoch, 0: not yet;
-# lengths of time are milliseconds, 0: none. Rules of evolution: README.md.
+# The scheduler's interface, and the records in its znodes (plugins/scheduler/core/layout.hpp).
+# Whatever ZooKeeper clients read or write is text instead. Rules of evolution: README.md.
+# A comment documents the declaration before it, and becomes a help text.
 
 using Cxx = import "/capnp/c++.capnp";
 $Cxx.namespace("scheduler::wire");
 using Recipe = import "recipe.capnp";
 
-# What is mounted by recipe.scheduler.
+const runStates :List(Text) = ["active", "succeeded", "failed", "cancelled"];
+const dependencyRules :List(Text) = ["all_success", "all_done", "one_success", "none_failed"];
+
 interface Scheduler {
-  # A job, or a new definition of it, for the runs to come. The same definition again changes
-  # nothing.
-  # A server of release 0.1.0 drops each task's `command`, and does not set `keepsCommands`.
-  defineJob @0 (call :Recipe.CallOptions, job :Job) -> (revision :UInt32, keepsCommands :Bool);
-  # One run per key, as long as the run is remembered.
+  # Jobs, their runs, and the workers that run their tasks. Times are milliseconds since 1970, and 0
+  # means "not yet". Durations are milliseconds, and 0 means "none".
+
+  defineJob @0 (call :Recipe.CallOptions, job :Job) -> (revision :UInt32, keepsCommands :Bool)
+      $Recipe.sessionless;
+  # Creates a job, or replaces its definition for later runs. The same definition changes nothing.
+  # A leader of release 0.1.0 drops each task's `command`, and says so in the second result.
+
   startRun @1 (call :Recipe.CallOptions, job :Text, key :Text, parameters :Data)
-      -> (run :Text, begun :Bool);
-  # Runs for all instants of a range, so many at a time.
+      -> (run :Text, begun :Bool $Recipe.jsonName("started")) $Recipe.sessionless;
+  # Starts a run. A key starts only one run, as long as the history has that run.
+
   backfill @2 (call :Recipe.CallOptions, job :Text, fromMs :Int64, untilMs :Int64,
-               atATime :UInt32) -> ();
-  # `run` and `task` are what the action is about, or empty. cancelRun, rerun and deleteRun
-  # return after their last batch.
+               atATime :UInt32 $Recipe.jsonName("max_active")) -> () $Recipe.sessionless;
+  # Starts a run for each fire time in a range, with a limit on the runs that are active at once.
+
   control @3 (call :Recipe.CallOptions, action :Action, job :Text, run :Text, task :Text,
-              priority :Int32) -> (tasks :UInt32);
-  setPool @4 (call :Recipe.CallOptions, pool :Text, limit :UInt32, paused :Bool) -> ();
-  # What became of a run: lines of text, one for each task and attempt.
-  describeRun @5 (job :Text, run :Text) -> (text :Text);
+              priority :Int32) -> (tasks :UInt32) $Recipe.sessionless;
+  # Pauses, resumes, cancels, reruns or deletes. `run` and `task` stay empty where the action does
+  # not need them. Returns the number of affected tasks, after the last batch of a large run.
 
-  # The caller is this worker, as long as its session lives; `record` is what a plain client writes
-  # into its node below workers/. Again: changes what the worker says of itself.
-  register @6 (call :Recipe.CallOptions, worker :Text, record :Text) -> ();
-  # What the worker has, as soon as that is not `known` (names), or the call's timeout is over.
+  setPool @4 (call :Recipe.CallOptions, pool :Text, limit :UInt32, paused :Bool) -> ()
+      $Recipe.sessionless;
+  # Limits or pauses the tasks of a pool. The pool without a name contains all tasks.
+
+  describeRun @5 (job :Text, run :Text) -> (text :Text, summary :RunFacts, tasks :List(TaskFacts))
+      $Recipe.sessionless;
+  # Returns a run with its tasks and attempts, as text and as fields. For an empty `run`, or a fire
+  # time without a run, there is only the text, which explains the job's state.
+
+  register @6 (call :Recipe.CallOptions, worker :Text, record :Text,
+               settings :WorkerSettings $Recipe.jsonInline) -> () $Recipe.needsSession;
+  # Makes this session the named worker until the session ends. Call it again to change the
+  # settings. `record` is the text form of the settings; give one of the two.
+
   poll @7 (call :Recipe.CallOptions, worker :Text, known :List(Text))
-      -> (assignments :List(Assignment));
-  # What the worker says about what it has; each is answered.
-  report @8 (call :Recipe.CallOptions, worker :Text, reports :List(Report))
-      -> (hearings :List(Hearing));
+      -> (assignments :List(Assignment)) $Recipe.needsSession;
+  # Returns all assignments of the worker, as soon as their names differ from `known` or the wait
+  # is over.
 
-  # Runs of a job that stand for an instant in [fromMs, untilMs], those that are still there first,
-  # then the history, newest day first; of one state (RunRecord), or of all. Without a job: of all
-  # jobs, one after the other. `after` is what an earlier page gave as `next`; empty: from the
-  # beginning, or at the end.
-  listRuns @9 (job :Text, state :UInt8 = 255, fromMs :Int64, untilMs :Int64 = 9223372036854775807,
-               limit :UInt32 = 100, after :Text) -> (runs :List(RunFacts), next :Text);
-  # Whether the caller is the first one that asks for this slot, or a later one, of what has this
-  # name: then it is to do it, and nobody else.
-  runOnce @10 (call :Recipe.CallOptions, name :Text, slot :Int64) -> (mine :Bool, newest :Int64);
-  # The pool has no limit any more, and is not paused. Refused while workers have tasks of it, or
-  # some wait for it. The one without a name is that of all tasks: of this only the limit goes, at
-  # any time.
-  deletePool @11 (call :Recipe.CallOptions, pool :Text) -> ();
+  report @8 (call :Recipe.CallOptions, worker :Text, reports :List(Report))
+      -> (hearings :List(Hearing) $Recipe.jsonName("replies")) $Recipe.needsSession;
+  # Reports the progress or the end of up to 256 assignments. Returns one reply for each report.
+
+  listRuns @9 (job :Text, state :UInt8 = 255 $Recipe.jsonEnum(.runStates), fromMs :Int64,
+               untilMs :Int64 = 9223372036854775807, limit :UInt32 = 100, after :Text)
+      -> (runs :List(RunFacts), next :Text) $Recipe.sessionless;
+  # Lists the runs whose fire time is in a range: first the recent ones, then the history from the
+  # newest day. Without `job` or `state`, it lists all. Pass `next` as `after` for the next page;
+  # `next` is empty on the last one.
+
+  runOnce @10 (call :Recipe.CallOptions, name :Text, slot :Int64) -> (mine :Bool, newest :Int64)
+      $Recipe.needsSession;
+  # Claims a numbered slot of a name. `mine` is true only for the first session that asks for this
+  # slot or a later one.
+
+  deletePool @11 (call :Recipe.CallOptions, pool :Text) -> () $Recipe.sessionless;
+  # Removes a pool's limit and pause. Fails while the pool has assigned or waiting tasks. For the
+  # pool without a name, it removes only the limit, at any time.
+
+  describeTask @12 (job :Text, run :Text, task :Text) -> (details :TaskDetails $Recipe.jsonInline)
+      $Recipe.sessionless;
+  # Returns a task's inputs and its result. Fails once the run has moved to the history.
 }
 
 struct RunFacts {
   run @0 :Text;
-  state @1 :UInt8;              # run_state
-  dueMs @2 :Int64;
-  begunMs @3 :Int64;
+  state @1 :UInt8 $Recipe.jsonEnum(.runStates);
+  dueMs @2 :Int64;              # The fire time.
+  begunMs @3 :Int64 $Recipe.jsonName("started_ms");
   endedMs @4 :Int64;
   tasks @5 :UInt32;
-  overdue @6 :Bool;             # later than its job promises
-  job @7 :Text;
+  overdue @6 :Bool;             # The run has missed its SLA.
+  job @7 :Text;                 # Set only in a list of runs.
+}
+
+struct TaskFacts {
+  task @0 :Text;
+  state @1 :Text;               # In lower case, such as ready, running, succeeded or dead.
+  reason @2 :Text;              # Why the task is in that state.
+  readyMs @3 :Int64;
+  overdue @4 :Bool;             # The task has missed its SLA.
+  attempts @5 :List(AttemptFacts);  # The last ten, oldest first.
+}
+
+struct AttemptFacts {
+  attempt @0 :UInt32;
+  fence @1 :UInt64;
+  worker @2 :Text;
+  assignedMs @3 :Int64;
+  startedMs @4 :Int64;
+  endedMs @5 :Int64;
+  reason @6 :Text;              # How the attempt ended.
+  error @7 :Text;               # The first 200 bytes.
+  log @8 :Text;                 # Where the worker keeps its log.
+}
+
+struct TaskDetails {
+  state @0 :Text;               # In lower case, such as ready, running, succeeded or dead.
+  reason @1 :Text;              # Why the task is in that state.
+  attempt @2 :UInt32;           # 0 before the first.
+  command @3 :Text;
+  payload @4 :Data;
+  item @5 :Data;                # Of one task of a fan-out.
+  parameters @6 :Data;          # Of the run.
+  dependsOn @7 :List(Text);
+  items @8 :UInt32;             # Of a fanned-out task. Its tasks are TASK~0, TASK~1, and so on.
+  progress @9 :Data;
+  result @10 :Data;
+  error @11 :Text;              # Of the last attempt.
 }
 
 struct OnceRecord {
@@ -73,36 +133,69 @@ enum Action {
   pauseJob @0;
   resumeJob @1;
   cancelRun @2;
-  rerun @3;                     # what did not succeed
+  rerun @3;                     # Runs the tasks again that did not succeed.
   pauseTask @4;
   resumeTask @5;
   cancelTask @6;
   skipTask @7;
   markSuccess @8;
   setPriority @9;
-  deleteJob @10;                # with its runs and its history, in the background
-  deleteRun @11;                # also from the history
-  pauseAll @12;                 # the whole mount: it begins no runs, and gives out no tasks
+  deleteJob @10;                # With its runs and its history, in the background.
+  deleteRun @11;                # Also from the history.
+  pauseAll @12;                 # The mount starts no runs and assigns no tasks.
   resumeAll @13;
-  stopBackfill @14;             # of a job; those of its runs that are active go on
+  stopBackfill @14;             # Of a job. Its active runs continue.
+}
+
+struct WorkerSettings {
+  slots @0 :UInt32 = 1;         # How many tasks the worker runs at once.
+  load @1 :Int64;               # Its load apart from the scheduler's tasks.
+  labels @2 :List(Text);
+  resources @3 :List(Amount);
+  draining @4 :Bool;            # The worker takes no new tasks.
 }
 
 struct Assignment {
-  name @0 :Text;                # job.run.task
-  text @1 :Data;                # what plain clients find in their inbox
+  name @0 :Text;                # JOB.RUN.TASK. A report names its assignment by it.
+  text @1 :Data;                # The following fields, as ZooKeeper clients find them in the inbox.
+  job @2 :Text;
+  run @3 :Text;
+  task @4 :Text;
+  attempt @5 :UInt32;
+  fence @6 :UInt64;             # The fencing token of this attempt.
+  cancelled @7 :Bool;           # The worker should stop, and report the state `cancelled`.
+  payload @8 :Data;
+  item @9 :Data;                # Of one task of a fan-out.
+  timeoutMs @10 :Int64;         # For this attempt.
+  heartbeatTimeoutMs @11 :Int64;  # The worker must report `running` at least this often.
 }
 
 struct Report {
-  name @0 :Text;
-  text @1 :Data;                # what plain clients write below their inbox
+  name @0 :Text;                # Of the assignment.
+  text @1 :Data;                # The report in its text form. If set, the other fields are ignored.
+  state @2 :ReportState;        # Default: running.
+  attempt @3 :UInt32;           # From the assignment.
+  fence @4 :UInt64;             # From the assignment.
+  output @5 :Data;              # The progress, the result or the error message.
+  errorClass @6 :Text;          # Of a failure, for the task's error rules.
+  retry @7 :Bool = true;        # False makes a failure permanent.
+  items @8 :List(Data);         # Of a success, for a task that fans out over this one.
+  log @9 :Text;                 # Where the worker keeps its log.
+}
+
+enum ReportState {
+  running @0;
+  succeeded @1;
+  failed @2;
+  cancelled @3;
 }
 
 enum Hearing {
   accepted @0;
-  giveUp @1;                    # the task is cancelled: stop, and say so
-  stale @2;                     # the task is not, or no longer, this worker's: stop
-  known @3;                     # it was said and counted before
-  notUnderstood @4;
+  giveUp @1 $Recipe.jsonName("cancel");          # The task is cancelled: stop, and report that.
+  stale @2;                                      # The task is not this worker's: stop.
+  known @3 $Recipe.jsonName("duplicate");        # The report was counted before.
+  notUnderstood @4 $Recipe.jsonName("invalid");
 }
 
 struct Amount {
@@ -111,67 +204,76 @@ struct Amount {
 }
 
 struct Demand {
-  needs @0 :List(Amount);
-  labels @1 :List(Text);
-  apart @2 :Text;
-  pool @3 :Text;
-  costs @4 :List(Amount);       # by label or name of a worker, 0 to 10000
-  spread @5 :Text;              # zone: evenly over workers with zone-a, zone-b, ..., if they fit
+  needs @0 :List(Amount) $Recipe.jsonName("resources");  # What the worker must have free.
+  labels @1 :List(Text);        # The worker must have all of them.
+  apart @2 :Text $Recipe.jsonName("anti_affinity");
+  # Tasks with the same name here never share a worker.
+  pool @3 :Text;                # The pool that limits concurrency.
+  costs @4 :List(Amount);       # From 0 to 10,000, by a worker's label or name.
+  spread @5 :Text;              # `zone` spreads the tasks over the labels zone-a, zone-b, and so on.
 }
 
 struct ErrorRule {
   errorClass @0 :Text;
-  retry @1 :Bool = true;
-  backoffMs @2 :Int64;
+  retry @1 :Bool = true;        # False makes the failure permanent.
+  backoffMs @2 :Int64;          # Replaces the task's backoff.
 }
 
-struct Task {                   # of a definition
+struct Task {
+  # A task in a job's definition.
+
   name @0 :Text;
-  payload @1 :Data;
-  upstream @2 :List(Text);
-  rule @3 :UInt8;               # dependency_rule
-  priority @4 :Int32;
-  weight @5 :UInt32 = 1;
-  delayMs @6 :Int64;
-  eachOf @7 :Text;
-  mostItems @8 :UInt32 = 100;
-  demand @9 :Demand;
-  mostAttempts @10 :UInt32 = 3;
-  backoffMs @11 :Int64 = 1000;
-  longestBackoffMs @12 :Int64 = 60000;
-  growthPercent @13 :UInt32 = 200;
-  mostLosses @14 :UInt32 = 8;
+  payload @1 :Data;             # Input for the worker.
+  upstream @2 :List(Text) $Recipe.jsonName("depends_on");
+  rule @3 :UInt8 $Recipe.jsonEnum(.dependencyRules);  # What the upstream tasks must reach.
+  priority @4 :Int32;           # 0 to 9, highest first.
+  weight @5 :UInt32 = 1;        # The load that the task puts on a worker.
+  delayMs @6 :Int64;            # The wait after the rule is met.
+  eachOf @7 :Text $Recipe.jsonName("for_each");  # Fan out over the items of this upstream task.
+  mostItems @8 :UInt32 = 100 $Recipe.jsonName("max_items");
+  demand @9 :Demand $Recipe.jsonInline;
+  mostAttempts @10 :UInt32 = 3 $Recipe.jsonName("max_attempts");
+  backoffMs @11 :Int64 = 1000;  # The bound of the random wait before the first retry.
+  longestBackoffMs @12 :Int64 = 60000 $Recipe.jsonName("max_backoff_ms");
+  growthPercent @13 :UInt32 = 200;  # Each further retry multiplies the bound by this.
+  mostLosses @14 :UInt32 = 8 $Recipe.jsonName("max_losses");  # Workers that the task may lose.
   errors @15 :List(ErrorRule);
-  scheduleToStartMs @16 :Int64;
-  startToCloseMs @17 :Int64;
-  scheduleToCloseMs @18 :Int64;
-  heartbeatMs @19 :Int64;
-  near @20 :Text;               # a task upstream: its worker is preferred
-  promiseMs @21 :Int64;         # it should be over so long after it was READY
-  shards @22 :UInt32;           # so many tasks, whose items are 0, 1, ...
-  command @23 :Text;            # what `troupe worker --shell` runs; workers read it from the definition
+  scheduleToStartMs @16 :Int64 $Recipe.jsonName("start_timeout_ms");  # From ready to running.
+  startToCloseMs @17 :Int64 $Recipe.jsonName("timeout_ms");           # For one attempt.
+  scheduleToCloseMs @18 :Int64 $Recipe.jsonName("total_timeout_ms");  # For all attempts.
+  heartbeatMs @19 :Int64 $Recipe.jsonName("heartbeat_timeout_ms");    # Between two reports.
+  near @20 :Text;               # An upstream task whose worker is preferred.
+  promiseMs @21 :Int64 $Recipe.jsonName("sla_ms");  # The task is overdue this long after ready.
+  shards @22 :UInt32;           # Fan out over the items 0, 1, and so on.
+  command @23 :Text;            # What `troupe worker --shell` runs.
 }
 
-struct Job {                    # a definition; never changes
+struct Job {
+  # One revision of a job's definition.
+
   name @0 :Text;
   tasks @1 :List(Task);
-  schedule @2 :Text;
-  zone @3 :Text;
-  repeatDst @4 :Bool;
-  spreadMs @5 :Int64;
-  misfire @6 :UInt8;            # misfire_policy
-  mostMissed @7 :UInt32 = 10;
-  toleranceMs @8 :Int64 = 60000;
-  startDeadlineMs @9 :Int64;
-  overlap @10 :UInt8;           # overlap_policy
-  mostActive @11 :UInt32 = 100;
-  mostQueued @12 :UInt32 = 10;
-  graceMs @13 :Int64 = 10000;
-  cancelGraceMs @14 :Int64 = 30000;
-  daysKept @15 :UInt32 = 30;
-  follows @16 :List(Text);      # jobs; runs of this one are called as theirs
-  followRule @17 :UInt8;        # dependency_rule
-  promiseMs @18 :Int64;         # a run should be over so long after it was due
+  schedule @2 :Text;            # A cron expression, `@every 90s` or `@at MS`. Empty: none.
+  zone @3 :Text $Recipe.jsonName("timezone");       # An IANA time zone. Empty: UTC.
+  repeatDst @4 :Bool;           # Fire twice at a local time that occurs twice.
+  spreadMs @5 :Int64 $Recipe.jsonName("jitter_ms");  # The maximum delay of a run's start.
+  misfire @6 :UInt8 $Recipe.jsonEnum(["fire_once", "fire_all", "skip"]);
+  # What happens to missed fire times.
+  mostMissed @7 :UInt32 = 10 $Recipe.jsonName("max_missed");
+  toleranceMs @8 :Int64 = 60000 $Recipe.jsonName("misfire_tolerance_ms");
+  # A fire time that is noticed later than this is missed.
+  startDeadlineMs @9 :Int64;    # An older fire time never starts a run.
+  overlap @10 :UInt8 $Recipe.jsonEnum(["allow", "forbid", "replace", "queue"]);
+  # What happens to a fire time while a run is active.
+  mostActive @11 :UInt32 = 100 $Recipe.jsonName("max_active");
+  mostQueued @12 :UInt32 = 10 $Recipe.jsonName("max_queued");
+  graceMs @13 :Int64 = 10000 $Recipe.jsonName("worker_grace_ms");
+  # How long a lost worker keeps its tasks.
+  cancelGraceMs @14 :Int64 = 30000;  # How long a worker has to stop a cancelled task.
+  daysKept @15 :UInt32 = 30 $Recipe.jsonName("history_days");
+  follows @16 :List(Text);      # Jobs whose finished runs start a run of the same name.
+  followRule @17 :UInt8 $Recipe.jsonEnum(.dependencyRules);
+  promiseMs @18 :Int64 $Recipe.jsonName("sla_ms");  # A run is overdue this long after it was due.
 }
 
 struct JobRecord {
@@ -306,7 +408,8 @@ struct AskedRecord {            # what a session's newest changing calls were an
   }
 }
 
-# What the parameters of every changing method begin with.
 struct AnyCall {
+  # The parameters of every changing method begin with this.
+
   call @0 :Recipe.CallOptions;
 }

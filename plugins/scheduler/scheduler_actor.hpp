@@ -82,6 +82,7 @@ private:
   void limit_pool(const troupe::sdk::recipe_call& call);
   void delete_pool(const troupe::sdk::recipe_call& call);
   void describe_run(const troupe::sdk::recipe_call& call);
+  void describe_task(const troupe::sdk::recipe_call& call);
   void list_runs(const troupe::sdk::recipe_call& call);
   void run_once(const troupe::sdk::recipe_call& call);
   void register_caller(const troupe::sdk::recipe_call& call);

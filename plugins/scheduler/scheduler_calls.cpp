@@ -120,6 +120,7 @@ void scheduler_actor::serve_all() {
   on(9, "list_runs", &scheduler_actor::list_runs);
   on(10, "run_once", &scheduler_actor::run_once);
   on(11, "delete_pool", &scheduler_actor::delete_pool);
+  on(12, "describe_task", &scheduler_actor::describe_task);
 }
 
 void scheduler_actor::handle(const recipe_call& call, method how) {
@@ -202,6 +203,15 @@ void scheduler_actor::describe_run(const recipe_call& call) {
       "describe_run", {call.number, call.who, right::to_look}, {},
       [of_job = job, of_run = run](book& with) { return find_outcome(with, of_job, of_run); },
       write_described);
+}
+
+void scheduler_actor::describe_task(const recipe_call& call) {
+  const auto name = read_describe_task(call);
+  check_names({action::skip_task, name});
+  decide(
+      "describe_task", {call.number, call.who, right::to_look}, {},
+      [name, rights = call.who](book& with) { return details_of(with, name, rights); },
+      write_task_details);
 }
 
 void scheduler_actor::list_runs(const recipe_call& call) {

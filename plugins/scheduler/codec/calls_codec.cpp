@@ -5,6 +5,7 @@
 #include "codec/capnp_bytes.hpp"
 #include "codec/job_codec.hpp"
 #include "codec/job_reader.hpp"
+#include "codec/structured_fields.hpp"
 #include "schemas/scheduler.capnp.h"
 
 namespace scheduler {
@@ -80,9 +81,15 @@ std::pair<std::string, std::string> read_describe_run(const recipe_call& call) {
   });
 }
 
+task_name read_describe_task(const recipe_call& call) {
+  return read_params<api::DescribeTaskParams>(call.params, [](auto from) {
+    return task_name{string_of(from.getJob()), string_of(from.getRun()), string_of(from.getTask())};
+  });
+}
+
 std::pair<std::string, std::string> read_register(const recipe_call& call) {
   return read_params<api::RegisterParams>(call.params, [](api::RegisterParams::Reader from) {
-    return std::pair{string_of(from.getWorker()), string_of(from.getRecord())};
+    return std::pair{string_of(from.getWorker()), record_text(from)};
   });
 }
 
@@ -100,7 +107,7 @@ std::pair<std::string, texts> read_report_call(const recipe_call& call) {
     std::pair<std::string, texts> said{string_of(from.getWorker()), {}};
     if (from.getReports().size() > 256) throw bad_call("more than 256 reports in one call");
     for (const auto one : from.getReports())
-      said.second.emplace_back(string_of(one.getName()), string_of(one.getText()));
+      said.second.emplace_back(string_of(one.getName()), report_text_of(one));
     return said;
   });
 }
@@ -158,7 +165,14 @@ troupe::blob write_pool_deleted() {
 }
 
 troupe::blob write_described(const std::string& text) {
-  return results<api::DescribeRunResults>([&](auto to) { to.setText(text_of(text)); });
+  return results<api::DescribeRunResults>([&](auto to) {
+    to.setText(text_of(text));
+    put_outcome(text, to);
+  });
+}
+
+troupe::blob write_task_details(const task_details& details) {
+  return results<api::DescribeTaskResults>([&](auto to) { put_task(details, to.initDetails()); });
 }
 
 troupe::blob write_registered() {
@@ -171,6 +185,7 @@ troupe::blob write_polled(const texts& assignments) {
     for (unsigned i = 0; i < list.size(); ++i) {
       list[i].setName(text_of(assignments[i].first));
       list[i].setText(data_of(assignments[i].second));
+      put_assignment(assignments[i].second, list[i]);
     }
   });
 }
@@ -178,17 +193,8 @@ troupe::blob write_polled(const texts& assignments) {
 troupe::blob write_runs(const run_page& page) {
   return results<api::ListRunsResults>([&](auto to) {
     auto list = to.initRuns(static_cast<unsigned>(page.runs.size()));
-    for (unsigned i = 0; i < list.size(); ++i) {
-      const auto& one = page.runs[i];
-      list[i].setRun(text_of(one.run));
-      list[i].setState(static_cast<std::uint8_t>(one.state));
-      list[i].setDueMs(one.due);
-      list[i].setBegunMs(one.begun);
-      list[i].setEndedMs(one.ended);
-      list[i].setTasks(one.tasks);
-      list[i].setOverdue(one.overdue);
-      list[i].setJob(text_of(one.job));
-    }
+    for (unsigned i = 0; i < list.size(); ++i)
+      put_run(page.runs[i], list[i]);
     to.setNext(text_of(page.next));
   });
 }

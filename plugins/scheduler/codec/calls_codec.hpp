@@ -12,6 +12,7 @@
 #include "decisions/calls/asked.hpp"
 #include "decisions/runs/queries.hpp"
 #include "decisions/runs/runs.hpp"
+#include "decisions/runs/task_details.hpp"
 #include "decisions/tasks/speaking.hpp"
 
 namespace scheduler {
@@ -73,6 +74,7 @@ pool_call read_set_pool(const troupe::sdk::recipe_call& call);
 std::string read_delete_pool(const troupe::sdk::recipe_call& call);
 /// Job and run.
 std::pair<std::string, std::string> read_describe_run(const troupe::sdk::recipe_call& call);
+task_name read_describe_task(const troupe::sdk::recipe_call& call);
 /// Worker and record.
 std::pair<std::string, std::string> read_register(const troupe::sdk::recipe_call& call);
 poll_call read_poll(const troupe::sdk::recipe_call& call);
@@ -93,6 +95,7 @@ troupe::blob write_controlled(std::size_t tasks);
 troupe::blob write_pool_set();
 troupe::blob write_pool_deleted();
 troupe::blob write_described(const std::string& text);
+troupe::blob write_task_details(const task_details& details);
 troupe::blob write_registered();
 troupe::blob write_polled(const texts& assignments);
 troupe::blob write_runs(const run_page& page);

@@ -20,6 +20,7 @@
 ///           /pools/<pool>                    limits
 ///           /history/<job>/<yyyymmdd>/<run>  what became of it; also <yyyymmdd>-0001, ...
 ///           /asked/<session>                 ephemeral; answers to calls that may be made again
+///                                            (persistent for calls without a session)
 #pragma once
 
 #include <cstdint>

@@ -303,6 +303,8 @@ TEST_CASE("a call that is made again finds its answer, as long as its session li
   CHECK(ask(7, 0, "again") == "again");
   CHECK(ask(8, 1, "nobody") == "nobody");  // a session that is not open
   CHECK(ask(8, 1, "here") == "here");
+  CHECK(ask(0, 1, "without a session") == "without a session");
+  CHECK(ask(0, 1, "repeated") == "without a session");
   for (std::uint64_t i = 2; i <= most_answers_kept; ++i)
     ask(7, i, std::to_string(i));
   CHECK(ask(7, 1, "still") == "first");

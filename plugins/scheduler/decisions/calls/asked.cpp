@@ -27,7 +27,7 @@ std::optional<troupe::blob> answered_before(troupe::decision_tree& tree, const l
 
 void remember_answer(troupe::decision_tree& tree, const layout& paths, const asked_call& call,
                      const troupe::blob& answer) {
-  if (call.request == 0 || !tree.is_open(call.session)) return;
+  if (call.request == 0 || (call.session && !tree.is_open(call.session))) return;
   const auto path = path_of(paths, call);
   const auto facts = tree.node(path);
   auto all = facts ? decode_answers(facts->data.view()) : std::vector<kept_answer>{};
@@ -39,7 +39,7 @@ void remember_answer(troupe::decision_tree& tree, const layout& paths, const ask
   op.path = path;
   op.data = bytes;
   op.acl = {{troupe::permission_all, {"world", "anyone"}}};
-  op.kind = troupe::node_kind::ephemeral;
+  op.kind = call.session ? troupe::node_kind::ephemeral : troupe::node_kind::persistent;
   must(tree.create(std::move(op), call.session).error, "create", path);
 }
 

@@ -30,7 +30,8 @@ struct asked_call {
 std::optional<troupe::blob> answered_before(troupe::decision_tree& tree, const layout& paths,
                                             const asked_call& call);
 /// Remembers an answer as long as the session lives, and forgets the oldest ones. Does nothing
-/// without a request id, or for a session that is not open.
+/// without a request id, or for a session that is not open. Calls without a session share one
+/// persistent znode.
 void remember_answer(troupe::decision_tree& tree, const layout& paths, const asked_call& call,
                      const troupe::blob& answer);
 

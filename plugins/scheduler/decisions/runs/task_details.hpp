@@ -1,0 +1,19 @@
+/// The inputs and the result of one task, for callers that cannot decode the scheduler's records.
+#pragma once
+
+#include <string>
+
+#include "decisions/nodes/book.hpp"
+
+namespace scheduler {
+
+struct task_details {
+  task_record record;
+  task_definition definition;
+  std::string parameters;  ///< Of the run.
+};
+
+/// Refuses if the task does not exist, or if `caller` may not read the znodes that hold the data.
+task_details details_of(book& with, const task_name& name, const troupe::identities& caller);
+
+}  // namespace scheduler
