@@ -325,6 +325,9 @@ components:
     # super_digest: super:D/InIHSb7yEEbrWz8b9l71RjZJU=
     # Let the kernel probe silent connections as well. (true or false)
     tcp_keepalive: true
+    # Open the port. Without it, the gateway only hosts recipes for an embedding application.
+    # (true or false)
+    accept_connections: true
 
   # Metrics for Prometheus, health, status and ZooKeeper's admin commands over HTTP.
   # Gives monitor; needs broadcast, admin, recipe_host.

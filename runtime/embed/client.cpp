@@ -6,6 +6,7 @@
 #include "runtime/embed/client_actor.hpp"
 #include "runtime/embed/client_core.hpp"
 #include "runtime/embed/engine.hpp"
+#include "runtime/embed/recipe_caller.hpp"
 
 namespace troupe::embed {
 namespace {
@@ -46,6 +47,7 @@ answer<client> client::open(const deployment& where, client_settings how) {
     return error{std::nullopt, engine::would_wait};
   }
   const auto gateway = where.engine_->coordinator(how.coordinator);
+  auto recipes = std::make_shared<recipe_caller>(where.engine_, how.who);
   auto core = std::make_shared<client_core>(std::move(how));
   const bool spawned = gateway && where.engine_->spawn([&](sdk::reactor_unit& unit) {
     return sdk::spawn_pinned<client_actor>(unit, gateway, core);
@@ -55,7 +57,7 @@ answer<client> client::open(const deployment& where, client_settings how) {
     core->leave();
     return *std::move(why);
   }
-  return client{std::move(core)};
+  return client{std::move(core), std::move(recipes)};
 }
 
 client::~client() {
@@ -64,6 +66,7 @@ client::~client() {
 
 client& client::operator=(client&& other) noexcept {
   std::swap(core_, other.core_);
+  std::swap(recipes_, other.recipes_);
   return *this;
 }
 
@@ -137,6 +140,13 @@ answer<role::coordinator::wrote> client::write(write_op what) {
 
 answer<role::coordinator::read_done> client::read(read_op what) {
   return core_->read(std::move(what));
+}
+
+answer<std::string> client::call(const std::string& component, const std::string& method,
+                                 std::string_view json) {
+  if (engine::is_current_thread()) return error{std::nullopt, engine::would_wait};
+  if (auto why = core_->ended()) return *std::move(why);
+  return recipes_->call(session(), component, method, json);
 }
 
 answer<zxid> client::close() {

@@ -33,6 +33,11 @@ public:
   /// but for the one in which this is called.
   void leave();
 
+  /// Returns why the session takes no more requests, if that is so.
+  [[nodiscard]] std::optional<error> ended() {
+    const std::lock_guard guard{mutex_};
+    return over_;
+  }
   [[nodiscard]] session_id session() const { return session_.session; }
   [[nodiscard]] milliseconds session_timeout() const { return session_.timeout; }
 

@@ -74,6 +74,7 @@ public:
     const std::lock_guard guard{owner_.mutex_};
     owner_.host_ = nullptr;
     owner_.coordinators_.clear();
+    owner_.recipe_hosts_.clear();
     for (const auto& one : owner_.guests_) {
       if (const auto guest = one.lock()) caf::anon_send_exit(guest, caf::exit_reason::kill);
     }
@@ -148,6 +149,10 @@ void engine::component_made(const compose::planned_component& what,
   if (is_coordinator(what)) {
     const std::lock_guard guard{mutex_};
     coordinators_[what.name] = role::coordinator::actor{actor};
+  }
+  if (what.type->name == "gateway.rpc") {
+    const std::lock_guard guard{mutex_};
+    recipe_hosts_[what.name] = role::recipe::local_host{actor};
   }
   if (++made_count_ == plan_.components.size()) tell_made();
 }
@@ -252,6 +257,23 @@ role::coordinator::actor engine::coordinator(const std::string& name) {
   const std::lock_guard guard{mutex_};
   const auto found = coordinators_.find(known);
   return found == coordinators_.end() ? role::coordinator::actor{} : found->second;
+}
+
+result<role::recipe::local_host> engine::host_of(const std::string& component) {
+  std::string host_name, known;
+  for (const auto& one : plan_.components) {
+    if (one.type->gives.name != role::recipe::name) continue;
+    known += (known.empty() ? "" : ", ") + one.name;
+    for (const auto& [wire, giver] : one.wires)
+      if (one.name == component && wire == "host") host_name = giver;
+  }
+  if (host_name.empty())
+    return failure{plan_.source + " has no recipe of that name" +
+                   (known.empty() ? "" : "; it has " + known)};
+  const std::lock_guard guard{mutex_};
+  const auto found = recipe_hosts_.find(host_name);
+  if (found == recipe_hosts_.end()) return failure{"its host is no running gateway.rpc"};
+  return found->second;
 }
 
 std::future<std::vector<component_status>> engine::status() {

@@ -13,6 +13,7 @@
 #include <vector>
 
 #include <troupe/embed/deployment.hpp>
+#include <troupe/roles/recipe.hpp>
 
 #include "runtime/compose/deployment.hpp"
 #include "runtime/embed/host.hpp"
@@ -47,6 +48,8 @@ public:
   [[nodiscard]] const auto& ended() const noexcept { return ended_future_; }
 
   role::coordinator::actor coordinator(const std::string& name);
+  /// Returns the host of the recipe `component`, or why there is none.
+  result<role::recipe::local_host> host_of(const std::string& component);
   std::future<std::vector<component_status>> status();
 
   /// Makes an actor on the first reactor by `make`; it is ended before the reactor is. False if the
@@ -91,6 +94,7 @@ private:
   host* host_ = nullptr;
   bool stop_wanted_ = false;
   std::map<std::string, role::coordinator::actor> coordinators_;
+  std::map<std::string, role::recipe::local_host> recipe_hosts_;  ///< by the host's name
   std::vector<caf::weak_actor_ptr> guests_;  ///< what `spawn` made
   std::size_t guests_limit_ = 64;            ///< above it, those that are gone are forgotten
 };

@@ -126,6 +126,10 @@ std::vector<option_spec> options() {
   all.push_back(
       option_spec::boolean("tcp_keepalive", "Let the kernel probe silent connections as well.")
           .by_default(true));
+  all.push_back(option_spec::boolean("accept_connections",
+                                     "Open the port. Without it, the gateway only hosts recipes "
+                                     "for an embedding application.")
+                    .by_default(true));
   return all;
 }
 

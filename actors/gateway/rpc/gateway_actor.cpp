@@ -52,6 +52,7 @@ gateway_actor::gateway_actor(caf::actor_config& config, sdk::reactor_unit& home,
       sessions_(context.wire<role::session::actor>("session")),
       peers_(context.wire<role::peer::actor>("peer")), ports_(context.ports),
       address_(context.options.address("listen")),
+      accepts_connections_(context.options.boolean("accept_connections")),
       keepalive_(context.options.boolean("tcp_keepalive")), component_(context.name),
       file_limit_(sdk::file_limit()),
       max_connections_(static_cast<std::size_t>(context.options.integer("max_connections"))),
@@ -69,7 +70,8 @@ gateway_actor::gateway_actor(caf::actor_config& config, sdk::reactor_unit& home,
 caf::behavior gateway_actor::make_behavior() {
   return handlers<role::component::actor, role::tree::lane, role::session::lane,
                   role::broadcast::listener, role::recipe::host, role::recipe::caller,
-                  handle<role::tree::changes>, role::broadcast::asker, role::peer::client>(
+                  role::recipe::local_host, handle<role::tree::changes>, role::broadcast::asker,
+                  role::peer::client>(
       [this](role::tree::output& m) {
         take(m);
         recipes_->applied_is(desk_.applied());
@@ -83,6 +85,10 @@ caf::behavior gateway_actor::make_behavior() {
       [](const role::session::inspection&) { /* never asked for */ },
       [this](const role::recipe::mounted& m) { mounted(m); },
       [this](const role::recipe::show& m) { recipes_->show(m); },
+      [this](const role::recipe::invoke& m) { recipes_->invoke(m); },
+      [this](const role::recipe::list_mounts& m) {
+        m.from.send(role::recipe::mounts_listed{m.number, recipes_->mounts()});
+      },
       [this](const role::broadcast::inspection& m) { leader_told(m); },
       [](const role::peer::membership&) { /* the leader is known by its number */ },
       [this](const role::peer::link_up& m) { recipes_->link_up(m.peer, m.link); },
@@ -114,7 +120,10 @@ void gateway_actor::start() {
   broadcast_.send(role::broadcast::attach{self<role::broadcast::listener>()});
   // Also without recipes: members that have some must hear that this one has none.
   attach_to_peers();
-  listen();
+  if (accepts_connections_)
+    listen();
+  else
+    report_ready();
 }
 
 void gateway_actor::stop() {
@@ -310,7 +319,7 @@ void gateway_actor::report_status(std::uint64_t token) {
   supervisor_.send(role::component::status_report{
       token,
       number_,
-      {{"listen", sdk::to_string(address_)},
+      {{"listen", accepts_connections_ ? sdk::to_string(address_) : "none"},
        {"port", std::to_string(port_)},
        {"serving", desk_.serving() ? "true" : "false"},
        {"connections", std::to_string(links_.size())},

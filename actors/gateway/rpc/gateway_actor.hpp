@@ -110,6 +110,7 @@ private:
   const role::peer::actor peers_;
   sdk::ports& ports_;
   const sdk::address address_;
+  const bool accepts_connections_;
   const bool keepalive_;
   const std::string component_;
   const std::uint64_t file_limit_;

@@ -23,6 +23,9 @@ struct error {
   std::string message;  ///< operation, path and reason
   /// Of a multi: what became of each operation.
   std::vector<write_result> results = {};
+  /// Of `call`: the stable name of a mistake in the JSON or of the recipe's own refusal, such as
+  /// `unknown_field` or `busy`. `code` is `bad_arguments` then.
+  std::string reason = {};
 };
 
 /// What an operation gives, or why it gives nothing.
@@ -61,6 +64,7 @@ struct client_settings {
 };
 
 class client_core;
+class recipe_caller;
 
 /// A session, with operations that wait for their answers. Every operation is answered: at the
 /// latest when the coordinator ends. Thread-safe; operations of one client take effect in the order
@@ -102,12 +106,20 @@ public:
   answer<role::coordinator::wrote> write(write_op what);
   answer<role::coordinator::read_done> read(read_op what);
 
+  /// Calls a method of a recipe in the name of this session, and returns its results. Parameters
+  /// and results are JSON objects (docs/json-calls.md). The call crosses no socket of this server.
+  /// @param component the recipe's name in the deployment file.
+  answer<std::string> call(const std::string& component, const std::string& method,
+                           std::string_view json = "{}");
+
   /// Ends the session and waits until its ephemeral nodes are gone.
   answer<zxid> close();
 
 private:
-  explicit client(std::shared_ptr<client_core> core) : core_(std::move(core)) {}
+  client(std::shared_ptr<client_core> core, std::shared_ptr<recipe_caller> recipes)
+      : core_(std::move(core)), recipes_(std::move(recipes)) {}
   std::shared_ptr<client_core> core_;
+  std::shared_ptr<recipe_caller> recipes_;
 };
 
 }  // namespace troupe::embed

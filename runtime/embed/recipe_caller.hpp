@@ -1,0 +1,48 @@
+/// JSON calls from an embedding application's threads to the recipes of its deployment.
+#pragma once
+
+#include <atomic>
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <mutex>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include <troupe/embed/client.hpp>
+#include <troupe/roles/recipe.hpp>
+#include <troupe/sdk/recipe_schema.hpp>
+
+namespace troupe::embed {
+
+/// Makes the calls of one client, and caches the schemas. Thread-safe.
+class recipe_caller {
+public:
+  recipe_caller(std::weak_ptr<engine> deployment, identities caller)
+      : engine_(std::move(deployment)), caller_(std::move(caller)) {}
+
+  /// Waits for the results. Must not run on the deployment's thread.
+  answer<std::string> call(session_id session, const std::string& component,
+                           const std::string& method, std::string_view json);
+
+private:
+  struct known_recipe {
+    std::string mount;
+    sdk::recipe_schema schema;
+  };
+
+  answer<std::string> invoke(session_id session, const std::string& component,
+                             const std::string& method, std::string_view json);
+  answer<known_recipe> find(engine& deployment, const role::recipe::local_host& host,
+                            const std::string& component);
+
+  const std::weak_ptr<engine> engine_;
+  const identities caller_;
+  std::atomic<std::uint64_t> next_request_id_{1};
+  std::mutex mutex_;
+  /// By component. A deployment never changes a recipe's mount or schema while it runs.
+  std::map<std::string, known_recipe> known_;
+};
+
+}  // namespace troupe::embed
