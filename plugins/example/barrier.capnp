@@ -1,17 +1,18 @@
 @0xd2f1a7c4960b83e5;
-# What clients call. Methods are added at the end, and numbers never change.
+# The recipe's interface. Add methods at the end, and never change a number.
+# A comment documents the declaration before it, and becomes the help text of `troupe call`.
 
 using Cxx = import "/capnp/c++.capnp";
 $Cxx.namespace("barrier_recipe::api");
 using Recipe = import "/recipe.capnp";
 
 interface Barrier {
-  # Puts `member` into `group` for as long as the caller's session lives; called again, it changes
-  # nothing. `size`: how many are in the group then.
   join @0 (call :Recipe.CallOptions, group :Text, member :Text) -> (size :UInt32);
+  # Adds `member` to `group` until the caller's session ends, and returns the size of the group.
+  # Repeating the call changes nothing.
 
-  # Joins, and waits until `size` members are there: `members` are those who have met then, the same
-  # for everybody, also for who calls later. Nobody, if they are not there within `call.timeoutMs`.
   meet @1 (call :Recipe.CallOptions, group :Text, member :Text, size :UInt32)
        -> (members :List(Text));
+  # Joins, and waits until the group has `size` members. Every caller gets the same `members`, even
+  # a later one. The list is empty if the wait is over first.
 }

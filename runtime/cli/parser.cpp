@@ -102,6 +102,10 @@ void keep_trailing_slash(argument_spec* path) {
   static_cast<argument_node*>(path)->keeps_trailing_slash = true;
 }
 
+void take_many_words(argument_spec* list) {
+  static_cast<argument_node*>(list)->option->allow_extra_args();
+}
+
 class parser::command_node final : public command_spec {
 public:
   /// The result of following the leading words of a command line through the subcommands.
@@ -283,6 +287,11 @@ private:
   CLI::Option* program_ = nullptr;  ///< The argument from `add_program`, if there is one.
   completer completer_;
 };
+
+void take_help_flag(command_spec& command, bool& into) {
+  static_cast<parser::command_node&>(command).app().set_help_flag();
+  command.add_flag("-h,--help", into, "Print this help message and exit");
+}
 
 parser::parser(const std::string& description, const std::string& name)
     : root_(std::make_unique<command_node>(description, name)) {

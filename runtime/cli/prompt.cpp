@@ -183,7 +183,8 @@ private:
       return CC_ERROR;  // Without a server there are no candidates.
     }
     if (words.empty()) return CC_ERROR;
-    const auto common = common_prefix(words) + (words.size() == 1 ? " " : "");
+    const bool is_whole = words.size() == 1 && !words.front().ends_with('=');
+    const auto common = common_prefix(words) + (is_whole ? " " : "");
     if (common.size() > typed)
       return el_insertstr(editor_.get(), common.c_str() + typed) == 0 ? CC_REDISPLAY : CC_ERROR;
     constexpr std::size_t max_listed = 200;

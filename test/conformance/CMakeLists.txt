@@ -122,6 +122,7 @@ troupe_conformance_test(foreign_files test_foreign_files.py 60)
 troupe_conformance_test(ensemble_plugins test_ensemble_plugins.py 120)
 troupe_conformance_test(ensemble_members test_ensemble_members.py 120)
 troupe_conformance_test(plugin_commands test_plugin_commands.py 60)
+troupe_conformance_test(call test_call.py 120)
 troupe_conformance_test(skips test_skips.py 60)
 # Several servers, and limits of time between them.
 set_tests_properties("conformance:ensemble" "conformance:ensemble_configs" "conformance:run_ensemble"

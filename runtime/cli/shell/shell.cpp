@@ -45,6 +45,7 @@ void add_verbs(command_spec& app, const take_job& take) {
   add_access_verbs(app, take);
   add_quota_verbs(app, take);
   add_session_verbs(app, take);
+  add_call_verb(app, take);
 }
 
 bool is_secret(const std::string& line) { return line.find("addauth") != std::string::npos; }

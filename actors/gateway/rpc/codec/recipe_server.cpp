@@ -8,6 +8,7 @@
 #include <kj/debug.h>
 #include <recipe.capnp.h>
 
+#include "actors/gateway/rpc/codec/detached_calls.hpp"
 #include "actors/gateway/rpc/codec/values.hpp"
 
 namespace troupe::rpc::codec {
@@ -204,6 +205,27 @@ recipe_server::call_for_outcome(untyped_context context) {
   return {done.attach(thisCap()), false};
 }
 
+/// The interface `DetachedCalls`, which the gateway serves for every mount.
+kj::Promise<recipe_outcome> recipe_server::call_detached(std::uint16_t method,
+                                                         capnp::AnyPointer::Reader params) {
+  const auto outcome = [this](role::recipe::answered&& what) {
+    return recipe_outcome{link_, mount_, std::move(what), 0};
+  };
+  if (method == detached_describe)
+    for (const auto& one : link_->recipes->mounts())
+      if (one.mount == mount_) return outcome({0, error_code::ok, {}, description_of(one), {}});
+  const auto wanted = params.getAs<api::DetachedCalls::InvokeParams>();
+  if (method != detached_invoke || wanted.getInterfaceId() == capnp::typeId<api::DetachedCalls>())
+    return outcome(refused(error_code::unimplemented, "what is mounted here has no such method"));
+  return call(wanted.getInterfaceId(), wanted.getMethod(), wanted.getParams())
+      .then([](recipe_outcome&& with) {
+        if (with.what.error != error_code::ok) return kj::mv(with);
+        with.what.capabilities.clear();  // so that nothing releases them
+        with.what.results = wrapped_results(with.what.results);
+        return kj::mv(with);
+      });
+}
+
 kj::Promise<recipe_outcome> recipe_server::call(std::uint64_t interface_id, std::uint16_t method,
                                                 capnp::AnyPointer::Reader params) {
   const auto never = [this](role::recipe::answered&& why) {
@@ -218,6 +240,7 @@ kj::Promise<recipe_outcome> recipe_server::call(std::uint64_t interface_id, std:
   }
   if (!link_->recipes->is_mounted(mount_))
     return never(refused(error_code::no_node, "nothing is mounted at " + mount_, {mount_}));
+  if (interface_id == capnp::typeId<api::DetachedCalls>()) return call_detached(method, params);
   role::recipe::call made;
   made.interface_id = interface_id;
   made.method = method;

@@ -29,6 +29,7 @@ public:
 private:
   using untyped_context = capnp::CallContext<capnp::AnyPointer, capnp::AnyPointer>;
   DispatchCallResult call_for_outcome(untyped_context context);
+  kj::Promise<recipe_outcome> call_detached(std::uint16_t method, capnp::AnyPointer::Reader params);
   kj::Promise<recipe_outcome> call(std::uint64_t interface_id, std::uint16_t method,
                                    capnp::AnyPointer::Reader params);
   void take(recipe_outcome&& with, capnp::AnyPointer::Builder into);
