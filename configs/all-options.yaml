@@ -329,7 +329,7 @@ components:
     # (true or false)
     accept_connections: true
 
-  # Metrics for Prometheus, health, status and ZooKeeper's admin commands over HTTP.
+  # Metrics, health, status, ZooKeeper's admin commands and the JSON API over HTTP.
   # Gives monitor; needs broadcast, admin, recipe_host.
   gateway_http:
     type: gateway.http
@@ -337,17 +337,27 @@ components:
     # ephemeral and watched znodes, and what recipes show, and reset statistics, so keep it on
     # loopback or behind something that asks who is there. (host:port)
     listen: "127.0.0.1:2180"
-    # Connections at a time. One more closes the one that has been silent for longest. (number of
-    # connections, from 1 to 10000)
-    max_connections: 64
-    # A client that takes longer to send the head of a request, or to take an answer, is
-    # disconnected. (duration, from 10ms to 1h)
+    # Connections at a time. One more closes the one that has been silent for longest. Watches and
+    # waiting calls may use three quarters. (number of connections, from 1 to 10000)
+    max_connections: 1024
+    # A client that takes longer to send the head or the body of a request, or to take an answer,
+    # is disconnected. (duration, from 10ms to 1h)
     request_timeout: 5s
     # A silent connection is closed after this time. (duration, from 10ms to 24h)
     idle_timeout: 30s
     # Lists in an answer of /commands end after so many entries, and the answer says so with
     # "truncated". (number of entries, from 1 to 100000)
     max_list_entries: 1000
+    # Serve the JSON API below /v1, through which callers read and write znodes and call recipes.
+    # It needs a gateway.rpc. (true or false)
+    api: false
+    # Host names, without ports, by which clients may reach the API; "*" allows all. IP addresses
+    # and localhost are always allowed. (list of texts)
+    allowed_hosts: []
+    # Largest body of a request to the API. (size, from 1KiB to 64MiB)
+    max_body_bytes: 2MiB
+    # Largest data of one znode that the API writes. (size, from 1KiB to 32MiB)
+    max_data_bytes: 1048575B
 
   # Sessions, operations and watches for actors in the same process.
   # Gives coordinator; needs broadcast, session, tree.

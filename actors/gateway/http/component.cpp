@@ -26,13 +26,13 @@ std::vector<option_spec> options() {
           .by_default("127.0.0.1:2180"),
       option_spec::integer("max_connections",
                            "Connections at a time. One more closes the one that has been silent "
-                           "for longest.")
+                           "for longest. Watches and waiting calls may use three quarters.")
           .counted_in("connections")
-          .by_default(64)
+          .by_default(1024)
           .between(1, 10'000),
       option_spec::duration("request_timeout",
-                            "A client that takes longer to send the head of a request, or to take "
-                            "an answer, is disconnected.")
+                            "A client that takes longer to send the head or the body of a request, "
+                            "or to take an answer, is disconnected.")
           .by_default(5s)
           .between(10ms, 1h),
       option_spec::duration("idle_timeout", "A silent connection is closed after this time.")
@@ -43,7 +43,20 @@ std::vector<option_spec> options() {
                            "answer says so with \"truncated\".")
           .counted_in("entries")
           .by_default(1000)
-          .between(1, 100'000)};
+          .between(1, 100'000),
+      option_spec::boolean("api", "Serve the JSON API below /v1, through which callers read and "
+                                  "write znodes and call recipes. It needs a gateway.rpc.")
+          .by_default(false),
+      option_spec::list("allowed_hosts",
+                        "Host names, without ports, by which clients may reach the API; \"*\" "
+                        "allows all. IP addresses and localhost are always allowed.")
+          .by_default(std::vector<std::string>{}),
+      option_spec::bytes("max_body_bytes", "Largest body of a request to the API.")
+          .by_default(2 << 20)
+          .between(1 << 10, 64 << 20),
+      option_spec::bytes("max_data_bytes", "Largest data of one znode that the API writes.")
+          .by_default(0xfffff)
+          .between(1 << 10, 32 << 20)};
 }
 
 }  // namespace
@@ -51,7 +64,7 @@ std::vector<option_spec> options() {
 sdk::component_type gateway_type() {
   sdk::component_type type;
   type.name = "gateway.http";
-  type.summary = "Metrics for Prometheus, health, status and ZooKeeper's admin commands over HTTP.";
+  type.summary = "Metrics, health, status, ZooKeeper's admin commands and the JSON API over HTTP.";
   type.gives = {"monitor", 1};
   type.needs = {{"broadcast", {role::broadcast::name, role::broadcast::version}, true},
                 {"admin", {role::admin::name, role::admin::version}, true},

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include <troupe/sdk/log.hpp>
+#include <troupe/sdk/sockets.hpp>
 
 namespace troupe::http {
 
@@ -18,14 +19,17 @@ constexpr auto accept_pause = 100 * kj::MILLISECONDS;
 /// How long a stop waits for answers that are being sent.
 constexpr auto drain_time = 1s;
 constexpr kj::uint default_port = 2180;
+/// This many connections may use the descriptors that the process reserves, so that monitoring
+/// still works when clients have taken all others.
+constexpr std::size_t privileged_connections = 64;
 
-/// What the system said, out of KJ's longer text "call: reason; parameters".
-std::string reason_of(const kj::Exception& error) {
-  std::string text = error.getDescription().cStr();
-  text = text.substr(0, text.find(';'));
-  if (text.ends_with('.')) text.pop_back();
-  const auto colon = text.rfind(": ");
-  return colon == std::string::npos ? text : text.substr(colon + 2);
+std::optional<api_settings> api_settings_of(const sdk::option_values& options) {
+  if (!options.boolean("api")) return std::nullopt;
+  // A quarter of the connections stays free for keepalives, releases and health checks.
+  return api_settings{{options.bytes("max_body_bytes"), options.bytes("max_data_bytes")},
+                      options.list("allowed_hosts"),
+                      static_cast<std::size_t>(options.integer("max_connections")) * 3 / 4,
+                      options.duration("request_timeout")};
 }
 
 }  // namespace
@@ -41,6 +45,7 @@ http_actor::http_actor(caf::actor_config& config, sdk::reactor_unit& home,
       request_timeout_(context.options.duration("request_timeout")),
       idle_timeout_(context.options.duration("idle_timeout")),
       most_entries_(static_cast<std::size_t>(context.options.integer("max_list_entries"))),
+      file_limit_(sdk::file_limit()), api_settings_(api_settings_of(context.options)),
       allow_(header_builder_.add("Allow")), header_table_(header_builder_.build()),
       metrics_(context.metrics) {
   health_.has_broadcast = static_cast<bool>(broadcast_);
@@ -57,7 +62,9 @@ http_actor::http_actor(caf::actor_config& config, sdk::reactor_unit& home,
 
 caf::behavior http_actor::make_behavior() {
   return handlers<role::component::actor, role::broadcast::listener, role::overview::asker,
-                  role::admin::asker, role::recipe::caller>(
+                  role::admin::asker, role::recipe::caller, role::api::client>(
+      [this](role::api::reply& m) { api_->host.on(m); },
+      [this](role::api::changes& m) { api_->host.on(m); },
       [this](role::overview::report& m) { overview(m); },
       [this](role::admin::answer& m) {
         page_made(m.token, page{200, std::move(m.media_type), std::move(m.body)});
@@ -79,6 +86,7 @@ void http_actor::on_exit() {
   listening_ = nullptr;
   receiver_ = nullptr;
   clients_.clear();
+  api_.reset();
   server_ = nullptr;
   questions_.clear();
   awaited_.clear();
@@ -104,6 +112,14 @@ void http_actor::make_server() {
 
 void http_actor::start() {
   make_server();
+  if (api_settings_) {
+    // Requests are slower than one a nanosecond, so a restarted gateway reuses no number.
+    const auto first = static_cast<std::uint64_t>(now().since_start.count());
+    api_.emplace(api_context{
+        *api_settings_,
+        ports_,
+        {role::api::host{recipes_.pointer()}, self<role::api::client>(), {number_, first}}});
+  }
   if (broadcast_) {
     broadcast_.send(role::broadcast::attach{self<role::broadcast::listener>()});
   }
@@ -116,7 +132,12 @@ void http_actor::stop() {
   listening_ = nullptr;
   receiver_ = nullptr;
   std::erase_if(clients_, [](const auto& one) { return !one.second->busy(); });
-  stop_timer_ = ports_.timers.after(drain_time, [this] { finish(); });
+  if (api_) api_->host.end_watches();
+  // An actor can finish only while it handles a message.
+  stop_timer_ = ports_.timers.after(drain_time, [this] {
+    for (const auto& [number, client] : clients_)
+      self<handle<client_gone>>().send(client_gone{number});
+  });
   finish_if_silent();
 }
 
@@ -140,7 +161,7 @@ void http_actor::listen() {
           })
           .eagerlyEvaluate([this, text](kj::Exception&& error) {
             self<handle<listening_failed>>().send(listening_failed{
-                component_ + " cannot listen on " + text + ": " + reason_of(error) +
+                component_ + " cannot listen on " + text + ": " + sdk::reason_of(error) +
                 ". The server goes on without it, and it is tried again. Free the port, or give " +
                 component_ + " another address with the option `listen`."});
           });
@@ -156,7 +177,7 @@ kj::Promise<void> http_actor::accept_next() {
           [this](kj::Exception&& error) {
             if (const auto left_out = accept_failures_.take(ports_.clock.now()))
               log::warning("accept_failed", {{"component", component_},
-                                             {"reason", reason_of(error)},
+                                             {"reason", sdk::reason_of(error)},
                                              {"left_out", *left_out}});
             return ports_.kj_timer.afterDelay(accept_pause).then([this] { return accept_next(); });
           });
@@ -164,8 +185,10 @@ kj::Promise<void> http_actor::accept_next() {
 
 /// Whether there is room for one more connection. A client that dawdles over its request loses its
 /// place to the next that comes, so nobody can keep others out by being slow.
-bool http_actor::make_room() {
-  if (clients_.size() < most_clients_) return true;
+bool http_actor::make_room(const kj::AsyncIoStream& socket) {
+  const bool lacks_files =
+      clients_.size() >= privileged_connections && sdk::is_among_last_files(socket, file_limit_);
+  if (clients_.size() < most_clients_ && !lacks_files) return true;
   closed_for_room_.add();
   auto longest = clients_.end();
   for (auto one = clients_.begin(); one != clients_.end(); ++one) {
@@ -179,17 +202,24 @@ bool http_actor::make_room() {
   return true;
 }
 
+/// An empty socket takes a short response at once, so the gateway does not wait for the write.
+void http_actor::refuse(kj::AsyncIoStream& socket) {
+  if (!api_) return;
+  const auto response = too_many_connections_response(most_clients_);
+  const auto written = kj::evalNow([&] { return socket.write(response.data(), response.size()); });
+}
+
 void http_actor::accepted(kj::Own<kj::AsyncIoStream> socket) {
-  if (!make_room()) return;
+  auto peer = sdk::peer_of(*socket);
+  if (!peer) return;
+  if (!make_room(*socket)) return refuse(*socket);
   const auto number = next_number_++;
-  auto& made =
-      *clients_
-           .emplace(number, std::make_unique<http_client>(number, static_cast<client_owner&>(*this),
-                                                          request_timeout_))
-           .first->second;
+  auto client = std::make_unique<http_client>(number, static_cast<client_owner&>(*this),
+                                              request_timeout_, std::move(peer->address));
+  auto& made = *clients_.emplace(number, std::move(client)).first->second;
   accepting_ = &made;
   const auto gone = [this, number] { self<handle<client_gone>>().send(client_gone{number}); };
-  made.serve(server_->listenHttp(ending_stream(kj::mv(socket), made))
+  made.serve(server_->listenHttp(made.adopt(kj::mv(socket)))
                  .then([gone] { gone(); }, [gone](kj::Exception&&) { gone(); })
                  .eagerlyEvaluate(nullptr));
   accepting_ = nullptr;
@@ -207,7 +237,8 @@ void http_actor::report_status(std::uint64_t token) {
                                      number_,
                                      {{"listen", sdk::to_string(address_)},
                                       {"port", std::to_string(port_)},
-                                      {"connections", std::to_string(clients_.size())}}});
+                                      {"connections", std::to_string(clients_.size())},
+                                      {"api_waiting", std::to_string(api_ ? api_->waiting : 0)}}});
 }
 
 }  // namespace troupe::http

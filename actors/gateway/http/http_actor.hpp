@@ -68,7 +68,8 @@ private:
   void listen();
   kj::Promise<void> accept_next();
   void accepted(kj::Own<kj::AsyncIoStream> socket);
-  bool make_room();
+  bool make_room(const kj::AsyncIoStream& socket);
+  void refuse(kj::AsyncIoStream& socket);
   void report_status(std::uint64_t token);
 
   // http_requests.cpp
@@ -91,6 +92,7 @@ private:
   [[nodiscard]] kj::HttpHeaderId allow_header() const override { return allow_; }
 
   void end_with_answer(bool ends) override { answer_is_last_ = ends; }
+  api_context* api() override { return api_ ? &*api_ : nullptr; }
   bool shouldClose() override { return answer_is_last_; }
 
   const role::broadcast::actor broadcast_;
@@ -103,6 +105,10 @@ private:
   const std::size_t most_clients_;
   const nanoseconds request_timeout_, idle_timeout_;
   const std::size_t most_entries_;
+  const std::uint64_t file_limit_;
+  const std::optional<api_settings> api_settings_;  ///< Empty unless the option `api` is set.
+  /// Exists from the start to the exit, if the API is switched on. It outlives `clients_`.
+  std::optional<api_context> api_;
 
   health_facts health_;
   bool stopping_ = false;

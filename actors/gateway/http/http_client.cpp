@@ -26,7 +26,7 @@ bool asks_for_end(const kj::HttpHeaders& headers) {
 
 /// KJ does not report a request's version. It parses the request line in place, so the version
 /// follows the target's terminating zero. The comparison stops at the end of the line.
-bool is_http_1_0(kj::StringPtr url) {
+bool has_version_1_0(kj::StringPtr url) {
   const char* version = url.end() + 1;
   while (*version == ' ' || *version == '\t')
     ++version;
@@ -37,36 +37,7 @@ bool is_http_1_0(kj::StringPtr url) {
 /// not answer.
 constexpr auto answer_timeout = 4 * kj::SECONDS;
 
-class ending final : public kj::AsyncIoStream {
-public:
-  ending(kj::Own<kj::AsyncIoStream> socket, const http_client& client)
-      : socket_(kj::mv(socket)), client_(client) {}
-
-  kj::Promise<std::size_t> tryRead(void* to, std::size_t least, std::size_t most) override {
-    if (client_.has_all()) return std::size_t{0};
-    return socket_->tryRead(to, least, most);
-  }
-  kj::Promise<void> write(const void* from, std::size_t size) override {
-    return socket_->write(from, size);
-  }
-  kj::Promise<void> write(kj::ArrayPtr<const kj::ArrayPtr<const kj::byte>> pieces) override {
-    return socket_->write(pieces);
-  }
-  kj::Promise<void> whenWriteDisconnected() override { return socket_->whenWriteDisconnected(); }
-  void shutdownWrite() override { socket_->shutdownWrite(); }
-  void abortRead() override { socket_->abortRead(); }
-
-private:
-  kj::Own<kj::AsyncIoStream> socket_;
-  const http_client& client_;
-};
-
 }  // namespace
-
-kj::Own<kj::AsyncIoStream> ending_stream(kj::Own<kj::AsyncIoStream> socket,
-                                         const http_client& client) {
-  return kj::heap<ending>(kj::mv(socket), client);
-}
 
 kj::Promise<void> send_page(page what, bool head, client_owner& owner,
                             kj::HttpService::Response& response) {
@@ -80,26 +51,42 @@ kj::Promise<void> send_page(page what, bool head, client_owner& owner,
   return written.attach(kj::mv(stream), std::move(body));
 }
 
+kj::Own<kj::AsyncIoStream> http_client::adopt(kj::Own<kj::AsyncIoStream> socket) {
+  auto wrapped =
+      kj::heap<client_socket>(kj::mv(socket), [this] { return asked_for_end_ && !in_request_; });
+  socket_ = wrapped.get();
+  return wrapped;
+}
+
 kj::Promise<void> http_client::request(kj::HttpMethod method, kj::StringPtr url,
-                                       const kj::HttpHeaders& headers, kj::AsyncInputStream&,
+                                       const kj::HttpHeaders& headers, kj::AsyncInputStream& body,
                                        Response& response) {
-  asked_for_end_ = asks_for_end(headers) || is_http_1_0(url);
-  busy_ = true;
+  is_http_1_0_ = has_version_1_0(url);
+  asked_for_end_ = asks_for_end(headers) || is_http_1_0_;
+  in_request_ = true;
   status_ = 0;
-  const bool head = method == kj::HttpMethod::HEAD;
-  auto answer =
-      owner_.timer()
-          .timeoutAfter(answer_timeout, owner_.ask(method, url))
-          .catch_([](kj::Exception&&) {
-            return error_page(504, "no answer in time: a component is stuck or overloaded");
-          })
-          .then(
-              [this, head, &response](page&& what) { return send(kj::mv(what), head, response); });
+  response_ = &response;
+  auto* const api = owner_.api();
+  auto requested = api ? parse_target({url.cStr(), url.size()}) : std::nullopt;
+  const bool for_api = requested && is_api_path(requested->path);
+  receiving_ = for_api;
+  auto answer = for_api ? serve_api(*api, *this, method, *std::move(requested), headers, body)
+                        : serve_page(method, url);
   return answer.attach(kj::defer([this] {
-    busy_ = false;
+    in_request_ = false;
     silent_since_ = owner_.now();
     owner_.answered(*this, status_);
   }));
+}
+
+kj::Promise<void> http_client::serve_page(kj::HttpMethod method, kj::StringPtr url) {
+  const bool head = method == kj::HttpMethod::HEAD;
+  return owner_.timer()
+      .timeoutAfter(answer_timeout, owner_.ask(method, url))
+      .catch_([](kj::Exception&&) {
+        return error_page(504, "no answer in time: a component is stuck or overloaded");
+      })
+      .then([this, head](page&& what) { return send(kj::mv(what), head, *response_); });
 }
 
 kj::Promise<void> http_client::send(page what, bool head, Response& response) {
@@ -108,6 +95,21 @@ kj::Promise<void> http_client::send(page what, bool head, Response& response) {
   KJ_DEFER(owner_.end_with_answer(false));
   return owner_.timer().timeoutAfter(send_timeout_.count() * kj::NANOSECONDS,
                                      send_page(std::move(what), head, owner_, response));
+}
+
+/// KJ has flushed the previous response by now, so these bytes cannot end up inside it.
+kj::Promise<void> http_client::send_continue() {
+  static constexpr std::string_view interim = "HTTP/1.1 100 Continue\r\n\r\n";
+  return socket_->write(interim.data(), interim.size());
+}
+
+kj::Own<kj::AsyncOutputStream> http_client::send_head(unsigned status, const char* text,
+                                                      const kj::HttpHeaders& headers,
+                                                      kj::Maybe<std::uint64_t> size) {
+  status_ = status;
+  owner_.end_with_answer(asked_for_end_);
+  KJ_DEFER(owner_.end_with_answer(false));
+  return response_->send(status, text, headers, size);
 }
 
 }  // namespace troupe::http

@@ -3,11 +3,15 @@
 
 #include <cstdint>
 #include <functional>
+#include <string>
+#include <utility>
 
 #include <kj/compat/http.h>
 
 #include <troupe/base/time.hpp>
 
+#include "actors/gateway/http/api/exchange.hpp"
+#include "actors/gateway/http/client_socket.hpp"
 #include "actors/gateway/http/pages.hpp"
 
 namespace troupe::http {
@@ -29,14 +33,21 @@ public:
   [[nodiscard]] virtual kj::HttpHeaderId allow_header() const = 0;
   /// Whether a connection ends with the answer whose head is sent next.
   virtual void end_with_answer(bool ends) = 0;
+  /// Null unless the API is switched on.
+  virtual api_context* api() = 0;
 };
 
 /// Answers the requests of one connection, one after another.
-class http_client final : public kj::HttpService {
+class http_client final : public kj::HttpService, public api_connection {
 public:
-  http_client(std::uint64_t number, client_owner& owner, nanoseconds send_timeout)
-      : number_(number), owner_(owner), send_timeout_(send_timeout), silent_since_(owner.now()) {}
+  http_client(std::uint64_t number, client_owner& owner, nanoseconds send_timeout,
+              std::string address)
+      : number_(number), owner_(owner), send_timeout_(send_timeout), address_(std::move(address)),
+        silent_since_(owner.now()) {}
   ~http_client() noexcept {}
+
+  /// Returns the stream for KJ's server. The promise given to `serve` must own it.
+  kj::Own<kj::AsyncIoStream> adopt(kj::Own<kj::AsyncIoStream> socket);
 
   kj::Promise<void> request(kj::HttpMethod method, kj::StringPtr url,
                             const kj::HttpHeaders& headers, kj::AsyncInputStream& body,
@@ -44,30 +55,40 @@ public:
 
   [[nodiscard]] std::uint64_t number() const noexcept { return number_; }
   /// Whether an answer is being made or sent.
-  [[nodiscard]] bool busy() const noexcept { return busy_; }
+  [[nodiscard]] bool busy() const noexcept { return in_request_ && !receiving_; }
   [[nodiscard]] monotonic_time silent_since() const noexcept { return silent_since_; }
-  /// Whether the client was answered and asked for no more than that.
-  [[nodiscard]] bool has_all() const noexcept { return asked_for_end_ && !busy_; }
   /// What reads and answers requests; dropping it closes the connection.
   void serve(kj::Promise<void> serving) { serving_ = kj::mv(serving); }
 
 private:
+  kj::Promise<void> serve_page(kj::HttpMethod method, kj::StringPtr url);
   kj::Promise<void> send(page what, bool head, Response& response);
+
+  [[nodiscard]] const std::string& peer_address() const override { return address_; }
+  [[nodiscard]] bool is_http_1_0() const override { return is_http_1_0_; }
+  kj::HttpHeaders new_headers() override { return owner_.new_headers(); }
+  kj::Promise<void> send_continue() override;
+  void body_received() override { receiving_ = false; }
+  void close_after_response() override { asked_for_end_ = true; }
+  kj::Promise<void> when_closed() override { return socket_->when_closed(); }
+  kj::Own<kj::AsyncOutputStream> send_head(unsigned status, const char* text,
+                                           const kj::HttpHeaders& headers,
+                                           kj::Maybe<std::uint64_t> size) override;
 
   const std::uint64_t number_;
   client_owner& owner_;
   const nanoseconds send_timeout_;
+  const std::string address_;
   monotonic_time silent_since_;
-  bool busy_ = false;
+  client_socket* socket_ = nullptr;  ///< Owned by `serving_`.
+  Response* response_ = nullptr;     ///< Valid while `in_request_` is set.
+  bool in_request_ = false;
+  bool receiving_ = false;  ///< The body of the current request has not arrived yet.
+  bool is_http_1_0_ = false;
   bool asked_for_end_ = false;
   unsigned status_ = 0;
   kj::Promise<void> serving_ = nullptr;
 };
-
-/// A client's connection that ends for KJ when the client has all it asked for: by itself KJ 0.9
-/// only promises to close it.
-kj::Own<kj::AsyncIoStream> ending_stream(kj::Own<kj::AsyncIoStream> socket,
-                                         const http_client& client);
 
 /// Sends a page as the answer to a request, with every header that it needs.
 kj::Promise<void> send_page(page what, bool head, client_owner& owner,

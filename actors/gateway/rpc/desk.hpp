@@ -82,6 +82,9 @@ public:
 
   // ------------------------------------------------------------ from clients
   void open(session_wish wish, std::unique_ptr<opening_sink> sink);
+  /// Adds a member without a handshake, and returns its number. The member acts in `session`, which
+  /// may be zero, but does not hold it: the caller has verified the session.
+  std::uint64_t join(std::uint64_t link, identities who, session_id session);
   /// Moves from the operations; their list stays with the caller.
   void submit(std::uint64_t session, std::vector<operation>&& operations,
               std::unique_ptr<pending_batch> asked);

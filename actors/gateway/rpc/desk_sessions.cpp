@@ -40,6 +40,18 @@ void desk::open(session_wish wish, std::unique_ptr<opening_sink> sink) {
   work();
 }
 
+std::uint64_t desk::join(std::uint64_t link, identities who, session_id session) {
+  auto made = std::make_unique<member>();
+  const auto number = made->number = next_sequence();
+  made->link = link;
+  made->connection = &connections_[link];
+  made->session = session;
+  made->who = std::move(who);
+  by_number_.emplace(number, made.get());
+  members_.emplace(number, std::move(made));
+  return number;
+}
+
 void desk::forget_handshake(member& one) {
   if (one.handshake == 0) return;
   routes_.erase(one.handshake);

@@ -71,8 +71,9 @@ caf::behavior gateway_actor::make_behavior() {
   return handlers<role::component::actor, role::tree::lane, role::session::lane,
                   role::broadcast::listener, role::recipe::host, role::recipe::caller,
                   role::recipe::local_host, handle<role::tree::changes>, role::broadcast::asker,
-                  role::peer::client>(
+                  role::peer::client, role::api::host>(
       [this](role::tree::output& m) {
+        api_.on(m);
         take(m);
         recipes_->applied_is(desk_.applied());
       },
@@ -94,6 +95,13 @@ caf::behavior gateway_actor::make_behavior() {
       [this](const role::peer::link_up& m) { recipes_->link_up(m.peer, m.link); },
       [this](const role::peer::link_down& m) { recipes_->link_down(m.peer, m.link); },
       [this](const role::peer::received& m) { received(m); },
+      [this](role::api::request& m) {
+        desk_.at(ports_.clock.now());
+        api_.on(m);
+        start_ticking();
+      },
+      [this](const role::api::cancel& m) { api_.on(m); },
+      [this](const role::api::changes_sent& m) { api_.on(m); },
       [this](const recipes_again&) { recipes_->retry(); },
       [this](role::recipe::answered& m) { recipes_->on(m); },
       [this](const listening_failed& m) { fail(m.reason); },
@@ -108,6 +116,7 @@ void gateway_actor::on_exit() {
   retry_.reset();
   listening_ = nullptr;
   links_.clear();
+  api_.abort_all("the gateway has stopped");
   recipes_->close();
   receiver_ = nullptr;
 }
@@ -140,6 +149,7 @@ void gateway_actor::serving_changed(const role::broadcast::serving_changed& mess
   if (desk_.server().serving) first_unserved_link_ = next_link_;
   leader_wait_.update(message.serving);
   take(message);
+  if (message.serving && message.replaced) api_.abort_all("this member has loaded a snapshot");
   recipes_->applied_is(desk_.applied());
   find_leader();
   for (const auto& [number, one] : links_) {
@@ -289,7 +299,7 @@ void gateway_actor::log_closing(const link& one) {
 }
 
 void gateway_actor::start_ticking() {
-  if (timer_ || links_.empty()) return;
+  if (timer_ || (links_.empty() && api_.idle())) return;
   timer_ = ports_.timers.after(500ms, [this] { tick(); });
 }
 
@@ -300,6 +310,7 @@ void gateway_actor::tick() {
   desk_.at(now);
   desk_.tick(under_pressure());
   recipes_->tick();
+  api_.tick(now);
   const bool late = stopping_ && now - stopped_at_ > drain_time;
   std::vector<link*> given_up;
   for (const auto& [number, one] : links_) {
@@ -331,6 +342,7 @@ void gateway_actor::report_status(std::uint64_t token) {
        {"writes", std::to_string(desk.writes)},
        {"events", std::to_string(desk.events)},
        {"streams", std::to_string(desk_.following().size())},
+       {"api_requests", std::to_string(api_.size())},
        {"recipe_calls", std::to_string(recipes_->open_calls())},
        {"recipe_calls_of_others", std::to_string(recipes_->guests())},
        {"bytes_received", std::to_string(counters_.bytes_received)},

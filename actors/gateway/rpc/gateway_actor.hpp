@@ -21,6 +21,7 @@
 #include <troupe/sdk/leader_wait.hpp>
 #include <troupe/sdk/log_budget.hpp>
 
+#include "actors/gateway/rpc/api_host.hpp"
 #include "actors/gateway/rpc/desk.hpp"
 #include "actors/gateway/rpc/gateway_metrics.hpp"
 #include "actors/gateway/rpc/link.hpp"
@@ -120,6 +121,7 @@ private:
 
   desk desk_;
   std::shared_ptr<recipe_desk> recipes_ = std::make_shared<recipe_desk>(recipe_surroundings());
+  api_host api_{desk_, *recipes_, limits_};
   std::uint64_t leader_question_ = 0;  ///< the newest; an answer to an older one is not taken
   sdk::timer retry_;
   gateway_metrics metrics_;

@@ -24,7 +24,7 @@ components:
   native:    { type: gateway.rpc, listen: "127.0.0.1:2190" }
 
   # /metrics /health /status /commands; without passwords, so keep it on the loopback address.
-  http:      { type: gateway.http, listen: "127.0.0.1:2180" }
+  http:      { type: gateway.http, listen: "127.0.0.1:2180", api: true }
 
   # Recipes for `troupe lock`, `troupe tasks` and `troupe worker`. They use only /troupe.
   local:     { type: gateway.local }

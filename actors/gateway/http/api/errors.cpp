@@ -1,0 +1,128 @@
+#include "actors/gateway/http/api/errors.hpp"
+
+#include <algorithm>
+#include <utility>
+
+#include "actors/gateway/http/api/json.hpp"
+
+namespace troupe::http {
+namespace {
+
+struct error_mapping {
+  error_code error;
+  unsigned status;
+  const char* code;
+  const char* detail;
+};
+
+constexpr error_mapping error_mappings[] = {
+    {error_code::bad_arguments, 400, "bad_request", "the path or another argument is invalid"},
+    {error_code::invalid_acl, 400, "invalid_acl", "the ACL is empty or has an invalid identity"},
+    {error_code::auth_failed, 401, "auth_failed", "the credentials are invalid"},
+    {error_code::no_auth, 403, "no_auth", "the ACL does not permit this for the caller"},
+    {error_code::no_node, 404, "no_node", "the znode or its parent does not exist"},
+    {error_code::node_exists, 409, "node_exists", "the znode already exists"},
+    {error_code::bad_version, 409, "bad_version", "the znode has another version"},
+    {error_code::not_empty, 409, "not_empty", "the znode has children; delete them first"},
+    {error_code::no_children_for_ephemerals, 409, "no_children_for_ephemerals",
+     "an ephemeral znode cannot have children"},
+    {error_code::fenced, 409, "fenced", "the token is not that of the lock's holder"},
+    {error_code::session_expired, 410, "session_expired",
+     "the session has ended, or the token is wrong; open a new session"},
+    {error_code::limit_exceeded, 413, "limit_exceeded", "the operation exceeds a limit"},
+    {error_code::throttled, 429, "throttled", "the server is busy; retry later"},
+    {error_code::decision_failed, 500, "internal", "the recipe failed; see the leader's log"},
+    {error_code::unimplemented, 501, "unimplemented", "the server does not support this"},
+    {error_code::not_leader, 503, "unavailable", "this member has no leader; retry"},
+    {error_code::not_read_only, 503, "not_writable", "the server cannot log writes now; retry"},
+    {error_code::session_moved, 503, "session_moved",
+     "other members kept taking the session; send its concurrent writes to one member"},
+    {error_code::operation_timeout, 504, "outcome_unknown",
+     "the request may or may not have taken effect"},
+    {error_code::quota_exceeded, 507, "quota_exceeded", "the write exceeds a quota"}};
+
+constexpr std::pair<unsigned, const char*> status_texts[] = {{200, "OK"},
+                                                             {201, "Created"},
+                                                             {204, "No Content"},
+                                                             {400, "Bad Request"},
+                                                             {401, "Unauthorized"},
+                                                             {403, "Forbidden"},
+                                                             {404, "Not Found"},
+                                                             {405, "Method Not Allowed"},
+                                                             {408, "Request Timeout"},
+                                                             {409, "Conflict"},
+                                                             {410, "Gone"},
+                                                             {412, "Precondition Failed"},
+                                                             {413, "Content Too Large"},
+                                                             {415, "Unsupported Media Type"},
+                                                             {429, "Too Many Requests"},
+                                                             {501, "Not Implemented"},
+                                                             {503, "Service Unavailable"},
+                                                             {504, "Gateway Timeout"},
+                                                             {505, "HTTP Version Not Supported"},
+                                                             {507, "Insufficient Storage"}};
+
+}  // namespace
+
+api_error bad_request(std::string detail) { return {400, "bad_request", std::move(detail)}; }
+
+api_error session_required(std::string_view purpose) {
+  return {400, "session_required",
+          std::string{purpose} + " needs a session; open one with POST /v1/sessions and send its "
+                                 "token in the header Troupe-Session"};
+}
+
+api_error error_of(error_code code, std::string path) {
+  const auto* found = std::ranges::find(error_mappings, code, &error_mapping::error);
+  if (found == std::end(error_mappings))
+    return {500, "internal", "the server reports " + std::string{to_string(code)}, std::move(path)};
+  return {found->status, found->code, found->detail, std::move(path)};
+}
+
+api_error error_of(const role::api::reply& reply, const std::string& path) {
+  if (reply.overrun) {
+    return {410, "overrun",
+            "the server no longer keeps these changes; read the znodes again, then watch after "
+            "the Troupe-Zxid of the first read",
+            path};
+  }
+  auto error = error_of(reply.error, reply.about.path.empty() ? path : reply.about.path);
+  if (!reply.reason.empty()) error.detail = reply.reason;
+  error.limit = reply.about.limit;
+  error.size = reply.about.size;
+  error.zxid = reply.zxid;
+  return error;
+}
+
+std::string problem_json(const api_error& error) {
+  json problem = {{"title", status_text(error.status)},
+                  {"status", error.status},
+                  {"code", error.code},
+                  {"detail", error.detail}};
+  if (!error.path.empty()) problem["path"] = error.path;
+  if (!error.field.empty()) problem["field"] = error.field;
+  if (error.operation) problem["operation"] = *error.operation;
+  if (error.limit != 0) problem["limit"] = error.limit;
+  if (error.size != 0) problem["size"] = error.size;
+  return dump(problem);
+}
+
+api_response problem_response(api_error error, bool has_credentials) {
+  if (error.code == "no_auth" && !has_credentials) error.status = 401;
+  api_response response{error.status, problem_json(error) + "\n", "application/problem+json"};
+  auto& headers = response.headers;
+  if (error.status == 401)
+    headers.emplace_back("WWW-Authenticate", R"(Basic realm="troupe", charset="UTF-8")");
+  if (error.status == 405) headers.emplace_back("Allow", error.allow);
+  if (error.status == 429 || error.status == 503) headers.emplace_back("Retry-After", "1");
+  if (error.zxid != zxid{}) headers.emplace_back("Troupe-Zxid", std::to_string(error.zxid.value));
+  return response;
+}
+
+const char* status_text(unsigned status) noexcept {
+  for (const auto& [number, text] : status_texts)
+    if (number == status) return text;
+  return "Internal Server Error";
+}
+
+}  // namespace troupe::http

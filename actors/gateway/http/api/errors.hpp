@@ -1,0 +1,25 @@
+/// The statuses and stable codes of the API's errors.
+#pragma once
+
+#include <string>
+#include <string_view>
+
+#include "actors/gateway/http/api/message.hpp"
+
+namespace troupe::http {
+
+api_error bad_request(std::string detail);
+api_error session_required(std::string_view purpose);
+api_error error_of(error_code code, std::string path);
+/// `path` is used if the reply names no znode.
+api_error error_of(const role::api::reply& reply, const std::string& path);
+
+/// Returns the problem document (RFC 9457) on one line.
+std::string problem_json(const api_error& error);
+/// An ACL's refusal of a request without credentials becomes a challenge, with status 401.
+api_response problem_response(api_error error, bool has_credentials);
+
+/// The standard reason phrase of a status that the API uses.
+const char* status_text(unsigned status) noexcept;
+
+}  // namespace troupe::http

@@ -1,0 +1,298 @@
+#include "actors/gateway/http/api/exchange.hpp"
+
+#include <strings.h>
+
+#include <algorithm>
+#include <optional>
+#include <utility>
+#include <variant>
+
+#include <troupe/base/znode_path.hpp>
+
+#include "actors/gateway/http/api/errors.hpp"
+#include "actors/gateway/http/api/headers.hpp"
+#include "actors/gateway/http/api/routes.hpp"
+
+namespace troupe::http {
+namespace {
+
+/// How long the host may take, in addition to the time that a call asks to wait.
+constexpr auto host_timeout = 10 * kj::SECONDS;
+/// A silent watch sends a comment this often, so that both ends notice a dead connection.
+constexpr auto heartbeat_interval = 10 * kj::SECONDS;
+/// The server reads and discards this much of a refused body. Many clients read the response only
+/// after they have sent the whole request.
+constexpr std::size_t max_discarded_bytes = 64 << 20;
+constexpr std::size_t body_chunk_bytes = 64 * 1024;
+
+constexpr std::pair<const char*, std::optional<std::string> api_headers::*> header_fields[] = {
+    {"Host", &api_headers::host},
+    {"Origin", &api_headers::origin},
+    {"Content-Type", &api_headers::content_type},
+    {"Authorization", &api_headers::authorization},
+    {"Troupe-Session", &api_headers::session},
+    {"Idempotency-Key", &api_headers::idempotency_key},
+    {"If-Match", &api_headers::if_match},
+    {"If-None-Match", &api_headers::if_none_match},
+    {"Last-Event-ID", &api_headers::last_event_id}};
+
+/// Owns the state of one request, from its body to the end of its response.
+class api_exchange {
+public:
+  api_exchange(api_context& context, api_connection& connection, kj::AsyncInputStream& body)
+      : context_(context), connection_(connection), body_(body) {}
+  ~api_exchange() noexcept(false) {
+    context_.body_bytes -= counted_bytes_;
+    if (is_waiting_) --context_.waiting;
+  }
+  api_exchange(const api_exchange&) = delete;
+  api_exchange& operator=(const api_exchange&) = delete;
+
+  kj::Promise<void> run(kj::HttpMethod method, target requested, const kj::HttpHeaders& headers) {
+    is_head_ = method == kj::HttpMethod::HEAD;
+    request_.method = is_head_ ? "GET" : kj::str(method).cStr();
+    request_.target = std::move(requested);
+    const bool expects_continue = read_headers(headers);
+    const auto length = body_.tryGetLength();
+    KJ_IF_MAYBE (declared, length) {
+      if (*declared == 0) return dispatch();
+      // One more byte, so that a single read also finds the end of a short body.
+      chunk_.resize(std::min<std::uint64_t>(*declared, body_chunk_bytes - 1) + 1);
+      if (*declared > context_.settings.limits.body_bytes) refusal_ = body_too_large(*declared);
+    } else {
+      chunk_.resize(body_chunk_bytes);
+    }
+    if (refusal_ && expects_continue) return dispatch();
+    auto reading =
+        expects_continue ? connection_.send_continue().then([this] { return read(); }) : read();
+    return reading
+        .exclusiveJoin(timer().afterDelay(io_timeout()).then([this] {
+          refusal_ = {408, "request_timeout", "the body did not arrive within request_timeout"};
+        }))
+        .then([this] { return dispatch(); });
+  }
+
+private:
+  kj::Timer& timer() { return context_.ports.kj_timer; }
+  kj::Duration io_timeout() const { return context_.settings.io_timeout.count() * kj::NANOSECONDS; }
+
+  /// Returns whether the client waits for status 100. A repeated header becomes a list, which no
+  /// check accepts.
+  bool read_headers(const kj::HttpHeaders& headers) {
+    bool expects_continue = false;
+    headers.forEach([&](kj::StringPtr name, kj::StringPtr value) {
+      if (strcasecmp(name.cStr(), "Expect") == 0) expects_continue = !connection_.is_http_1_0();
+      std::string_view text{value.cStr(), value.size()};
+      text = text.substr(0, text.find_last_not_of(" \t") + 1);
+      for (const auto& [known, member] : header_fields) {
+        if (strcasecmp(name.cStr(), known) != 0) continue;
+        auto& field = request_.headers.*member;
+        field = (field ? *field + ", " : "") + std::string{text};
+      }
+    });
+    return expects_continue;
+  }
+
+  api_error body_too_large(std::uint64_t size) const {
+    const auto limit = context_.settings.limits.body_bytes;
+    return {413, "limit_exceeded", "the body exceeds max_body_bytes", {}, limit, size};
+  }
+
+  kj::Promise<void> read() {
+    return body_.tryRead(chunk_.data(), chunk_.size(), chunk_.size())
+        .then([this](std::size_t size) -> kj::Promise<void> {
+          received_bytes_ += size;
+          if (!refusal_) keep(size);
+          if (size < chunk_.size() || (refusal_ && received_bytes_ > max_discarded_bytes))
+            return kj::READY_NOW;
+          return read();
+        });
+  }
+
+  void keep(std::size_t size) {
+    if (received_bytes_ > context_.settings.limits.body_bytes) {
+      refusal_ = body_too_large(received_bytes_);
+    } else if (context_.body_bytes + size > api_limits::all_body_bytes) {
+      refusal_ = {429,
+                  "throttled",
+                  "the bodies of the requests in progress are too large",
+                  {},
+                  api_limits::all_body_bytes};
+    } else {
+      request_.body.append(chunk_.data(), size);
+      counted_bytes_ += size;
+      context_.body_bytes += size;
+    }
+  }
+
+  /// Runs a step, and turns its `api_error` into the response.
+  template <class Step>
+  kj::Promise<void> guarded(Step step) {
+    try {
+      return step();
+    } catch (api_error& error) {
+      return fail(std::move(error));
+    }
+  }
+
+  kj::Promise<void> fail(api_error error) {
+    return respond(problem_response(std::move(error), request_.headers.authorization.has_value()));
+  }
+
+  kj::Promise<void> dispatch() {
+    connection_.body_received();
+    chunk_ = {};
+    if (refusal_) {
+      connection_.close_after_response();
+      return fail(*std::move(refusal_));
+    }
+    return guarded([this] {
+      check_origin(request_, context_.settings.allowed_hosts);
+      if (!context_.host.has_host()) {
+        throw api_error{501, "unimplemented",
+                        "the API needs a gateway.rpc component; add one to the deployment"};
+      }
+      return execute(plan_request(request_, context_.settings.limits));
+    });
+  }
+
+  kj::Promise<void> execute(api_plan plan) {
+    plan_ = std::move(plan);
+    const bool is_watch = std::holds_alternative<role::api::watch>(plan_.action);
+    if (is_watch && connection_.is_http_1_0())
+      throw api_error{505, "http_version", "a watch needs HTTP/1.1"};
+    if (is_watch || plan_.wait.count() > 0) {
+      const auto limit = context_.settings.max_waiting;
+      if (context_.waiting >= limit) {
+        throw api_error{
+            429, "throttled", "watches and waiting calls may use three quarters of max_connections",
+            {},  limit,       limit + 1};
+      }
+      ++context_.waiting;
+      is_waiting_ = true;
+    }
+    auto done = call_host({{},
+                           {},
+                           connection_.peer_address(),
+                           basic_credentials(request_.headers),
+                           session_of(request_.headers),
+                           std::move(plan_.action),
+                           request_.body.size() + request_.target.path.size()})
+                    .then([this] { return guarded([this] { return finish(); }); });
+    if (!is_waiting_) return done;
+    return done.exclusiveJoin(connection_.when_closed().then([]() -> kj::Promise<void> {
+      return kj::Exception{kj::Exception::Type::DISCONNECTED, __FILE__, __LINE__};
+    }));
+  }
+
+  /// Resolves when the host has answered, or when the time is over.
+  kj::Promise<void> call_host(role::api::request request) {
+    call_.emplace(context_.host, std::move(request));
+    return call_->ready().exclusiveJoin(
+        timer().afterDelay(host_timeout + plan_.wait.count() * kj::MILLISECONDS));
+  }
+
+  const role::api::reply& successful_reply() const {
+    if (!call_->reply) throw error_of(error_code::operation_timeout, plan_.path);
+    if (call_->reply->error != error_code::ok) throw error_of(*call_->reply, plan_.path);
+    return *call_->reply;
+  }
+
+  kj::Promise<void> finish() {
+    if (!call_->changes.empty()) {
+      send_head({200, {}, "text/event-stream"}, nullptr);
+      if (is_head_) return kj::READY_NOW;
+      return send_events();
+    }
+    const auto& reply = successful_reply();
+    auto response = plan_.render(reply);
+    if (reply.zxid != zxid{})
+      response.headers.emplace_back("Troupe-Zxid", std::to_string(reply.zxid.value));
+    return respond(std::move(response));
+  }
+
+  kj::Promise<void> send_events() {
+    if (!call_->changes.empty()) {
+      const auto bytes = call_->changes.front().bytes;
+      auto text = change_events(call_->changes.front(), plan_);
+      call_->changes.pop_front();
+      return write(std::move(text)).then([this, bytes] {
+        call_->acknowledge(bytes);
+        return send_events();
+      });
+    }
+    if (call_->reply) {
+      const auto problem = problem_json(error_of(*call_->reply, plan_.path));
+      return write("event: error\ndata: " + problem + "\n\n");
+    }
+    return call_->ready()
+        .exclusiveJoin(timer().afterDelay(heartbeat_interval))
+        .then([this]() -> kj::Promise<void> {
+          if (call_->reply || !call_->changes.empty()) return send_events();
+          return write(": keepalive\n\n").then([this] { return send_events(); });
+        });
+  }
+
+  void send_head(const api_response& response, kj::Maybe<std::uint64_t> size) {
+    auto headers = connection_.new_headers();
+    if (response.status != 204) headers.set(kj::HttpHeaderId::CONTENT_TYPE, response.media_type);
+    headers.add("Cache-Control", "no-store");
+    // These keep a foreign page from loading a znode as a script or an image.
+    headers.add("X-Content-Type-Options", "nosniff");
+    headers.add("Cross-Origin-Resource-Policy", "same-origin");
+    for (const auto& [name, value] : response.headers)
+      headers.add(name, kj::StringPtr{value.c_str(), value.size()});
+    output_ = connection_.send_head(response.status, status_text(response.status), headers, size);
+  }
+
+  kj::Promise<void> respond(api_response response) {
+    call_.reset();
+    send_head(response, response.body.size());
+    if (is_head_ || response.body.empty()) return kj::READY_NOW;
+    return write(std::move(response.body));
+  }
+
+  kj::Promise<void> write(std::string bytes) {
+    sending_ = std::move(bytes);
+    return timer().timeoutAfter(io_timeout(), output_->write(sending_.data(), sending_.size()));
+  }
+
+  api_context& context_;
+  api_connection& connection_;
+  kj::AsyncInputStream& body_;
+  api_request request_;
+  bool is_head_ = false;
+  bool is_waiting_ = false;  ///< The request counts in `api_context::waiting`.
+  std::vector<char> chunk_;  ///< The buffer for reads of the body.
+  std::size_t received_bytes_ = 0;
+  std::size_t counted_bytes_ = 0;     ///< The request's share of `api_context::body_bytes`.
+  std::optional<api_error> refusal_;  ///< Set once the body is known to be unacceptable.
+  api_plan plan_;
+  std::optional<host_calls::call> call_;
+  std::string sending_;  ///< The bytes of the write in progress.
+  kj::Own<kj::AsyncOutputStream> output_;
+};
+
+}  // namespace
+
+bool is_api_path(std::string_view path) noexcept {
+  return is_at_or_below(path, "/v1") || is_at_or_below(path, "/ui");
+}
+
+kj::Promise<void> serve_api(api_context& context, api_connection& connection, kj::HttpMethod method,
+                            target requested, const kj::HttpHeaders& headers,
+                            kj::AsyncInputStream& body) {
+  auto exchange = kj::heap<api_exchange>(context, connection, body);
+  auto done = kj::evalNow([&] { return exchange->run(method, std::move(requested), headers); });
+  return done.attach(kj::mv(exchange));
+}
+
+std::string too_many_connections_response(std::size_t limit) {
+  const auto body = problem_json(
+      {429, "throttled", "all max_connections connections are busy", {}, limit, limit + 1});
+  return "HTTP/1.1 429 Too Many Requests\r\nConnection: close\r\nRetry-After: 1\r\n"
+         "Content-Type: application/problem+json\r\nContent-Length: " +
+         std::to_string(body.size()) + "\r\n\r\n" + body;
+}
+
+}  // namespace troupe::http

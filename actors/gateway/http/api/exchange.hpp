@@ -1,0 +1,67 @@
+/// Serves one request of the HTTP API on a connection.
+#pragma once
+
+#include <cstddef>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include <kj/compat/http.h>
+
+#include <troupe/sdk/ports.hpp>
+
+#include "actors/gateway/http/api/host_calls.hpp"
+#include "actors/gateway/http/api/message.hpp"
+
+namespace troupe::http {
+
+struct api_settings {
+  api_limits limits;
+  std::vector<std::string> allowed_hosts;
+  std::size_t max_waiting = 0;  ///< The limit of watches and blocking calls together.
+  nanoseconds io_timeout{0};    ///< The time to read a body, or to write a response or an event.
+};
+
+/// What all requests of one gateway share.
+struct api_context {
+  api_settings settings;
+  sdk::ports& ports;
+  host_calls host;
+  std::size_t waiting = 0;     ///< The watches and blocking calls in progress.
+  std::size_t body_bytes = 0;  ///< The size of the bodies of the requests in progress.
+};
+
+/// A connection as the API sees it.
+class api_connection {
+public:
+  [[nodiscard]] virtual const std::string& peer_address() const = 0;
+  [[nodiscard]] virtual bool is_http_1_0() const = 0;
+  virtual kj::HttpHeaders new_headers() = 0;
+  /// Sends the interim response 100.
+  virtual kj::Promise<void> send_continue() = 0;
+  /// Until this call, the gateway may close the connection to make room for another one.
+  virtual void body_received() = 0;
+  /// Closes the connection after this response.
+  virtual void close_after_response() = 0;
+  /// Resolves when the client has disconnected.
+  virtual kj::Promise<void> when_closed() = 0;
+  /// Without a size, the body is chunked.
+  virtual kj::Own<kj::AsyncOutputStream> send_head(unsigned status, const char* text,
+                                                   const kj::HttpHeaders& headers,
+                                                   kj::Maybe<std::uint64_t> size) = 0;
+
+protected:
+  ~api_connection() = default;
+};
+
+[[nodiscard]] bool is_api_path(std::string_view path) noexcept;
+
+/// The references outlive the promise. Dropping the promise cancels the request.
+kj::Promise<void> serve_api(api_context& context, api_connection& connection, kj::HttpMethod method,
+                            target requested, const kj::HttpHeaders& headers,
+                            kj::AsyncInputStream& body);
+
+/// Returns the bytes of a whole response for a connection beyond `limit`.
+std::string too_many_connections_response(std::size_t limit);
+
+}  // namespace troupe::http

@@ -1,0 +1,98 @@
+#include "actors/gateway/http/api/headers.hpp"
+
+#include <algorithm>
+
+#include <absl/strings/ascii.h>
+#include <absl/strings/escaping.h>
+#include <absl/strings/match.h>
+
+#include <troupe/base/session_password.hpp>
+
+#include "actors/gateway/http/api/errors.hpp"
+
+namespace troupe::http {
+namespace {
+
+/// Debian's Abseil has a string_view of its own.
+absl::string_view absl_view(std::string_view text) { return {text.data(), text.size()}; }
+
+bool equal_ignoring_case(std::string_view a, std::string_view b) {
+  return absl::EqualsIgnoreCase(absl_view(a), absl_view(b));
+}
+
+bool is_allowed_host(std::string_view authority, const std::vector<std::string>& allowed_hosts) {
+  // DNS cannot rebind an IP address. Browsers never resolve a name of digits and dots.
+  if (authority.starts_with('[')) return true;
+  const auto name = authority.substr(0, authority.find(':'));
+  if (name.find_first_not_of("0123456789.") == name.npos) return true;
+  return equal_ignoring_case(name, "localhost") ||
+         std::ranges::any_of(allowed_hosts, [&](const std::string& allowed) {
+           return allowed == "*" || equal_ignoring_case(name, allowed);
+         });
+}
+
+}  // namespace
+
+void check_origin(const api_request& request, const std::vector<std::string>& allowed_hosts) {
+  const auto authority = request.target.authority.empty() ? request.headers.host.value_or("")
+                                                          : request.target.authority;
+  if (!is_allowed_host(authority, allowed_hosts)) {
+    throw api_error{403, "forbidden_host",
+                    "the host name of '" + authority +
+                        "' is not allowed; add it to the option allowed_hosts of gateway.http, or "
+                        "use an IP address"};
+  }
+  const auto& origin = request.headers.origin;
+  if (origin && !equal_ignoring_case(*origin, "http://" + authority) &&
+      !equal_ignoring_case(*origin, "https://" + authority)) {
+    throw api_error{403, "forbidden_origin",
+                    "a page of the origin '" + *origin + "' may not use this API"};
+  }
+}
+
+void check_json_content_type(const api_request& request) {
+  if (request.body.empty()) return;
+  const auto declared = request.headers.content_type.value_or("");
+  const auto type = absl_view(std::string_view{declared}.substr(0, declared.find(';')));
+  if (absl::EqualsIgnoreCase(absl::StripAsciiWhitespace(type), "application/json")) return;
+  throw api_error{415, "unsupported_media_type",
+                  "the body must have the Content-Type application/json; with curl, use --json"};
+}
+
+std::optional<std::string> basic_credentials(const api_headers& headers) {
+  if (!headers.authorization) return std::nullopt;
+  constexpr std::string_view scheme = "Basic ";
+  const std::string_view value = *headers.authorization;
+  std::string credentials;
+  if (!equal_ignoring_case(value.substr(0, scheme.size()), scheme) ||
+      !absl::Base64Unescape(absl_view(value.substr(scheme.size())), &credentials) ||
+      credentials.find(':') == credentials.npos) {
+    throw api_error{401, "auth_failed",
+                    "the header Authorization must be 'Basic' and the base64 of user:password"};
+  }
+  return credentials;
+}
+
+std::string format_token(const role::api::session_token& token) {
+  return std::to_string(token.session.value) + "." + std::to_string(token.timeout.count()) + "." +
+         absl::WebSafeBase64Escape(token.password);
+}
+
+std::optional<role::api::session_token> session_of(const api_headers& headers) {
+  if (!headers.session) return std::nullopt;
+  const std::string_view text = *headers.session;
+  const auto first = text.find('.');
+  const auto last = text.rfind('.');
+  if (first != last) {
+    const auto id = parse_integer<std::uint64_t>(text.substr(0, first));
+    const auto timeout = parse_integer<std::uint32_t>(text.substr(first + 1, last - first - 1));
+    std::string password;
+    if (id && *id != 0 && timeout &&
+        absl::WebSafeBase64Unescape(absl_view(text.substr(last + 1)), &password) &&
+        password.size() == session_password_size)
+      return role::api::session_token{{*id}, milliseconds{*timeout}, std::move(password)};
+  }
+  throw bad_request("the header Troupe-Session must be the `token` of POST /v1/sessions");
+}
+
+}  // namespace troupe::http

@@ -1,0 +1,37 @@
+/// Parses and checks the API's request headers. The functions throw `api_error`.
+#pragma once
+
+#include <charconv>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "actors/gateway/http/api/message.hpp"
+
+namespace troupe::http {
+
+/// Returns nothing unless all of `text` is a number of this type.
+template <class Integer>
+std::optional<Integer> parse_integer(std::string_view text, int base = 10) {
+  Integer value{};
+  const auto* const end = text.data() + text.size();
+  const auto [stop, error] = std::from_chars(text.data(), end, value, base);
+  if (error != std::errc{} || stop != end) return std::nullopt;
+  return value;
+}
+
+/// Refuses a request that a page of another origin made a browser send. A name in Host must be
+/// `localhost` or among `allowed_hosts`, which defeats DNS rebinding.
+void check_origin(const api_request& request, const std::vector<std::string>& allowed_hosts);
+/// Refuses a body that is not declared as JSON.
+void check_json_content_type(const api_request& request);
+
+/// Returns `user:password` of HTTP Basic, or nothing without an Authorization header.
+std::optional<std::string> basic_credentials(const api_headers& headers);
+
+std::string format_token(const role::api::session_token& token);
+/// Returns nothing without a Troupe-Session header.
+std::optional<role::api::session_token> session_of(const api_headers& headers);
+
+}  // namespace troupe::http

@@ -1,0 +1,240 @@
+#include "actors/gateway/http/api/json.hpp"
+
+#include <algorithm>
+#include <limits>
+#include <utility>
+
+#include <absl/strings/escaping.h>
+
+#include "actors/gateway/http/api/errors.hpp"
+#include "actors/gateway/http/api/headers.hpp"
+
+namespace troupe::http {
+namespace {
+
+/// The letter at index N stands for the permission bit N.
+constexpr std::string_view permission_letters = "rwcda";
+
+/// Runs before the parser, so that a body's memory and recursion are bounded.
+void check_structure(std::string_view text) {
+  std::size_t depth = 0;
+  std::size_t values = 1;
+  bool in_string = false;
+  for (std::size_t i = 0; i < text.size(); ++i) {
+    const char c = text[i];
+    if (c == '"') {
+      in_string = !in_string;
+    } else if (in_string) {
+      if (c == '\\') ++i;
+    } else if (c == '{' || c == '[') {
+      ++values;
+      if (++depth <= api_limits::json_depth) continue;
+      throw api_error{413, "limit_exceeded",       "the JSON is nested too deeply",
+                      {},  api_limits::json_depth, depth};
+    } else if (c == '}' || c == ']') {
+      if (depth > 0) --depth;
+    } else if (c == ',') {
+      ++values;
+    }
+  }
+  if (values <= api_limits::json_values) return;
+  throw api_error{413, "limit_exceeded",        "the JSON has too many values",
+                  {},  api_limits::json_values, values};
+}
+
+/// Follows the table of well-formed sequences in RFC 3629, section 4.
+bool is_utf8(std::string_view bytes) {
+  for (std::size_t i = 0; i < bytes.size();) {
+    const auto lead = static_cast<unsigned char>(bytes[i++]);
+    if (lead < 0x80) continue;
+    if (lead < 0xc2 || lead > 0xf4) return false;
+    int low = lead == 0xe0 ? 0xa0 : lead == 0xf0 ? 0x90 : 0x80;
+    int high = lead == 0xed ? 0x9f : lead == 0xf4 ? 0x8f : 0xbf;
+    for (int rest = lead < 0xe0 ? 1 : lead < 0xf0 ? 2 : 3; rest > 0; --rest) {
+      if (i == bytes.size()) return false;
+      const auto next = static_cast<unsigned char>(bytes[i++]);
+      if (next < low || next > high) return false;
+      low = 0x80;
+      high = 0xbf;
+    }
+  }
+  return true;
+}
+
+/// Reads a JSON integer or a string that holds one.
+template <class Integer>
+std::optional<Integer> integer_of(const json& value) {
+  if (value.is_string()) return parse_integer<Integer>(value.get_ref<const std::string&>());
+  if (value.is_number_integer()) return parse_integer<Integer>(value.dump());
+  return std::nullopt;
+}
+
+}  // namespace
+
+std::string dump(const json& value) {
+  return value.dump(-1, ' ', false, json::error_handler_t::replace);
+}
+
+api_response json_response(const json& value, unsigned status) {
+  return {status, dump(value) + "\n"};
+}
+
+json parse_body(const api_request& request) {
+  check_json_content_type(request);
+  if (request.body.empty()) return json::object();
+  check_structure(request.body);
+  try {
+    return json::parse(request.body);
+  } catch (const json::exception& error) {
+    constexpr std::size_t max_quoted = 300;  // The parser's message can quote the whole body.
+    const std::string_view message = error.what();
+    throw api_error{400, "invalid_json",
+                    std::string{message.substr(message.find(' ') + 1, max_quoted)}};
+  }
+}
+
+json stat_json(const stat& node) {
+  json object;
+  object["czxid"] = std::to_string(node.czxid.value);
+  object["mzxid"] = std::to_string(node.mzxid.value);
+  object["pzxid"] = std::to_string(node.pzxid.value);
+  object["ctime_ms"] = node.ctime_ms;
+  object["mtime_ms"] = node.mtime_ms;
+  object["version"] = node.version;
+  object["cversion"] = node.cversion;
+  object["aversion"] = node.aversion;
+  object["ephemeral_owner"] = std::to_string(node.ephemeral_owner.value);
+  object["data_length"] = node.data_length;
+  object["num_children"] = node.num_children;
+  return object;
+}
+
+json acl_json(const acl& entries) {
+  auto list = json::array();
+  for (const auto& entry : entries) {
+    std::string letters;
+    for (const char letter : std::string_view{"cdrwa"})
+      if ((entry.permissions & (1 << permission_letters.find(letter))) != 0) letters += letter;
+    list.push_back({{"scheme", entry.who.scheme}, {"id", entry.who.id}, {"permissions", letters}});
+  }
+  return list;
+}
+
+void put_data(json& object, std::string_view bytes) {
+  if (is_utf8(bytes))
+    object["data"] = bytes;
+  else
+    object["data_base64"] = absl::Base64Escape({bytes.data(), bytes.size()});
+}
+
+void check_data_size(std::size_t size, const api_limits& limits) {
+  if (size <= limits.data_bytes) return;
+  throw api_error{413, "limit_exceeded",  "the data of a znode exceeds max_data_bytes",
+                  {},  limits.data_bytes, size};
+}
+
+object_reader::object_reader(const json& value, std::string place)
+    : object_(value), place_(std::move(place)) {
+  if (value.is_object()) return;
+  api_error error{400, "invalid_value",
+                  (place_.empty() ? "the body" : place_) + " must be a JSON object"};
+  error.field = place_;
+  throw api_error{std::move(error)};
+}
+
+std::string object_reader::place_of(std::string_view name) const {
+  return (place_.empty() ? "" : place_ + ".") + std::string{name};
+}
+
+api_error object_reader::invalid(std::string_view name, const std::string& rule) const {
+  api_error error{400, "invalid_value", place_of(name) + " " + rule};
+  error.field = place_of(name);
+  return error;
+}
+
+const json* object_reader::find(const char* name) {
+  known_.emplace_back(name);
+  const auto found = object_.find(name);
+  return found == object_.end() || found->is_null() ? nullptr : &*found;
+}
+
+std::string object_reader::text(const char* name) {
+  const auto* value = find(name);
+  if (!value || !value->is_string()) throw invalid(name, "must be a string");
+  return value->get<std::string>();
+}
+
+bool object_reader::flag(const char* name) {
+  const auto* value = find(name);
+  if (value && !value->is_boolean()) throw invalid(name, "must be true or false");
+  return value && value->get<bool>();
+}
+
+std::optional<std::int64_t> object_reader::integer(const char* name, std::int64_t min,
+                                                   std::int64_t max) {
+  const auto* value = find(name);
+  if (!value) return std::nullopt;
+  const auto number = integer_of<std::int64_t>(*value);
+  if (number && *number >= min && *number <= max) return number;
+  throw invalid(name,
+                "must be an integer from " + std::to_string(min) + " to " + std::to_string(max));
+}
+
+std::uint64_t object_reader::id(const char* name) {
+  const auto* value = find(name);
+  if (const auto number = value ? integer_of<std::uint64_t>(*value) : std::nullopt) return *number;
+  throw invalid(name, "must be a decimal string");
+}
+
+const json* object_reader::array(const char* name) {
+  const auto* value = find(name);
+  if (value && !value->is_array()) throw invalid(name, "must be an array");
+  return value;
+}
+
+blob object_reader::data(const api_limits& limits) {
+  const auto* plain = find("data");
+  const auto* encoded = find("data_base64");
+  if (plain && encoded) throw invalid("data_base64", "cannot be combined with data");
+  if (plain && !plain->is_string()) throw invalid("data", "must be a string");
+  std::string bytes = plain ? plain->get<std::string>() : "";
+  if (encoded && (!encoded->is_string() ||
+                  !absl::Base64Unescape(encoded->get_ref<const std::string&>(), &bytes)))
+    throw invalid("data_base64", "must be a base64 string");
+  check_data_size(bytes.size(), limits);
+  return blob{std::string_view{bytes}};
+}
+
+std::optional<acl> object_reader::access_list(const char* name) {
+  const auto* list = array(name);
+  if (!list) return std::nullopt;
+  acl entries;
+  for (const auto& item : *list) {
+    object_reader fields{item, place_of(name) + "[" + std::to_string(entries.size()) + "]"};
+    acl_entry entry{0, {fields.text("scheme"), fields.text("id")}};
+    for (const char letter : fields.text("permissions")) {
+      const auto bit = permission_letters.find(letter);
+      if (bit == permission_letters.npos)
+        throw fields.invalid("permissions", "may contain only the letters cdrwa");
+      entry.permissions |= 1 << bit;
+    }
+    fields.finish();
+    entries.push_back(std::move(entry));
+  }
+  return entries;
+}
+
+void object_reader::finish() const {
+  for (auto field = object_.begin(); field != object_.end(); ++field) {
+    if (std::ranges::find(known_, std::string_view{field.key()}) != known_.end()) continue;
+    std::string names;
+    for (const auto name : known_)
+      names += (names.empty() ? "" : ", ") + std::string{name};
+    auto error = invalid(field.key(), names.empty() ? "is unknown; this route takes no fields"
+                                                    : "is unknown; the fields are " + names);
+    error.code = "unknown_field";
+    throw api_error{std::move(error)};
+  }
+}
+
+}  // namespace troupe::http

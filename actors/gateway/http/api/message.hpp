@@ -1,0 +1,76 @@
+/// Requests, responses and errors of the HTTP API, free of sockets.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include <troupe/roles/api.hpp>
+
+#include "actors/gateway/http/core/target.hpp"
+
+namespace troupe::http {
+
+struct api_limits {
+  std::size_t body_bytes = 2 << 20;
+  std::size_t data_bytes = 0xfffff;
+
+  static constexpr std::size_t json_depth = 32;
+  static constexpr std::size_t json_values = 100'000;
+  static constexpr std::size_t txn_operations = 4096;
+  static constexpr std::uint32_t page_names = 1000;
+  static constexpr std::size_t key_bytes = 256;
+  static constexpr milliseconds wait{300'000};
+  /// The bodies of all requests in progress.
+  static constexpr std::size_t all_body_bytes = 256 << 20;
+};
+
+/// The values of the headers that the API reads.
+struct api_headers {
+  std::optional<std::string> host, origin, content_type, authorization, session, idempotency_key,
+      if_match, if_none_match, last_event_id;
+};
+
+struct api_request {
+  std::string method;  ///< HEAD counts as GET.
+  http::target target;
+  api_headers headers;
+  std::string body;
+};
+
+struct api_response {
+  unsigned status = 200;
+  std::string body = {};
+  const char* media_type = "application/json";
+  std::vector<std::pair<const char*, std::string>> headers = {};
+};
+
+/// The API throws this for a request that fails. It becomes an `application/problem+json` response.
+struct api_error {
+  unsigned status = 500;
+  std::string code;
+  std::string detail;
+  std::string path = {};
+  std::uint64_t limit = 0;
+  std::uint64_t size = 0;
+  std::string field = {};                     ///< The place in the JSON body.
+  std::optional<std::size_t> operation = {};  ///< The index of the failed operation of a txn.
+  troupe::zxid zxid = {};
+  std::string allow = {};  ///< The allowed methods, with status 405.
+};
+
+/// What the host must do for a request, and how its reply becomes the response.
+struct api_plan {
+  role::api::action action;
+  /// Takes a reply without an error, and may throw `api_error`. Null for a watch.
+  std::function<api_response(const role::api::reply&)> render;
+  std::string path = {};   ///< The znode that an error is about.
+  milliseconds wait{0};    ///< How long a recipe call may block.
+  bool recursive = false;  ///< A watch reports the whole subtree.
+};
+
+}  // namespace troupe::http

@@ -1,0 +1,180 @@
+#include "actors/gateway/http/api/routes.hpp"
+
+#include <algorithm>
+#include <limits>
+#include <utility>
+
+#include <troupe/base/znode_path.hpp>
+
+#include "actors/gateway/http/api/errors.hpp"
+#include "actors/gateway/http/api/headers.hpp"
+#include "actors/gateway/http/api/json.hpp"
+
+namespace troupe::http {
+namespace {
+
+using change_kind = role::tree::tree_change::kind;
+
+/// Returns the znode path that follows `route`, or nothing if the request is for another route.
+std::optional<std::string> znode_below(const api_request& request, std::string_view route) {
+  if (!is_at_or_below(request.target.path, route)) return std::nullopt;
+  auto path = request.target.path.substr(route.size());
+  return path.empty() ? "/" : path;
+}
+
+api_plan plan_watch(const api_request& request, const std::string& path) {
+  allow_methods(request, "GET, HEAD");
+  allow_parameters(request, {"recursive", "after"});
+  if (!is_valid_path(path)) throw error_of(error_code::bad_arguments, path);
+  role::api::watch watch{path, {}};
+  // A browser that reconnects repeats the URL, so the header is newer than the parameter.
+  const auto after =
+      request.headers.last_event_id ? request.headers.last_event_id : parameter(request, "after");
+  if (after) {
+    const auto value = after->starts_with("0x") ? parse_integer<std::uint64_t>(after->substr(2), 16)
+                                                : parse_integer<std::uint64_t>(*after);
+    if (!value) throw bad_request("`after` and Last-Event-ID must be a zxid");
+    watch.after = zxid{*value};
+  }
+  return {std::move(watch), nullptr, path, {}, flag_parameter(request, "recursive")};
+}
+
+api_plan plan_open_session(const api_request& request) {
+  const auto body = parse_body(request);
+  object_reader fields{body, ""};
+  const auto timeout = fields.integer("timeout_ms", 1, std::numeric_limits<std::int32_t>::max());
+  fields.finish();
+  return {role::api::open_session{milliseconds{timeout.value_or(10'000)}},
+          [](const role::api::reply& reply) {
+            const auto& token = std::get<role::api::session_token>(reply.value);
+            return json_response({{"id", std::to_string(token.session.value)},
+                                  {"token", format_token(token)},
+                                  {"timeout_ms", token.timeout.count()}});
+          }};
+}
+
+api_plan plan_close_session(const api_request& request) {
+  if (!request.headers.session) throw session_required("DELETE /v1/sessions");
+  return {role::api::write{close_session_op{close_cause::client}, 0, true},
+          [](const role::api::reply& reply) {
+            for (const auto& result : std::get<std::vector<write_result>>(reply.value))
+              if (result.error != error_code::ok) throw error_of(result.error, {});
+            return api_response{204};
+          }};
+}
+
+api_plan plan_keep_alive(const api_request& request) {
+  allow_methods(request, "POST");
+  allow_parameters(request, {});
+  if (!request.headers.session) throw session_required("a keepalive");
+  const auto body = parse_body(request);
+  object_reader{body, ""}.finish();
+  return {role::api::keep_alive{}, [](const role::api::reply& reply) {
+            const auto& token = std::get<role::api::session_token>(reply.value);
+            return json_response({{"id", std::to_string(token.session.value)},
+                                  {"timeout_ms", token.timeout.count()}});
+          }};
+}
+
+const char* name_of(change_kind kind) {
+  switch (kind) {
+  case change_kind::created:
+  case change_kind::present:
+    return "created";
+  case change_kind::deleted:
+    return "deleted";
+  case change_kind::data_changed:
+    return "data_changed";
+  case change_kind::acl_changed:
+    break;
+  }
+  return "acl_changed";
+}
+
+}  // namespace
+
+api_plan plan_request(const api_request& request, const api_limits& limits) {
+  if (const auto path = znode_below(request, "/v1/tree")) return plan_tree(request, *path, limits);
+  if (const auto path = znode_below(request, "/v1/watch")) return plan_watch(request, *path);
+  const auto& route = request.target.path;
+  if (route == "/v1/txn") return plan_txn(request, limits);
+  if (route == "/v1/sessions/keepalive") return plan_keep_alive(request);
+  if (route == "/v1/sessions") {
+    allow_methods(request, "POST, DELETE");
+    allow_parameters(request, {});
+    return request.method == "POST" ? plan_open_session(request) : plan_close_session(request);
+  }
+  throw api_error{404, "unknown_route", "there is no such route; /v1/openapi.json lists them"};
+}
+
+std::string change_events(const role::api::changes& changes, const api_plan& plan) {
+  std::vector<const role::tree::tree_change*> shown;
+  for (const auto& change : changes.items)
+    if (plan.recursive || change.path == plan.path) shown.push_back(&change);
+  std::string text;
+  for (std::size_t i = 0; i < shown.size(); ++i) {
+    const auto& change = *shown[i];
+    const auto id = std::to_string(change.zxid.value);
+    json event = {{"type", name_of(change.what)}, {"path", change.path}, {"zxid", id}};
+    if (change.what != change_kind::deleted) event["stat"] = stat_json(change.stat);
+    if (change.what != change_kind::deleted && change.what != change_kind::acl_changed)
+      put_data(event, change.data.view());
+    // Only a transaction's last event has an id, so a resumed watch skips no part of it.
+    if (i + 1 == shown.size() || shown[i + 1]->zxid != change.zxid) text += "id: " + id + "\n";
+    text += "data: " + dump(event) + "\n\n";
+  }
+  if (shown.empty()) {
+    const auto id = std::to_string(changes.through.value);
+    text = "event: progress\nid: " + id + "\ndata: {\"zxid\":\"" + id + "\"}\n\n";
+  }
+  return text;
+}
+
+void allow_methods(const api_request& request, std::string_view methods) {
+  if ((" " + std::string{methods} + ",").find(" " + request.method + ",") != methods.npos) return;
+  api_error error{405, "method_not_allowed", "this route allows " + std::string{methods}};
+  error.allow = methods;
+  throw api_error{std::move(error)};
+}
+
+void allow_parameters(const api_request& request, std::initializer_list<std::string_view> names) {
+  std::vector<std::string_view> unused{names};
+  for (const auto& [name, value] : request.target.arguments) {
+    if (std::erase(unused, std::string_view{name}) > 0) continue;
+    std::string allowed;
+    for (const auto known : names)
+      allowed += (allowed.empty() ? "" : ", ") + std::string{known};
+    throw bad_request("the query parameter '" + name + "' is unknown or repeated; this request " +
+                      "takes " + (allowed.empty() ? "none" : allowed));
+  }
+}
+
+std::optional<std::string> parameter(const api_request& request, std::string_view name) {
+  for (const auto& [given, value] : request.target.arguments)
+    if (given == name) return value;
+  return std::nullopt;
+}
+
+bool flag_parameter(const api_request& request, std::string_view name) {
+  const auto value = parameter(request, name);
+  if (!value || *value == "false") return false;
+  if (value->empty() || *value == "true") return true;
+  throw bad_request("the query parameter '" + std::string{name} + "' must be true or false");
+}
+
+role::api::write write_action(const api_request& request, write_op op, bool creates_ephemeral) {
+  const auto& key = request.headers.idempotency_key;
+  if (creates_ephemeral && !request.headers.session) throw session_required("an ephemeral znode");
+  if (!key) return {std::move(op), 0, creates_ephemeral};
+  if (!request.headers.session) throw session_required("a write with an Idempotency-Key");
+  const auto number = parse_integer<std::uint64_t>(*key).value_or(0);
+  if (number == 0) {
+    throw bad_request("the Idempotency-Key of a write must be a positive decimal number that is "
+                      "higher than the session's earlier keys");
+  }
+  return {std::move(op), number, true};
+}
+
+acl open_acl() { return {{permission_all, {"world", "anyone"}}}; }
+
+}  // namespace troupe::http

@@ -1,0 +1,38 @@
+/// Turns requests for the tree, transactions, watches and sessions into plans. The functions do no
+/// I/O, and throw `api_error` for an invalid request.
+#pragma once
+
+#include <initializer_list>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "actors/gateway/http/api/message.hpp"
+
+namespace troupe::http {
+
+/// Plans every route except those of `recipe_catalog`.
+api_plan plan_request(const api_request& request, const api_limits& limits);
+
+/// Returns the server-sent events for `changes` of the watch that `plan` describes.
+std::string change_events(const role::api::changes& changes, const api_plan& plan);
+
+// For the files that implement routes.
+
+api_plan plan_tree(const api_request& request, const std::string& path, const api_limits& limits);
+api_plan plan_txn(const api_request& request, const api_limits& limits);
+
+/// `methods` has the form of the Allow header.
+void allow_methods(const api_request& request, std::string_view methods);
+/// Fails if the query has another parameter, or has one twice.
+void allow_parameters(const api_request& request, std::initializer_list<std::string_view> names);
+std::optional<std::string> parameter(const api_request& request, std::string_view name);
+/// A flag is set by `?name` or `?name=true`.
+bool flag_parameter(const api_request& request, std::string_view name);
+
+/// Adds the request's Idempotency-Key, and checks that the request has a session if it needs one.
+role::api::write write_action(const api_request& request, write_op op, bool creates_ephemeral);
+/// Permits everything to everybody.
+acl open_acl();
+
+}  // namespace troupe::http

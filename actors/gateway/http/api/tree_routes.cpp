@@ -1,0 +1,175 @@
+// GET, PUT and DELETE of /v1/tree/PATH.
+#include <utility>
+
+#include "actors/gateway/http/api/errors.hpp"
+#include "actors/gateway/http/api/headers.hpp"
+#include "actors/gateway/http/api/json.hpp"
+#include "actors/gateway/http/api/routes.hpp"
+
+namespace troupe::http {
+namespace {
+
+api_response with_etag(api_response response, std::int32_t version) {
+  response.headers.emplace_back("ETag", '"' + std::to_string(version) + '"');
+  return response;
+}
+
+/// Returns the version in If-Match; `any_version` for `*` and without the header.
+std::int32_t expected_version(const api_request& request) {
+  if (request.headers.if_match.value_or("*") == "*") return any_version;
+  std::string_view tag = *request.headers.if_match;
+  if (tag.size() > 2 && tag.front() == '"' && tag.back() == '"')
+    tag = tag.substr(1, tag.size() - 2);
+  const auto version = parse_integer<std::int32_t>(tag);
+  if (version && *version != any_version) return *version;
+  throw bad_request("If-Match must be one ETag of this API, such as \"3\", or *");
+}
+
+bool wants_linearizable(const api_request& request) {
+  const auto level = parameter(request, "consistency").value_or("linearizable");
+  if (level != "linearizable" && level != "local")
+    throw bad_request("`consistency` must be linearizable or local");
+  return level == "linearizable";
+}
+
+api_plan plan_children(const api_request& request, const std::string& path) {
+  allow_parameters(request, {"children", "prefix", "after", "limit", "consistency"});
+  auto limit = api_limits::page_names;
+  if (const auto text = parameter(request, "limit")) {
+    limit = std::min(limit, parse_integer<std::uint32_t>(*text).value_or(0));
+    if (limit == 0) throw bad_request("`limit` must be a positive number");
+  }
+  return {role::api::list{path, parameter(request, "prefix").value_or(""),
+                          parameter(request, "after").value_or(""), limit,
+                          wants_linearizable(request)},
+          [](const role::api::reply& reply) {
+            const auto& page = std::get<role::api::child_page>(reply.value);
+            return json_response(
+                {{"children", page.names}, {"more", page.more}, {"stat", stat_json(page.parent)}});
+          },
+          path};
+}
+
+api_plan plan_get(const api_request& request, const std::string& path) {
+  if (flag_parameter(request, "children")) return plan_children(request, path);
+  const auto plan = [&](read_op op, api_response (*render)(const read_result&)) {
+    return api_plan{role::api::read{std::move(op), wants_linearizable(request)},
+                    [render](const role::api::reply& reply) {
+                      return render(std::get<read_result>(reply.value));
+                    },
+                    path};
+  };
+  if (flag_parameter(request, "acl")) {
+    allow_parameters(request, {"acl", "consistency"});
+    return plan(get_acl_op{path}, [](const read_result& node) {
+      return with_etag(json_response({{"acl", acl_json(node.acl)}, {"stat", stat_json(node.stat)}}),
+                       node.stat.aversion);
+    });
+  }
+  allow_parameters(request, {"children", "stat", "acl", "consistency"});
+  if (flag_parameter(request, "stat")) {
+    return plan(exists_op{path, false}, [](const read_result& node) {
+      return with_etag(json_response(stat_json(node.stat)), node.stat.version);
+    });
+  }
+  return plan(get_data_op{path, false}, [](const read_result& node) {
+    return with_etag({200, std::string{node.data.view()}, "application/octet-stream"},
+                     node.stat.version);
+  });
+}
+
+/// Returns the results of a write, or throws its error. `precondition` is the error that means
+/// that a conditional header did not hold.
+const std::vector<write_result>& checked_results(const role::api::reply& reply,
+                                                 const std::string& path, error_code precondition) {
+  const auto& results = std::get<std::vector<write_result>>(reply.value);
+  if (results.empty()) throw error_of(error_code::system_error, path);
+  for (const auto& result : results) {
+    if (result.error == error_code::ok) continue;
+    auto error = error_of(result.error, path);
+    if (result.error == precondition) error.status = 412;
+    error.zxid = reply.zxid;
+    throw api_error{std::move(error)};
+  }
+  return results;
+}
+
+api_response written(unsigned status, const std::string& path, const write_result& result) {
+  return json_response(
+      {{"path", result.path.empty() ? path : result.path}, {"stat", stat_json(result.stat)}},
+      status);
+}
+
+api_plan plan_set_acl(const api_request& request, const std::string& path) {
+  allow_parameters(request, {"acl"});
+  const auto body = parse_body(request);
+  object_reader fields{body, ""};
+  auto entries = fields.access_list("acl");
+  fields.finish();
+  if (!entries) throw fields.invalid("acl", "must be an array");
+  set_acl_op op{path, *std::move(entries), expected_version(request)};
+  return {write_action(request, std::move(op), false),
+          [path](const role::api::reply& reply) {
+            const auto& result = checked_results(reply, path, error_code::bad_version).back();
+            return with_etag(written(200, path, result), result.stat.aversion);
+          },
+          path};
+}
+
+api_plan plan_put(const api_request& request, const std::string& path, const api_limits& limits) {
+  allow_parameters(request, {"parents", "ephemeral", "sequential", "acl"});
+  check_data_size(request.body.size(), limits);
+  const blob data{std::string_view{request.body}};
+  const bool ephemeral = flag_parameter(request, "ephemeral");
+  const bool sequential = flag_parameter(request, "sequential");
+  const bool must_be_absent = request.headers.if_none_match.has_value();
+  const bool only_creates = ephemeral || sequential || must_be_absent;
+  const bool only_sets = request.headers.if_match.has_value();
+  if (only_creates && only_sets)
+    throw bad_request("If-Match cannot be combined with ephemeral, sequential or If-None-Match");
+
+  create_op node{path, data, open_acl(), ephemeral ? node_kind::ephemeral : node_kind::persistent,
+                 sequential};
+  script_step create{node};
+  if (flag_parameter(request, "parents")) create.what = create_with_parents_op{node, open_acl()};
+  const script_step set{set_data_op{path, data, expected_version(request)}};
+  script_op script;
+  if (only_creates || only_sets)
+    script.steps.push_back(only_sets ? set : create);
+  else
+    script.steps.push_back({choose_op{{script_step{check_absent_op{path}}}, {create}, {set}}});
+
+  const auto precondition = must_be_absent ? error_code::node_exists : error_code::bad_version;
+  return {write_action(request, std::move(script), ephemeral),
+          [=](const role::api::reply& reply) {
+            const auto& results = checked_results(reply, path, precondition);
+            const bool created = only_creates || (!only_sets && results.front().number != 0);
+            return with_etag(written(created ? 201 : 200, path, results.back()),
+                             results.back().stat.version);
+          },
+          path};
+}
+
+api_plan plan_delete(const api_request& request, const std::string& path) {
+  allow_parameters(request, {});
+  return {write_action(request, delete_op{path, expected_version(request)}, false),
+          [path](const role::api::reply& reply) {
+            checked_results(reply, path, error_code::bad_version);
+            return api_response{204};
+          },
+          path};
+}
+
+}  // namespace
+
+api_plan plan_tree(const api_request& request, const std::string& path, const api_limits& limits) {
+  allow_methods(request, "GET, HEAD, PUT, DELETE");
+  if (request.method == "GET") return plan_get(request, path);
+  const bool puts_data = request.method == "PUT" && !flag_parameter(request, "acl");
+  if (const auto& tag = request.headers.if_none_match; tag && (*tag != "*" || !puts_data))
+    throw bad_request("a write supports If-None-Match only as *, and only with a PUT of data");
+  if (puts_data) return plan_put(request, path, limits);
+  return request.method == "PUT" ? plan_set_acl(request, path) : plan_delete(request, path);
+}
+
+}  // namespace troupe::http

@@ -1,0 +1,42 @@
+#include "actors/gateway/http/client_socket.hpp"
+
+#include <algorithm>
+#include <utility>
+
+namespace troupe::http {
+
+kj::Promise<void> client_socket::when_closed() {
+  constexpr std::size_t max_unread = 4096;
+  if (closed_) return kj::READY_NOW;
+  if (unread_.size() >= max_unread) return kj::NEVER_DONE;
+  if (!std::exchange(reading_, true)) {
+    const auto received = [this](std::size_t size) {
+      unread_.append(chunk_.data(), size);
+      closed_ = size == 0;
+      reading_ = false;
+    };
+    read_ahead_ = kj::evalNow([this] { return socket_->tryRead(chunk_.data(), 1, chunk_.size()); })
+                      .then([received](std::size_t size) { received(size); },
+                            [received](kj::Exception&&) { received(0); })
+                      .fork();
+  }
+  return read_ahead_.addBranch().then([this] { return when_closed(); });
+}
+
+kj::Promise<std::size_t> client_socket::tryRead(void* to, std::size_t least, std::size_t most) {
+  if (is_finished_()) return std::size_t{0};
+  if (!unread_.empty()) {
+    auto* const bytes = static_cast<char*>(to);
+    const auto size = unread_.copy(bytes, most);
+    unread_.erase(0, size);
+    if (size >= least) return size;
+    return tryRead(bytes + size, least - size, most - size).then([size](std::size_t more) {
+      return size + more;
+    });
+  }
+  if (closed_) return std::size_t{0};
+  if (!reading_) return socket_->tryRead(to, least, most);
+  return read_ahead_.addBranch().then([this, to, least, most] { return tryRead(to, least, most); });
+}
+
+}  // namespace troupe::http

@@ -1,0 +1,142 @@
+/// Requests that belong to no connection, such as those of the HTTP API. A `recipe_host` executes
+/// them with the same session and ordering code as the requests of its own clients.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <variant>
+#include <vector>
+
+#include <troupe/base/operation.hpp>
+#include <troupe/roles/handle.hpp>
+#include <troupe/roles/recipe.hpp>
+#include <troupe/roles/tree.hpp>
+
+namespace troupe::role::api {
+
+/// Everything that a member needs to resume a session.
+struct session_token {
+  session_id session;
+  milliseconds timeout{0};
+  std::string password;
+};
+
+// Actions. Each comment names the `reply::value` of a successful action.
+
+/// Gives a `session_token`.
+struct open_session {
+  milliseconds timeout{0};
+};
+/// Only resumes the request's session. Gives its `session_token`.
+struct keep_alive {};
+/// Gives the `write_result`s, which may contain an error.
+struct write {
+  write_op op;
+  std::uint64_t request_id = 0;  ///< As in `write_request`.
+  /// The write is made in the request's session. Other writes do not depend on which member owns
+  /// the session.
+  bool in_session = false;
+};
+/// Gives a `read_result`. The operation must not set a watch.
+struct read {
+  read_op op;
+  bool linearizable = true;
+};
+/// Gives a `child_page`.
+struct list {
+  std::string path;
+  std::string prefix;
+  std::string after;
+  std::uint32_t limit = 0;  ///< At least one.
+  bool linearizable = true;
+};
+/// Streams the `changes` of a subtree. A `reply` comes only with an error. The client must `cancel`
+/// every watch, also after that reply.
+struct watch {
+  std::string path;
+  std::optional<zxid> after;
+};
+/// Calls a recipe and gives its results as a `blob`. The host never releases the capabilities in
+/// the results.
+struct call {
+  std::string mount;
+  std::uint64_t interface_id = 0;
+  std::uint16_t method = 0;
+  blob params;
+  std::uint64_t request_id = 0;
+  /// The request has no session, so the host opens one for the duration of the call.
+  bool temporary_session = false;
+};
+/// Gives the mounted recipes.
+struct list_mounts {};
+
+using action = std::variant<list_mounts, open_session, keep_alive, write, read, list, watch, call>;
+
+struct child_page {
+  std::vector<std::string> names;
+  bool more = false;
+  stat parent;
+};
+
+/// The end of a request. `not_leader` means that the member does not serve and has changed nothing.
+/// `operation_timeout` means that the outcome is unknown.
+struct reply {
+  std::uint64_t number = 0;
+  error_code error = error_code::ok;
+  std::string reason = {};  ///< May be empty.
+  recipe::refusal_facts about = {};
+  /// The changes that a watch needs are no longer kept. `error` is `limit_exceeded`.
+  bool overrun = false;
+  troupe::zxid zxid = {};  ///< The state that the reply shows; zero if it shows none.
+  std::variant<std::monostate, session_token, std::vector<write_result>, read_result, child_page,
+               blob, std::vector<recipe::mounted>>
+      value = {};
+};
+/// Whole transactions of a watch. The first message has no changes and tells where the watch
+/// begins.
+struct changes {
+  std::uint64_t number = 0;
+  std::vector<tree::tree_change> items;
+  zxid through;           ///< The watch has reported everything up to this transaction.
+  std::size_t bytes = 0;  ///< The value for `changes_sent`.
+};
+using client = handle<reply, changes>;
+
+/// Identifies a request. A restarted component must not reuse a number.
+struct request_key {
+  std::uint32_t component = 0;
+  std::uint64_t number = 0;
+  auto operator<=>(const request_key&) const = default;
+};
+
+struct request {
+  client from;
+  request_key key;
+  std::string address;                ///< The caller's IP address, which is an identity.
+  std::optional<std::string> digest;  ///< `user:password`.
+  /// The host resumes this session before the action, which restarts the session's timeout.
+  std::optional<session_token> session;
+  api::action action;
+  std::size_t bytes = 0;  ///< The approximate size of the action.
+};
+/// The client no longer wants a reply. A recipe call stops waiting; a write may still commit.
+struct cancel {
+  request_key key;
+};
+/// The client has passed `changes` on. A watch pauses while too many bytes are unacknowledged.
+struct changes_sent {
+  request_key key;
+  std::size_t bytes = 0;
+};
+
+using host = handle<request, cancel, changes_sent>;
+
+}  // namespace troupe::role::api
+
+TROUPE_MESSAGE(troupe::role::api::reply)
+TROUPE_MESSAGE(troupe::role::api::changes)
+TROUPE_MESSAGE(troupe::role::api::request)
+TROUPE_MESSAGE(troupe::role::api::cancel)
+TROUPE_MESSAGE(troupe::role::api::changes_sent)
