@@ -2,8 +2,9 @@
 # every other build with tests, fuzz_replay runs them over corpus/NAME, which is what finds a
 # regression. `./dev fuzz` builds and runs the former.
 
-set(fuzz_targets connection deployment election_notification frames journal jute native peer_greeting
-                 peer_link recipe_message server_files shell_line snapshot transaction zab_message)
+set(fuzz_targets connection deployment election_notification frames http_api journal jute native
+                 peer_greeting peer_link recipe_message server_files shell_line snapshot transaction
+                 zab_message)
 file(GLOB target_sources CONFIGURE_DEPENDS "${CMAKE_CURRENT_SOURCE_DIR}/targets/*.cpp")
 set(support_sources client_world.cpp native_world.cpp wire_requests.cpp
                     "${PROJECT_SOURCE_DIR}/runtime/cli/shell/words.cpp")
@@ -22,6 +23,8 @@ if(TROUPE_FUZZ)
     "${PROJECT_SOURCE_DIR}/actors/gateway/zookeeper/connection/*.cpp"
     "${PROJECT_SOURCE_DIR}/actors/gateway/zookeeper/core/*.cpp"
     "${PROJECT_SOURCE_DIR}/actors/gateway/zookeeper/words/*.cpp"
+    "${PROJECT_SOURCE_DIR}/actors/gateway/http/api/*route*.cpp"
+    "${PROJECT_SOURCE_DIR}/actors/gateway/http/core/*.cpp"
     "${PROJECT_SOURCE_DIR}/actors/gateway/rpc/codec/*.cpp"
     "${PROJECT_SOURCE_DIR}/actors/gateway/rpc/core/*.cpp"
     "${PROJECT_SOURCE_DIR}/actors/gateway/rpc/desk*.cpp"
@@ -35,6 +38,9 @@ if(TROUPE_FUZZ)
     ${subjects} ${target_sources} ${support_sources}
     "${PROJECT_SOURCE_DIR}/runtime/compose/catalog.cpp"
     "${PROJECT_SOURCE_DIR}/runtime/compose/declaration.cpp"
+    "${PROJECT_SOURCE_DIR}/actors/gateway/http/api/errors.cpp"
+    "${PROJECT_SOURCE_DIR}/actors/gateway/http/api/headers.cpp"
+    "${PROJECT_SOURCE_DIR}/actors/gateway/http/api/json.cpp"
     "${PROJECT_SOURCE_DIR}/actors/tree/change_reader.cpp"
     "${PROJECT_SOURCE_DIR}/runtime/observe/log.cpp"
     "${PROJECT_SOURCE_DIR}/runtime/reactor/promise_stream.cpp"

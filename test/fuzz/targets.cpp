@@ -8,6 +8,7 @@ std::span<const target> targets() noexcept {
       {"deployment", deployment},
       {"election_notification", election_notification},
       {"frames", frames},
+      {"http_api", http_api},
       {"journal", journal},
       {"jute", jute},
       {"native", native},

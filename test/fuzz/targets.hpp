@@ -29,6 +29,8 @@ void server_files(std::string_view input);
 void deployment(std::string_view input);
 /// A line of `troupe shell`.
 void shell_line(std::string_view input);
+/// A request to the HTTP API: lines with the method, the target and eight header values; the body.
+void http_api(std::string_view input);
 
 /// What one end of a connection between servers is sent: while they greet, by somebody who does not
 /// know the secret, or after it. Two bytes choose the end, which of the two, and how it is cut.
