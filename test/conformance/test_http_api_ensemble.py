@@ -63,6 +63,32 @@ class Members(unittest.TestCase):
         self.addCleanup(resumed.close)
         self.assertEqual(resumed.change()["path"], later["path"])
 
+    def test_lock_and_its_queue_survive_the_leader(self):
+        leader, first, second = self.members
+        path = "/troupe/locks/survivor"
+        holder, waiter = leader.session(), second.session()
+        token = holder.acquire(path).token
+        waiting = waiter.start_acquire(path)
+        wait_until(lambda: len(first.claims(path)) == 2, "the waiter's claim")
+
+        self.ensemble.end(self.leader_id)
+        self.ensemble.wait()
+        self.assertEqual([one["token"] for one in first.claims(path) if one["holds"]], [token])
+        released = holder.on(first).call("locks", "release", path=path, token=token)
+        self.assertEqual(released.json, {"released": True})
+        granted = Api.finish(waiting)
+        if granted.status == 504:  # The election was slow.
+            granted = Api.finish(waiter.start_acquire(path))
+        self.assertGreater(int(granted.token), int(token))
+
+    def test_disconnect_cancels_a_wait_on_a_follower(self):
+        path = "/troupe/locks/abandoned"
+        self.members[0].session().acquire(path).ok()
+        waiting = self.members[1].session().start_acquire(path)
+        wait_until(lambda: len(self.members[2].claims(path)) == 2, "the waiter's claim")
+        waiting.close()
+        wait_until(lambda: len(self.members[2].claims(path)) == 1, "the end of that claim", 10)
+
     def test_member_without_quorum_ends_watches_and_refuses(self):
         survivor = self.members[1]
         session = survivor.session()

@@ -28,6 +28,11 @@ class Response:
         assert self.json["status"] == self.status and self.json["detail"], self.body
         return self.status, self.json["code"]
 
+    @property
+    def token(self):
+        """The fencing token of an acquired lock."""
+        return self.ok().json["locks"][0]["token"]
+
     def ok(self):
         assert self.status < 300, (self.status, self.body)
         return self
@@ -125,8 +130,19 @@ class Api:
     def txn(self, *operations):
         return self.post("/txn", {"operations": operations})
 
-    def call(self, component, method, **parameters):
+    def call(self, component, method, /, **parameters):
         return self.post(f"/recipes/{component}/{method}", parameters)
+
+    def acquire(self, path, **parameters):
+        return self.call("locks", "acquire", locks=[{"path": path}], **parameters)
+
+    def start_acquire(self, path):
+        """Begins to wait for a lock, and returns the connection."""
+        return self.with_key(path).start("POST", "/recipes/locks/acquire",
+                                         {"locks": [{"path": path}], "wait_ms": 25_000})
+
+    def claims(self, path):
+        return self.call("locks", "claims", path=path).ok().json["claims"]
 
     def watch(self, path, headers=None):
         return Watch(self.start("GET", "/watch" + path, None, headers))

@@ -152,7 +152,24 @@ private:
         throw api_error{501, "unimplemented",
                         "the API needs a gateway.rpc component; add one to the deployment"};
       }
+      if (recipe_catalog::serves(request_)) return dispatch_to_recipes();
       return execute(plan_request(request_, context_.settings.limits));
+    });
+  }
+
+  kj::Promise<void> dispatch_to_recipes() {
+    const auto run = [this] {
+      return execute(context_.recipes.plan(request_, context_.ports.entropy.number()));
+    };
+    if (!context_.recipes.lacks_component(request_)) return run();
+    role::api::request request;
+    request.action = role::api::list_mounts{};
+    return call_host(std::move(request)).then([this, run] {
+      return guarded([&] {
+        context_.recipes.update(
+            std::get<std::vector<role::recipe::mounted>>(successful_reply().value));
+        return run();
+      });
     });
   }
 

@@ -12,6 +12,7 @@
 
 #include "actors/gateway/http/api/host_calls.hpp"
 #include "actors/gateway/http/api/message.hpp"
+#include "actors/gateway/http/api/recipe_catalog.hpp"
 
 namespace troupe::http {
 
@@ -27,6 +28,7 @@ struct api_context {
   api_settings settings;
   sdk::ports& ports;
   host_calls host;
+  recipe_catalog recipes = {};
   std::size_t waiting = 0;     ///< The watches and blocking calls in progress.
   std::size_t body_bytes = 0;  ///< The size of the bodies of the requests in progress.
 };

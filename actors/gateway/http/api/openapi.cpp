@@ -1,0 +1,200 @@
+#include "actors/gateway/http/api/openapi.hpp"
+
+#include <string>
+
+namespace troupe::http {
+namespace {
+
+/// An operation lists its parameters by their names in `components`, and its successful responses
+/// as `"STATUS": "SCHEMA"`. `builtin_openapi` expands both, and `body`.
+constexpr const char* openapi_paths = R"({
+  "/v1/tree/{path}": {
+    "get": {
+      "operationId": "read_znode",
+      "summary": "Reads a znode's data; or, as JSON, its stat, ACL or a page of its children.",
+      "parameters": ["path", "stat", "acl", "children", "prefix", "after", "limit", "consistency"],
+      "responses": {"200": "Znode"}},
+    "put": {
+      "operationId": "write_znode",
+      "summary": "Creates a znode or sets its data. With acl, replaces its ACL.",
+      "parameters": ["path", "parents", "ephemeral", "sequential", "acl", "If-Match",
+                     "If-None-Match", "Idempotency-Key"],
+      "body": "NewAcl",
+      "responses": {"200": "Written", "201": "Written"}},
+    "delete": {
+      "operationId": "delete_znode",
+      "summary": "Deletes a znode that has no children.",
+      "parameters": ["path", "If-Match", "Idempotency-Key"],
+      "responses": {"204": null}}},
+  "/v1/txn": {
+    "post": {
+      "operationId": "txn",
+      "summary": "Applies all operations or none.",
+      "parameters": ["Idempotency-Key"],
+      "body": "Txn",
+      "responses": {"200": "TxnResults"}}},
+  "/v1/watch/{path}": {
+    "get": {
+      "operationId": "watch",
+      "summary": "Streams changes with their data as server-sent events.",
+      "parameters": ["path", "recursive", "after", "Last-Event-ID"],
+      "responses": {"200": null}}},
+  "/v1/sessions": {
+    "post": {
+      "operationId": "open_session",
+      "summary": "Opens a session whose token works on every member.",
+      "body": "SessionOptions",
+      "responses": {"200": "Session"}},
+    "delete": {
+      "operationId": "close_session",
+      "summary": "Ends the session, with its ephemeral znodes and locks.",
+      "responses": {"204": null}}},
+  "/v1/sessions/keepalive": {
+    "post": {
+      "operationId": "keepalive",
+      "summary": "Restarts the session's timeout.",
+      "responses": {"200": "Session"}}},
+  "/v1/recipes": {
+    "get": {
+      "operationId": "list_recipes",
+      "summary": "Lists the mounted recipes and their methods.",
+      "responses": {"200": "Object"}}},
+  "/v1/openapi.json": {
+    "get": {
+      "operationId": "openapi",
+      "summary": "Returns this document.",
+      "responses": {"200": "Object"}}}
+})";
+
+struct openapi_parameter {
+  const char* name;
+  const char* place;
+  const char* type;
+  const char* description;
+};
+
+constexpr openapi_parameter openapi_parameters[] = {
+    {"path", "path", "string", "The znode's path without its leading slash."},
+    {"stat", "query", "boolean", "Selects the znode's stat."},
+    {"acl", "query", "boolean", "Selects the znode's ACL."},
+    {"children", "query", "boolean", "Selects a page of children, in name order."},
+    {"prefix", "query", "string", "Lists only the children with this prefix."},
+    {"after", "query", "string", "The name after which a page begins, or the zxid of a watch."},
+    {"limit", "query", "integer", "The most children in a page; at most 1000."},
+    {"consistency", "query", "string", "linearizable (the default) or local."},
+    {"parents", "query", "boolean", "Also creates missing ancestors."},
+    {"ephemeral", "query", "boolean", "Creates a znode that ends with the session."},
+    {"sequential", "query", "boolean", "Creates a znode whose name ends with a counter."},
+    {"recursive", "query", "boolean", "Includes the znode's descendants."},
+    {"If-Match", "header", "string", "The ETag that the znode must have, or *."},
+    {"If-None-Match", "header", "string", "With *, the request only creates."},
+    {"Last-Event-ID", "header", "string", "The zxid after which the watch resumes."},
+    {"Troupe-Session", "header", "string", "The token of a session."},
+    {"Idempotency-Key", "header", "string", "A number that grows with each write of the session."}};
+
+/// A field is `"name": "TYPE"`, where TYPE is a JSON type or a schema's name, perhaps with `[]`.
+constexpr const char* openapi_objects = R"({
+  "Object": {},
+  "Stat": {"czxid": "string", "mzxid": "string", "pzxid": "string", "ctime_ms": "integer",
+           "mtime_ms": "integer", "version": "integer", "cversion": "integer",
+           "aversion": "integer", "ephemeral_owner": "string", "data_length": "integer",
+           "num_children": "integer"},
+  "AclEntry": {"scheme": "string", "id": "string", "permissions": "string"},
+  "Acl": {"acl": "AclEntry[]", "stat": "Stat"},
+  "NewAcl": {"acl": "AclEntry[]"},
+  "Children": {"children": "string[]", "more": "boolean", "stat": "Stat"},
+  "Written": {"path": "string", "stat": "Stat"},
+  "Operation": {"op": "string", "path": "string", "data": "string", "data_base64": "string",
+                "acl": "AclEntry[]", "version": "integer", "sequential": "boolean",
+                "parents": "boolean", "if_absent": "boolean", "ephemeral": "boolean",
+                "container": "boolean", "ttl_ms": "integer", "max_nodes": "integer",
+                "amount": "integer", "token": "string", "when": "Operation[]",
+                "then": "Operation[]", "otherwise": "Operation[]"},
+  "Txn": {"operations": "Operation[]"},
+  "Result": {"op": "string", "path": "string", "stat": "Stat", "value": "string",
+             "deleted": "integer", "branch": "string", "results": "Result[]"},
+  "TxnResults": {"zxid": "string", "results": "Result[]"},
+  "SessionOptions": {"timeout_ms": "integer"},
+  "Session": {"id": "string", "token": "string", "timeout_ms": "integer"},
+  "Problem": {"status": "integer", "title": "string", "code": "string", "detail": "string",
+              "path": "string", "field": "string", "operation": "integer", "limit": "integer",
+              "size": "integer"}
+})";
+
+json schema_for(const std::string& type) {
+  json schema;
+  if (type.ends_with("[]")) {
+    schema["type"] = "array";
+    schema["items"] = schema_for(type.substr(0, type.size() - 2));
+  } else if (type.front() >= 'a') {
+    schema["type"] = type;
+    if (type == "integer") schema["format"] = "int64";
+  } else {
+    schema["$ref"] = "#/components/schemas/" + type;
+  }
+  return schema;
+}
+
+void expand_operation(json& operation) {
+  auto& parameters = operation["parameters"];
+  parameters.push_back("Troupe-Session");
+  for (auto& name : parameters)
+    name = json{{"$ref", "#/components/parameters/" + name.get<std::string>()}};
+  if (operation.contains("body")) {
+    operation["requestBody"]["content"]["application/json"]["schema"] =
+        schema_for(operation["body"].get<std::string>());
+    operation.erase("body");
+  }
+  auto& responses = operation["responses"];
+  for (auto& response : responses) {
+    const auto type = std::exchange(response, json{{"description", "Success."}});
+    if (!type.is_null())
+      response["content"]["application/json"]["schema"] = schema_for(type.get<std::string>());
+  }
+  responses["default"]["description"] = "An error.";
+  responses["default"]["content"]["application/problem+json"]["schema"] = schema_for("Problem");
+}
+
+json openapi_components() {
+  json components;
+  for (const auto& [name, place, type, description] : openapi_parameters) {
+    components["parameters"][name] = {{"name", name},
+                                      {"in", place},
+                                      {"required", std::string_view{place} == "path"},
+                                      {"description", description},
+                                      {"schema", schema_for(type)}};
+  }
+  auto& schemas = components["schemas"] = json::parse(openapi_objects);
+  for (auto& object : schemas) {
+    for (auto& field : object)
+      field = schema_for(field.get<std::string>());
+    object = json{{"type", "object"}, {"properties", object}};
+  }
+  schemas["Znode"]["anyOf"] = {schema_for("Stat"), schema_for("Acl"), schema_for("Children")};
+  schemas["Operation"]["properties"]["op"]["enum"] = {
+      "create", "set",   "set_acl",      "delete", "delete_tree",
+      "add",    "check", "check_absent", "guard",  "choose"};
+  components["securitySchemes"]["digest"] = {{"type", "http"}, {"scheme", "basic"}};
+  return components;
+}
+
+}  // namespace
+
+json builtin_openapi() {
+  auto document = json::parse(R"({"openapi": "3.0.3", "info": {"title": "Troupe"},
+                                  "security": [{}, {"digest": []}]})");
+  auto& paths = document["paths"] = json::parse(openapi_paths);
+  for (auto& path : paths)
+    for (auto& operation : path)
+      expand_operation(operation);
+  const json bytes = {{"type", "string"}, {"format", "binary"}};
+  auto& tree = paths["/v1/tree/{path}"];
+  tree["get"]["responses"]["200"]["content"]["application/octet-stream"]["schema"] = bytes;
+  tree["put"]["requestBody"]["content"]["application/octet-stream"]["schema"] = bytes;
+  paths["/v1/watch/{path}"]["get"]["responses"]["200"]["content"]["text/event-stream"]["schema"] =
+      schema_for("string");
+  document["components"] = openapi_components();
+  return document;
+}
+
+}  // namespace troupe::http

@@ -1,0 +1,160 @@
+#include "actors/gateway/http/api/recipe_catalog.hpp"
+
+#include <algorithm>
+#include <array>
+#include <string_view>
+#include <utility>
+
+#include <openssl/sha.h>
+
+#include <troupe/version.hpp>
+
+#include "actors/gateway/http/api/errors.hpp"
+#include "actors/gateway/http/api/headers.hpp"
+#include "actors/gateway/http/api/json.hpp"
+#include "actors/gateway/http/api/openapi.hpp"
+#include "actors/gateway/http/api/routes.hpp"
+
+namespace troupe::http {
+namespace {
+
+constexpr std::string_view call_prefix = "/v1/recipes/";
+
+/// Returns the component and the method of a path that begins with `call_prefix`.
+std::pair<std::string_view, std::string_view> call_target(const api_request& request) {
+  const auto rest = std::string_view{request.target.path}.substr(call_prefix.size());
+  const auto slash = rest.find('/');
+  return {rest.substr(0, slash), slash == rest.npos ? "" : rest.substr(slash + 1)};
+}
+
+api_error mapping_error(const sdk::json_error& cause) {
+  api_error error{400, cause.code, cause.message, {}, cause.limit, cause.size, cause.field};
+  if (cause.from_recipe) {
+    if (cause.code != "bad_path" && cause.code != "bad_request") error.status = 409;
+  } else if (cause.code == "unknown_method") {
+    error.status = 404;
+  } else if (cause.code == "limit_exceeded") {
+    error.status = 413;
+  } else if (cause.code == "invalid_results") {
+    error.status = 500;
+    error.code = "internal";
+  }
+  return error;
+}
+
+/// Every member derives the same id. Calls without a session share one space of ids, so their ids
+/// also depend on the credentials.
+std::uint64_t request_id_for_key(const api_request& request, const std::string& method) {
+  const auto& key = *request.headers.idempotency_key;
+  if (key.empty() || key.size() > api_limits::key_bytes) {
+    auto error = bad_request("the Idempotency-Key is empty or too long");
+    error.limit = api_limits::key_bytes;
+    error.size = key.size();
+    throw api_error{std::move(error)};
+  }
+  auto text = key + '\n' + method + '\n';
+  if (!request.headers.session) text += basic_credentials(request.headers).value_or("");
+  std::array<unsigned char, SHA256_DIGEST_LENGTH> digest{};
+  SHA256(reinterpret_cast<const unsigned char*>(text.data()), text.size(), digest.data());
+  std::uint64_t id = 0;
+  for (std::size_t i = 0; i < sizeof id; ++i)
+    id = id << 8 | digest[i];
+  return id;
+}
+
+}  // namespace
+
+bool recipe_catalog::serves(const api_request& request) {
+  const auto& path = request.target.path;
+  return path == "/v1/recipes" || path == "/v1/openapi.json" || path.starts_with(call_prefix);
+}
+
+bool recipe_catalog::lacks_component(const api_request& request) const {
+  return request.target.path.starts_with(call_prefix) &&
+         !components_.contains(call_target(request).first);
+}
+
+void recipe_catalog::update(const std::vector<role::recipe::mounted>& mounts) {
+  for (const auto& recipe : mounts) {
+    if (components_.contains(recipe.component)) continue;
+    components_.emplace(recipe.component,
+                        entry{recipe.type, recipe.mount,
+                              sdk::recipe_schema::load(recipe.schema, recipe.interfaces)});
+  }
+}
+
+api_plan recipe_catalog::plan(const api_request& request, std::uint64_t random) {
+  allow_parameters(request, {});
+  if (request.target.path.starts_with(call_prefix)) return plan_call(request, random);
+  allow_methods(request, "GET, HEAD");
+  return {role::api::list_mounts{},
+          [this, lists = request.target.path == "/v1/recipes"](const role::api::reply& reply) {
+            update(std::get<std::vector<role::recipe::mounted>>(reply.value));
+            return lists ? listing() : openapi();
+          }};
+}
+
+api_plan recipe_catalog::plan_call(const api_request& request, std::uint64_t random) const {
+  const auto [component, name] = call_target(request);
+  const auto found = components_.find(component);
+  if (found == components_.end()) {
+    throw api_error{404, "unknown_recipe",
+                    "no recipe is called '" + std::string{component} + "'; /v1/recipes lists them"};
+  }
+  const auto& recipe = found->second;
+  if (!recipe.schema) throw api_error{501, "unimplemented", recipe.schema.error().message};
+  const auto& schema = *recipe.schema;
+  const auto lookup = schema.find(name);
+  if (!lookup) throw mapping_error(lookup.error());
+  const sdk::json_method& method = **lookup;
+  allow_methods(request, "POST");
+  check_json_content_type(request);
+
+  const bool has_key = request.headers.idempotency_key.has_value();
+  const bool temporary_session = !request.headers.session && !method.sessionless;
+  if (!request.headers.session && method.needs_session) throw session_required(method.name);
+  if (temporary_session && has_key && method.has_options)
+    throw session_required(method.name + " with an Idempotency-Key");
+  const auto request_id = std::max<std::uint64_t>(
+      1, has_key ? request_id_for_key(request, found->first + '/' + method.name) : random);
+  const auto params = schema.encode(method, request.body, request_id);
+  if (!params) throw mapping_error(params.error());
+  if (params->wait_ms < 0 || params->wait_ms > api_limits::wait.count()) {
+    const auto limit = static_cast<std::uint64_t>(api_limits::wait.count());
+    throw api_error{400,      "invalid_value", "wait_ms must be from 0 to " + std::to_string(limit),
+                    {},       limit,           0,
+                    "wait_ms"};
+  }
+  return {role::api::call{recipe.mount, method.interface_id, method.ordinal, params->message,
+                          method.has_options ? request_id : 0, temporary_session},
+          [&schema, &method](const role::api::reply& reply) {
+            const auto results = schema.decode(method, std::get<blob>(reply.value));
+            if (!results) throw mapping_error(results.error());
+            return api_response{200, *results + "\n"};
+          },
+          {},
+          milliseconds{params->wait_ms}};
+}
+
+api_response recipe_catalog::listing() const {
+  auto recipes = json::array();
+  for (const auto& [component, recipe] : components_) {
+    recipes.push_back(
+        {{"component", component},
+         {"type", recipe.type},
+         {"mount", recipe.mount},
+         {"doc", recipe.schema ? recipe.schema->doc() : recipe.schema.error().message},
+         {"methods", json::parse(recipe.schema ? recipe.schema->methods_json() : "[]")}});
+  }
+  return json_response({{"recipes", std::move(recipes)}});
+}
+
+api_response recipe_catalog::openapi() const {
+  auto document = builtin_openapi();
+  document["info"]["version"] = troupe::version;
+  for (const auto& [component, recipe] : components_)
+    if (recipe.schema) document.update(json::parse(recipe.schema->openapi(component)), true);
+  return json_response(document);
+}
+
+}  // namespace troupe::http

@@ -1,0 +1,42 @@
+/// The routes that derive from the schemas of the mounted recipes.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <string>
+#include <vector>
+
+#include <troupe/sdk/recipe_schema.hpp>
+
+#include "actors/gateway/http/api/message.hpp"
+
+namespace troupe::http {
+
+/// Plans `/v1/recipes` and `/v1/openapi.json`. It keeps the loaded schemas, which do not change
+/// while the process runs.
+class recipe_catalog {
+public:
+  [[nodiscard]] static bool serves(const api_request& request);
+  /// Whether `update` must come before `plan`, because the request names an unknown component.
+  [[nodiscard]] bool lacks_component(const api_request& request) const;
+  void update(const std::vector<role::recipe::mounted>& mounts);
+
+  /// `random` becomes the request id of a call without an Idempotency-Key. The plan must not
+  /// outlive the catalog. Throws `api_error`.
+  api_plan plan(const api_request& request, std::uint64_t random);
+
+private:
+  struct entry {
+    std::string type;
+    std::string mount;
+    result<sdk::recipe_schema> schema;  ///< A plugin need not embed its schema.
+  };
+
+  [[nodiscard]] api_plan plan_call(const api_request& request, std::uint64_t random) const;
+  [[nodiscard]] api_response listing() const;
+  [[nodiscard]] api_response openapi() const;
+
+  std::map<std::string, entry, std::less<>> components_;
+};
+
+}  // namespace troupe::http
