@@ -78,6 +78,7 @@ class PageRunner:
         self.environment = {
             "PATH": f"{program.parent}:{folder / 'bin'}:{os.environ['PATH']}",
             "HOME": str(folder), "TMPDIR": str(folder), "LANG": "C.UTF-8", "PYTHONUNBUFFERED": "1",
+            "PYTHONPATH": str(ROOT / "runtime/client/python"), "PYTHONDONTWRITEBYTECODE": "1",
         }
 
     def execute(self, example: Example) -> None:

@@ -1,0 +1,200 @@
+"""The client: the tree, and the entry points to watches, locks, workers and recipes."""
+
+import threading
+from collections.abc import Callable, Sequence
+from contextlib import AbstractContextManager
+from typing import Any, Literal
+
+from ._errors import Error, NoNode
+from ._locks import HeldLock, hold
+from ._session import Session
+from ._transport import JSON_CONTENT, Request, Response, Transport
+from ._values import Json, Stat, Znode, bytes_in, encode_json, stat_from, to_bytes, znode_target
+from ._watch import Watch
+from ._worker import TaskFunction, Worker
+
+
+def connect(servers: str | Sequence[str] = "http://127.0.0.1:2180", *,
+            auth: tuple[str, str] | None = None, session_timeout: float = 10,
+            timeout: float = 10) -> "Client":
+    """Opens a session with an ensemble.
+
+    `servers` are the members' HTTP addresses, as a list or separated by commas. `auth` is the user
+    and password of a digest identity. A call is retried for `timeout` seconds, beside its wait.
+    """
+    if timeout <= 0 or session_timeout <= 0:
+        raise ValueError("timeout and session_timeout must be positive numbers of seconds")
+    urls = servers.split(",") if isinstance(servers, str) else servers
+    transport = Transport(urls, auth, timeout)
+    try:
+        return Client(transport, session_timeout)
+    except BaseException:
+        transport.connections.close()
+        raise
+
+
+class Recipe:
+    """The methods of a mounted recipe. They take the JSON fields as keywords and return a dict."""
+
+    def __init__(self, client: "Client", component: str) -> None:
+        self._client = client
+        self._component = component
+
+    def __getattr__(self, method: str) -> Callable[..., Json]:
+        if method.startswith("_"):
+            raise AttributeError(method)
+
+        def call(**parameters: Any) -> Json:
+            return self._client.session.call(self._component, method, parameters).json()
+        return call
+
+
+class Client:
+    """Made by `connect`. Threads may share a client; a forked process needs its own."""
+
+    def __init__(self, transport: Transport, session_timeout: float) -> None:
+        self._transport = transport
+        self._session_timeout = session_timeout
+        self._session_mutex = threading.Lock()
+        self._session = self._open_session()
+        self._lock_mounts: dict[str, str] = {}  # Components by mount; read at the first use.
+
+    def __enter__(self) -> "Client":
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.close()
+
+    def close(self) -> None:
+        """Ends the session with its locks and ephemeral znodes, and all watches."""
+        with self._session_mutex:
+            self._session.close()
+            self._transport.connections.close()
+
+    @property
+    def session(self) -> Session:
+        """The current session. If the last one is lost, this opens a new one."""
+        with self._session_mutex:
+            if self._session.lost:
+                self._session = self._open_session()
+            return self._session
+
+    def _open_session(self) -> Session:
+        return Session(self._transport, self._session_timeout)
+
+    def get(self, path: str) -> Znode:
+        """Reads a znode's data."""
+        response = self._read(path)
+        version = response.headers["ETag"].removeprefix("W/").strip('"')
+        return Znode(response.body, int(version), int(response.headers["Troupe-Zxid"]))
+
+    def exists(self, path: str) -> Stat | None:
+        """Returns a znode's metadata, or None if there is no such znode."""
+        try:
+            return stat_from(self._read(path, stat=True).json())
+        except NoNode:
+            return None
+
+    def children(self, path: str) -> list[str]:
+        """Lists the children's names in order. Each page of 1,000 is a separate read."""
+        names: list[str] = []
+        while True:
+            page = self._read(path, children=True, after=names[-1] if names else None).json()
+            names += page["children"]
+            if not page["more"]:
+                return names
+
+    def get_acl(self, path: str) -> list[Json]:
+        """Returns the entries of a znode's ACL, each with `scheme`, `id` and `permissions`."""
+        return list(self._read(path, acl=True).json()["acl"])
+
+    def _read(self, path: str, **query: str | int | None) -> Response:
+        return self._get(znode_target("tree", path, **query))
+
+    def _get(self, target: str) -> Response:
+        return self._transport.send(Request("GET", target, is_write=False))
+
+    def create(self, path: str, data: bytes | str = b"", *, parents: bool = False,
+               ephemeral: bool = False, sequential: bool = False,
+               acl: Sequence[Json] | None = None) -> str:
+        """Creates a znode and returns its path. Without `acl`, the znode is open to all."""
+        created: str = self._apply("create", path, data=to_bytes(data), parents=parents, acl=acl,
+                                   ephemeral=ephemeral, sequential=sequential)["path"]
+        return created
+
+    def put(self, path: str, data: bytes | str, *, parents: bool = False) -> Stat:
+        """Sets a znode's data, and creates the znode if it is missing."""
+        request = Request("PUT", znode_target("tree", path, parents=parents), to_bytes(data))
+        return stat_from(self.session.write(request).json()["stat"])
+
+    def set(self, path: str, data: bytes | str, *, version: int | None = None) -> Stat:
+        """Sets the data of an existing znode, if it has this version."""
+        return stat_from(self._apply("set", path, data=to_bytes(data), version=version)["stat"])
+
+    def set_acl(self, path: str, acl: Sequence[Json]) -> Stat:
+        """Replaces a znode's ACL."""
+        return stat_from(self._apply("set_acl", path, acl=acl)["stat"])
+
+    def delete(self, path: str, *, version: int | None = None) -> None:
+        """Deletes a znode that has no children, if it has this version."""
+        self._apply("delete", path, version=version)
+
+    def transaction(self, *operations: Json) -> list[Json]:
+        """Applies all operations or none. They and their results are those of `POST /v1/txn`."""
+        request = Request("POST", "/v1/txn", encode_json({"operations": operations}), JSON_CONTENT)
+        return list(self.session.write(request).json()["results"])
+
+    def _apply(self, operation: str, path: str, **fields: object) -> Json:
+        given = {name: value for name, value in fields.items() if value is not None}
+        return self.transaction({"op": operation, "path": path, **given})[0]
+
+    def watch(self, path: str, *, recursive: bool = False, after: int | None = None) -> Watch:
+        """Returns an iterator over the changes from now on, or after the zxid `after`."""
+        return Watch(self._transport, path, recursive, after)
+
+    def lock(self, name: str, *, timeout: float | None = None,
+             kind: Literal["exclusive", "read", "write"] = "exclusive", data: bytes | str = b"",
+             on_lost: Callable[[], object] | None = None) -> AbstractContextManager[HeldLock]:
+        """Holds a lock during a `with` block. A relative name is below the lock recipe's mount.
+
+        Entering raises LockTimeout after `timeout` seconds. If the lock is lost during the block,
+        another thread calls `on_lost`, and leaving raises LockLost. The lock is not re-entrant.
+        """
+        return hold(self.session, *self._find_lock(name), kind, data, timeout, on_lost)
+
+    def election(self, name: str, value: bytes | str = b"", *, timeout: float | None = None,
+                 on_lost: Callable[[], object] | None = None) -> AbstractContextManager[HeldLock]:
+        """Leads an election during a `with` block. It is like `lock`, but never raises LockLost."""
+        return hold(self.session, *self._find_lock(name), "leader", value, timeout, on_lost)
+
+    def leader(self, name: str) -> bytes | None:
+        """Returns the value of an election's leader, or None if there is no leader."""
+        component, path = self._find_lock(name)
+        claims = self.recipe(component).claims(path=path)["claims"]
+        return next((bytes_in(claim, "data") for claim in claims
+                     if claim["holds"] and not claim["ghost"]), None)
+
+    def _find_lock(self, name: str) -> tuple[str, str]:
+        """Returns the component and the whole path of a lock."""
+        if not self._lock_mounts:
+            recipes = self._get("/v1/recipes").json()["recipes"]
+            self._lock_mounts = {recipe["mount"]: recipe["component"] for recipe in recipes
+                                 if recipe["type"] == "recipe.lock"}
+        for mount, component in self._lock_mounts.items():
+            if name.startswith(f"{mount}/"):
+                return component, name
+            if len(self._lock_mounts) == 1 and not name.startswith("/"):
+                return component, f"{mount}/{name}"
+        if not self._lock_mounts:
+            raise Error("the server mounts no recipe.lock", {"code": "unknown_recipe"})
+        raise Error(f"the lock {name!r} must be a path below {' or '.join(self._lock_mounts)}",
+                    {"code": "bad_path"})
+
+    def worker(self, *, labels: Sequence[str] = (), slots: int = 1,
+               recipe: str = "tasks") -> Callable[[TaskFunction], Worker]:
+        """Returns a decorator that makes a function a worker of the scheduler named `recipe`."""
+        return lambda function: Worker(self._open_session, recipe, function, slots, labels)
+
+    def recipe(self, component: str) -> Recipe:
+        """Returns the methods of any mounted recipe, by its name in the deployment file."""
+        return Recipe(self, component)

@@ -1,0 +1,134 @@
+"""The connections to the members of an ensemble, and the choice of the current member."""
+
+import contextlib
+import dataclasses
+import http.client
+import select
+import socket
+import threading
+import urllib.parse
+from collections.abc import Sequence
+
+from ._errors import Closed
+
+MAX_IDLE_CONNECTIONS = 8
+
+
+@dataclasses.dataclass(frozen=True)
+class Member:
+    url: str
+    host: str  # With the port, if the URL has one.
+    uses_tls: bool
+
+
+def parse_member(url: str) -> Member:
+    parts = urllib.parse.urlsplit(url if "://" in url else f"http://{url}")
+    if (parts.scheme not in ("http", "https") or not parts.hostname or parts.port == 0
+            or parts.username or parts.path.strip("/") or parts.query):
+        raise ValueError("a server must have the form http://HOST:PORT, without a path; "
+                         "pass credentials as auth=(USER, PASSWORD)")
+    return Member(f"{parts.scheme}://{parts.netloc}", parts.netloc, parts.scheme == "https")
+
+
+class Connection:
+    """A connection that serves one request at a time. Another thread may abort it."""
+
+    def __init__(self, member: Member, timeout: float) -> None:
+        self.member = member
+        kind = http.client.HTTPSConnection if member.uses_tls else http.client.HTTPConnection
+        self.http = kind(member.host, timeout=timeout)
+        self.http.connect()
+        self.socket: socket.socket = self.http.sock
+
+    def abort(self) -> None:
+        """Wakes the thread that waits for a response."""
+        with contextlib.suppress(OSError):
+            self.socket.shutdown(socket.SHUT_RDWR)
+
+    def is_reusable(self) -> bool:
+        """An idle connection is readable only if it was closed."""
+        return self.http.sock is not None and not _is_readable(self.socket)
+
+
+def _is_readable(link: socket.socket) -> bool:
+    if not hasattr(select, "poll"):
+        return bool(select.select([link], [], [], 0)[0])
+    poller = select.poll()  # select() refuses descriptors above 1023.
+    poller.register(link, select.POLLIN)
+    return bool(poller.poll(0))
+
+
+class Connections:
+    """Sends all requests to one member until that member fails."""
+
+    def __init__(self, urls: Sequence[str]) -> None:
+        self.members = list(dict.fromkeys(parse_member(url.strip()) for url in urls))
+        if not self.members:
+            raise ValueError("the list of servers is empty")
+        self.current = self.members[0]
+        # Re-entrant, because the garbage collector may release an abandoned watch at any time.
+        self._mutex = threading.RLock()
+        self._closed = False
+        self._idle: list[Connection] = []  # All of them lead to the current member.
+        self._busy: dict[Connection, threading.Event] = {}  # With the event that cancels each.
+
+    def take(self, member: Member, timeout: float, cancel: threading.Event) -> Connection:
+        """Returns an open connection, which the caller must release. Raises OSError."""
+        connection = self._take_idle(member) or Connection(member, timeout)
+        with self._mutex:
+            if not self._closed and not cancel.is_set():
+                self._busy[connection] = cancel
+                return connection
+        connection.http.close()
+        raise Closed("the client is closed")
+
+    def _take_idle(self, member: Member) -> Connection | None:
+        with self._mutex:
+            if self._closed:
+                raise Closed("the client is closed")
+            while self._idle and member == self.current:
+                connection = self._idle.pop()
+                if connection.is_reusable():
+                    return connection
+                connection.http.close()
+        return None
+
+    def release(self, connection: Connection, reuse: bool) -> None:
+        with self._mutex:
+            del self._busy[connection]
+            if (reuse and not self._closed and connection.member == self.current
+                    and len(self._idle) < MAX_IDLE_CONNECTIONS):
+                self._idle.append(connection)
+            else:
+                connection.http.close()
+
+    def fail_over(self, failed: Member, is_silent: bool) -> None:
+        """Moves to the next member. A silent member also loses its waiting calls and watches."""
+        if len(self.members) == 1:
+            return
+        with self._mutex:
+            if failed == self.current:
+                self.current = self.members[(self.members.index(failed) + 1) % len(self.members)]
+                self._close_idle()
+            for connection in self._busy.copy():
+                if is_silent and connection.member == failed:
+                    connection.abort()
+
+    def cancel(self, event: threading.Event) -> None:
+        """Sets the event and aborts the requests that were sent with it."""
+        with self._mutex:
+            event.set()
+            for connection, cancel in self._busy.copy().items():
+                if cancel is event:
+                    connection.abort()
+
+    def close(self) -> None:
+        with self._mutex:
+            self._closed = True
+            self._close_idle()
+            for connection in self._busy.copy():
+                connection.abort()
+
+    def _close_idle(self) -> None:
+        while self._idle:
+            self._idle.pop().http.close()

@@ -1,0 +1,85 @@
+"""The exceptions of the package."""
+
+from ._values import Json
+
+
+class Error(Exception):
+    """The base of all exceptions. `code` is the HTTP API's error code, or a recipe's own."""
+
+    code = "error"
+
+    def __init__(self, message: str, problem: Json | None = None) -> None:
+        super().__init__(message)
+        #: The server's whole error, with fields such as `path` and `operation`, or empty.
+        self.problem = problem or {}
+        self.code = self.problem.get("code", self.code)
+
+
+class NoNode(Error):
+    """The znode or its parent does not exist."""
+
+    code = "no_node"
+
+
+class NodeExists(Error):
+    """The znode already exists."""
+
+    code = "node_exists"
+
+
+class BadVersion(Error):
+    """The znode has another version than the request expects."""
+
+    code = "bad_version"
+
+
+class NoAuth(Error):
+    """An ACL forbids the request."""
+
+    code = "no_auth"
+
+
+class SessionExpired(Error):
+    """The session has ended. A request that was in progress may have taken effect."""
+
+    code = "session_expired"
+
+
+class Unavailable(Error):
+    """No member served the request in time. The request changed nothing."""
+
+    code = "unavailable"
+
+
+class OutcomeUnknown(Error):
+    """No member confirmed the request in time. The request may have taken effect."""
+
+    code = "outcome_unknown"
+
+
+class Closed(Error):
+    """The client was closed."""
+
+    code = "closed"
+
+
+class LockTimeout(Error):
+    """The lock did not become free in time."""
+
+    code = "timed_out"
+
+
+class LockLost(Error):
+    """The lock was lost before its `with` block ended."""
+
+    code = "lock_lost"
+
+
+_BY_CODE = {kind.code: kind for kind in (
+    NoNode, NodeExists, BadVersion, NoAuth, SessionExpired, Unavailable, OutcomeUnknown)}
+_BY_CODE["session_lost"] = SessionExpired  # The lock recipe's name for it.
+
+
+def error_from(problem: Json) -> Error:
+    """Returns the exception for an `application/problem+json` document."""
+    return _BY_CODE.get(problem["code"], Error)(f"{problem['code']}: {problem['detail']}", problem)

@@ -1,0 +1,106 @@
+"""A session, its keepalive thread, and the requests that are sent with it."""
+
+import contextlib
+import dataclasses
+import threading
+import time
+import urllib.parse
+import uuid
+
+from ._errors import Closed, Error, SessionExpired
+from ._transport import JSON_CONTENT, Request, Response, Transport, log
+from ._values import Json, encode_json
+
+MAX_WAIT_MS = 300_000  # The server's limit for one call.
+CLOSE_TIMEOUT_S = 3.0
+
+
+class Session:
+    """Owns ephemeral znodes and locks. A lost session never recovers."""
+
+    def __init__(self, transport: Transport, timeout: float) -> None:
+        self._transport = transport
+        # A session that a lost response leaves behind owns nothing, and expires.
+        opened = transport.send(Request(
+            "POST", "/v1/sessions", encode_json({"timeout_ms": round(timeout * 1000)}),
+            JSON_CONTENT, is_write=False)).json()
+        self.id = int(opened["id"])
+        self.timeout: float = opened["timeout_ms"] / 1000  #: In seconds, as the server granted it.
+        self._header = {"Troupe-Session": opened["token"]}
+        self._ended = threading.Event()
+        self._write_mutex = threading.Lock()
+        self._last_write_key = 0
+        # Opening may have taken long, so the first deadline needs a keepalive of its own.
+        self._deadline = time.monotonic() + self.timeout  # The server expires it no earlier.
+        self._keep_alive_once()
+        threading.Thread(target=self._keep_alive, name="troupe-session", daemon=True).start()
+
+    @property
+    def lost(self) -> bool:
+        """Whether the session has ended, or has gone unconfirmed for its whole timeout."""
+        if not self._ended.is_set() and time.monotonic() >= self._deadline:
+            self._end()
+        return self._ended.is_set()
+
+    def wait_lost(self, timeout: float | None = None) -> bool:
+        """Waits until the session is lost, for at most `timeout` seconds. Returns `lost`."""
+        return self.lost or self._ended.wait(timeout) or self.lost
+
+    def close(self) -> None:
+        """Ends the session. If no member confirms that, the session expires after its timeout."""
+        if self.lost:
+            return
+        self._end()
+        with contextlib.suppress(Error):
+            self._transport.send(Request("DELETE", "/v1/sessions", headers=self._header),
+                                 timeout=min(CLOSE_TIMEOUT_S, self._transport.timeout))
+
+    def write(self, request: Request) -> Response:
+        """Sends a write to the tree. The server applies it once, however often it is repeated."""
+        with self._write_mutex:  # The server needs the keys of a session in ascending order.
+            self._last_write_key += 1
+            return self._send(request, str(self._last_write_key))
+
+    def call(self, component: str, method: str, parameters: Json) -> Response:
+        """Calls a recipe. Every attempt has the same idempotency key."""
+        wait_ms = parameters.get("wait_ms", parameters.get("waitMs", 0))
+        names = "/".join(urllib.parse.quote(name, safe="") for name in (component, method))
+        wait = min(max(float(wait_ms), 0), MAX_WAIT_MS) / 1000
+        return self._send(Request("POST", f"/v1/recipes/{names}", encode_json(parameters),
+                                  JSON_CONTENT, wait), uuid.uuid4().hex)
+
+    def _send(self, request: Request, key: str | None, timeout: float | None = None) -> Response:
+        headers = request.headers | self._header | ({"Idempotency-Key": key} if key else {})
+        try:
+            if not self.lost:
+                return self._transport.send(dataclasses.replace(request, headers=headers),
+                                            self._ended, timeout)
+        except SessionExpired:
+            self._end()
+            raise
+        except Closed:
+            if not self.lost:
+                raise
+        raise SessionExpired(f"session {self.id} was closed, has expired, or reached no member "
+                             f"for {self.timeout:g} s")
+
+    def _end(self) -> None:
+        self._transport.connections.cancel(self._ended)
+
+    def _keep_alive_once(self) -> None:
+        sent = time.monotonic()
+        self._send(Request("POST", "/v1/sessions/keepalive", is_write=False), None,
+                   self._deadline - sent)
+        self._deadline = sent + self.timeout
+
+    def _keep_alive(self) -> None:
+        pause = self.timeout / 3
+        while not self.wait_lost(min(pause, self._deadline - time.monotonic())):
+            try:
+                self._keep_alive_once()
+                pause = self._deadline - time.monotonic() - 2 * self.timeout / 3
+            except Closed:
+                self._end()
+            except Error as error:
+                log.info("the keepalive of session %d failed: %s", self.id, error)
+                pause = self.timeout / 10

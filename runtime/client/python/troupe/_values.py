@@ -1,0 +1,104 @@
+"""The values that calls return, and their mapping to the API's JSON."""
+
+import base64
+import dataclasses
+import json
+import urllib.parse
+from typing import Any
+
+Json = dict[str, Any]
+
+
+@dataclasses.dataclass(frozen=True)
+class Stat:
+    """The metadata of a znode, as in ZooKeeper."""
+
+    czxid: int
+    mzxid: int
+    pzxid: int
+    ctime_ms: int
+    mtime_ms: int
+    version: int
+    cversion: int
+    aversion: int
+    ephemeral_owner: int
+    data_length: int
+    num_children: int
+
+
+@dataclasses.dataclass(frozen=True)
+class Znode:
+    """The result of a read."""
+
+    data: bytes
+    version: int
+    zxid: int  #: The state of the tree that the read saw. A watch can start after it.
+
+
+@dataclasses.dataclass(frozen=True)
+class Event:
+    """A change of a znode."""
+
+    type: str  #: created, data_changed, acl_changed or deleted.
+    path: str
+    zxid: int
+    data: bytes  #: Empty if the change carries no data.
+    stat: Stat | None
+
+
+def stat_from(fields: Json) -> Stat:
+    return Stat(*(int(fields[field.name]) for field in dataclasses.fields(Stat)))
+
+
+def event_from(fields: Json) -> Event:
+    stat = stat_from(fields["stat"]) if fields.get("stat") else None
+    return Event(fields["type"], fields["path"], int(fields["zxid"]), bytes_in(fields, "data"),
+                 stat)
+
+
+def to_bytes(data: bytes | str) -> bytes:
+    if not isinstance(data, (bytes, str)):
+        raise TypeError(f"expected bytes or str, not {type(data).__name__}")
+    return data.encode() if isinstance(data, str) else data
+
+
+def bytes_in(fields: Json, name: str) -> bytes:
+    """Reads a field that the server sends as text, or as base64 if it is not UTF-8."""
+    if f"{name}_base64" in fields:
+        return base64.b64decode(fields[f"{name}_base64"])
+    return to_bytes(fields.get(name, ""))
+
+
+def encode_json(document: Json) -> bytes:
+    """Serialises a request. A field with bytes, or a list of them, becomes NAME_base64."""
+    return json.dumps(_with_base64(document)).encode()
+
+
+def _with_base64(value: Any) -> Any:
+    if isinstance(value, bytes):
+        return base64.b64encode(value).decode()
+    if isinstance(value, dict):
+        return {f"{name}_base64" if _is_binary(field) else name: _with_base64(field)
+                for name, field in value.items()}
+    if isinstance(value, (list, tuple)):
+        return [_with_base64(element) for element in value]
+    return value
+
+
+def _is_binary(value: Any) -> bool:
+    if not isinstance(value, (list, tuple)):
+        return isinstance(value, bytes)
+    kinds = {isinstance(element, bytes) for element in value}
+    if len(kinds) > 1:
+        raise TypeError("a list mixes bytes with other values; encode all of its elements")
+    return True in kinds
+
+
+def znode_target(route: str, path: str, **query: str | int | None) -> str:
+    """Returns the URL path of a znode. True in `query` is a flag; False and None are omitted."""
+    if not path.startswith("/"):
+        raise ValueError(f"the znode path {path!r} must start with a slash")
+    parameters = [name if value is True else f"{name}={urllib.parse.quote(str(value), safe='')}"
+                  for name, value in query.items() if value is not None and value is not False]
+    target = f"/v1/{route}{urllib.parse.quote(path)}"
+    return f"{target}?{'&'.join(parameters)}" if parameters else target

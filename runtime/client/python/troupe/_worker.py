@@ -1,0 +1,211 @@
+"""A scheduler worker that runs a Python function."""
+
+import os
+import re
+import socket
+import threading
+import time
+import traceback
+import uuid
+from collections.abc import Callable, Sequence
+
+from ._errors import Error, OutcomeUnknown, SessionExpired, Unavailable
+from ._session import Session
+from ._transport import log
+from ._values import Json, bytes_in, to_bytes
+
+POLL_MS = 1000  # A poll reports a cancellation only when its wait is over.
+RETRY_PAUSE_S = 0.5
+MAX_ERROR_BYTES = 1000
+
+
+class Task:
+    """One attempt of a task. A task can run more than once, so its effects must be idempotent."""
+
+    def __init__(self, session: Session, component: str, assignment: Json) -> None:
+        self.job: str = assignment["job"]
+        self.run: str = assignment["run"]
+        self.name: str = assignment["task"]
+        self.attempt: int = assignment["attempt"]
+        self.fence = int(assignment["fence"])  #: The fencing token of this attempt.
+        self.payload = bytes_in(assignment, "payload")
+        self.item = bytes_in(assignment, "item")  #: The input of one task of a fan-out.
+        #: Output: the items for the tasks that have `for_each` on this one.
+        self.items: list[bytes | str] = []
+        #: Set when the task is cancelled, times out or is reassigned. The function should return.
+        self.cancelled = threading.Event()
+        self._session = session
+        self._component = component
+
+    def parameters(self) -> bytes:
+        """Reads the parameters of the run."""
+        return bytes_in(self._describe(self.name), "parameters")
+
+    def result_of(self, task: str) -> bytes:
+        """Reads the result of an upstream task."""
+        return bytes_in(self._describe(task), "result")
+
+    def _describe(self, task: str) -> Json:
+        return self._session.call(self._component, "describe_task",
+                                  {"job": self.job, "run": self.run, "task": task}).json()
+
+
+TaskFunction = Callable[[Task], bytes | str | None]
+
+
+class _Attempt(threading.Thread):
+    """Runs the function for one assignment, and reports its start, heartbeats and outcome."""
+
+    def __init__(self, task: Task, assignment: Json, function: TaskFunction,
+                 report: Callable[[Json], str], slots: threading.Semaphore) -> None:
+        super().__init__(name=f"troupe-task-{assignment['name']}", daemon=True)
+        self.task = task
+        self._function = function
+        self._send_report = report
+        self._slots = slots
+        self._identity = {name: assignment[name] for name in ("name", "attempt", "fence")}
+        self._heartbeat_s = assignment["heartbeat_timeout_ms"] / 3000
+        self._returned = threading.Event()
+
+    def run(self) -> None:
+        try:
+            with self._slots:  # A cancelled function keeps its slot until it returns.
+                if not self.task.cancelled.is_set():
+                    self._report_running()
+                outcome = {} if self.task.cancelled.is_set() else self._execute()
+            self._report_outcome({"state": "cancelled"} if self.task.cancelled.is_set()
+                                 else outcome)
+        except Error as error:
+            log.warning("cannot report task %s: %s", self._identity["name"], error)
+
+    def _execute(self) -> Json:
+        if self._heartbeat_s > 0:
+            threading.Thread(target=self._send_heartbeats, name=self.name, daemon=True).start()
+        try:
+            result = self._function(self.task)
+            return {"state": "succeeded", "output": b"" if result is None else to_bytes(result),
+                    "items": [to_bytes(item) for item in self.task.items]}
+        except BaseException as error:  # Even SystemExit ends only this attempt.
+            log.exception("task %s failed", self._identity["name"])
+            message = "".join(traceback.format_exception_only(type(error), error)).strip()
+            return {"state": "failed", "error_class": type(error).__name__,
+                    "output": message.encode(errors="replace")[:MAX_ERROR_BYTES]}
+        finally:
+            self._returned.set()
+
+    def _send_heartbeats(self) -> None:
+        try:
+            while not self._returned.wait(self._heartbeat_s):
+                self._report_running()
+        except Error as error:
+            log.warning("the heartbeats of task %s ended: %s", self._identity["name"], error)
+
+    def _report_running(self) -> None:
+        if self._send_report({**self._identity, "state": "running"}) in ("cancel", "stale"):
+            self.task.cancelled.set()
+
+    def _report_outcome(self, outcome: Json) -> None:
+        try:
+            self._send_report({**self._identity, **outcome})
+        except Error as error:
+            if error.code != "limit_exceeded":
+                raise
+            self._send_report({**self._identity, "state": "failed", "retry": False,
+                               "error_class": "result-too-large", "output": str(error)})
+
+
+class _Registration:
+    """The attempts of one session. Its name is unique, so no attempt can start twice."""
+
+    def __init__(self, session: Session, component: str, function: TaskFunction,
+                 slots: threading.Semaphore) -> None:
+        self._session = session
+        self._component = component
+        self._function = function
+        self._slots = slots
+        host = re.sub(r"[^A-Za-z0-9]", "-", socket.gethostname())[:40]
+        self._name = f"{host}-{os.getpid()}-{uuid.uuid4().hex[:6]}"
+        self._attempts: dict[tuple[str, int, str], _Attempt] = {}  # By name, attempt and fence.
+
+    def call(self, method: str, **parameters: object) -> Json:
+        """Repeats the call until it succeeds or the session is lost."""
+        while True:
+            try:
+                return self._session.call(self._component, method,
+                                          {"worker": self._name, **parameters}).json()
+            except (Unavailable, OutcomeUnknown):
+                self._session.wait_lost(RETRY_PAUSE_S)
+
+    def poll(self, wait_ms: int = POLL_MS) -> None:
+        """Waits for a change of the assignments, and starts or cancels attempts to match."""
+        known = [name for name, _, _ in self._attempts]
+        current = {(one["name"], one["attempt"], one["fence"]): one
+                   for one in self.call("poll", known=known, wait_ms=wait_ms)["assignments"]}
+        for key in self._attempts.keys() - current.keys():
+            self._attempts.pop(key).task.cancelled.set()
+        for key, assignment in current.items():
+            attempt = self._attempts.get(key) or _Attempt(
+                Task(self._session, self._component, assignment), assignment, self._function,
+                self._report, self._slots)
+            if assignment["cancelled"]:
+                attempt.task.cancelled.set()
+            if key not in self._attempts:
+                self._attempts[key] = attempt
+                attempt.start()
+
+    def is_busy(self) -> bool:
+        return any(attempt.is_alive() for attempt in self._attempts.values())
+
+    def close(self) -> None:
+        self._session.close()  # First, so that a cancelled attempt does not count as a failure.
+        for attempt in self._attempts.values():
+            attempt.task.cancelled.set()
+
+    def _report(self, report: Json) -> str:
+        reply: str = self.call("report", reports=[report])["replies"][0]
+        return reply
+
+
+class Worker:
+    """A function that executes the scheduler's tasks. Calling the worker calls the function."""
+
+    def __init__(self, open_session: Callable[[], Session], component: str, function: TaskFunction,
+                 slots: int, labels: Sequence[str]) -> None:
+        if slots < 1:
+            raise ValueError(f"a worker needs at least one slot, not {slots}")
+        self._open_session = open_session
+        self._component = component
+        self._function = function
+        self._settings = {"slots": slots,
+                          "labels": [labels] if isinstance(labels, str) else list(labels)}
+        self._slots = threading.Semaphore(slots)
+        self._stopping = False  # No Event: a signal handler must not take a mutex.
+
+    def __call__(self, task: Task) -> bytes | str | None:
+        return self._function(task)
+
+    def run(self) -> None:
+        """Executes tasks until `stop` is called. Registers again after a lost session."""
+        while not self._stopping:
+            try:
+                self._serve(_Registration(self._open_session(), self._component, self._function,
+                                          self._slots))
+            except (SessionExpired, Unavailable, OutcomeUnknown) as error:
+                log.warning("the worker has no session: %s", error)
+                time.sleep(RETRY_PAUSE_S)
+
+    def stop(self) -> None:
+        """Makes `run` finish the assigned tasks and return. A signal handler may call it."""
+        self._stopping = True
+
+    def _serve(self, registration: _Registration) -> None:
+        try:
+            registration.call("register", **self._settings)
+            while not self._stopping:
+                registration.poll()
+            registration.call("register", **self._settings, draining=True)
+            registration.poll(wait_ms=0)
+            while registration.is_busy():
+                registration.poll()
+        finally:
+            registration.close()

@@ -1,0 +1,85 @@
+"""Imports the package `troupe` from this checkout, and provides what its tests share."""
+
+import contextlib
+import importlib
+import socket
+import socketserver
+import sys
+import threading
+
+from . import servers
+from .http import HttpCase
+
+PACKAGE = servers.ROOT / "runtime" / "client" / "python"
+DEADLINE_S = 30
+
+sys.path.insert(0, str(PACKAGE))
+troupe = importlib.import_module("troupe")
+
+
+class PythonCase(HttpCase):
+    """One server for the class, and a connected client for each test."""
+
+    def setUp(self):
+        self.url = f"http://127.0.0.1:{self.http.port}"
+        self.client = self.connect()
+
+    def connect(self, url=None, **options):
+        return self.enterContext(troupe.connect(url or self.url, **options))
+
+    def proxy(self):
+        proxy = CuttingProxy(self.http.port)
+        self.addCleanup(proxy.close)
+        return proxy
+
+
+def end_session(client):
+    """Ends a client's session on the server, without the client's knowledge."""
+    request = troupe._transport.Request("DELETE", "/v1/sessions", headers=client.session._header)
+    client._transport.send(request)
+
+
+def wait_for_claims(client, path, count):
+    servers.wait_until(lambda: len(client.recipe("locks").claims(path=path)["claims"]) == count,
+                       f"{count} claims on {path}", DEADLINE_S)
+
+
+class CuttingProxy(socketserver.ThreadingTCPServer):
+    """Forwards to a loopback port, and breaks a connection in the middle of a response."""
+
+    daemon_threads = True
+
+    def __init__(self, port):
+        super().__init__(("127.0.0.1", 0), _Forwarder)
+        self.target = ("127.0.0.1", port)
+        self.url = f"http://127.0.0.1:{self.server_address[1]}"
+        self.cut_before = None  # The first response that has these bytes ends before them.
+        self.keeps_cutting = False  # So does every later one.
+        self.cuts = 0
+        threading.Thread(target=self.serve_forever, args=(0.01,), daemon=True).start()
+
+    def close(self):
+        self.shutdown()
+        self.server_close()
+
+
+class _Forwarder(socketserver.BaseRequestHandler):
+
+    def handle(self):
+        proxy = self.server
+        with contextlib.suppress(OSError), socket.create_connection(proxy.target) as upstream:
+            threading.Thread(target=self._forward_requests, args=(upstream,), daemon=True).start()
+            while chunk := upstream.recv(65536):
+                if (marker := proxy.cut_before) and marker in chunk:
+                    proxy.cut_before = marker if proxy.keeps_cutting else None
+                    proxy.cuts += 1
+                    self.request.sendall(chunk.partition(marker)[0])
+                    upstream.shutdown(socket.SHUT_RDWR)
+                    return
+                self.request.sendall(chunk)
+
+    def _forward_requests(self, upstream):
+        with contextlib.suppress(OSError):
+            while chunk := self.request.recv(65536):
+                upstream.sendall(chunk)
+            upstream.shutdown(socket.SHUT_RDWR)

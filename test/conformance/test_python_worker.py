@@ -1,0 +1,119 @@
+#!/usr/bin/python3
+"""The Python package's scheduler workers against one server."""
+
+import logging
+import queue
+import threading
+
+from support.case import Worker, main
+from support.python_package import DEADLINE_S, PythonCase
+from support.servers import wait_until
+
+logging.getLogger("troupe").addHandler(logging.NullHandler())  # Some tasks fail on purpose.
+
+
+class PythonWorker(PythonCase):
+
+    def start(self, function, tasks, slots=1, parameters="", **job):
+        """Runs a job named like the test, on a worker that gets only this job's tasks."""
+        self.job = self.id().rpartition(".")[2].replace("_", "-")[:40]
+        self.tasks = self.client.recipe("tasks")
+        self.worker = self.client.worker(labels=[self.job], slots=slots)(function)
+        self.thread = Worker(self.worker.run)
+        self.addCleanup(self.thread.finish)
+        self.addCleanup(self.worker.stop)
+        self.tasks.define_job(job={"name": self.job, **job, "tasks": [
+            {"labels": [self.job], "backoff_ms": 1, **task} for task in tasks]})
+        self.run_name = self.tasks.start_run(job=self.job, key="1", parameters=parameters)["run"]
+
+    def outcome(self):
+        def state():
+            found = self.tasks.describe_run(job=self.job, run=self.run_name)["summary"]["state"]
+            return found != "active" and found
+        return wait_until(state, "the end of the run", DEADLINE_S)
+
+    def task(self, name):
+        return self.tasks.describe_task(job=self.job, run=self.run_name, task=name)
+
+    def test_a_graph_with_a_fan_out(self):
+        together = threading.Barrier(2)
+
+        def work(task):
+            if task.name == "list":
+                task.items = [task.payload, task.parameters()]
+                return "listed"
+            together.wait(DEADLINE_S)
+            return task.result_of("list") + b" %d" % len(task.item)
+        self.start(work, [{"name": "list", "payload": b"\xff\x00\xfe"},
+                          {"name": "size", "depends_on": ["list"], "for_each": "list"}],
+                   slots=2, parameters="hello")
+        self.assertEqual(self.outcome(), "succeeded")
+        self.assertEqual([self.task(f"size~{item}")["result"] for item in (0, 1)],
+                         ["listed 3", "listed 5"])
+
+    def test_failures(self):
+        attempts = []
+
+        def work(task):
+            attempts.append(task.name)
+            if task.name == "flaky" and task.attempt > 1:
+                return None
+            if task.name == "huge":
+                return bytes(3 << 20)
+            raise (ValueError if task.name == "hopeless" else OSError)("no luck")
+        self.start(work, [{"name": "flaky"}, {"name": "huge"}, {
+            "name": "hopeless", "errors": [{"error_class": "ValueError", "retry": False}]}])
+        self.assertEqual(self.outcome(), "failed")
+        self.assertEqual(sorted(attempts), ["flaky", "flaky", "hopeless", "huge"])
+        self.assertEqual(self.task("flaky")["state"], "succeeded")
+        self.assertIn("ValueError: no luck", self.task("hopeless")["error"])
+        self.assertIn("limit_exceeded", self.task("huge")["error"])
+
+    def test_heartbeats_outlast_their_timeout_until_the_run_is_cancelled(self):
+        started = queue.Queue()
+
+        def work(task):
+            started.put(task)
+            task.cancelled.wait(DEADLINE_S)
+        # The second task is a clock: it starts after the first one's heartbeat timeout.
+        self.start(work, [{"name": "long", "heartbeat_timeout_ms": 1200},
+                          {"name": "clock", "delay_ms": 2000}], slots=2)
+        tasks = [started.get(timeout=DEADLINE_S) for _ in range(2)]
+        self.assertEqual(sorted(task.name for task in tasks), ["clock", "long"])
+        self.assertEqual([self.task("long")[key] for key in ("state", "attempt")], ["running", 1])
+        self.assertFalse(any(task.cancelled.is_set() for task in tasks))
+        self.tasks.control(action="cancel_run", job=self.job, run=self.run_name)
+        self.assertTrue(all(task.cancelled.wait(DEADLINE_S) for task in tasks))
+        self.assertEqual(self.outcome(), "cancelled")
+
+    def test_stop_finishes_the_running_task(self):
+        def work(task):
+            self.worker.stop()
+            name, = self.client.children("/troupe/tasks/workers")
+            wait_until(lambda: b"draining: yes" in self.client.get(
+                f"/troupe/tasks/workers/{name}").data, "the worker to drain")
+            return "finished"
+        self.start(work, [{"name": "only", "max_attempts": 1}])
+        self.thread.finish()
+        self.assertEqual(self.task("only")["result"], "finished")
+        self.assertEqual(self.client.children("/troupe/tasks/workers"), [])
+
+    def test_a_lost_session_cancels_the_task_and_the_worker_returns(self):
+        fences = []
+
+        def work(task):
+            fences.append(task.fence)
+            if len(fences) == 1:
+                task._session.close()
+                fences.append(task.cancelled.wait(DEADLINE_S))
+            return str(task.fence)
+        self.start(work, [{"name": "only"}], worker_grace_ms=1)
+        self.assertEqual(self.outcome(), "succeeded")
+        first, was_cancelled, second = fences
+        self.assertTrue(was_cancelled)
+        self.assertGreater(second, first)
+        self.assertEqual(self.task("only")["result"], str(second))
+
+
+if __name__ == "__main__":
+    main()
