@@ -18,7 +18,7 @@ components:
   sessions:  { type: session.replicated, timeout: { min: 4s, max: 40s } }
   clients:   { type: gateway.zookeeper, listen: "127.0.0.1:218${node.id}" }
   native:    { type: gateway.rpc, listen: "127.0.0.1:219${node.id}" }
-  http:      { type: gateway.http, listen: "127.0.0.1:217${node.id}" }
+  http:      { type: gateway.http, listen: "127.0.0.1:217${node.id}", api: true }
   local:     { type: gateway.local }
   # Whose names the nodes have decides which clients can take part, and who is turned away.
   locks:     { type: recipe.lock, mount: /locks, dialect: curator }

@@ -89,6 +89,7 @@ troupe_conformance_test(kazoo_recipes test_kazoo_recipes.py 240)
 troupe_conformance_test(kazoo_watchers test_kazoo_watchers.py 240)
 troupe_conformance_test(locks test_locks.py 120)
 troupe_conformance_test(mixed_locks test_mixed_locks.py 180)
+troupe_conformance_test(mixed_http_locks test_mixed_http_locks.py 180)
 troupe_conformance_test(java_shell test_java_shell.py 180)
 troupe_conformance_test(four_letter_words test_four_letter_words.py 120)
 troupe_conformance_test(http test_http.py 120)
@@ -129,7 +130,7 @@ troupe_conformance_test(skips test_skips.py 60)
 # Several servers, and limits of time between them.
 set_tests_properties("conformance:ensemble" "conformance:ensemble_configs" "conformance:run_ensemble"
                      "conformance:ensemble_history" "conformance:ensemble_plugins"
-                     "conformance:ensemble_members" "conformance:native"
+                     "conformance:ensemble_members" "conformance:native" "conformance:mixed_http_locks"
                      "conformance:mixed_locks" "conformance:damaged_member" PROPERTIES RUN_SERIAL TRUE)
 # These two report a skip when a missing package kept their client from being built.
 troupe_conformance_test(c_client test_c_client.py 180)
