@@ -12,7 +12,7 @@ import sys
 import tempfile
 
 from lying_proxy import LyingProxy
-from runner import catching_up, native, paired, single, snapshots, tables
+from runner import catching_up, http_api, native, paired, single, snapshots, tables
 from runner.ensembles import TroupeEnsemble
 from runner.servers import BareEpoll, BareKj, BenchError, Troupe, binary
 from runner.workloads import COMPARABLE, run_load
@@ -130,6 +130,12 @@ def test_runner(folder):
 def test_scheduler(folder):
     """The scheduler's measurements of ./dev bench."""
     figures = native.scheduler(folder, Tiny(), ["troupe"], 2, 16)
+    expect(figures and all(one["value"] > 0 for one in figures), f"a figure is zero: {figures}")
+
+
+def test_http_lock(folder):
+    """The lock cycle over HTTP. The rest of that workload needs wrk and etcd."""
+    figures = http_api.http_lock(folder, Tiny(), ["troupe"])
     expect(figures and all(one["value"] > 0 for one in figures), f"a figure is zero: {figures}")
 
 
