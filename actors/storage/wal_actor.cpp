@@ -169,7 +169,8 @@ void wal_actor::use_written(timed_batch& written, bool may_wait) {
                       {{"took_ms", took}, {"path", ports_.disk.full_path(log_directory)}});
   }
   journal_->written(*written.outcome);
-  log_client_.send(messages::persisted{journal_->durable()});
+  if (!written.outcome->points.empty()) log_client_.send(messages::persisted{journal_->durable()});
+  if (!written.outcome->no_space.empty()) wait_for_space(written.outcome->no_space);
   finish_snapshot_if_durable();
   drive(may_wait && !alone_);
 }
@@ -190,16 +191,20 @@ void wal_actor::use_prepared(sdk::io_result<prepared_segment>& made) {
     // Once is enough, until there was space again.
     if (lack_.empty())
       sdk::log::warning("no_space_for_segment", {{"reason", made.error().message}});
-    lack_ = made.error().message;
-    retry_after(settings_.space_retry, segment_timer_, [this] {
-      journal_->retry();
-      drive();
-    });
+    wait_for_space(made.error().message);
   } else {
     return give_up("a log segment cannot be prepared", made.error().message);
   }
   drive();
   finish_if_idle();
+}
+
+void wal_actor::wait_for_space(const std::string& reason) {
+  lack_ = reason;
+  retry_after(settings_.space_retry, segment_timer_, [this] {
+    journal_->retry();
+    drive();
+  });
 }
 
 void wal_actor::retry_after(nanoseconds delay, sdk::timer& timer, std::function<void()> what) {

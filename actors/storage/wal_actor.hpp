@@ -92,6 +92,7 @@ private:
   void use_written(timed_batch& written, bool may_wait);
   void prepare(const preparation& wanted);
   void use_prepared(sdk::io_result<prepared_segment>& made);
+  void wait_for_space(const std::string& reason);
   void retry_after(nanoseconds delay, sdk::timer& timer, std::function<void()> what);
   void refresh_usage();
   void stop();

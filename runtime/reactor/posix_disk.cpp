@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <array>
 #include <cerrno>
 #include <cstdio>
 #include <cstring>
@@ -117,11 +118,17 @@ public:
     auto* const awake = synced_ ? busy_poll::for_the_disk() : nullptr;
     synced_ = false;
     const auto wrote = uncached_->write(offset, bytes, awake);
-    if (wrote.error != 0) return error("write", path_, wrote.error);
+    if (wrote.error != 0) {
+      auto bad = error("write", path_, wrote.error);
+      // One call wrote and synced. If the bytes have arrived, the sync may be what failed.
+      if (awake && wrote.bytes == 0 && may_start_with(offset, bytes)) bad.code = EIO;
+      return bad;
+    }
     synced_ = wrote.durable;
     if (synced_) return {};
     if (auto bad = write_at(offset + wrote.bytes, bytes.subspan(wrote.bytes))) return bad;
-    return sync();
+    if (auto bad = sync()) return io_error{EIO, std::move(bad->message)};
+    return {};
   }
 
   io_status write_zeros(std::uint64_t offset, std::uint64_t size) override {
@@ -176,6 +183,14 @@ public:
   }
 
 private:
+  /// False if the file provably lacks the start of `bytes` at `offset`.
+  bool may_start_with(std::uint64_t offset, std::span<const std::byte> bytes) {
+    std::array<std::byte, 32> found{};
+    const auto start = bytes.first(std::min(bytes.size(), found.size()));
+    const auto got = read_at(offset, std::span{found}.first(start.size()));
+    return !got || std::ranges::equal(std::span{found}.first(*got), start);
+  }
+
   /// Fails if the path no longer leads to the open file.
   io_status check_path(const struct stat& opened) const {
     struct stat named {};

@@ -27,6 +27,18 @@ struct sim_disk::state : sim::disk_state {
   using disk_state::disk_state;
   std::string name;
   int open_error = 0;
+  std::optional<std::uint64_t> writable_bytes;  ///< What `limit_writes` still allows.
+  /// Returns how many of `size` bytes at `offset` the limit allows, and counts them.
+  std::uint64_t take_writable(std::uint64_t offset, std::uint64_t size) {
+    constexpr std::uint64_t sector = 512;
+    if (!writable_bytes) return size;
+    if (size <= *writable_bytes) {
+      *writable_bytes -= size;
+      return size;
+    }
+    const auto end = (offset + std::exchange(*writable_bytes, 0)) / sector * sector;
+    return end > offset ? end - offset : 0;
+  }
   [[nodiscard]] std::string full(const std::string& path) const {
     return path.empty() ? name : name + "/" + path;
   }
@@ -64,7 +76,7 @@ public:
       maybe_begin(offset, text);
       return error("write", path_, EIO);
     }
-    const auto room = disk_->room_for(*node_, offset, text.size());
+    const auto room = disk_->take_writable(offset, disk_->room_for(*node_, offset, text.size()));
     node_->write(offset, text.substr(0, room));
     if (room < text.size()) return error("write", path_, ENOSPC);
     return {};
@@ -224,7 +236,8 @@ io_result<std::unique_ptr<sdk::directory_lock>> sim_disk::lock() {
 
 std::uint64_t sim_disk::free_bytes() {
   const auto used = used_bytes();
-  return used < state_->capacity ? state_->capacity - used : 0;
+  const auto free = used < state_->capacity ? state_->capacity - used : 0;
+  return std::min(free, state_->writable_bytes.value_or(free));
 }
 
 std::string sim_disk::full_path(const std::string& path) const { return state_->full(path); }
@@ -236,7 +249,12 @@ bool sim_disk::process_is_gone() const noexcept { return state_->gone; }
 void sim_disk::fail_sync_after(std::uint64_t n) { state_->syncs_to_failure = n; }
 void sim_disk::fail_write_after(std::uint64_t n) { state_->writes_to_failure = n; }
 void sim_disk::fail_opens(int code) { state_->open_error = code; }
-void sim_disk::set_capacity(std::uint64_t bytes) { state_->capacity = bytes; }
+void sim_disk::limit_writes(std::uint64_t bytes) { state_->writable_bytes = bytes; }
+
+void sim_disk::set_capacity(std::uint64_t bytes) {
+  state_->capacity = bytes;
+  state_->writable_bytes.reset();
+}
 
 bool sim_disk::flip_bit(const std::string& path, std::uint64_t offset, unsigned bit) {
   const auto node = state_->find(path);

@@ -5,6 +5,11 @@
  *
  * FULL_WHILE=PATH: while PATH exists, a write that would make its file longer finds no space.
  *
+ * COPY_ON_WRITE=1: with FULL_WHILE, overwrites find no space either, as on ZFS and btrfs. The first
+ * write that crosses a page boundary is done up to that boundary.
+ *
+ * FAILURE_CODE=N: the error number of the failures above, instead of EIO and ENOSPC.
+ *
  * SLOW_WHILE=PATH: while PATH exists, an fdatasync of a log file takes SLOW_SYNC_MS longer.
  */
 #define _GNU_SOURCE
@@ -45,10 +50,16 @@ static int is_log_file(int fd) {
   return length > 4 && memcmp(path + length - 4, ".log", 4) == 0;
 }
 
+static int failure_code(int usual) {
+  const char* code = getenv("FAILURE_CODE");
+  return code ? atoi(code) : usual;
+}
+
 static int finds_space(int fd, size_t length, off_t offset) {
   const char* full = getenv("FULL_WHILE");
   struct stat facts;
   if (!full || access(full, F_OK) != 0) return 1;
+  if (getenv("COPY_ON_WRITE")) return 0;
   return fstat(fd, &facts) == 0 && offset + (off_t)length <= facts.st_size;
 }
 
@@ -63,8 +74,12 @@ static void note_what_is_overwritten(int fd, size_t length, off_t offset) {
 }
 
 ssize_t pwrite(int fd, const void* bytes, size_t length, off_t offset) {
+  static atomic_int was_torn;
   if (!finds_space(fd, length, offset)) {
-    errno = ENOSPC;
+    const size_t to_boundary = 4096 - (size_t)offset % 4096;
+    if (getenv("COPY_ON_WRITE") && length > to_boundary && !atomic_exchange(&was_torn, 1))
+      return ((write_function)original("pwrite"))(fd, bytes, to_boundary, offset);
+    errno = failure_code(ENOSPC);
     return -1;
   }
   if (getenv("FAILING_SYNC") && is_log_file(fd)) note_what_is_overwritten(fd, length, offset);
@@ -94,7 +109,7 @@ int fdatasync(int fd) {
   const char* failing = getenv("FAILING_SYNC");
   if (failing && is_log_file(fd) && atomic_fetch_add(&calls, 1) + 1 == atoi(failing)) {
     drop_last_write();
-    errno = EIO;
+    errno = failure_code(EIO);
     return -1;
   }
   wait_as_slow_disks_do(fd);

@@ -6,6 +6,7 @@ run.
 """
 
 import collections
+import errno
 import os
 import pathlib
 import re
@@ -16,6 +17,7 @@ import unittest
 
 from support import servers, wire
 from support.case import ServerCase, main
+from support.ensemble import Ensemble
 from support.servers import wait_until
 
 SOURCE = pathlib.Path(__file__).with_name("failing_disk.c")
@@ -103,9 +105,10 @@ class FailingDisk(ServerCase):
     def tearDownClass(cls):
         shutil.rmtree(cls._directory)
 
-    def serve(self, **faults):
+    def serve(self, direct="true", **faults):
         """Starts a server of its own, and returns a writer."""
         self.server = FaultyTroupe(self.preloaded)
+        self.server.set_option("log.direct_writes", direct)
         self.address = self.server.address
         self.addCleanup(self.server.remove)
         self.addCleanup(self.server.stop)
@@ -129,15 +132,20 @@ class FailingDisk(ServerCase):
             with self.subTest(failing_sync=failing):
                 self._failed_sync(failing)
 
-    def _failed_sync(self, failing):
-        writer = self.serve(FAILING_SYNC=failing)
+    def test_a_sync_without_space_ends_the_server(self):
+        for direct in ("true", "false"):
+            with self.subTest(direct_writes=direct):
+                self._failed_sync(20, errno.ENOSPC, direct)
+
+    def _failed_sync(self, failing, code=errno.EIO, direct="true"):
+        writer = self.serve(direct, FAILING_SYNC=failing, FAILURE_CODE=code)
         with self.assertRaises(CRASHED):
             writer.until(lambda: False)
         wait_until(lambda: not self.server.running(), "the server to end")
         self.assertEqual(self.server.stop(), 1, "exit code")
         log = re.escape(str(self.server.data_dir / "log"))
         self.assertRegex(self.server.log_tail(),
-                         rf"cannot sync {log}/[0-9a-f]{{16}}\.log: Input/output error")
+                         rf"cannot sync {log}/[0-9a-f]{{16}}\.log: {os.strerror(code)}")
         self.assertTrue(writer.acknowledged)
         self.assertFalse(writer.refused)
 
@@ -149,9 +157,43 @@ class FailingDisk(ServerCase):
         self.wire().ok(wire.create("/after"))
 
     def test_a_full_disk_refuses_writes_until_there_is_space(self):
+        self._full_disk()
+
+    def test_a_full_disk_on_which_overwrites_need_space(self):
+        for code, direct in ((errno.ENOSPC, "true"), (errno.EDQUOT, "false")):
+            with self.subTest(error=errno.errorcode[code], direct_writes=direct):
+                self._full_disk(direct=direct, COPY_ON_WRITE=1, FAILURE_CODE=code)
+
+    def test_a_leader_whose_overwrites_find_no_space_hands_over_and_logs_again(self):
+        ensemble = Ensemble(settings=["log.space_retry=10ms"])
+        self.addCleanup(ensemble.remove)
+        asan = os.environ.get("ASAN_OPTIONS", "") + ":verify_asan_link_order=0"
+        for number in ensemble.ports:
+            ensemble.environment[number] = {
+                "LD_PRELOAD": self.preloaded, "ASAN_OPTIONS": asan, "COPY_ON_WRITE": "1",
+                "FULL_WHILE": f"{ensemble.folder}/full-{number}"}
+        first = ensemble.start_all()
+        writer = Writer(ensemble.address(first))
+        self.addCleanup(writer.wire.drop)
+        full = pathlib.Path(ensemble.folder, f"full-{first}")
+        full.touch()
+        writer.until(lambda: "not_logging" in ensemble.log_path(first).read_text())
+        wait_until(lambda: ensemble.leader() not in (None, first), "another leader")
+        self.assertEqual(ensemble.ended(), [])
+
+        full.unlink()
+        ensemble.wait()
+        wait_until(lambda: ensemble.facts(first, "broadcast")["logging"] == "true", "logging")
+        ensemble.end(first)
+        ensemble.start_all()
+        self.assertNotIn("history_damaged", ensemble.log_path(first).read_text())
+        self.address = ensemble.address(first)
+        self.assertEqual(self.there(), writer.acknowledged)
+
+    def _full_disk(self, **faults):
         full = pathlib.Path(self._directory) / "full"
         self.addCleanup(full.unlink, missing_ok=True)
-        writer = self.serve(FULL_WHILE=full)
+        writer = self.serve(FULL_WHILE=full, **faults)
         writer.until(lambda: len(writer.acknowledged) > 10)
         full.touch()
         writer.until(lambda: writer.refused)

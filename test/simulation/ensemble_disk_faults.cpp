@@ -59,7 +59,12 @@ void ensemble_faults::full_disk() {
   auto& who = leader_or_somebody();
   if (!who.server->running() || who.excuse) return void(chosen_happened_ = false);
   auto& disk = who.server->disk();
-  disk.set_capacity(disk.used_bytes() + world_.random().below(60'000));
+  const auto room = world_.random().below(60'000);
+  if (room % 2 == 0) {
+    disk.set_capacity(disk.used_bytes() + room);
+  } else {
+    disk.limit_writes(room);
+  }
   who.excuse = "space";
   who.full = true;
   for_a_while(2500, [&who] {

@@ -181,12 +181,18 @@ void crash_world::round(fault what, std::uint64_t at) {
     pass(some);
     stop_cleanly();
     break;
-  case fault::full_disk:
+  case fault::full_disk: {
     pass(some);
-    disk.set_capacity(disk.used_bytes() + random.below(100'000));
+    const auto room = random.below(100'000);
+    if (room % 2 == 0) {
+      disk.set_capacity(disk.used_bytes() + room);
+    } else {
+      disk.limit_writes(room);
+    }
     pass(400ms);
     disk.set_capacity(~std::uint64_t{0});
     break;
+  }
   case fault::failing_sync:
     disk.fail_sync_after(random.below(60));
     break;

@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <memory>
 #include <optional>
+#include <string>
 #include <vector>
 
 #include <troupe/base/txn.hpp>
@@ -43,7 +44,12 @@ struct batch {
 /// What became of a batch.
 struct written_batch {
   position end;                       ///< of the log; all before is durable
-  std::vector<history_point> points;  ///< one for each transaction
+  std::vector<history_point> points;  ///< one for each durable transaction
+  /// The error that ended the write for lack of space; empty if the whole batch was written. The
+  /// transactions behind `points` are not in the log, and the next batch must begin a segment.
+  std::string no_space = {};
+  /// The segment that the batch was to begin, if there was no space even for its header.
+  std::optional<prepared_segment> unused = {};
 };
 
 /// Bytes that a transaction takes in its segment.

@@ -61,6 +61,7 @@ bool journal::next_fits() const noexcept {
 }
 
 std::optional<batch> journal::take_batch() {
+  if (needs_probe_) return take_probe();
   // A segment that is being grown is not to be written.
   if (writing_ || (preparing_ && next_ && smallest_batch() > free_in_segment()) || pending_.empty())
     return {};
@@ -68,18 +69,31 @@ std::optional<batch> journal::take_batch() {
   if (smallest_batch() <= free_in_segment()) {
     fill(taken, free_in_segment());
   } else if (next_fits()) {
-    capacity_ = next_->capacity;
-    end_ = {next_->number, segment_header_size};
+    begin_segment(taken);
     fill(taken, capacity_ - segment_header_size);
-    taken.next = std::exchange(next_, std::nullopt);
-    next_number_ = taken.next->number + 1;
-    next_bytes_ = std::min(settings_.segment_bytes, next_bytes_ * growth);
   } else {
     return {};
   }
   taken.committed = committed_;
   writing_ = true;
   return taken;
+}
+
+std::optional<batch> journal::take_probe() {
+  if (writing_ || preparing_ || no_space_ || !next_fits()) return {};
+  batch probe;
+  begin_segment(probe);
+  probe.committed = committed_;
+  writing_ = true;
+  return probe;
+}
+
+void journal::begin_segment(batch& first) {
+  capacity_ = next_->capacity;
+  end_ = {next_->number, segment_header_size};
+  first.next = std::exchange(next_, std::nullopt);
+  next_number_ = first.next->number + 1;
+  next_bytes_ = std::min(settings_.segment_bytes, next_bytes_ * growth);
 }
 
 void journal::fill(batch& next, std::uint64_t room) {
@@ -110,6 +124,19 @@ void journal::written(const written_batch& done) {
       snapshot_hash_known_ = true;
     }
   }
+  needs_probe_ = !done.no_space.empty();
+  if (needs_probe_) abandon_segment(done.unused);
+}
+
+void journal::abandon_segment(const std::optional<prepared_segment>& unused) {
+  TROUPE_CHECK(was_blocked_ == (starved_bytes_ > 0), "a blocked journal knows what it lacks");
+  no_space_ = true;
+  capacity_ = 0;
+  next_bytes_ = settings_.first_segment_bytes;
+  if (!unused) return;
+  // Segment numbers have no gaps. A capacity of 0 has the file filled with zeros again.
+  next_ = prepared_segment{unused->number, 0, unused->file};
+  next_number_ = unused->number;
 }
 
 std::optional<preparation> journal::take_preparation() {
@@ -128,7 +155,8 @@ std::optional<preparation> journal::take_preparation() {
 
 void journal::prepared(prepared_segment segment) {
   preparing_ = no_space_ = false;
-  next_ = std::move(segment);
+  // After `abandon_segment`, an earlier segment may be the next one again.
+  if (segment.number == next_number_) next_ = std::move(segment);
 }
 
 void journal::not_prepared() {
@@ -137,6 +165,7 @@ void journal::not_prepared() {
 }
 
 bool journal::blocked() const noexcept {
+  if (needs_probe_) return true;
   const bool anything = !pending_.empty() || starved_bytes_ > 0;
   const bool room = anything ? smallest_batch() <= free_in_segment() : capacity_ > 0;
   return !room && !writing_ && !next_fits();

@@ -53,6 +53,8 @@ public:
 
   /// The next batch, if none is being written and there is room for one.
   std::optional<batch> take_batch();
+  /// If the write ran out of space, the journal discards transactions as it does without a segment.
+  /// After each `retry` it gives out an empty batch, until one of those is written.
   void written(const written_batch& done);
 
   /// A segment to prepare, if one is needed and none is being prepared.
@@ -117,6 +119,10 @@ private:
   /// What a batch of only the oldest waiting transaction needs.
   [[nodiscard]] std::uint64_t smallest_batch() const noexcept;
   [[nodiscard]] bool next_fits() const noexcept;
+  std::optional<batch> take_probe();
+  /// Makes `first` the batch that begins the prepared segment.
+  void begin_segment(batch& first);
+  void abandon_segment(const std::optional<prepared_segment>& unused);
   /// Moves what fits into `room` bytes.
   void fill(batch& next, std::uint64_t room);
   [[nodiscard]] bool blocked() const noexcept;
@@ -139,6 +145,9 @@ private:
   std::uint64_t next_bytes_;
   bool preparing_ = false, no_space_ = false, was_blocked_ = false;
   std::uint64_t starved_bytes_ = 0;  ///< what had no room when space ran out; 0 if there is space
+  /// The last write ran out of space. A prepared segment proves nothing on such a file system, so
+  /// only a successful write ends this state.
+  bool needs_probe_ = false;
 
   known_history history_;
   std::uint64_t bytes_since_snapshot_, transactions_since_snapshot_;

@@ -1,6 +1,7 @@
 #include "actors/storage/files/log_writer.hpp"
 
 #include <algorithm>
+#include <cerrno>
 #include <utility>
 
 #include <troupe/base/check.hpp>
@@ -33,6 +34,7 @@ void log_writer::begin_segment(const prepared_segment& next) {
 sdk::io_result<written_batch> log_writer::commit(const batch& all) {
   buffer_.clear();
   const auto synced_through = end_;
+  const auto last_before = last_;
   if (all.next) {
     begin_segment(*all.next);
     end_ = {all.next->number, 0};
@@ -49,14 +51,46 @@ sdk::io_result<written_batch> log_writer::commit(const batch& all) {
     done.points.push_back(last_);
     codec.add_transaction(buffer_, one.zxid, one.body.view());
   }
-  if (auto bad = write_out()) return *bad;
-  if (tail_) {
+  if (auto bad = write_out()) {
+    if (!bad->no_space()) return *bad;
+    const auto kept = keep_written_records(all);
+    if (!kept) return kept.error();
+    done.no_space = std::move(bad->message);
+    done.points.resize(*kept);
+    if (end_.offset == 0) done.unused = all.next;
+    go_on_after(done.unused ? synced_through : end_,
+                done.points.empty() ? last_before : done.points.back());
+  }
+  if (tail_ && !done.unused) {
     auto bad =
         all.next ? tail_->begin_segment(end_.segment, capacity_) : tail_->advance(synced_through);
     if (bad) return *bad;
   }
   done.end = end_;
   return done;
+}
+
+/// A start would find every complete record of the failed write, and removing those records would
+/// need space too. They therefore stay in the log, and count as written once they are synced.
+sdk::io_result<std::size_t> log_writer::keep_written_records(const batch& all) {
+  if (auto bad = file_->sync()) return *bad;
+  std::string found(buffer_.size(), '\0');
+  const auto got = file_->read_at(end_.offset, std::as_writable_bytes(std::span{found}));
+  if (!got) return got.error();
+  found.resize(*got);
+  auto intact = static_cast<std::size_t>(
+      std::mismatch(found.begin(), found.end(), buffer_.begin()).first - found.begin());
+  const auto keep = [&](std::size_t bytes) {
+    if (bytes > intact) return false;
+    intact -= bytes;
+    end_.offset += bytes;
+    return true;
+  };
+  std::size_t kept = 0;
+  if ((all.next && !keep(segment_header_size)) || !keep(mark_size)) return kept;
+  while (kept < all.txns.size() && keep(size_in_log(all.txns[kept])))
+    ++kept;
+  return kept;
 }
 
 sdk::io_status log_writer::write_out() {
@@ -69,7 +103,7 @@ sdk::io_status log_writer::write_out() {
     if (auto bad = file_->write_through(end_.offset, bytes)) return bad;
   } else {
     if (auto bad = file_->write_at(end_.offset, bytes)) return bad;
-    if (auto bad = file_->sync()) return bad;
+    if (auto bad = file_->sync()) return sdk::io_error{EIO, std::move(bad->message)};
   }
   end_.offset = end;
   if (buffer_.capacity() > most_kept_bytes) std::string{}.swap(buffer_);

@@ -24,7 +24,8 @@ public:
              bool direct = true, std::shared_ptr<tail_note> tail = nullptr);
 
   /// Writes and syncs. After a failure nothing may be written any more: what became of the bytes
-  /// cannot be known.
+  /// cannot be known. A write that runs out of space is no failure: the result says how much of the
+  /// batch is in the log.
   sdk::io_result<written_batch> commit(const batch& all);
 
   /// The log was changed otherwise: it ends here, and the next batch begins a segment.
@@ -36,8 +37,11 @@ public:
 
 private:
   void begin_segment(const prepared_segment& next);
-  /// Writes what is in the buffer behind the end, and syncs.
+  /// Writes what is in the buffer behind the end, and syncs. A failed sync is always EIO.
   sdk::io_status write_out();
+  /// After `write_out` ran out of space: moves the end behind the records that reached the file,
+  /// and returns the number of transactions among them.
+  sdk::io_result<std::size_t> keep_written_records(const batch& all);
 
   sdk::disk& disk_;
   const std::uint64_t instance_;

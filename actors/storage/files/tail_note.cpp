@@ -82,28 +82,32 @@ tail_note::tail_note(std::unique_ptr<sdk::file> file, const log_tail& written)
 
 sdk::io_status tail_note::begin_segment(std::uint64_t number, std::uint64_t capacity) {
   TROUPE_CHECK(capacity >= segment_header_size, "a segment has room for its header");
-  return write_durably({number, segment_header_size}, capacity);
+  tail_.durable = {number, segment_header_size};
+  tail_.segment_bytes = capacity;
+  segment_is_recorded_ = false;
+  return raise_bound();
 }
 
 sdk::io_status tail_note::advance(position durable) {
   TROUPE_CHECK(durable.segment == tail_.durable.segment && durable >= tail_.durable,
                "the log grows within the segment that the note names");
   tail_.durable = durable;
-  if (++unrecorded_batches_ < batches_per_update) return {};
+  if (segment_is_recorded_ && ++unrecorded_batches_ < batches_per_update) return {};
+  return raise_bound();
+}
+
+sdk::io_status tail_note::raise_bound() {
   unrecorded_batches_ = 0;
-  return overwrite_tail(*file_, tail_);
+  // A full copy-on-write file system refuses the write. The older bound stays, and is still true.
+  if (auto bad = overwrite_tail(*file_, tail_)) return bad->no_space() ? sdk::io_status{} : bad;
+  return std::exchange(segment_is_recorded_, true) ? sdk::io_status{} : file_->sync();
 }
 
 sdk::io_status tail_note::end_segment(position end) {
   TROUPE_CHECK(end.segment == tail_.durable.segment && end >= tail_.durable,
                "a segment ends behind its durable records");
-  return write_durably(end, end.offset);
-}
-
-sdk::io_status tail_note::write_durably(position durable, std::uint64_t segment_bytes) {
-  tail_.durable = durable;
-  tail_.segment_bytes = segment_bytes;
-  unrecorded_batches_ = 0;
+  tail_.durable = end;
+  tail_.segment_bytes = end.offset;
   if (auto bad = overwrite_tail(*file_, tail_)) return bad;
   return file_->sync();
 }

@@ -30,7 +30,8 @@ struct log_tail {
 };
 
 /// Keeps the note up to date for the log's writer. The note has a fixed size and is overwritten in
-/// place, so an update needs neither free space nor a new file descriptor. One thread at a time.
+/// place, so an update needs no new file descriptor. If an update finds no space, the next one
+/// makes up for it. One thread at a time.
 class tail_note {
 public:
   /// Replaces the note with one for a log that is durable up to `end`, and keeps the file open.
@@ -49,11 +50,12 @@ public:
   sdk::io_status end_segment(position end);
 
 private:
-  sdk::io_status write_durably(position durable, std::uint64_t segment_bytes);
+  sdk::io_status raise_bound();
 
   const std::unique_ptr<sdk::file> file_;
   log_tail tail_;                    ///< The newest guarantees that this object was given.
   unsigned unrecorded_batches_ = 0;  ///< Calls of `advance` since the last write.
+  bool segment_is_recorded_ = true;  ///< The file durably names the segment of `tail_`.
 };
 
 /// Makes the note guarantee the durable position `end` and nothing behind it. Call it before the

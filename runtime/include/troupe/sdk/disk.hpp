@@ -1,6 +1,7 @@
 /// The port to files: what storage may ask of a disk, real or simulated.
 #pragma once
 
+#include <cerrno>
 #include <cstddef>
 #include <cstdint>
 #include <memory>
@@ -42,10 +43,12 @@ public:
   /// As `write_at` and then `sync`, for a file that is written from front to back and is seldom
   /// read, such as a log: past the system's cache where that is possible, which costs less. It is
   /// where `bytes` end at a multiple of 4096, and begin at one or within the last 4096 bytes of the
-  /// call before; nothing else may have changed those. Every error counts as one of `sync`.
+  /// call before; nothing else may have changed those. An error with `no_space` comes from the
+  /// write, of which a part may be done; a failed sync is reported as EIO.
   virtual io_status write_through(std::uint64_t offset, std::span<const std::byte> bytes) {
     if (auto bad = write_at(offset, bytes)) return bad;
-    return sync();
+    if (auto bad = sync()) return io_error{EIO, bad->message};
+    return {};
   }
   /// Writes zeros, extending the file if needed, for content that comes later: the device has them
   /// when this returns, and they take no room in its cache if that can be avoided. They are durable

@@ -55,6 +55,9 @@ public:
   void fail_write_after(std::uint64_t n);
   /// All files together may hold so many bytes; more is ENOSPC, after as much as fits.
   void set_capacity(std::uint64_t bytes);
+  /// As on a copy-on-write file system, overwrites need space too: after `bytes` more bytes of any
+  /// writes, a write ends with ENOSPC at a sector boundary. `set_capacity` ends this limit.
+  void limit_writes(std::uint64_t bytes);
   /// From now on nothing that needs a new file descriptor works, with this error (EMFILE); 0: again
   /// everything.
   void fail_opens(int code);
