@@ -12,13 +12,18 @@ fixed_actor::fixed_actor(caf::actor_config& config, sdk::reactor_unit& home,
       self_(context.deployment.server), leader_{static_cast<std::uint32_t>(
                                             context.options.integer("leader"))},
       retry_(context.options.duration("retry")), clock_(context.ports.clock),
-      timers_(context.ports.timers) {}
+      timers_(context.ports.timers),
+      elected_total_(context.metrics->counter("troupe_election_elected_total",
+                                              "Leaders that were found, this server included.")) {}
 
 caf::behavior fixed_actor::make_behavior() {
   return handlers<role::component::actor, role::election::actor>(
       [this](const role::election::attach& m) { client_ = m.client; },
       [this](const role::election::look& m) { look(m); },
-      [this](const role::election::settled&) { timer_.reset(); },
+      [this](const role::election::settled&) {
+        timer_.reset();
+        elected_total_.add();
+      },
       [this](const role::component::start&) { report_ready(); },
       [this](const role::component::stop&) {
         timer_.reset();

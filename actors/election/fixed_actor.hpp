@@ -25,6 +25,7 @@ private:
   const nanoseconds retry_;
   sdk::clock& clock_;
   sdk::timers& timers_;
+  const sdk::counter elected_total_;
   role::election::client client_;
   std::uint64_t round_ = 0;
   monotonic_time next_answer_;  ///< not before

@@ -107,6 +107,7 @@ private:
   void link_has_ended(link_stream& stream);
   void deliver(link_stream& stream);
   void end_link(link_stream& stream, std::string why);
+  void log_link_failure(const link_stream& stream);
   void log_refusal(const link_stream& stream, const handshake::failure& why);
   [[nodiscard]] std::size_t links_up() const;
 
@@ -144,6 +145,7 @@ private:
   sdk::log_budget strangers_{1, std::chrono::seconds{10}};
   sdk::log_budget refusals_{5, std::chrono::seconds{10}};
   sdk::log_budget failed_dials_{5, std::chrono::seconds{10}};
+  sdk::log_budget failed_links_{5, std::chrono::seconds{10}};
   sdk::log_budget failed_accepts_{1, std::chrono::seconds{10}};
   sdk::timer timer_;
 

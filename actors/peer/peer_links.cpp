@@ -128,6 +128,7 @@ void peer_actor::link_has_ended(link_stream& stream) {
   const auto& state = stream.state();
   auto* const to = find(state.server(), state.on());
   if (state.refused()) log_refusal(stream, *state.refused());
+  if (!state.refused() && !stream.told_up && !stopping_) log_link_failure(stream);
   if (stream.told_up) {
     ++counted_.links_lost;
     log::info("peer_link_down", {{"component", component_},
@@ -145,6 +146,18 @@ void peer_actor::link_has_ended(link_stream& stream) {
     to->dial = 0;
     dial_later(*to);
   }
+}
+
+/// The connection ended or stalled before either end had objected to the other.
+void peer_actor::log_link_failure(const link_stream& stream) {
+  const auto& state = stream.state();
+  const auto left_out = failed_links_.take(now());
+  if (!left_out) return;
+  log::info("peer_link_failed", {{"component", component_},
+                                 {"server", state.server().value},
+                                 {"address", stream.address},
+                                 {"reason", state.why()},
+                                 {"left_out", *left_out}});
 }
 
 void peer_actor::log_refusal(const link_stream& stream, const handshake::failure& why) {

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "actors/gateway/http/http_actor.hpp"
+#include "actors/gateway/http/zookeeper_series.hpp"
 
 namespace troupe::http {
 namespace {
@@ -39,8 +40,12 @@ kj::Promise<page> http_actor::ask(kj::HttpMethod method, kj::StringPtr url) {
     return ask_overview(true, [](const auto& all) { return metrics_page(all.metrics); });
   }
   if (path == "/metrics/zookeeper") {
-    return ask_command(target{"/commands/monitor", {{for_metrics, ""}}}).then([](page&& answer) {
-      return zookeeper_metrics_page(answer);
+    auto monitor = ask_command(target{"/commands/monitor", {{for_metrics, ""}}});
+    return monitor.then([this](page&& answer) {
+      return ask_overview(true, [shown = zookeeper_metrics_page(answer)](const auto& all) {
+        return shown.status == 200 ? metrics_page(shown.body + zookeeper_series(all.metrics))
+                                   : shown;
+      });
     });
   }
   std::erase_if(what->arguments, [](const auto& one) { return one.first == for_metrics; });

@@ -69,14 +69,14 @@ void connection::greet(frame_kind kind, std::string_view payload) {
 }
 
 void connection::input_ended() {
-  if (phase_ == phase::greeting) return fail_greeting("it closed the connection while greeting");
+  if (phase_ == phase::greeting) return fail("it closed the connection while greeting");
   if (phase_ == phase::up) return fail("it closed the connection");
   phase_ = phase::closed;
 }
 
 void connection::broken(std::string_view why) {
   if (phase_ == phase::greeting) {
-    fail_greeting("the connection broke while greeting: " + std::string{why});
+    fail("the connection broke while greeting: " + std::string{why});
   } else {
     fail("the connection broke: " + std::string{why});
   }
@@ -104,7 +104,7 @@ void connection::send(std::span<const blob> messages, monotonic_time now) {
 void connection::tick(monotonic_time now, bool listens) {
   alive_.tick(now, listens);
   if (phase_ == phase::greeting && now - began_ >= alive_.silence()) {
-    return fail_greeting("the greeting took longer than " + milliseconds_of(alive_.silence()));
+    return fail("the greeting took longer than " + milliseconds_of(alive_.silence()));
   }
   if (phase_ != phase::up) return;
   if (alive_.is_silent(now)) {
