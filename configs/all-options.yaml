@@ -281,7 +281,8 @@ components:
     # Largest data of one znode that is taken here. Clients of ZooKeeper's protocol cannot read
     # more than their own limit, mostly 1 MiB. (size, from 1KiB to 32MiB)
     max_data_bytes: 1048575B
-    # Most that one submit gives back. (size, from 64KiB to 256MiB)
+    # Largest reply, and largest initial contents of a stream. A reply never exceeds 60MiB, so
+    # that Cap'n Proto clients can read it. (size, from 64KiB to 256MiB)
     max_reply_bytes: 16MiB
     # Sessions in one connection. (number of sessions, from 1 to 100000)
     max_sessions_per_connection: 64

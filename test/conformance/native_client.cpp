@@ -46,6 +46,20 @@ std::string run(client::blocking_session& session, const std::string& line) {
                                  client::freshness::linearizable());
     return got.ok() ? told(got) + " " + std::string{got.read.data.view()} : told(got);
   }
+  if (verb == "get_batch") {
+    std::size_t count = 0;
+    words >> count;
+    const client::operation read{troupe::read_op{troupe::get_data_op{path}}};
+    std::size_t fitting = 0;
+    for (const auto& got : session.run_all(std::vector(count, read))) {
+      if (got.ok()) {
+        ++fitting;
+      } else if (got.why.what != client::fault::too_large) {
+        return told(got);
+      }
+    }
+    return "ok " + std::to_string(fitting);
+  }
   if (verb == "set") {
     std::string data;
     words >> data;

@@ -84,6 +84,13 @@ class OneServer(NativeCase):
         self.server.start()
         self.address = f"127.0.0.1:{port}"
 
+    def test_a_reply_stays_readable_whatever_max_reply_bytes_says(self):
+        self.server.stop()
+        self.server.set_option("native.max_reply_bytes", "256MiB")
+        self.server.start()
+        self.kazoo(self.server.hosts).create("/large", b"x" * 1_000_000)
+        self.assertEqual(self.native(self.address)("get_batch", "/large", "70"), "ok 62")
+
     def test_both_see_each_other(self):
         native, kazoo = self.native(self.address), self.kazoo(self.server.hosts)
         native.ok("create", "/n", "1")

@@ -37,7 +37,9 @@ std::vector<option_spec> refusals() {
                              "protocol cannot read more than their own limit, mostly 1 MiB.")
               .by_default(0xfffff)
               .between(kib, 32 * mib),
-          option_spec::bytes("max_reply_bytes", "Most that one submit gives back.")
+          option_spec::bytes("max_reply_bytes",
+                             "Largest reply, and largest initial contents of a stream. A reply "
+                             "never exceeds 60MiB, so that Cap'n Proto clients can read it.")
               .by_default(16 * mib)
               .between(64 * kib, 256 * mib),
           option_spec::integer("max_sessions_per_connection", "Sessions in one connection.")

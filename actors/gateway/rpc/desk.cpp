@@ -17,7 +17,7 @@ problem ended_as(session_end cause) {
 
 desk::desk(settings fixed, std::uint64_t first_number, std::function<void()> work)
     : settings_(fixed), work_(std::move(work)), next_number_(first_number),
-      streams_({fixed.lane, fixed.most_stream_bytes, fixed.most_reply_bytes}) {}
+      streams_({fixed.lane, fixed.most_stream_bytes, fixed.max_contents_bytes}) {}
 
 desk::member* desk::find(std::uint64_t number) {
   // Whoever asks is looked for again to be answered.

@@ -65,8 +65,10 @@ class desk {
 public:
   struct settings {
     std::uint32_t lane = 0;
-    std::size_t most_reply_bytes = 16 << 20;  ///< of a page, a list of names, and contents
+    std::size_t most_reply_bytes = 16 << 20;  ///< of a page, and of a list of names
     std::size_t most_stream_bytes = 1 << 20;  ///< that the client of a stream has not taken
+    /// Bounds the initial contents of a stream, which take several messages.
+    std::size_t max_contents_bytes = 16 << 20;
   };
   /// What the sessions of a connection come to.
   struct link_sums {

@@ -20,13 +20,15 @@ namespace {
 constexpr auto drain_time = 5s;
 /// Of one link at a time, so that others have room as well.
 constexpr std::size_t most_read_bytes = 64 * 1024;
+/// Cap'n Proto readers accept messages of 64 MiB. The rest is for errors and the results of writes.
+constexpr std::uint64_t max_readable_reply_bytes = 60 << 20;
 
 link_limits limits_of(const sdk::option_values& options) {
   link_limits limits;
   limits.message_bytes = options.bytes("max_message_bytes");
   limits.batch_operations = static_cast<std::uint32_t>(options.integer("max_batch_operations"));
   limits.data_bytes = options.bytes("max_data_bytes");
-  limits.reply_bytes = options.bytes("max_reply_bytes");
+  limits.reply_bytes = std::min(options.bytes("max_reply_bytes"), max_readable_reply_bytes);
   limits.sessions = static_cast<std::uint32_t>(options.integer("max_sessions_per_connection"));
   limits.streams = static_cast<std::uint32_t>(options.integer("max_streams_per_connection"));
   limits.stream_bytes = options.bytes("max_untaken_stream_bytes");
@@ -61,7 +63,8 @@ gateway_actor::gateway_actor(caf::actor_config& config, sdk::reactor_unit& home,
       limits_(limits_of(context.options)),
       // Requests are slower than one a nanosecond, so a restarted gateway, which has the same lane,
       // never takes an outcome of its predecessor for one of its own.
-      desk_({context.number, limits_.reply_bytes, limits_.stream_bytes},
+      desk_({context.number, limits_.reply_bytes, limits_.stream_bytes,
+             context.options.bytes("max_reply_bytes")},
             static_cast<std::uint64_t>(ports_.clock.now().since_start.count()) + 1,
             [this] { schedule_turn(); }),
       metrics_(context.metrics),
