@@ -211,7 +211,8 @@ void session::state_machine::finish(session_state how, const problem& why) {
 
 kj::Promise<void> session::state_machine::watch_time() {
   if (over()) return kj::READY_NOW;
-  const auto length = std::max(liveness_.next() - now(), nanoseconds{0});
+  const auto length = std::clamp<nanoseconds>(liveness_.next() - now(), nanoseconds{0},
+                                              suspend_meter::check_interval);
   // A little later than due is due for certain.
   return around_.timer.afterDelay(to_kj(length + std::chrono::milliseconds{1})).then([this] {
     look();

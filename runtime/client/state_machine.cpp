@@ -58,7 +58,8 @@ void session::state_machine::taskFailed(kj::Exception&& error) {
 }
 
 monotonic_time session::state_machine::now() const {
-  return {nanoseconds{(around_.timer.now() - kj::origin<kj::TimePoint>()) / kj::NANOSECONDS}};
+  return {nanoseconds{(around_.timer.now() - kj::origin<kj::TimePoint>()) / kj::NANOSECONDS} +
+          suspended_.total()};
 }
 
 kj::Exception session::state_machine::why_over() const {

@@ -19,6 +19,7 @@
 #include <troupe/base/prng.hpp>
 #include <troupe/base/standing_watches.hpp>
 #include <troupe/client/session.hpp>
+#include <troupe/client/suspend_meter.hpp>
 
 #include "runtime/client/codec/connection.hpp"
 #include "runtime/client/connection_user.hpp"
@@ -89,6 +90,7 @@ private:
     codec::answers answers;
   };
 
+  /// Includes the time in suspend, during which the servers keep counting.
   [[nodiscard]] monotonic_time now() const;
   [[nodiscard]] bool over() const noexcept { return state_ >= session_state::lost; }
   [[nodiscard]] kj::Exception why_over() const;
@@ -164,6 +166,7 @@ private:
   codec::server_facts facts_;
   std::size_t leader_tries_ = 0;  ///< so many servers are passed over that do not lead
   liveness liveness_;
+  suspend_meter suspended_;
   standing_watches watches_;
   /// Up to which all events were told. Less than `wanted_.seen` after a write whose events were
   /// lost with their connection.

@@ -15,6 +15,8 @@
 #include <filesystem>
 #include <optional>
 
+#include <troupe/client/suspend_meter.hpp>
+
 #include "runtime/commands/descendants.hpp"
 
 extern char** environ;  // NOLINT: POSIX says so
@@ -147,12 +149,14 @@ private:
     if (!status_) ::kill(command_, number);
   }
 
-  void kill_in(int ms) { kill_at_ = clock::now() + std::chrono::milliseconds{ms}; }
+  /// Includes the time in suspend, during which the next holder may have started.
+  [[nodiscard]] clock::time_point now() const { return clock::now() + suspended_.total(); }
+  void kill_in(int ms) { kill_at_ = now() + std::chrono::milliseconds{ms}; }
   /// Negative: for ever.
   [[nodiscard]] int patience_ms() const {
     if (!kill_at_) return -1;
-    const auto left = std::chrono::ceil<std::chrono::milliseconds>(*kill_at_ - clock::now());
-    return std::max(0, static_cast<int>(left.count()));
+    const auto left = std::chrono::ceil<std::chrono::milliseconds>(*kill_at_ - now());
+    return static_cast<int>(std::clamp(left, {}, client::suspend_meter::check_interval).count());
   }
 
   const pid_t command_;
@@ -161,6 +165,7 @@ private:
   int orders_;
   const ending_signals& signals_;
   const kj::AutoCloseFd ends_{ends_of_children()};
+  client::suspend_meter suspended_;
   bool signalled_ = false;
   std::optional<int> status_;                 ///< of the command, once it has ended
   std::optional<clock::time_point> kill_at_;  ///< set once everything has to end

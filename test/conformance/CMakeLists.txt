@@ -76,6 +76,7 @@ troupe_conformance_test(back_to_back back_to_back.py 300 --left zookeeper --righ
 troupe_conformance_test(native test_native.py 180)
 troupe_conformance_test(shell test_shell.py 120)
 troupe_conformance_test(shell_lock test_shell_lock.py 120)
+troupe_conformance_test(suspend test_suspend.py 120)
 troupe_conformance_test(shell_multi test_shell_multi.py 120)
 troupe_conformance_test(typed_shell test_typed_shell.py 120)
 troupe_conformance_test(typed_deployment test_typed_deployment.py 60)

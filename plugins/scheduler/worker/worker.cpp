@@ -1,5 +1,6 @@
 #include "worker/worker.hpp"
 
+#include <algorithm>
 #include <utility>
 
 #include <troupe/client/recipe.hpp>
@@ -60,7 +61,9 @@ void worker::abort() {
 }
 
 instant worker::now() const {
-  return (around_.timer.now() - kj::origin<kj::TimePoint>()) / kj::MILLISECONDS;
+  // The leader counts a task's timeout while this machine is suspended, too.
+  const auto suspended = suspended_.total().count() * kj::NANOSECONDS;
+  return (around_.timer.now() + suspended - kj::origin<kj::TimePoint>()) / kj::MILLISECONDS;
 }
 
 void worker::taskFailed(kj::Exception&& error) { drained_->reject(kj::mv(error)); }
@@ -156,9 +159,12 @@ void worker::advance() {
   if (wake_sender_.get() != nullptr) wake_sender_->fulfill();
 
   alarm_.cancel("replaced");
-  if (const auto deadline = table_.next_deadline(now()))
-    tasks_.add(alarm_.wrap(around_.timer.afterDelay((*deadline - now()) * kj::MILLISECONDS))
+  if (const auto deadline = table_.next_deadline(now())) {
+    const auto delay =
+        std::min<duration>(*deadline - now(), client::suspend_meter::check_interval.count());
+    tasks_.add(alarm_.wrap(around_.timer.afterDelay(delay * kj::MILLISECONDS))
                    .then([this] { advance(); }, [](kj::Exception&&) { /* replaced */ }));
+  }
   if (table_.is_draining() && table_.running() == 0 && (is_offline_ || table_.unreported() == 0))
     drained_->fulfill();
 }

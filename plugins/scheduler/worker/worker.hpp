@@ -11,6 +11,7 @@
 #include <kj/timer.h>
 
 #include <troupe/client/session.hpp>
+#include <troupe/client/suspend_meter.hpp>
 
 #include "worker/codec/worker_calls.hpp"
 #include "worker/core/attempt_table.hpp"
@@ -89,6 +90,7 @@ private:
   /// One entry for each started attempt. It is fulfilled when the command must stop.
   std::map<attempt_id, kj::Own<kj::PromiseFulfiller<void>>> stops_;
   kj::Own<kj::PromiseFulfiller<void>> wake_sender_, drained_;
+  troupe::client::suspend_meter suspended_;
   kj::Canceler alarm_;  ///< Wraps the timer for the table's next deadline.
   kj::TaskSet tasks_{*this};
 };
