@@ -7,6 +7,7 @@
 #include <troupe/sdk/log.hpp>
 
 #include "actors/peer/link/affiliation.hpp"
+#include "actors/peer/secret_file.hpp"
 #include "actors/peer/settings.hpp"
 
 namespace troupe::peer {
@@ -15,7 +16,6 @@ namespace log = sdk::log;
 
 namespace {
 
-constexpr std::uint64_t most_secret_bytes = 4096;
 /// The tree lets no transaction into the history that is half as long, and frames are read as they
 /// arrive, so this protects only from what no server sends. The same on all members.
 constexpr std::size_t most_message_bytes = std::size_t{256} << 20;
@@ -129,17 +129,12 @@ void peer_actor::read_secret() {
   };
   auto opened = ports_.disk.open(secret_file_, sdk::disk::mode::read);
   if (!opened) return give_up(opened.error().message);
-  const auto size = (*opened)->size();
-  if (!size) return give_up(size.error().message);
-  if (*size > most_secret_bytes) return give_up("it is longer than 4096 bytes");
-  std::vector<std::byte> bytes(*size);
+  std::vector<std::byte> bytes(max_secret_file_bytes + 1);
   const auto got = (*opened)->read_at(0, bytes);
   if (!got) return give_up(got.error().message);
-  auto& secret = identity_.secret;
-  secret.assign(reinterpret_cast<const char*>(bytes.data()), *got);
-  while (!secret.empty() && (secret.back() == '\n' || secret.back() == '\r'))
-    secret.pop_back();
-  if (secret.empty()) give_up("it is empty");
+  auto secret = parse_secret({reinterpret_cast<const char*>(bytes.data()), *got});
+  if (!secret) return give_up(secret.error().message);
+  identity_.secret = *std::move(secret);
 }
 
 void peer_actor::stop() {

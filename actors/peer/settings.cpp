@@ -4,6 +4,8 @@
 #include <chrono>
 #include <set>
 
+#include "actors/peer/secret_file.hpp"
+
 namespace troupe::peer {
 namespace {
 
@@ -186,6 +188,7 @@ problems problems_of(const option_values& values) {
   if (values.has("secret") && values.has("secret_file")) {
     found.push_back({"secret_file", "secret and secret_file are both given", "remove one of them"});
   }
+  if (auto problem = check_secret_file(values)) found.push_back(*std::move(problem));
   if (values.has("secret") && values.text("secret").empty()) {
     found.push_back({"secret", "the secret is empty", "give one, or remove the option"});
   }

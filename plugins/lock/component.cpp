@@ -21,6 +21,7 @@ std::vector<troupe::sdk::option_problem> check_options(const troupe::sdk::option
     if (const auto read = parse_subtree(mount, guards[i]); !read)
       problems.push_back({"guards[" + std::to_string(i) + "]", read.error().message,
                           "write one such as /data/orders=" + mount + "/orders"});
+  if (auto problem = check_token_key(options)) problems.push_back(*std::move(problem));
   return problems;
 }
 

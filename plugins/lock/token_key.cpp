@@ -1,23 +1,50 @@
 #include "token_key.hpp"
 
+#include <cerrno>
+#include <cstring>
 #include <fstream>
+#include <sstream>
 #include <stdexcept>
 
+#include <troupe/sdk/file_option.hpp>
+
 namespace locks {
+namespace {
+
+constexpr std::size_t min_key_characters = 32;
+constexpr const char* key_hint = "write a key there, such as by `openssl rand -hex 32`, let the "
+                                 "server read it, and give all members the same";
+
+troupe::result<std::string> parse_key(std::istream& input, const std::string& file) {
+  std::string key;
+  input >> key;
+  if (key.size() >= min_key_characters) return key;
+  if (input.bad()) return troupe::failure{"cannot read " + file + ": " + std::strerror(errno)};
+  if (key.empty()) return troupe::failure{file + " is empty"};
+  return troupe::failure{file + " has a key of " + std::to_string(key.size()) +
+                         " characters, and at least " + std::to_string(min_key_characters) +
+                         " are needed"};
+}
+
+}  // namespace
 
 std::string read_token_key(const std::string& file) {
-  constexpr std::size_t least = 32;
-  std::string key;
-  std::ifstream from{file};
-  from >> key;
-  if (key.size() >= least) return key;
-  const auto what = key.empty()
-                        ? std::string{" cannot be read, or is empty"}
-                        : " has a key of " + std::to_string(key.size()) +
-                              " characters, and at least " + std::to_string(least) + " are needed";
-  throw std::runtime_error("token_key_file: " + file + what +
-                           "; write one there, such as by `openssl rand -hex 32`, let the server "
-                           "read it, and give all members the same");
+  std::ifstream input{file};
+  if (!input) input.setstate(std::ios::badbit);
+  auto key = parse_key(input, file);
+  if (!key) throw std::runtime_error("token_key_file: " + key.error().message + "; " + key_hint);
+  return *std::move(key);
+}
+
+std::optional<troupe::sdk::option_problem>
+check_token_key(const troupe::sdk::option_values& options) {
+  auto key = troupe::sdk::examined_file(options, "token_key_file");
+  if (key && key->ok()) {
+    std::istringstream input{key->value()};
+    key = parse_key(input, options.text("token_key_file"));
+  }
+  if (!key || key->ok()) return std::nullopt;
+  return {{"token_key_file", "token_key_file: " + key->error().message, key_hint}};
 }
 
 }  // namespace locks

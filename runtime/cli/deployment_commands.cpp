@@ -10,11 +10,12 @@ namespace troupe::cli {
 namespace {
 
 /// The plan, or nothing after its errors are printed.
-/// @param contents of the file, if it has been read already: a pipe can be read only once.
+/// @param contents of the file, which only `check` has read already: a pipe can be read only once.
 std::optional<compose::plan> load(const deployment_request& request, const surroundings& around,
                                   const std::optional<std::string>& contents = {}) {
   auto result = contents ? compose::load_text(request.path, *contents, request.settings,
-                                              around.variables, around.types, request.plugin_path)
+                                              around.variables, around.types, request.plugin_path,
+                                              compose::named_files::check)
                          : compose::load_file(request.path, request.settings, around.variables,
                                               around.types, request.plugin_path);
   if (!result.value) around.err << result.errors;

@@ -6,6 +6,7 @@
 #include <fstream>
 #include <sstream>
 
+#include "runtime/compose/plan_files.hpp"
 #include "runtime/config/home_paths.hpp"
 #include "runtime/config/overlay.hpp"
 #include <troupe/config/yaml_reader.hpp>
@@ -87,7 +88,7 @@ void report_missing_plugins(config::deployment_file& file, const plugin::search_
 load_result load_text(const std::string& name, std::string text,
                       const std::vector<std::string>& settings,
                       const config::environment& variables, const sdk::catalog& types,
-                      const std::vector<std::string>& plugin_path) {
+                      const std::vector<std::string>& plugin_path, named_files files) {
   config::report errors;
   const auto source = errors.add_source({name, std::move(text)});
   if (is_zoo_cfg(errors.source_at(source).text)) {
@@ -108,6 +109,7 @@ load_result load_text(const std::string& name, std::string text,
   const auto& known = brought.types ? *brought.types : types;
   report_missing_plugins(file, where, known, errors);
   auto result = make_plan(file, known, errors);
+  if (errors.empty() && files == named_files::check) check_files(result, file, errors);
   if (!errors.empty()) return {std::nullopt, errors.text()};
   result.source = name;
   result.plugins = std::move(brought.plugins);

@@ -15,6 +15,10 @@ struct load_result {
   std::string errors;
 };
 
+/// Whether loading also reads the files that options name. A server does not: it starts without a
+/// recipe whose file is missing, and starts the recipe when the file appears.
+enum class named_files { ignore, check };
+
 /// Reads a deployment from text: YAML, `--set` values, environment variables, plugins, all checks,
 /// plan.
 /// @param name how errors call the text, usually the path of its file; paths of plugins are
@@ -24,7 +28,8 @@ struct load_result {
 load_result load_text(const std::string& name, std::string text,
                       const std::vector<std::string>& settings,
                       const config::environment& variables, const sdk::catalog& types,
-                      const std::vector<std::string>& plugin_path = {});
+                      const std::vector<std::string>& plugin_path = {},
+                      named_files files = named_files::ignore);
 
 /// The same from a file. A file that is missing, unreadable or a directory is an error like others.
 load_result load_file(const std::string& path, const std::vector<std::string>& settings,

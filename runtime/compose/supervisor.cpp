@@ -46,7 +46,9 @@ caf::behavior supervisor::make_behavior() {
   set_down_handler([this](const caf::down_msg& message) { component_down(message); });
   myself_ = self<component::supervisor>();
   start_all();
-  return handlers<component::supervisor, supervisor_handle, role::overview::actor>(
+  return handlers<component::supervisor, supervisor_handle, role::overview::actor,
+                  role::failures::actor>(
+      [this](const role::failures::subscribe& m) { failures_.subscribe(m); },
       [this](const component::ready& m) { component_ready(m.component); },
       [](const component::
              stopped&) { /* the actor's end follows, and says which instance it was */ },
@@ -63,6 +65,7 @@ void supervisor::on_exit() {
   while (!members_.empty())
     members_.pop_back();
   collections_.clear();
+  failures_.close();
   deadline_.reset();
   myself_.reset();
 }
@@ -119,6 +122,7 @@ void supervisor::cannot_make(std::size_t index, const std::string& why) {
 
 void supervisor::component_ready(std::uint32_t number) {
   members_[number - 1].ready = true;
+  failures_.ready(*members_[number - 1].planned);
   const bool all = std::all_of(members_.begin(), members_.end(), [](const member& m) {
     return m.ready || m.planned->type->on_failure == sdk::failure_policy::dispensable;
   });
@@ -137,6 +141,7 @@ void supervisor::component_failed(std::uint32_t number, const std::string& reaso
                                   {"reason", reason}});
   expect_no_status(number);
   target.failed = true;
+  failures_.failed(*target.planned, reason, target.ready);
   const auto why =
       "component '" + target.planned->name + "' (" + target.planned->type->name + "): " + reason;
   if (stopping_) {

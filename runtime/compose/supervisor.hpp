@@ -12,6 +12,7 @@
 #include <troupe/roles/overview.hpp>
 #include <troupe/sdk/component_context.hpp>
 
+#include "runtime/compose/failure_board.hpp"
 #include "runtime/compose/plan.hpp"
 #include "runtime/observe/metric_registry.hpp"
 
@@ -125,6 +126,7 @@ private:
   bool ready_ = false;
   bool stopping_ = false;
   outcome outcome_;
+  failure_board failures_;
   sdk::timer deadline_;
   observe::metric_registry metrics_;
   sdk::gauge uptime_;

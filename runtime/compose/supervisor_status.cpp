@@ -163,6 +163,8 @@ role::overview::report supervisor::overview(std::uint64_t token,
     one.needed = planned.type->on_failure != sdk::failure_policy::dispensable;
     one.restarts = status.restarts;
     one.facts = status.facts;
+    if (auto reason = failures_.reason_of(planned); !reason.empty())
+      one.facts.emplace_back("last_failure", std::move(reason));
     one.options = options_of(planned);
     one.wires = {planned.wires.begin(), planned.wires.end()};
     all.components.push_back(std::move(one));

@@ -32,7 +32,9 @@ kj::Promise<page> http_actor::ask(kj::HttpMethod method, kj::StringPtr url) {
   if (path == "/") return ask_overview(false, [](const auto& all) { return index_page(all); });
   if (path == "/health/live") return at_once(live_page());
   if (path == "/health" || path == "/health/ready") {
-    return ask_overview(false, [this](const auto& all) { return health_page(all, health_); });
+    const auto probe = path == "/health" ? health_probe::everything : health_probe::readiness;
+    return ask_overview(
+        false, [this, probe](const auto& all) { return health_page(all, health_, probe); });
   }
   if (path == "/status")
     return ask_overview(false, [](const auto& all) { return status_page(all); });

@@ -72,6 +72,19 @@ document component_document(const role::overview::component& one) {
   return shown;
 }
 
+/// Names each component that has failed and is not ready again, with the reason; empty if none.
+std::string failures_in(const role::overview::report& all) {
+  std::string text;
+  for (const auto& one : all.components) {
+    for (const auto& [key, reason] : one.facts) {
+      if (one.ready || key != "last_failure") continue;
+      if (!text.empty()) text += "; ";
+      text += "component '" + one.name + "' (" + one.type + ") is down: " + reason;
+    }
+  }
+  return text;
+}
+
 /// State and reason in one word and one sentence; the state is "serving" if all is well.
 std::pair<std::string, std::string> judge(const role::overview::report& all,
                                           const health_facts& facts) {
@@ -135,9 +148,9 @@ page nothing_page() {
 page index_page(const role::overview::report& all) {
   document shown = {{"/metrics", "numbers in Prometheus's text format"},
                     {"/metrics/zookeeper", "those of mntr, with ZooKeeper's names"},
-                    {"/health", "200 if reads and writes are served, else 503 and why"},
+                    {"/health", "200 if the server serves and no component is down, else 503"},
                     {"/health/live", "200 as long as the process answers"},
-                    {"/health/ready", "the same as /health"},
+                    {"/health/ready", "200 if reads and writes are served, else 503 and why"},
                     {"/status", "composition, components, versions"},
                     {"/commands", "the commands of ZooKeeper's AdminServer"}};
   for (const auto& one : all.components)
@@ -211,8 +224,13 @@ page status_page(const role::overview::report& all) {
   return json_page(200, shown);
 }
 
-page health_page(const role::overview::report& all, const health_facts& facts) {
-  const auto [state, reason] = judge(all, facts);
+page health_page(const role::overview::report& all, const health_facts& facts, health_probe probe) {
+  auto [state, reason] = judge(all, facts);
+  const bool serves = state == "serving";
+  if (const auto failures = failures_in(all); !failures.empty()) {
+    reason = serves ? failures : reason + "; " + failures;
+    if (serves) state = "degraded";
+  }
   const bool well = state == "serving";
   document shown;
   shown["status"] = state;
@@ -226,7 +244,7 @@ page health_page(const role::overview::report& all, const health_facts& facts) {
   for (const auto& one : all.components)
     components[one.name] = state_of(one);
   shown["components"] = std::move(components);
-  return json_page(well ? 200 : 503, shown);
+  return json_page((probe == health_probe::readiness ? serves : well) ? 200 : 503, shown);
 }
 
 page live_page() { return json_page(200, {{"status", "alive"}}); }

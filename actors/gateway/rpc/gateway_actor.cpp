@@ -52,8 +52,8 @@ gateway_actor::gateway_actor(caf::actor_config& config, sdk::reactor_unit& home,
       broadcast_(context.wire<role::broadcast::actor>("broadcast")),
       tree_(context.wire<role::tree::actor>("tree")),
       sessions_(context.wire<role::session::actor>("session")),
-      peers_(context.wire<role::peer::actor>("peer")), ports_(context.ports),
-      address_(context.options.address("listen")),
+      peers_(context.wire<role::peer::actor>("peer")), failures_(context.overview.pointer()),
+      ports_(context.ports), address_(context.options.address("listen")),
       accepts_connections_(context.options.boolean("accept_connections")),
       keepalive_(context.options.boolean("tcp_keepalive")), component_(context.name),
       file_limit_(sdk::file_limit()),
@@ -74,7 +74,7 @@ caf::behavior gateway_actor::make_behavior() {
   return handlers<role::component::actor, role::tree::lane, role::session::lane,
                   role::broadcast::listener, role::recipe::host, role::recipe::caller,
                   role::recipe::local_host, handle<role::tree::changes>, role::broadcast::asker,
-                  role::peer::client, role::api::host>(
+                  role::peer::client, role::api::host, role::failures::listener>(
       [this](role::tree::output& m) {
         api_.on(m);
         take(m);
@@ -88,6 +88,7 @@ caf::behavior gateway_actor::make_behavior() {
       [](const role::tree::inspection&) { /* never asked for */ },
       [](const role::session::inspection&) { /* never asked for */ },
       [this](const role::recipe::mounted& m) { mounted(m); },
+      [this](role::failures::changed& m) { recipes_->failed().replace(std::move(m.recipes)); },
       [this](const role::recipe::show& m) { recipes_->show(m); },
       [this](const role::recipe::invoke& m) { recipes_->invoke(m); },
       [this](const role::recipe::list_mounts& m) {
@@ -130,6 +131,7 @@ void gateway_actor::start() {
   tree_.send(role::tree::attach_lane{number_, self<role::tree::lane>()});
   sessions_.send(role::session::attach_lane{number_, self<role::session::lane>()});
   broadcast_.send(role::broadcast::attach{self<role::broadcast::listener>()});
+  failures_.send(role::failures::subscribe{number_, self<role::failures::listener>()});
   // Also without recipes: members that have some must hear that this one has none.
   attach_to_peers();
   if (accepts_connections_)

@@ -109,6 +109,7 @@ private:
   const role::tree::actor tree_;
   const role::session::actor sessions_;
   const role::peer::actor peers_;
+  const role::failures::actor failures_;
   sdk::ports& ports_;
   const sdk::address address_;
   const bool accepts_connections_;

@@ -79,6 +79,8 @@ void recipe_desk::show(const role::recipe::show& message) {
   const auto refuse = [&](error_code error, std::string why) {
     message.from.send(role::recipe::answered{message.number, error, std::move(why), {}, {}});
   };
+  if (auto reason = failed_.explain(message.path))
+    return refuse(error_code::system_error, *std::move(reason));
   const auto at = std::find_if(mounts_.begin(), mounts_.end(), [&](const auto& one) {
     return is_at_or_below(message.path, one.first);
   });
@@ -256,10 +258,13 @@ std::vector<role::recipe::mounted> recipe_desk::mounts() const {
   std::vector<role::recipe::mounted> all;
   for (const auto& [path, one] : mounts_)
     all.push_back({path, one.recipe, one.component, one.type, one.schema, one.interfaces});
+  for (const auto& recipe : failed_.all())
+    if (!is_mounted(recipe.mount)) all.push_back({recipe.mount, {}, recipe.component, recipe.type});
   return all;
 }
 
 void recipe_desk::on(const role::recipe::mounted& message) {
+  failed_.started(message.mount);
   if (mounts_.contains(message.mount)) ++era_;
   mounts_[message.mount] = {message.recipe, around_.random(), message.component,
                             message.type,   message.schema,   message.interfaces};

@@ -17,6 +17,7 @@
 #include <troupe/base/time.hpp>
 #include <troupe/roles/recipe.hpp>
 
+#include "actors/gateway/rpc/failed_recipes.hpp"
 #include "actors/gateway/rpc/recipe_messages.hpp"
 
 namespace troupe::rpc {
@@ -60,7 +61,9 @@ public:
 
   // ------------------------------------------------------------ from clients
   [[nodiscard]] bool is_mounted(const std::string& mount) const { return mounts_.contains(mount); }
+  /// Includes the recipes that cannot start, without an actor: a call to them gets the reason.
   [[nodiscard]] std::vector<role::recipe::mounted> mounts() const;
+  [[nodiscard]] failed_recipes& failed() noexcept { return failed_; }
   /// Makes a call, and gives its number. `made` needs no caller and no number.
   std::uint64_t call(const std::string& mount, recipe_capability target, role::recipe::call made,
                      std::unique_ptr<recipe_sink> sink);
@@ -167,6 +170,7 @@ private:
 
   const actor around_;
   std::map<std::string, mounted_recipe> mounts_;
+  failed_recipes failed_;
   calls calls_;
   std::map<std::uint64_t, std::uint64_t> attempts_;  ///< calls that are elsewhere
   /// Calls with an early answer, by what that shows.

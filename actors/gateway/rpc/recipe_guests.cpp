@@ -21,6 +21,8 @@ void recipe_desk::received(server_id from, recipe_message&& message) {
 
 std::optional<role::recipe::answered> recipe_desk::refusal(const std::string& mount,
                                                            recipe_capability target) const {
+  if (const auto reason = failed_.explain(mount))
+    return refused(error_code::no_node, "on the server that leads, " + *reason);
   const auto found = mounts_.find(mount);
   if (found == mounts_.end())
     return refused(error_code::no_node,

@@ -157,7 +157,8 @@ kj::Promise<void> session_server::recipe(RecipeContext context) {
     return kj::READY_NOW;
   }
   auto why = as_problem(error_code::no_node);
-  why.text = "nothing is mounted here; a recipe in the deployment file is, at its `mount`";
+  why.text = link_->recipes->failed().explain(mount).value_or(
+      "nothing is mounted here; a recipe in the deployment file is, at its `mount`");
   put(context.getResults().initRefused(), why, mount);
   return kj::READY_NOW;
 }

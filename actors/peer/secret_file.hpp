@@ -1,0 +1,21 @@
+/// The rules for the file that the option `secret_file` names.
+#pragma once
+
+#include <cstddef>
+#include <optional>
+#include <string>
+
+#include <troupe/base/result.hpp>
+#include <troupe/sdk/options.hpp>
+
+namespace troupe::peer {
+
+inline constexpr std::size_t max_secret_file_bytes = 4096;
+
+/// Returns the contents without their final line ends, or the reason why they are no secret.
+result<std::string> parse_secret(std::string contents);
+
+/// Returns what a start would refuse, if `troupe check` has examined the file.
+std::optional<sdk::option_problem> check_secret_file(const sdk::option_values& values);
+
+}  // namespace troupe::peer

@@ -1,0 +1,38 @@
+/// Recipes that cannot start, for the gateways that must tell their clients why.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include <troupe/roles/handle.hpp>
+
+namespace troupe::role::failures {
+
+/// A recipe whose last start failed. The supervisor keeps restarting it.
+struct failed_recipe {
+  std::string mount;
+  std::string component;  ///< The component's name in the deployment file.
+  std::string type;
+  std::string reason;
+};
+
+/// All such recipes; it replaces the previous list.
+struct changed {
+  std::vector<failed_recipe> recipes;
+};
+using listener = handle<changed>;
+
+/// Asks for the list, unless it is empty, and for each change of it.
+struct subscribe {
+  std::uint32_t component = 0;  ///< The sender's number. A restarted component subscribes again.
+  failures::listener listener;
+};
+
+/// The actor behind `component_context::overview` also has this role.
+using actor = handle<subscribe>;
+
+}  // namespace troupe::role::failures
+
+TROUPE_MESSAGE(troupe::role::failures::changed)
+TROUPE_MESSAGE(troupe::role::failures::subscribe)

@@ -1,0 +1,28 @@
+/// Lets a component type's `check` judge the files that its options name, and still stay pure.
+#pragma once
+
+#include <optional>
+#include <string>
+
+#include <troupe/base/result.hpp>
+#include <troupe/sdk/options.hpp>
+
+namespace troupe::sdk {
+
+/// `troupe check` reads the file of each text option whose name ends in `_file`, and stores the
+/// outcome under the option's name with one of these suffixes.
+inline constexpr const char* file_contents_suffix = ":contents";
+inline constexpr const char* file_error_suffix = ":error";
+
+/// Returns the first 64 KiB of the file that `option` names, or the reason why it is unreadable.
+/// Returns nothing if the file was not examined: the option is not set, the file is a pipe or a
+/// device, or the command is not `troupe check`. A plugin's path starts at the working directory.
+inline std::optional<result<std::string>> examined_file(const option_values& values,
+                                                        const std::string& option) {
+  if (values.has(option + file_error_suffix))
+    return failure{values.text(option + file_error_suffix)};
+  if (values.has(option + file_contents_suffix)) return values.text(option + file_contents_suffix);
+  return std::nullopt;
+}
+
+}  // namespace troupe::sdk
