@@ -25,6 +25,10 @@ public:
   std::vector<std::string> sample_children(std::string_view path) override {
     return tree_.sample_children(path);
   }
+  std::vector<std::string> children_after(std::string_view path, std::string_view after,
+                                          std::size_t limit) override {
+    return tree_.children_after(path, after, limit);
+  }
   bool is_open(session_id session) override { return tree_.is_open(session); }
   bool allows(std::string_view path, std::int32_t wanted, const identities& caller) override {
     return tree_.allows(path, wanted, caller);

@@ -66,6 +66,13 @@ std::vector<std::string> decision_run::sample_children(std::string_view path) {
   return sample_of_children(committed_, pending_, path);
 }
 
+std::vector<std::string> decision_run::children_after(std::string_view path, std::string_view after,
+                                                      std::size_t limit) {
+  const auto count = std::min(limit, static_cast<std::size_t>(pending_.look(path).num_children));
+  spend(1 + count);
+  return pending_.children_after(path, after, count);
+}
+
 bool decision_run::is_open(session_id session) {
   spend(1);
   return pending_.is_open(session);

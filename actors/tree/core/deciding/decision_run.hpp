@@ -32,6 +32,8 @@ public:
   std::optional<node_facts> node(std::string_view path) override;
   std::vector<std::string> children(std::string_view path) override;
   std::vector<std::string> sample_children(std::string_view path) override;
+  std::vector<std::string> children_after(std::string_view path, std::string_view after,
+                                          std::size_t limit) override;
   bool is_open(session_id session) override;
   bool allows(std::string_view path, std::int32_t wanted, const identities& who) override;
   [[nodiscard]] zxid next_zxid() const override { return pending_.draft_at(); }

@@ -95,6 +95,10 @@ public:
   [[nodiscard]] std::optional<tree_view::node_facts> facts(std::string_view path) const;
   /// The bare names of the node's children as the draft sees them, sorted.
   [[nodiscard]] std::vector<std::string> children_of(std::string_view path) const;
+  /// The first `limit` of those names that sort after `after`.
+  [[nodiscard]] std::vector<std::string> children_after(std::string_view path,
+                                                        std::string_view after,
+                                                        std::size_t limit) const;
 
   void put(std::string_view path, node_view&& view) { (void)hold(path, std::move(view)); }
   /// The same for a node that begins or ends to exist, and for its parent, whose list changes.

@@ -75,4 +75,28 @@ std::vector<std::string> overlay::children_of(std::string_view path) const {
   return names;
 }
 
+std::vector<std::string> overlay::children_after(std::string_view path, std::string_view after,
+                                                 std::size_t limit) const {
+  std::vector<std::string_view> found;
+  // A child in flight overrules the committed child of its name.
+  absl::flat_hash_set<std::string_view> in_flight_names;
+  if (const auto known = nodes_.find(path); known != nodes_.end()) {
+    for (const auto* child = (*known)->first_child; child; child = child->next_sibling) {
+      const auto name = base_name(child->path);
+      in_flight_names.insert(name);
+      if (child->view.exists && name > after) found.push_back(name);
+    }
+  }
+  const node* const parent = committed_.find(path);
+  if (parent && committed_.nodes().first_child(*parent)) {
+    const auto& names = committed_.ordered_children(*parent);
+    const auto enough = found.size() + limit;
+    for (auto name = names.upper_bound(after); name != names.end() && found.size() < enough; ++name)
+      if (!in_flight_names.contains(*name)) found.push_back(*name);
+  }
+  const auto end = found.begin() + static_cast<std::ptrdiff_t>(std::min(limit, found.size()));
+  std::partial_sort(found.begin(), end, found.end());
+  return {found.begin(), end};
+}
+
 }  // namespace troupe::tree

@@ -45,6 +45,7 @@ void state::clear() {
   TROUPE_CHECK(!observer_, "a snapshot in progress ends before its state does");
   TROUPE_CHECK(!listings_, "lists of children are given up before their state goes");
   snapshot_mark_ = unfinished_snapshots_ = 0;
+  order_.clear();
   nodes_.clear();
   acls_.clear();
   sessions_.clear();
@@ -107,6 +108,7 @@ state::fault state::apply(const change::create_node& c, zxid at, wall_time now,
                           ephemeral ? c.owner.value : static_cast<std::uint64_t>(c.ttl_ms));
     nodes_.set_children_changed(*parent, c.parent_children_created, at);
   }
+  order_.inserted(*parent, *made);
   made->set_snapshot_mark(snapshot_mark_);
   made->czxid = made->mzxid = at;
   made->ctime_ms = made->mtime_ms = now.ms;
@@ -132,6 +134,7 @@ state::fault state::apply(const change::delete_node& c, zxid at, acl_pointer& li
   if (const auto& entry = acl_of(*which); (entry.anyone_may & permission_read) == 0)
     list = entry.list;
   acls_.release(which->acl);
+  order_.erasing(parent, *which);
   nodes_.erase(*which);
   nodes_.set_children_changed(parent, nodes_.children_created(parent), at);
   if (const auto quota = quota_place_of(c.path)) quotas_.remove(quota->subject, quota->kind);

@@ -11,6 +11,7 @@
 #include <troupe/base/txn.hpp>
 
 #include "actors/tree/core/state/acl_table.hpp"
+#include "actors/tree/core/state/child_order.hpp"
 #include "actors/tree/core/state/node_store.hpp"
 #include "actors/tree/core/state/quota.hpp"
 #include "actors/tree/core/state/session_table.hpp"
@@ -65,6 +66,10 @@ public:
   [[nodiscard]] const std::string& secret() const noexcept { return secret_; }
   [[nodiscard]] const quota_table& quotas() const noexcept { return quotas_; }
   [[nodiscard]] const node_store& nodes() const noexcept { return nodes_; }
+  /// The names of the children of `parent`, which has some. The first call builds an index.
+  [[nodiscard]] const child_order::names& ordered_children(const node& parent) const {
+    return order_.of(nodes_, parent);
+  }
   /// Containers and TTL nodes, in no order.
   [[nodiscard]] const auto& reapable() const noexcept { return reapable_; }
 
@@ -102,6 +107,7 @@ private:
   [[nodiscard]] quota_usage usage_below(std::string_view subject) const;
 
   node_store nodes_;
+  mutable child_order order_;
   acl_table acls_;
   session_table sessions_;
   std::string secret_;

@@ -92,6 +92,16 @@ public:
   /// what comes next. All that is decided meanwhile sees it. A hint, which nobody has to heed.
   virtual void let_linger() noexcept {}
 
+  /// Returns the first `limit` children whose names sort after `after`, in order. In the server the
+  /// cost depends on `limit` and on the changes in flight, but not on the number of children.
+  virtual std::vector<std::string> children_after(std::string_view path, std::string_view after,
+                                                  std::size_t limit) {
+    auto names = children(path);
+    std::erase_if(names, [after](const std::string& name) { return name <= after; });
+    if (names.size() > limit) names.resize(limit);
+    return names;
+  }
+
   static constexpr std::size_t most_bytes = 4 << 20;
 };
 

@@ -266,6 +266,10 @@ public:
   std::vector<std::string> sample_children(std::string_view path) override {
     return whole_.sample_children(path);
   }
+  std::vector<std::string> children_after(std::string_view path, std::string_view after,
+                                          std::size_t limit) override {
+    return whole_.children_after(path, after, limit);
+  }
   bool is_open(session_id session) override { return whole_.is_open(session); }
   bool allows(std::string_view path, std::int32_t wanted, const identities& who) override {
     return whole_.allows(path, wanted, who);
