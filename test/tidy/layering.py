@@ -37,8 +37,9 @@ def check_layering(file):
 
 def generated_only_in_codec(file, name):
     is_client = file.parts[0] == "plugins" and file.parts[2] == "client"  # a program of its own
+    is_typed = any(header == "troupe/sdk/typed_recipe.hpp" for _, header in file.includes())
     if name.endswith(".capnp.h") and "test" not in file.parts and "codec" not in file.parts \
-            and not is_client:
+            and not is_client and not is_typed:
         return f"generated header {name} outside of a codec/ folder"
     return None
 

@@ -1,0 +1,153 @@
+/// What a recipe's handlers work with: validated paths, and one atomic transaction on the tree.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include <troupe/base/decision.hpp>
+
+namespace troupe::sdk {
+
+/// The path of a znode at or below a recipe's mount.
+class znode {
+public:
+  static constexpr std::size_t max_name_bytes = 255;
+
+  /// `path` is trusted. Append the names that come from callers with `/`.
+  explicit znode(std::string path) : path_(std::move(path)) {}
+
+  /// Returns the child `name`. Refuses the call with `bad_arguments` if that is no valid name.
+  [[nodiscard]] znode operator/(std::string_view name) const;
+  /// The same for a Cap'n Proto text.
+  template <class Text>
+  requires requires(const Text& text) { text.cStr(); }
+  [[nodiscard]] znode operator/(const Text& name) const {
+    return *this / std::string_view{name.cStr(), name.size()};
+  }
+
+  [[nodiscard]] const std::string& path() const noexcept { return path_; }
+  [[nodiscard]] std::string name() const;
+
+private:
+  std::string path_;
+};
+
+/// A refusal that tells the caller which limit it has exceeded.
+class limit_refusal : public decision_refused {
+public:
+  limit_refusal(const std::string& why, std::string at, std::uint64_t allowed, std::uint64_t found)
+      : decision_refused(error_code::limit_exceeded, why), path(std::move(at)), limit(allowed),
+        size(found) {}
+
+  std::string path;
+  std::uint64_t limit, size;
+};
+
+/// Which waiting calls a change runs again.
+enum class wake : std::uint8_t {
+  all,
+  one,  ///< The oldest. When that call ends, the next one runs. For queues.
+};
+
+/// One run of a handler on the leader. Its changes take effect together, or not at all if it
+/// throws. It sees all earlier transactions, also those still in flight. An operation that the tree
+/// rejects refuses the whole call with the tree's error. Operations bypass ACLs; use `require`.
+class txn {
+public:
+  /// `tree` must outlive it. Recipes get a txn from the server; tests may put one on a memory_tree.
+  txn(decision_tree& tree, std::string mount, session_id session = {}, identities caller = {})
+      : tree_(tree), mount_(std::move(mount)), session_(session), caller_(std::move(caller)) {}
+
+  [[nodiscard]] const znode& mount() const noexcept { return mount_; }
+  /// The caller's session. Zero for a call without one, and in handlers of timers and changes.
+  [[nodiscard]] session_id session() const noexcept { return session_; }
+  [[nodiscard]] wall_time now() const { return tree_.now(); }
+  /// The zxid that this transaction gets if it changes something. It can serve as a fencing token.
+  [[nodiscard]] zxid id() const { return tree_.next_zxid(); }
+
+  // ---------------------------------------------------------------- refusals
+
+  /// Discards all changes, and answers the call with an error.
+  [[noreturn]] static void refuse(error_code error, const std::string& why);
+  /// Refuses with `no_auth` unless the caller has the permission at `node`, or at its nearest
+  /// existing ancestor, whose ACL it would inherit.
+  void require(const znode& node, permission wanted);
+  /// Refuses with `limit_exceeded` if `size` is above `limit`. `name` is the limit's option.
+  static void check_limit(std::string_view name, std::uint64_t size, std::uint64_t limit,
+                          const znode& at);
+
+  // ---------------------------------------------------------------- reading
+
+  [[nodiscard]] std::optional<tree_view::node_facts> find(const znode& node);
+  /// Zero if there is no such znode.
+  [[nodiscard]] std::size_t child_count(const znode& parent);
+  /// Returns up to `limit` names in order, starting behind `after`. The cost does not depend on the
+  /// number of children.
+  [[nodiscard]] std::vector<std::string> children(const znode& parent, std::size_t limit,
+                                                  std::string_view after = {});
+
+  // ---------------------------------------------------------------- writing
+
+  /// Creates `node` and its ancestors where they are missing. New znodes inherit their parent's
+  /// ACL, here and below.
+  znode ensure(const znode& node);
+  void create(const znode& node, std::string_view data = {});
+  /// The znode belongs to the caller's session.
+  void create_ephemeral(const znode& node, std::string_view data = {});
+  /// Appends a growing number to the name of `prefix`, and returns the new znode.
+  znode create_sequential(const znode& prefix, std::string_view data = {});
+  /// Sets the data, or creates the znode and its ancestors.
+  void put(const znode& node, std::string_view data);
+  /// Returns false if there is no such znode.
+  bool remove(const znode& node);
+  /// Removes up to `limit` znodes of a subtree. Returns true when `top` is gone. For a batch.
+  bool remove_some(const znode& top, std::size_t limit = 1000);
+
+  // ---------------------------------------------------------------- later work
+
+  /// Commits the changes so far, and runs the handler again when `node` or one of its children
+  /// changes, also at a new leader. The handler must therefore find what its earlier runs did. When
+  /// the call's time is over, or if it may not wait, the caller gets the results of the last run.
+  void wait_for(const znode& node, wake how = wake::all) { wait_ = {node.path(), how}; }
+  /// Stores a timer for the handler `on_timer(name)`, which commits exactly once, not before `at`.
+  /// Returns an id for `cancel_timer`.
+  std::string set_timer(std::string_view name, std::string_view key, wall_time at);
+  /// Returns false if the timer has fired or was cancelled.
+  bool cancel_timer(std::string_view id);
+  /// Starts the handler `on_batch(name)`, which runs step by step until it is done.
+  void start_batch(std::string_view name, std::string_view key) { set_timer(name, key, now()); }
+  /// Has the handler `on_session_end` run once after the caller's session has ended.
+  void watch_session();
+
+  // ---------------------------------------------------------------- for the server
+
+  struct wait {
+    std::string path;
+    wake how = wake::all;
+  };
+  [[nodiscard]] const std::optional<wait>& waits() const noexcept { return wait_; }
+  [[nodiscard]] bool has_changes() const noexcept { return changed_; }
+  /// The znode `.sdk` below the mount, which holds timers and remembered calls. `create` makes it,
+  /// with an ACL that allows clients nothing.
+  znode private_root(bool create);
+
+private:
+  std::string make(const znode& node, std::string_view data, node_kind kind, bool sequential,
+                   acl list = {});
+  void must_succeed(error_code error, const char* action, const znode& node);
+
+  decision_tree& tree_;
+  znode mount_;
+  session_id session_;
+  identities caller_;
+  std::optional<wait> wait_;
+  bool changed_ = false;
+  std::uint32_t timers_set_ = 0;
+};
+
+}  // namespace troupe::sdk

@@ -1,0 +1,160 @@
+/// A recipe as a set of typed handlers (docs/writing-a-recipe.md). Start a new recipe here.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include <troupe/roles/tree.hpp>
+#include <troupe/sdk/recipe_codec.hpp>
+#include <troupe/sdk/txn.hpp>
+
+namespace troupe::sdk {
+
+/// Names a method by its generated request function: `&api::Queues::Client::putRequest`.
+template <class Client, class Params, class Results>
+using request_function = capnp::Request<Params, Results> (Client::*)(kj::Maybe<capnp::MessageSize>);
+
+/// A committed change at or below the mount, with the data that it wrote.
+using change = role::tree::tree_change;
+
+/// What a step of a batch returns.
+enum class progress : std::uint8_t { more, done };
+
+namespace detail {
+
+/// Finds the one method of `interface` that takes these parameters.
+recipe_method method_with_params(capnp::InterfaceSchema interface, std::uint64_t params_id);
+
+template <class Client, class Params, class Results>
+recipe_method method_of(request_function<Client, Params, Results> /*method*/) {
+  return method_with_params(capnp::Schema::from<typename Client::Calls>(), capnp::typeId<Params>());
+}
+
+/// Copies a flat message and checks all its pointers. Returns null if it is corrupt.
+std::shared_ptr<capnp::MessageReader> open_message(std::string_view bytes);
+
+}  // namespace detail
+
+/// A Cap'n Proto struct together with the bytes that it reads.
+template <class Struct>
+class record {
+public:
+  explicit record(std::shared_ptr<capnp::MessageReader> message)
+      : message_(std::move(message)), root_(message_->getRoot<Struct>()) {}
+  const typename Struct::Reader& operator*() const noexcept { return root_; }
+  const typename Struct::Reader* operator->() const noexcept { return &root_; }
+
+private:
+  std::shared_ptr<capnp::MessageReader> message_;
+  typename Struct::Reader root_;
+};
+
+/// Reads the record in a znode; nothing if there is no such znode. Refuses the call if the znode
+/// holds something else.
+template <class Struct>
+std::optional<record<Struct>> read_record(txn& in, const znode& node) {
+  const auto found = in.find(node);
+  if (!found) return std::nullopt;
+  auto message = detail::open_message(found->data.view());
+  if (!message)
+    txn::refuse(error_code::marshalling_error, node.path() + " holds no valid record; delete it");
+  return record<Struct>{std::move(message)};
+}
+
+/// Stores the record that `fill` builds, and creates the znode if it is missing.
+template <class Struct, class Fill>
+void write_record(txn& in, const znode& node, Fill&& fill) {
+  in.put(node, write_params<Struct>(std::forward<Fill>(fill)).view());
+}
+
+/// Collects the handlers of one mounted recipe. Handlers run on the leader, on the tree's thread,
+/// and may run more than once. They must depend only on their arguments and on constants.
+class recipe {
+public:
+  explicit recipe(component_context& context) : context_(context) {}
+
+  [[nodiscard]] const option_values& options() const noexcept { return context_.options; }
+  [[nodiscard]] sdk::metrics& metrics() const noexcept { return *context_.metrics; }
+
+  /// Serves a method with `handler(txn&, Params::Reader, Results::Builder)`. If the parameters
+  /// begin with `call :Recipe.CallOptions`, the call may wait, and a retry of a call that changed
+  /// something gets the first results instead of running again.
+  template <class Client, class Params, class Results, class Handler>
+  void serve(request_function<Client, Params, Results> method, Handler handler);
+
+  /// Handles timers that `txn::set_timer` stored under `name`. If the handler throws, the timer
+  /// fires again ten seconds later.
+  void on_timer(const std::string& name, std::function<void(txn&, const std::string& key)> handler);
+  /// Does one step of a batch that `txn::start_batch` began. Each step is a transaction, and the
+  /// batch continues after a restart or a leader change.
+  void on_batch(const std::string& name,
+                std::function<progress(txn&, const std::string& key)> step);
+  /// Handles the end of a session for which a call has used `txn::watch_session`.
+  void on_session_end(std::function<void(txn&, session_id)> handler);
+  /// Handles each change below the mount, whatever its ACL, in order. `catch_up` runs whenever
+  /// changes may have been missed: at a new leader, and after the tree's `change_window` overran.
+  void on_change(std::function<void(txn&, const change&)> handler,
+                 std::function<void(txn&)> catch_up);
+
+  // ---------------------------------------------------------------- for the server
+
+  struct call_options {
+    std::uint64_t request_id = 0;
+    std::int64_t timeout_ms = 0;
+  };
+  struct served {
+    recipe_method method;
+    std::function<call_options(const blob& params)> options;
+    std::function<blob(txn&, const blob& params)> run;
+  };
+  struct handlers {
+    std::vector<served> methods;
+    std::map<std::string, std::function<void(txn&, const std::string&)>> timers;
+    std::function<void(txn&, const change&)> change_handler;
+    std::function<void(txn&)> catch_up;
+  };
+  [[nodiscard]] handlers take() { return std::move(handlers_); }
+
+private:
+  component_context& context_;
+  handlers handlers_;
+};
+
+/// Describes a recipe for the catalog: `types.add(recipe_type({...}))`.
+struct recipe_description {
+  std::string name;     ///< Such as "recipe.barrier".
+  std::string summary;  ///< One line for people.
+  /// Beside `mount` and the limits that every recipe has.
+  std::vector<option_spec> options = {};
+  /// Registers the handlers. Runs once for each start of a mounted recipe.
+  std::function<void(recipe&)> define = {};
+};
+/// The default of `schema` is evaluated in the caller's library, so a plugin passes its own.
+component_type recipe_type(recipe_description description, blob schema = embedded_schema());
+
+template <class Client, class Params, class Results, class Handler>
+void recipe::serve(request_function<Client, Params, Results> method, Handler handler) {
+  const auto options = [](const blob& params) {
+    return read_params<Params>(params, [](auto root) {
+      if constexpr (detail::has_options<Params>)
+        return call_options{root.getCall().getRequestId(), root.getCall().getTimeoutMs()};
+      else
+        return call_options{};
+    });
+  };
+  const auto run = [handler = std::move(handler)](txn& in, const blob& params) {
+    return read_params<Params>(params, [&](auto root) {
+      return write_params<Results>([&](auto results) { handler(in, root, results); });
+    });
+  };
+  handlers_.methods.push_back({detail::method_of(method), options, run});
+}
+
+}  // namespace troupe::sdk

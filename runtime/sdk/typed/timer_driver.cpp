@@ -1,0 +1,96 @@
+#include "runtime/sdk/typed/timer_driver.hpp"
+
+#include <algorithm>
+#include <utility>
+
+#include <troupe/sdk/log.hpp>
+
+#include "runtime/sdk/typed/timer_store.hpp"
+
+namespace troupe::sdk::typed {
+namespace {
+
+constexpr std::size_t max_width = 32;
+constexpr std::int64_t postponement_ms = 10'000;
+/// The wall clock can jump, so the driver looks again after this time at the latest.
+constexpr std::int64_t max_sleep_ms = 5'000;
+
+/// Whether the error says nothing about the timer's handler.
+bool is_temporary(error_code error) {
+  return error == error_code::throttled || error == error_code::not_leader ||
+         error == error_code::operation_timeout;
+}
+
+}  // namespace
+
+timer_driver::timer_driver(decider& actor, std::shared_ptr<const recipe::handlers> handlers,
+                           std::string mount)
+    : actor_(actor), handlers_(std::move(handlers)), mount_(std::move(mount)) {
+  poll();
+}
+
+/// Changes and outcomes arrive in one order. A poll that ends after this call has seen the timer.
+void timer_driver::stored(wall_time due) {
+  if (in_flight_ == 0 && (!next_due_ || due < *next_due_)) poll();
+}
+
+void timer_driver::poll() {
+  sleeping_.reset();
+  next_due_.reset();
+  failed_ = false;
+  for (in_flight_ = 0; in_flight_ < width_; ++in_flight_) {
+    const auto found = std::make_shared<attempt>();
+    actor_.decide(
+        "timer",
+        [found, handlers = handlers_](txn& in) {
+          *found = {{}, std::nullopt, in.now()};
+          const auto first = first_timer(in);
+          if (!first) return;
+          found->next = first->due;
+          if (first->due > in.now()) return;
+          found->id = first->id;
+          const auto handler = handlers->timers.find(first->work.handler);
+          if (handler == handlers->timers.end())
+            txn::refuse(error_code::unimplemented, "no handler is named " + first->work.handler);
+          remove_timer(in, first->id);
+          handler->second(in, first->work.key);
+        },
+        [this, found](error_code error, const std::string& why) { finished(*found, error, why); });
+  }
+}
+
+void timer_driver::finished(const attempt& found, error_code error, const std::string& why) {
+  failed_ = failed_ || error != error_code::ok;
+  if (--in_flight_ > 0) return;
+  const bool fired = !found.id.empty();
+  width_ = fired && !failed_ ? std::min(2 * width_, max_width) : 1;
+  if (error != error_code::ok && fired && !is_temporary(error)) return postpone(found.id, why);
+  if (failed_) return sleep(retry_pause);
+  if (fired) return poll();
+  next_due_ = found.next;
+  if (found.next) sleep(milliseconds{std::min(found.next->ms - found.now.ms, max_sleep_ms)});
+}
+
+/// A timer that fails must not hold up the ones behind it.
+void timer_driver::postpone(const std::string& id, const std::string& why) {
+  log::warning("recipe_timer_failed", {{"mount", mount_}, {"timer", id}, {"reason", why}});
+  ++in_flight_;
+  actor_.decide(
+      "postpone timer",
+      [id](txn& in) {
+        const auto first = first_timer(in);
+        if (!first || first->id != id) return;
+        remove_timer(in, id);
+        in.set_timer(first->work.handler, first->work.key, {in.now().ms + postponement_ms});
+      },
+      [this](error_code error, const std::string&) {
+        --in_flight_;
+        error == error_code::ok ? poll() : sleep(retry_pause);
+      });
+}
+
+void timer_driver::sleep(nanoseconds length) {
+  sleeping_ = actor_.start_timer(length, [this] { poll(); });
+}
+
+}  // namespace troupe::sdk::typed

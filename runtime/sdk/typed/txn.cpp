@@ -1,0 +1,165 @@
+#include <troupe/sdk/txn.hpp>
+
+#include <algorithm>
+
+#include <troupe/base/znode_path.hpp>
+
+#include "runtime/sdk/typed/session_marks.hpp"
+#include "runtime/sdk/typed/timer_store.hpp"
+
+namespace troupe::sdk {
+namespace {
+
+constexpr std::string_view private_name = ".sdk";
+/// ZooKeeper's clients cannot read a larger znode.
+constexpr std::size_t max_znode_bytes = 0xfffff;
+
+}  // namespace
+
+znode znode::operator/(std::string_view name) const {
+  if (name.size() > max_name_bytes) {
+    throw limit_refusal{"a name below " + path_ + " has " + std::to_string(name.size()) +
+                            " bytes; the limit is " + std::to_string(max_name_bytes),
+                        path_, max_name_bytes, name.size()};
+  }
+  auto child = path_ + "/" + std::string{name};
+  if (name.find('/') != std::string_view::npos || name == private_name || !is_valid_path(child)) {
+    txn::refuse(error_code::bad_arguments,
+                "a name below " + path_ +
+                    " is not valid: it must be UTF-8 text without slashes or control characters, "
+                    "and not empty, '.', '..' or '.sdk'");
+  }
+  return znode{std::move(child)};
+}
+
+std::string znode::name() const { return std::string{base_name(path_)}; }
+
+void txn::refuse(error_code error, const std::string& why) { throw decision_refused{error, why}; }
+
+void txn::require(const znode& node, permission wanted) {
+  std::string_view path = node.path();
+  while (path != "/" && !tree_.node(path))
+    path = parent_path(path);
+  if (tree_.allows(path, wanted, caller_)) return;
+  refuse(error_code::no_auth, "the ACL of " + std::string{path} + " does not allow this call");
+}
+
+void txn::check_limit(std::string_view name, std::uint64_t size, std::uint64_t limit,
+                      const znode& at) {
+  if (size <= limit) return;
+  throw limit_refusal{at.path() + ": " + std::to_string(size) + " is more than " +
+                          std::string{name} + " (" + std::to_string(limit) + ")",
+                      at.path(), limit, size};
+}
+
+std::optional<tree_view::node_facts> txn::find(const znode& node) {
+  return tree_.node(node.path());
+}
+
+std::size_t txn::child_count(const znode& parent) {
+  const auto found = find(parent);
+  return found ? static_cast<std::size_t>(found->stat.num_children) : 0;
+}
+
+std::vector<std::string> txn::children(const znode& parent, std::size_t limit,
+                                       std::string_view after) {
+  if (parent.path() != mount_.path()) return tree_.children_after(parent.path(), after, limit);
+  auto names = tree_.children_after(parent.path(), after, std::max(limit, limit + 1));
+  std::erase(names, private_name);
+  names.resize(std::min(names.size(), limit));
+  return names;
+}
+
+void txn::must_succeed(error_code error, const char* action, const znode& node) {
+  if (error != error_code::ok) refuse(error, std::string{"cannot "} + action + " " + node.path());
+  changed_ = true;
+}
+
+std::string txn::make(const znode& node, std::string_view data, node_kind kind, bool sequential,
+                      acl list) {
+  check_limit("a znode's size", data.size(), max_znode_bytes, node);
+  const bool owned = kind == node_kind::ephemeral;
+  if (owned && !session_) refuse(error_code::bad_arguments, "this call needs a session");
+  auto made = tree_.create({node.path(), blob{data}, std::move(list), kind, sequential},
+                           owned ? session_ : session_id{});
+  must_succeed(made.error, "create", node);
+  return std::move(made.path);
+}
+
+znode txn::ensure(const znode& node) {
+  std::vector<std::string_view> missing;
+  for (std::string_view path = node.path(); path != "/" && !tree_.node(path);
+       path = parent_path(path))
+    missing.push_back(path);
+  for (auto path = missing.rbegin(); path != missing.rend(); ++path)
+    create(znode{std::string{*path}});
+  return node;
+}
+
+void txn::create(const znode& node, std::string_view data) {
+  make(node, data, node_kind::persistent, false);
+}
+
+void txn::create_ephemeral(const znode& node, std::string_view data) {
+  make(node, data, node_kind::ephemeral, false);
+}
+
+znode txn::create_sequential(const znode& prefix, std::string_view data) {
+  return znode{make(prefix, data, node_kind::persistent, true)};
+}
+
+void txn::put(const znode& node, std::string_view data) {
+  if (!find(node)) {
+    ensure(znode{std::string{parent_path(node.path())}});
+    return create(node, data);
+  }
+  check_limit("a znode's size", data.size(), max_znode_bytes, node);
+  must_succeed(tree_.set_data(node.path(), blob{data}, any_version), "write", node);
+}
+
+bool txn::remove(const znode& node) {
+  const auto error = tree_.remove(node.path(), any_version);
+  if (error == error_code::no_node) return false;
+  must_succeed(error, "remove", node);
+  return true;
+}
+
+bool txn::remove_some(const znode& top, std::size_t limit) {
+  // Parents lie below their children. A parent is listed again when its page of children is gone.
+  constexpr std::size_t page = 64;
+  std::vector<std::string> stack{top.path()};
+  for (std::size_t removed = 0; !stack.empty() && removed < limit;) {
+    const auto path = stack.back();
+    const auto error = tree_.remove(path, any_version);
+    if (error == error_code::not_empty) {
+      const auto prefix = path + "/";
+      for (const auto& name : tree_.children_after(path, {}, page))
+        stack.push_back(prefix + name);
+      continue;
+    }
+    if (error != error_code::no_node) must_succeed(error, "remove", znode{path});
+    stack.pop_back();
+    ++removed;
+  }
+  return stack.empty();
+}
+
+std::string txn::set_timer(std::string_view name, std::string_view key, wall_time at) {
+  return typed::store_timer(*this, {std::string{name}, std::string{key}}, at, timers_set_++);
+}
+
+bool txn::cancel_timer(std::string_view id) { return typed::remove_timer(*this, id); }
+
+void txn::watch_session() { typed::mark_session(*this); }
+
+znode txn::private_root(bool create) {
+  znode root{mount_.path() + "/" + std::string{private_name}};
+  if (create && !find(root)) {
+    ensure(mount_);
+    // Remembered results may be secret, and a forged timer would run without `require`.
+    make(root, {}, node_kind::persistent, false, {{0, {"world", "anyone"}}});
+  }
+  return root;
+}
+
+}  // namespace troupe::sdk

@@ -1,0 +1,198 @@
+#include "runtime/sdk/typed/typed_actor.hpp"
+
+#include <algorithm>
+#include <utility>
+#include <vector>
+
+#include <troupe/base/znode_path.hpp>
+
+#include "runtime/sdk/typed/call_memory.hpp"
+#include "runtime/sdk/typed/timer_store.hpp"
+
+namespace troupe::sdk::typed {
+namespace {
+
+/// A longer timeout counts as none, so that no duration overflows.
+constexpr std::int64_t max_timeout_ms = std::int64_t{365} * 24 * 60 * 60 * 1000;
+constexpr std::size_t page_of_changes_bytes = std::size_t{32} << 10U;
+
+/// Runs a handler, and turns what it throws about its input into refusals.
+blob run_handler(const recipe::served& method, txn& in, const blob& params,
+                 role::recipe::refusal_facts& facts) {
+  try {
+    return method.run(in, params);
+  } catch (const limit_refusal& over) {
+    facts = {over.path, over.limit, over.size};
+    throw;
+  } catch (const bad_call& wrong) {
+    txn::refuse(error_code::bad_arguments, wrong.what());
+  }
+}
+
+}  // namespace
+
+typed_actor::typed_actor(caf::actor_config& config, reactor_unit& home, component_context& context,
+                         const blob& schema, std::shared_ptr<const recipe::handlers> defined)
+    : recipe_actor(config, home, context, schema), handlers_(std::move(defined)),
+      tree_(context.wire<role::tree::actor>("tree")),
+      remembered_bytes_(context.options.bytes("remembered_bytes")),
+      private_root_(mount() + "/.sdk") {
+  for (const auto& method : handlers_->methods)
+    serve(method.method, [this, &method](const recipe_call& call) { begin(method, call); });
+}
+
+caf::behavior typed_actor::make_behavior() {
+  const caf::message_handler own{[this](role::tree::changes& page) { take_changes(page); }};
+  return own.or_else(caf::message_handler{recipe_actor::make_behavior().as_behavior_impl()});
+}
+
+void typed_actor::on_exit() {
+  on_leader(false);
+  recipe_actor::on_exit();
+}
+
+// ---------------------------------------------------------------- calls
+
+void typed_actor::begin(const recipe::served& method, const recipe_call& call) {
+  const auto options = method.options(call.params);
+  auto& running = running_[call.number];
+  running = {call, &method, options.request_id, options.timeout_ms != 0};
+  if (options.timeout_ms > 0 && options.timeout_ms <= max_timeout_ms) {
+    running.deadline = after(milliseconds{options.timeout_ms},
+                             [this, number = call.number] { stop_waiting(number); });
+  }
+  run(running);
+}
+
+void typed_actor::run(const running_call& running) {
+  const auto facts = std::make_shared<role::recipe::refusal_facts>();
+  transact(
+      running.method->method.name,
+      [keep = handlers_, method = running.method, call = running.call, id = running.request_id,
+       may_wait = running.may_wait, top = mount(), remembered = remembered_bytes_,
+       facts](decision_tree& tree) {
+        txn in{tree, top, call.session, call.who};
+        std::optional<call_memory> memory;
+        if (id != 0) {
+          if (auto earlier = memory.emplace(in, id).recall()) return run_result{*earlier, {}};
+        }
+        if (call.session && !tree.is_open(call.session))
+          txn::refuse(error_code::session_expired, "the caller's session has ended");
+        auto results = run_handler(*method, in, call.params, *facts);
+        if (may_wait && in.waits()) return run_result{std::move(results), in.waits()};
+        if (memory && in.has_changes()) memory->remember(results, remembered);
+        return run_result{std::move(results), {}};
+      },
+      [this, number = running.call.number, facts](const decided<run_result>& outcome) {
+        ran(number, outcome, *facts);
+      });
+}
+
+void typed_actor::ran(std::uint64_t number, const decided<run_result>& outcome,
+                      const role::recipe::refusal_facts& facts) {
+  const auto found = running_.find(number);
+  if (found == running_.end()) return;
+  auto& running = found->second;
+  if (outcome.value == nullptr) {
+    refuse(number, outcome.error, outcome.why, facts);
+  } else if (const auto& wait = outcome.value->waits_for; wait && running.may_wait) {
+    running.parked = true;
+    running.waits_for = wait;
+    running.results = outcome.value->results;
+    return waiting_.add(*wait, number);
+  } else {
+    answer(number, outcome.value->results);
+  }
+  drop(number);
+}
+
+void typed_actor::stop_waiting(std::uint64_t number) {
+  const auto found = running_.find(number);
+  if (found == running_.end()) return;
+  found->second.may_wait = false;
+  if (!found->second.parked) return;
+  answer(number, found->second.results);
+  drop(number);
+}
+
+void typed_actor::drop(std::uint64_t number) {
+  const auto gone = running_.extract(number);
+  if (gone.empty()) return;
+  const auto& wait = gone.mapped().waits_for;
+  if (!wait) return;
+  if (gone.mapped().parked) return waiting_.remove(wait->path, number);
+  // The call had been woken. What it has left of the change may be enough for the next one.
+  if (wait->how == wake::one) wake_calls(wait->path, wake::one);
+}
+
+void typed_actor::wake_calls(std::string_view path, wake which) {
+  for (const auto number : waiting_.take(path, which)) {
+    auto& running = running_.at(number);
+    running.parked = false;
+    go_on_with(number, [&] { run(running); });
+  }
+}
+
+// ---------------------------------------------------------------- leadership and changes
+
+void typed_actor::on_leader(bool leading) {
+  running_.clear();
+  waiting_.clear();
+  timers_.reset();
+  sessions_.reset();
+  changes_.reset();
+  ++changes_token_;
+  if (!leading) return;
+  decider& actor = *this;
+  timers_.emplace(actor, handlers_, mount());
+  sessions_.emplace(actor);
+  if (handlers_->change_handler)
+    changes_.emplace(actor, handlers_, [this](std::optional<zxid> after) { read_changes(after); });
+}
+
+void typed_actor::on_change(const recipe_change& change) {
+  const auto parent = parent_path(change.path);
+  if (!is_at_or_below(change.path, private_root_)) {
+    wake_calls(change.path, wake::all);
+    wake_calls(parent, wake::all);
+    if (changes_) changes_->changed();
+    return;
+  }
+  const auto folder = parent.substr(std::min(parent.size(), private_root_.size()));
+  if (timers_ && folder == "/timers" && change.kind == event_kind::node_created)
+    timers_->stored(due_time_of(base_name(change.path)));
+  if (sessions_ && folder == "/alive" && change.kind == event_kind::node_deleted)
+    sessions_->ended(std::string{base_name(change.path)});
+}
+
+void typed_actor::read_changes(std::optional<zxid> after) {
+  using start = role::tree::read_changes::start;
+  tree_.send(role::tree::read_changes{
+      self<handle<role::tree::changes>>(), ++changes_token_, mount(), after.value_or(zxid{}),
+      std::make_shared<const std::vector<identity>>(1, identity{"super", ""}),
+      page_of_changes_bytes, after ? start::after : start::now});
+}
+
+void typed_actor::take_changes(role::tree::changes& page) {
+  if (!changes_ || page.token != changes_token_) return;
+  std::erase_if(page.changes,
+                [&](const auto& one) { return is_at_or_below(one.path, private_root_); });
+  changes_->received(page);
+}
+
+void typed_actor::decide(std::string name, work what, completion then) {
+  transact(
+      std::move(name),
+      [body = std::move(what), top = mount()](decision_tree& tree) {
+        txn in{tree, top};
+        body(in);
+        return true;
+      },
+      [next = std::move(then)](const decided<bool>& outcome) { next(outcome.error, outcome.why); });
+}
+
+timer typed_actor::start_timer(nanoseconds delay, std::function<void()> callback) {
+  return after(delay, std::move(callback));
+}
+
+}  // namespace troupe::sdk::typed

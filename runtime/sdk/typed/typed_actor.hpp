@@ -1,0 +1,75 @@
+/// The actor behind every typed recipe.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+
+#include <troupe/sdk/typed_recipe.hpp>
+
+#include "runtime/sdk/typed/change_follower.hpp"
+#include "runtime/sdk/typed/session_watcher.hpp"
+#include "runtime/sdk/typed/timer_driver.hpp"
+#include "runtime/sdk/typed/wait_queues.hpp"
+
+namespace troupe::sdk::typed {
+
+/// Turns each call into decisions, and keeps the calls that wait. All its state is for one term as
+/// leader: callers repeat their calls at the next one.
+class typed_actor final : public recipe_actor, private decider {
+public:
+  typed_actor(caf::actor_config& config, reactor_unit& home, component_context& context,
+              const blob& schema, std::shared_ptr<const recipe::handlers> defined);
+
+  caf::behavior make_behavior() override;
+  void on_exit() override;
+  const char* name() const override { return "recipe.typed"; }
+
+private:
+  struct running_call {
+    recipe_call call;
+    const recipe::served* method = nullptr;
+    std::uint64_t request_id = 0;
+    bool may_wait = false;  ///< False once its time is over or the caller has cancelled.
+    bool parked = false;    ///< It is in `waiting_`; otherwise a decision for it is in flight.
+    std::optional<txn::wait> waits_for = {};  ///< Of its last run that waited.
+    blob results = {};                        ///< Of that run.
+    timer deadline = {};
+  };
+  struct run_result {
+    blob results;
+    std::optional<txn::wait> waits_for;
+  };
+
+  void begin(const recipe::served& method, const recipe_call& call);
+  void run(const running_call& call);
+  void ran(std::uint64_t number, const decided<run_result>& outcome,
+           const role::recipe::refusal_facts& facts);
+  void stop_waiting(std::uint64_t number);
+  void drop(std::uint64_t number);
+  void wake_calls(std::string_view path, wake which);
+  void read_changes(std::optional<zxid> after);
+  void take_changes(role::tree::changes& page);
+
+  void on_leader(bool leading) override;
+  void on_change(const recipe_change& change) override;
+  void on_cancel(std::uint64_t call) override { stop_waiting(call); }
+  void on_forget(std::uint64_t call) override { drop(call); }
+  void decide(std::string name, work what, completion then) override;
+  timer start_timer(nanoseconds delay, std::function<void()> callback) override;
+
+  const std::shared_ptr<const recipe::handlers> handlers_;
+  const role::tree::actor tree_;
+  const std::uint64_t remembered_bytes_;
+  const std::string private_root_;
+  std::map<std::uint64_t, running_call> running_;
+  wait_queues waiting_;
+  std::optional<timer_driver> timers_;
+  std::optional<session_watcher> sessions_;
+  std::optional<change_follower> changes_;
+  std::uint64_t changes_token_ = 0;  ///< Of the newest question to the tree.
+};
+
+}  // namespace troupe::sdk::typed

@@ -1,0 +1,117 @@
+#include <troupe/sdk/typed_recipe.hpp>
+
+#include <cstring>
+#include <stdexcept>
+
+#include "runtime/sdk/typed/call_memory.hpp"
+#include "runtime/sdk/typed/session_marks.hpp"
+#include "runtime/sdk/typed/typed_actor.hpp"
+
+namespace troupe::sdk {
+namespace {
+
+/// A reader that owns its words.
+class owned_message final : public capnp::FlatArrayMessageReader {
+public:
+  owned_message(kj::Array<capnp::word> words, capnp::ReaderOptions limits)
+      : FlatArrayMessageReader(words, limits), words_(kj::mv(words)) {}
+
+private:
+  kj::Array<capnp::word> words_;
+};
+
+std::shared_ptr<const recipe::handlers> handlers_of(const recipe_description& description,
+                                                    component_context& context) {
+  recipe defined{context};
+  defined.on_batch(typed::forget_calls_batch, [](txn& in, const std::string& generation) {
+    return typed::call_memory::forget(in, generation) ? progress::done : progress::more;
+  });
+  description.define(defined);
+  return std::make_shared<const recipe::handlers>(defined.take());
+}
+
+}  // namespace
+
+recipe_method detail::method_with_params(capnp::InterfaceSchema interface,
+                                         std::uint64_t params_id) {
+  std::vector<recipe_method> found;
+  for (const auto method : interface.getMethods()) {
+    if (method.getProto().getParamStructType() != params_id) continue;
+    found.push_back(
+        {interface.getProto().getId(), method.getOrdinal(), method.getProto().getName().cStr()});
+  }
+  if (found.size() != 1) {
+    throw std::logic_error{"several methods of " + std::string{interface.getShortDisplayName()} +
+                           " share one parameter struct; give each its own parameter list"};
+  }
+  return found.front();
+}
+
+std::shared_ptr<capnp::MessageReader> detail::open_message(std::string_view bytes) {
+  if (bytes.size() % sizeof(capnp::word) != 0) return nullptr;
+  auto words = kj::heapArray<capnp::word>(bytes.size() / sizeof(capnp::word));
+  if (!bytes.empty()) std::memcpy(words.begin(), bytes.data(), bytes.size());
+  capnp::ReaderOptions limits;
+  // A handler may read each field several times, but pointers must not multiply the size.
+  limits.traversalLimitInWords = 64 * words.size() + 1024;
+  std::shared_ptr<capnp::MessageReader> message;
+  const auto error = kj::runCatchingExceptions([&] {
+    message = std::make_shared<owned_message>(kj::mv(words), limits);
+    static_cast<void>(message->getRoot<capnp::AnyStruct>().totalSize());
+  });
+  return error == nullptr ? message : nullptr;
+}
+
+void recipe::on_timer(const std::string& name,
+                      std::function<void(txn&, const std::string&)> handler) {
+  if (name.find('\n') != std::string::npos ||
+      !handlers_.timers.emplace(name, std::move(handler)).second)
+    throw std::logic_error{"the name of the timer or batch " + name + " is invalid or taken"};
+}
+
+void recipe::on_batch(const std::string& name,
+                      std::function<progress(txn&, const std::string&)> step) {
+  on_timer(name, [name, step = std::move(step)](txn& in, const std::string& key) {
+    if (step(in, key) == progress::more) in.start_batch(name, key);
+  });
+}
+
+void recipe::on_session_end(std::function<void(txn&, session_id)> handler) {
+  on_timer(typed::session_end_timer,
+           [handler = std::move(handler)](txn& in, const std::string& key) {
+             handler(in, session_id{std::stoull(key)});
+           });
+}
+
+void recipe::on_change(std::function<void(txn&, const change&)> handler,
+                       std::function<void(txn&)> catch_up) {
+  handlers_.change_handler = std::move(handler);
+  handlers_.catch_up = catch_up ? std::move(catch_up) : [](txn&) {};
+}
+
+component_type recipe_type(recipe_description description, blob schema) {
+  component_type type;
+  type.name = description.name;
+  type.summary = description.summary;
+  type.gives = {role::recipe::name, role::recipe::version};
+  type.needs = recipe_needs();
+  type.needs.push_back({"tree", {role::tree::name, role::tree::version}});
+  type.options = recipe_options();
+  type.options.push_back(
+      option_spec::bytes("remembered_bytes",
+                         "A retried call gets its first results until later calls have stored at "
+                         "least so much. Each call counts its results plus 256 bytes.")
+          .by_default(std::int64_t{8} << 20)
+          .between(1024, std::int64_t{1} << 30));
+  type.options.insert(type.options.end(), description.options.begin(), description.options.end());
+  type.on_failure = failure_policy::dispensable;
+  type.check = check_recipe_options;
+  type.factory = [description = std::move(description),
+                  schema = std::move(schema)](component_context& context) {
+    return component_instance{spawn_pinned<typed::typed_actor>(context.unit, context, schema,
+                                                               handlers_of(description, context))};
+  };
+  return type;
+}
+
+}  // namespace troupe::sdk

@@ -1,0 +1,65 @@
+#include <troupe/testing/recipe_fixture.hpp>
+
+#include <troupe/sdk/log.hpp>
+
+namespace troupe::testing {
+namespace {
+
+constexpr std::chrono::milliseconds repeat_interval{10};
+constexpr std::chrono::minutes answer_limit{2};
+
+}  // namespace
+
+recipe_fixture::recipe_fixture(std::uint64_t seed, std::function<void(sdk::catalog&)> add_types,
+                               const std::string& mount, const std::string& component)
+    : ensemble_(seed, {.components = "  recipe: { " + component + ", mount: " + mount + " }\n",
+                       .add = std::move(add_types),
+                       .host = true}),
+      mount_(mount) {
+  sdk::log::set_level(sdk::log::level::none);
+  if (!ensemble_.start()) throw std::runtime_error{"the simulated ensemble does not start"};
+}
+
+recipe_fixture::~recipe_fixture() { sdk::log::set_level(sdk::log::level::info); }
+
+session_id recipe_fixture::session(std::uint32_t member) {
+  auto& client = ensemble_.client(member);
+  if (!ensemble_.run_until([&] { return client.session() || client.open(); }))
+    throw std::runtime_error{"member " + std::to_string(member) + " gives no session"};
+  return client.session();
+}
+
+/// As a gateway does, the fixture abandons an attempt as soon as another member leads.
+void recipe_fixture::repeat_calls() {
+  auto& host = ensemble_.host();
+  const auto leader = ensemble_.leader();
+  for (auto& [number, tracked] : calls_) {
+    if (tracked.answer) continue;
+    const auto* const answer = host.find(tracked.attempt);
+    if (answer != nullptr && answer->error != error_code::not_leader &&
+        answer->error != error_code::operation_timeout) {
+      tracked.answer = *answer;
+    } else if (leader && (host.ended(tracked.attempt) || tracked.member != *leader)) {
+      host.forget(tracked.attempt);
+      tracked.member = *leader;
+      tracked.attempt = host.begin(*leader, tracked.call);
+    }
+  }
+}
+
+void recipe_fixture::run_for(nanoseconds length) {
+  for (const auto end = ensemble_.world().now() + length; ensemble_.world().now() < end;) {
+    ensemble_.run_for(repeat_interval);
+    repeat_calls();
+  }
+}
+
+const sim_host::answer& recipe_fixture::await(std::uint64_t number) {
+  const auto& answer = calls_.at(number).answer;
+  for (const auto end = ensemble_.world().now() + answer_limit; !answer; run_for(repeat_interval)) {
+    if (ensemble_.world().now() > end) throw std::runtime_error{"the call is not answered"};
+  }
+  return *answer;
+}
+
+}  // namespace troupe::testing
