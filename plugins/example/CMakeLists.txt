@@ -8,9 +8,9 @@ endif()
 
 troupe_add_plugin(
   barrier
-  SOURCES component.cpp barrier_actor.cpp codec/barrier_codec.cpp core/barrier.cpp
+  SOURCES barrier.cpp
   SCHEMAS "${TROUPE_SCHEMA_DIR}/recipe.capnp" barrier.capnp
-  TESTS test/core_test.cpp test/simulation_test.cpp)
+  TESTS test/barrier_test.cpp)
 
 add_executable(meet client/meet.cpp)
 target_link_libraries(meet PRIVATE plugin_barrier_code)

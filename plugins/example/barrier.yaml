@@ -10,5 +10,6 @@ components:
   sessions:  { type: session.replicated }
   clients:   { type: gateway.zookeeper, listen: "127.0.0.1:2181" }
   native:    { type: gateway.rpc, listen: "127.0.0.1:2190" }
+  http:      { type: gateway.http, listen: "127.0.0.1:2180", api: true }
   local:     { type: gateway.local }
   recipe:    { type: recipe.barrier, mount: /barrier }

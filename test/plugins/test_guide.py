@@ -117,10 +117,10 @@ def run_console(shell, number, lines, local):
 
 
 def follow(folder, prefix):
-    ports = {name: f"127.0.0.1:{free_port()}" for name in ("clients", "native")}
+    ports = {name: f"127.0.0.1:{free_port()}" for name in ("clients", "native", "http")}
 
     def local(text):
-        text = text.replace("/opt/troupe", str(prefix))
+        text = text.replace("/opt/troupe", str(prefix)).replace("localhost:2180", ports["http"])
         if text.startswith("troupe run "):
             settings = [f"--set {name}.listen={address}" for name, address in ports.items()]
             text = text.replace(".yaml", ".yaml " + " ".join(settings), 1)

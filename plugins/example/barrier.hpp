@@ -5,7 +5,7 @@
 
 namespace barrier_recipe {
 
-/// `recipe.barrier`.
+/// Adds `recipe.barrier`.
 void register_types(troupe::sdk::catalog& types);
 
 }  // namespace barrier_recipe

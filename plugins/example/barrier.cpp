@@ -1,0 +1,85 @@
+#include "barrier.hpp"
+
+#include <cstdint>
+#include <sstream>
+#include <string>
+#include <vector>
+
+#include <troupe/sdk/plugin.hpp>
+#include <troupe/sdk/typed_recipe.hpp>
+
+#include "schemas/barrier.capnp.h"
+
+namespace barrier_recipe {
+namespace {
+
+namespace sdk = troupe::sdk;
+using methods = api::Barrier::Client;
+
+/// Makes the caller a member of a group, and returns the group's znode.
+sdk::znode join(sdk::txn& txn, capnp::Text::Reader group_name, capnp::Text::Reader member_name,
+                std::uint64_t max_members) {
+  auto group = txn.mount() / group_name;
+  const auto member = group / member_name;
+  txn.require(group, troupe::permission_create);
+  if (const auto found = txn.find(member)) {
+    if (found->stat.ephemeral_owner == txn.session()) return group;
+    txn.refuse(troupe::error_code::node_exists, member.path() + " belongs to another session");
+  }
+  txn.check_limit("max_members", txn.child_count(group) + 1, max_members, group);
+  txn.ensure(group);
+  txn.create_ephemeral(member);
+  return group;
+}
+
+/// Returns the members that have met, or none if the group has never had `size` of them.
+std::vector<std::string> meeting(sdk::txn& txn, const sdk::znode& group, std::uint32_t size) {
+  std::vector<std::string> members;
+  std::istringstream stored{std::string{txn.find(group).value().data.view()}};
+  for (std::string member; std::getline(stored, member);)
+    members.push_back(member);
+  if (!members.empty() || txn.child_count(group) < size) return members;
+  members = txn.children(group, txn.child_count(group));
+  std::string lines;
+  for (const auto& member : members)
+    lines += member + "\n";
+  txn.put(group, lines);
+  return members;
+}
+
+void define(sdk::recipe& recipe) {
+  const auto max_members = static_cast<std::uint64_t>(recipe.options().integer("max_members"));
+
+  recipe.serve(&methods::joinRequest, [max_members](sdk::txn& txn, auto params, auto results) {
+    const auto group = join(txn, params.getGroup(), params.getMember(), max_members);
+    results.setSize(static_cast<std::uint32_t>(txn.child_count(group)));
+  });
+
+  recipe.serve(&methods::meetRequest, [max_members](sdk::txn& txn, auto params, auto results) {
+    const auto group = join(txn, params.getGroup(), params.getMember(), max_members);
+    txn.require(group, troupe::permission_read);
+    txn.check_limit("max_members", params.getSize(), max_members, group);
+    const auto members = meeting(txn, group, params.getSize());
+    if (members.empty()) return txn.wait_for(group);
+    auto list = results.initMembers(static_cast<unsigned>(members.size()));
+    for (unsigned i = 0; i < list.size(); ++i)
+      list.set(i, members[i]);
+  });
+}
+
+}  // namespace
+
+void register_types(sdk::catalog& types) {
+  const auto max_members = sdk::option_spec::integer("max_members", "Members of one group.")
+                               .by_default(1000)
+                               .between(1, 4000);
+  types.add(sdk::recipe_type({.name = "recipe.barrier",
+                              .summary = "Groups of members that come and go with their sessions.",
+                              .options = {max_members},
+                              .define = define}));
+}
+
+}  // namespace barrier_recipe
+
+TROUPE_PLUGIN(TROUPE_PLUGIN_NAME, TROUPE_PLUGIN_VERSION, "Groups of members in the server",
+              barrier_recipe::register_types)
