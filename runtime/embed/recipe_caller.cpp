@@ -121,12 +121,13 @@ answer<recipe_caller::known_recipe> recipe_caller::find(engine& deployment,
       deployment, host, [&](const auto& from) { host.send(role::recipe::list_mounts{from}); });
   if (!mounts) return mounts.error();
   for (const auto& one : mounts->all) {
-    if (one.component != component) continue;
+    if (one.component != component || !one.recipe) continue;
     const auto schema = sdk::recipe_schema::load(one.schema, one.interfaces);
     if (!schema) return error{error_code::unimplemented, schema.error().message};
     return known_.emplace(component, known_recipe{one.mount, *schema}).first->second;
   }
-  return error{error_code::no_node, "the recipe is not mounted yet; see deployment::status"};
+  return error{error_code::no_node,
+               "the recipe has failed or is not mounted yet; see deployment::status"};
 }
 
 }  // namespace troupe::embed

@@ -76,7 +76,8 @@ bool recipe_catalog::lacks_component(const api_request& request) const {
 
 void recipe_catalog::update(const std::vector<role::recipe::mounted>& mounts) {
   for (const auto& recipe : mounts) {
-    if (components_.contains(recipe.component)) continue;
+    // A recipe that has failed to start is listed without its schema.
+    if (!recipe.recipe || components_.contains(recipe.component)) continue;
     components_.emplace(recipe.component,
                         entry{recipe.type, recipe.mount,
                               sdk::recipe_schema::load(recipe.schema, recipe.interfaces)});
@@ -99,7 +100,8 @@ api_plan recipe_catalog::plan_call(const api_request& request, std::uint64_t ran
   const auto found = components_.find(component);
   if (found == components_.end()) {
     throw api_error{404, "unknown_recipe",
-                    "no recipe is called '" + std::string{component} + "'; /v1/recipes lists them"};
+                    "no running recipe is called '" + std::string{component} +
+                        "'; /v1/recipes lists them, and /health names those that have failed"};
   }
   const auto& recipe = found->second;
   if (!recipe.schema) throw api_error{501, "unimplemented", recipe.schema.error().message};
