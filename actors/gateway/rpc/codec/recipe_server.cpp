@@ -211,9 +211,13 @@ kj::Promise<recipe_outcome> recipe_server::call_detached(std::uint16_t method,
   const auto outcome = [this](role::recipe::answered&& what) {
     return recipe_outcome{link_, mount_, std::move(what), 0};
   };
-  if (method == detached_describe)
+  if (method == detached_describe) {
     for (const auto& one : link_->recipes->mounts())
-      if (one.mount == mount_) return outcome({0, error_code::ok, {}, description_of(one), {}});
+      if (one.mount == mount_ && one.recipe)
+        return outcome({0, error_code::ok, {}, description_of(one), {}});
+    // The recipe has failed to start. The refusal of a call gives the reason.
+    return call(capnp::typeId<api::DetachedCalls>(), method, params);
+  }
   const auto wanted = params.getAs<api::DetachedCalls::InvokeParams>();
   if (method != detached_invoke || wanted.getInterfaceId() == capnp::typeId<api::DetachedCalls>())
     return outcome(refused(error_code::unimplemented, "what is mounted here has no such method"));
