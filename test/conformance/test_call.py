@@ -81,7 +81,8 @@ class Calls(CommandCase):
                 self.assertIn(message, self.troupe("call", *words, code=2).stderr)
 
     def test_a_refusal_of_the_recipe_has_exit_code_3_and_its_code(self):
-        self.assertIn("(bad_path)", self.troupe("call", "locks", "claims", "path=/a", code=3).stderr)
+        done = self.troupe("call", "locks", "claims", "path=/a", code=3)
+        self.assertIn("(bad_path)", done.stderr)
 
     def test_a_lock_lasts_until_its_release_or_the_end_of_the_session(self):
         path = "/troupe/locks/lasting"
@@ -116,8 +117,8 @@ class Scheduler(CommandCase):
              "max_attempts": 5}]}
         self.troupe("call", "tasks", "define_job", json.dumps({"job": job}))
         self.assertIn("mostAttempts: 5", self.troupe("tasks", "show", "etl").stdout)
-        self.assertEqual(self.json("call", "tasks", "start_run", "job=etl", "key=1", "parameters=2"),
-                         {"run": "k-1", "started": True})
+        started = self.json("call", "tasks", "start_run", "job=etl", "key=1", "parameters=2")
+        self.assertEqual(started, {"run": "k-1", "started": True})
         worker = Shell(self, self.native)
         self.assertIn("a name is", worker.call("tasks", "register", worker="w", labels=["a\nb: c"]))
         self.assertEqual(worker.call("tasks", "register", worker="w", slots=2, labels=["ssd"]), {})
@@ -174,7 +175,8 @@ class LeaderChange(unittest.TestCase):
         ensemble.wait()
         self.assertIn("(busy)", other.acquire(lock))
         self.assertIn("(busy)", other.call("locks", "acquire_permits", **pool))
-        self.assertEqual(holder.call("locks", "release", path=lock, token=token), {"released": True})
+        self.assertEqual(holder.call("locks", "release", path=lock, token=token),
+                         {"released": True})
         self.assertEqual(holder.call("locks", "release_permits", path=pool["path"], token=permits),
                          {"released": True})
         self.assertGreater(int(other.acquire(lock)["locks"][0]["token"]), int(token))
