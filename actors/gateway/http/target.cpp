@@ -9,10 +9,23 @@ namespace {
 /// Keeps decoded zero bytes.
 std::string url_part(const kj::String& part) { return {part.cStr(), part.size()}; }
 
+/// KJ resolves the segments `.` and `..`, which would send a request to another znode than the one
+/// that it names. An escaped dot stays in the path, where the route rejects it.
+std::string with_leading_dots_escaped(std::string_view text) {
+  std::string escaped;
+  for (const char character : text) {
+    if (character == '.' && escaped.ends_with('/'))
+      escaped += "%2E";
+    else
+      escaped += character;
+  }
+  return escaped;
+}
+
 }  // namespace
 
 std::optional<target> parse_target(std::string_view text) {
-  const std::string without_fragment{text.substr(0, text.find('#'))};
+  const auto without_fragment = with_leading_dots_escaped(text.substr(0, text.find('#')));
   const bool absolute = !text.starts_with('/');
   const auto parsed =
       kj::Url::tryParse({without_fragment.c_str(), without_fragment.size()},

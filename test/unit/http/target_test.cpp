@@ -11,6 +11,7 @@ TEST_CASE("http target: path and arguments are taken apart and decoded") {
   CHECK(found->arguments == std::vector<std::pair<std::string, std::string>>{
                                 {"traceMask", "16"}, {"a b", "/c d"}, {"flag", ""}});
   CHECK(http::parse_target("/a%20b+c")->path == "/a b+c");
+  CHECK(http::parse_target("/a/../.b/.")->path == "/a/../.b/.");
   CHECK(http::parse_target("/?")->arguments.empty());
   CHECK(http::parse_target("/%00")->path == std::string("/\0", 2));
 }
