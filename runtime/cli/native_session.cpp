@@ -74,9 +74,11 @@ public:
     if (client_.wait_until_connected(wish.session_timeout, &why)) return;
     if (client_.state() == client::session_state::lost)
       throw not_admitted("the server gives no session: " + why);
-    throw not_connected("no session at " + all_of(wish.servers) + ": " + why +
-                        ". Is a deployment with `gateway.rpc` running there? Name it by "
-                        "--server HOST:PORT or TROUPE_SERVER");
+    const auto* advice = why.ends_with("this server has no leader")
+                             ? ". Start the missing members; the server's log names them"
+                             : ". Is a deployment with `gateway.rpc` running there? Name it by "
+                               "--server HOST:PORT or TROUPE_SERVER";
+    throw not_connected("no session at " + all_of(wish.servers) + ": " + why + advice);
   }
   ~native_session() override { client_.close(); }
 

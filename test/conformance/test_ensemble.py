@@ -170,7 +170,7 @@ class Alone(unittest.TestCase):
              f"127.0.0.1:{ensemble.native_ports[2]}"],
             capture_output=True, text=True, timeout=60, check=False)
         self.assertEqual(asked.returncode, 4)
-        self.assertIn("it has no leader", asked.stderr)
+        self.assertIn("has no leader", asked.stderr)
 
 
 if __name__ == "__main__":

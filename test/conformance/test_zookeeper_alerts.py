@@ -64,7 +64,11 @@ class Members(unittest.TestCase):
         with socket.create_server(("127.0.0.1", int(port))) as listener:
             listener.settimeout(30)
             self.ensemble.start(2)
-            listener.accept()[0].close()  # The kernel does the same for a killed process.
+            # A member that is still reading its history drops the connection without a hello.
+            hello = b""
+            while not hello:
+                with listener.accept()[0] as connection:  # Closes like a killed process.
+                    hello = connection.recv(1)
         log = self.ensemble.log_path(2)
         event = wait_until(lambda: re.search(r"peer_(refused|link_failed) .*", log.read_text()),
                            "a log line about the handshake")

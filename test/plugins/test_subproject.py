@@ -89,7 +89,7 @@ class Subproject(unittest.TestCase):
                          ["unrelated"])
 
     def test_a_plugin_and_an_embedder_compile(self):
-        commands = map(self.compile_command, (self.source / "example/codec/barrier_codec.cpp",
+        commands = map(self.compile_command, (self.source / "example/barrier.cpp",
                                               self.source / "embedded/smallest.cpp"))
         run("ninja", "-C", self.build, *(words[words.index("-o") + 1] for words in commands))
 

@@ -45,7 +45,7 @@ TEST_CASE("a signed token is good for its lock and key only, and as a whole", "[
 
 TEST_CASE("a key that cannot be used is refused with what to do", "[fencing_token]") {
   CHECK_THROWS_WITH(locks::read_token_key("/nowhere/lock.key"),
-                    Catch::Contains("/nowhere/lock.key cannot be read") &&
+                    Catch::Contains("cannot read /nowhere/lock.key") &&
                         Catch::Contains("openssl rand -hex 32"));
   CHECK_THROWS_AS(locks::read_token_key("/"), std::runtime_error);
 }

@@ -61,8 +61,8 @@ private:
   kj::Promise<void> reading_ = nullptr, writing_ = nullptr;
 };
 
-constexpr const char* gateways = "  clients: { type: gateway.zookeeper }\n"
-                                 "  native: { type: gateway.rpc }\n";
+constexpr const char* gateways = "  clients: { type: gateway.zookeeper, max_leader_wait: 1m }\n"
+                                 "  native: { type: gateway.rpc, max_leader_wait: 1m }\n";
 
 /// `sync_limit` is 500 ms here.
 struct ensemble_with_a_sleeper : testing::sim_ensemble {
