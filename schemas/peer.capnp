@@ -20,9 +20,10 @@ struct PeerHello {
   hasSecret @5 :Bool;
   instance @6 :UInt64;         # of the process: random, another one after every start
   nonce @7 :Data;              # 32 random bytes
-  hasEnsembleIds @8 :Bool;     # False from release 0.1.0, which lacks the next two fields.
+  hasEnsembleIds @8 :Bool;     # False from release 0.1.0, which lacks the following fields.
   ensemble @9 :UInt64;         # The sender's ensemble id, or 0 if it has none.
   empty @10 :Bool;             # The sender has claimed no epoch.
+  lineage @11 :UInt64;         # Equal in all copies of one history, or 0 if unknown.
 }
 
 enum PeerRefusalReason {

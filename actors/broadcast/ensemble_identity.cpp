@@ -56,8 +56,8 @@ void ensemble_identity::review(const zab::member& core) {
 }
 
 std::optional<role::peer::affiliation>
-ensemble_identity::take_affiliation(const zab::epochs& stored) {
-  const role::peer::affiliation now{false, tag().id, stored.current == 0, tag().strict};
+ensemble_identity::take_affiliation(const zab::epochs& stored, std::uint64_t lineage) {
+  const role::peer::affiliation now{false, tag().id, stored.current == 0, tag().strict, lineage};
   if (std::exchange(announced_, now) == now) return std::nullopt;
   return now;
 }

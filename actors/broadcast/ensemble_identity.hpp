@@ -29,7 +29,8 @@ public:
 
   [[nodiscard]] const zab::ensemble_tag& tag() const noexcept { return agreement_.own(); }
   /// Returns the affiliation for the peer links if it has changed since the last call.
-  [[nodiscard]] std::optional<role::peer::affiliation> take_affiliation(const zab::epochs& stored);
+  [[nodiscard]] std::optional<role::peer::affiliation> take_affiliation(const zab::epochs& stored,
+                                                                        std::uint64_t lineage);
   /// The disk error that must stop this server; empty if there is none.
   [[nodiscard]] const std::string& error() const noexcept { return error_; }
 

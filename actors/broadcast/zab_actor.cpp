@@ -81,6 +81,7 @@ caf::behavior zab_actor::make_behavior() {
       [this](storage::recovered& m) { recovered(m); },
       [this](const role::tree::loaded& m) {
         if (!m.failure.empty()) return fail("the recovered state cannot be loaded: " + m.failure);
+        lineage_ = m.lineage;
         if (phase_ == phase::recovering) return storage_.send(storage::recover_next{});
         if (applying_ > 0) return announce_when_applied();
         if (reloading_) storage_.send(storage::next_snapshot_chunk{reloading_->token});

@@ -156,6 +156,7 @@ private:
 
   phase phase_ = phase::waiting;
   std::optional<ensemble_identity> identity_;  ///< Exists once the members are known.
+  std::uint64_t lineage_ = 0;  ///< Of the history that the tree has loaded.
   bool leaving_ = false;  ///< it hands over, then stops
   std::optional<zab::history> recovering_;
   std::optional<role::storage::recovery::end> recovered_end_;

@@ -14,7 +14,8 @@ void zab_actor::carry_out() {
     phase_ = phase::stopping;
     return fail(identity_->error());
   }
-  if (const auto own = identity_->take_affiliation(core_->on_disk())) attach_to_peers(*own);
+  if (const auto own = identity_->take_affiliation(core_->on_disk(), lineage_))
+    attach_to_peers(*own);
   for (auto& any : core_->take_effects())
     std::visit([this](auto& one) { carry_out(one); }, any);
   encoder_.forget();

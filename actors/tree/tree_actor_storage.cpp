@@ -2,6 +2,7 @@
 // and how it writes snapshots itself.
 #include <utility>
 
+#include <troupe/base/session_password.hpp>
 #include <troupe/sdk/log.hpp>
 
 #include "actors/tree/codec/txn_codec.hpp"
@@ -16,13 +17,22 @@ namespace {
 /// Bytes of a snapshot between two offers of its place.
 constexpr std::size_t most_bytes_in_a_row = 16 << 10;
 
+/// No session has the id 0, so its password reveals nothing.
+std::uint64_t lineage_of(const std::string& secret) {
+  if (secret.empty()) return 0;
+  std::uint64_t lineage = 0;
+  for (const char byte : session_password(secret, session_id{}).substr(0, sizeof lineage))
+    lineage = lineage << 8 | static_cast<unsigned char>(byte);
+  return lineage;
+}
+
 }  // namespace
 
 // ---------------------------------------------------------------- recovery
 
 void tree_actor::load(role::tree::load& message) {
   auto failure = std::visit([this](const auto& piece) { return load_piece(piece); }, message.piece);
-  sequencer_.send(role::tree::loaded{std::move(failure)});
+  sequencer_.send(role::tree::loaded{std::move(failure), lineage_of(tree_.committed().secret())});
 }
 
 std::string tree_actor::load_piece(const storage::recovery::snapshot_begin& piece) {

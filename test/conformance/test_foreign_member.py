@@ -85,6 +85,24 @@ class ForeignMember(AccidentCase):
         self.production.start_all()
         self.assertEqual(self.ensemble_id(self.production), self.our_id)
 
+    def check_origin_is_refused(self, edit_id_files):
+        staging = self.ensemble(TRIMMED_LOG)
+        self.outgrow(staging)
+        self.stop(self.production)
+        self.swap_directories(staging)
+        edit_id_files([self.directory(self.production, n) / "ensemble" for n in (1, 2, 3)])
+        for number in (3, 1, 2):
+            self.production.start(number)
+        self.wait_for_log(self.production, 3, "histories have different origins")
+        self.production.wait(1, 2)
+        self.assertEqual(self.created(self.production.address(1)), OURS)
+
+    def test_neither_ensemble_has_an_id_yet(self):
+        self.check_origin_is_refused(lambda files: [file.unlink() for file in files])
+
+    def test_id_file_copied_to_a_foreign_directory(self):
+        self.check_origin_is_refused(lambda files: shutil.copy(files[0], files[2]))
+
     def copy_of_production(self):
         """Returns a stopped ensemble with copies of production's directories."""
         staging = self.ensemble(TRIMMED_LOG)

@@ -54,6 +54,7 @@ std::string encode(const hello& what) {
     root.setHasEnsembleIds(what.has_ensemble_ids);
     root.setEnsemble(what.ensemble);
     root.setEmpty(what.empty);
+    root.setLineage(what.lineage);
   });
 }
 
@@ -79,7 +80,7 @@ std::optional<hello> decode_hello(std::string_view bytes) {
         static_cast<channel>(number), root.getHasSecret(),
         root.getInstance(),           {reinterpret_cast<const char*>(nonce.begin()), nonce.size()},
         root.getHasEnsembleIds(),     root.getEnsemble(),
-        root.getEmpty()};
+        root.getEmpty(),              root.getLineage()};
   });
 }
 

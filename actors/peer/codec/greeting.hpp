@@ -30,9 +30,10 @@ struct hello {
   bool has_secret = false;
   std::uint64_t instance = 0;  ///< of the process: random, another one after every start
   std::string nonce;           ///< `nonce_bytes` random bytes
-  bool has_ensemble_ids = false;  ///< False from release 0.1.0, which lacks the next two fields.
+  bool has_ensemble_ids = false;  ///< False from release 0.1.0, which lacks the following fields.
   std::uint64_t ensemble = 0;     ///< As in `role::peer::affiliation`.
   bool empty = false;             ///< As in `role::peer::affiliation`.
+  std::uint64_t lineage = 0;      ///< As in `role::peer::affiliation`.
   bool operator==(const hello&) const = default;
 };
 

@@ -13,6 +13,12 @@ std::string describe_ensemble(std::uint64_t id) {
   return text.str();
 }
 
+/// Protects ensembles that have no id yet, and those whose id file was copied.
+bool lineages_differ(const role::peer::affiliation& own, const hello& other) noexcept {
+  return !own.empty && !other.empty && own.lineage != 0 && other.lineage != 0 &&
+         own.lineage != other.lineage;
+}
+
 }  // namespace
 
 bool ids_differ(const role::peer::affiliation& own, const hello& other) noexcept {
@@ -20,12 +26,15 @@ bool ids_differ(const role::peer::affiliation& own, const hello& other) noexcept
 }
 
 bool is_foreign(const role::peer::affiliation& own, const hello& other) noexcept {
-  return ids_differ(own, other) || (own.strict && other.ensemble == 0 && !other.empty);
+  return ids_differ(own, other) || lineages_differ(own, other) ||
+         (own.strict && other.ensemble == 0 && !other.empty);
 }
 
 std::string describe_foreign(std::uint64_t own, std::uint64_t other) {
-  return "the other server " + describe_ensemble(other) + ", and this server " +
-         describe_ensemble(own) +
+  const auto difference = own == other ? "the two servers' histories have different origins"
+                                       : "the other server " + describe_ensemble(other) +
+                                             ", and this server " + describe_ensemble(own);
+  return difference +
          ". Correct members or node.data_dir of the misplaced server. To make it a member of the "
          "other ensemble, give it an empty data directory";
 }

@@ -72,6 +72,7 @@ server_id handshake::server() const noexcept {
 void handshake::add_affiliation() {
   own_.ensemble = identity_.affiliation.ensemble;
   own_.empty = identity_.affiliation.empty;
+  own_.lineage = identity_.affiliation.lineage;
 }
 
 std::string handshake::begin() {

@@ -67,6 +67,7 @@ struct affiliation {
   std::uint64_t ensemble = 0;  ///< The ensemble id, or 0 if the server has none yet.
   bool empty = false;          ///< The server has claimed no epoch, so any ensemble may take it.
   bool strict = false;  ///< Every member has stored the id, so a history without an id is foreign.
+  std::uint64_t lineage = 0;  ///< As in `role::tree::loaded`.
   bool operator==(const affiliation&) const = default;
 };
 

@@ -41,6 +41,9 @@ struct prepared {
 /// wrong with the piece, and then the tree must not be used.
 struct loaded {
   std::string failure;
+  /// Derived from the session secret, which a history gets once, with its first transactions. It is
+  /// equal in all copies of that history, and 0 while the tree has no secret.
+  std::uint64_t lineage = 0;
 };
 /// To the broadcast: what the tree comes to after this transaction. Told of every 512th of an
 /// epoch, beginning with the first: the same ones on every member, so that they can be compared.
