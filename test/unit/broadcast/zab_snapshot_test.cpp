@@ -178,7 +178,7 @@ TEST_CASE("zab: histories are compared before a claim (ZOOKEEPER-1154)") {
   SECTION("equal ones") { CHECK(it.locates(zxid::of(1, 1), 77) == "write 2/2"); }
   SECTION("unknown ones") { CHECK(it.locates(zxid::of(1, 1), std::nullopt) == "write 2/2"); }
   SECTION("different ones") {
-    CHECK(it.locates(zxid::of(1, 1), 78) == "alarm, differs to 1");
+    CHECK(it.locates(zxid::of(1, 1), 78) == "truncate, alarm, differs to 1");
     // The leader's takes the place of this one.
     CHECK(it.hears(one, snapshot_begin{zxid::of(1, 1), 1, 77}) == "install");
   }
@@ -271,8 +271,9 @@ TEST_CASE("zab: a member that differs says nothing of what is about to be replac
   it.persists(zxid::of(1, 1));
   it.hears(one, new_leader{2, zxid::of(1, 1), 77});
   it.hears(one, entries{{txn(1, 2)}});
-  CHECK(it.locates(zxid::of(1, 1), 78) == "alarm, differs to 1");
-  CHECK(it.persists(zxid::of(1, 2)).empty());
+  CHECK(it.locates(zxid::of(1, 1), 78) == "truncate, alarm, differs to 1");
+  CHECK(it.core.log().last() == zxid{});
+  CHECK(it.hears(one, entries{{txn(1, 3)}}).empty());
   it.hears(one, snapshot_begin{zxid::of(1, 2), 1, 77});
   // The history is about to be replaced as a whole.
   CHECK(it.hears(one, entries{{txn(1, 3)}}) == "leave to 1, abandon, look");

@@ -116,6 +116,7 @@ private:
   new_leader claimed_;             ///< that message
   std::uint64_t locating_ = 0;     ///< the question for the hash
   bool appended_ = false;          ///< transactions came; a cut can only come before them
+  zxid own_end_;                   ///< The end of the log before the first of them.
   bool differs_ = false;           ///< the leader knows, and will send a snapshot
   unsigned cutting_ = 0;           ///< cuts that are not durable yet
   installation installing_ = installation::none;

@@ -9,6 +9,8 @@ outcome follower::take(entries& message) {
   if (phase_ < phase::synchronization) return give_up("it sent transactions before its epoch");
   if (installing_ != installation::none)
     return give_up("it sent transactions before the end of its snapshot");
+  if (differs_) return outcome::goes_on;  // The leader sends them again behind its snapshot.
+  if (!appended_) own_end_ = shared_.log.last();
   if (!shared_.log.append(message.txns)) return give_up("its transactions leave a gap");
   appended_ = true;
   shared_.out.emplace_back(effect::append{std::move(message.txns), shared_.log.committed()});

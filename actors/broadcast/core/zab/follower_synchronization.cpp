@@ -57,6 +57,12 @@ void follower::located(std::uint64_t token, std::optional<std::uint64_t> hash) {
   phase_ = phase::synchronization;
   history_complete_ = false;
   differs_ = true;
+  // If the snapshot never comes, the other history's transactions must not stay on top of this one.
+  if (appended_ && shared_.log.cut(own_end_)) {
+    ++cutting_;
+    shared_.out.emplace_back(effect::truncate{own_end_});
+    said_durable_ = std::min(said_durable_, own_end_);
+  }
   shared_.out.emplace_back(effect::alarm{
       "histories_differ", "up to " + to_string(claimed_.at) + " it is another one than that of " +
                               "the leader, server " + std::to_string(leader_.value)});
