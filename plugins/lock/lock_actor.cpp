@@ -38,6 +38,11 @@ troupe::sdk::counter outcomes(troupe::sdk::component_context& context, const cha
                                   {{"outcome", outcome}});
 }
 
+/// Unlike a full disk, a full tree lasts until an operator acts.
+bool is_tree_full(const troupe::sdk::decided<desk_outcome>& reply) {
+  return reply.error == error_code::not_read_only && reply.why.find("max_bytes") != std::string::npos;
+}
+
 }  // namespace
 
 bool passes(error_code error) noexcept {
@@ -224,7 +229,7 @@ void lock_actor::decide_again(std::uint64_t ticket, const desk_ask& ask) {
       [this, ticket, ask](const troupe::sdk::decided<desk_outcome>& reply) {
         if (reply.value != nullptr) {
           desk_.decided(ticket, *reply.value, reply.as_of);
-        } else if (passes(reply.error)) {
+        } else if (passes(reply.error) && !is_tree_full(reply)) {
           retries_[ticket] = after(retry_delay, [this, ticket, ask] {
             const auto timer = retries_.extract(ticket);  // it lasts until this has run
             decide_again(ticket, ask);

@@ -32,6 +32,7 @@ void scheduler_actor::add_facts(std::vector<std::pair<std::string, std::string>>
   facts.emplace_back("workers_polling", std::to_string(polls_.size()));
   for (const auto& one : aside_)
     facts.emplace_back("set_aside", one);
+  if (!ready_ && !complaint_.empty()) facts.emplace_back("warning", complaint_);
   facts.emplace_back("reports_waiting", std::to_string(reports_.size()));
 }
 

@@ -171,6 +171,13 @@ class Tree(ApiCase):
             first, again = request(session.with_key(key)).ok(), request(session.with_key(key))
             self.assertEqual((again.status, again.body), (first.status, first.body))
 
+    def test_reused_key_does_not_report_a_write_that_was_not_made(self):
+        session = self.api.session().with_key(1)
+        session.put(self.tree + "/first?parents").ok()
+        for name in "abcdef":
+            written = session.put(f"{self.tree}/{name}").status < 300
+            self.assertEqual(self.api.get(f"{self.tree}/{name}").status == 200, written)
+
     def test_watch_reports_and_resumes(self):
         single, subtree = self.watch(self.root), self.watch(self.root + "?recursive")
         self.api.put(self.tree + "/a?parents", b"one").ok()

@@ -8,6 +8,7 @@ from kazoo.exceptions import NotReadOnlyCallError
 
 from support import servers, wire
 from support.accidents import AccidentCase
+from support.api import Api
 from support.case import main
 
 NOT_READ_ONLY = -119
@@ -39,6 +40,20 @@ class TreeLimit(AccidentCase):
             link = self.connect(ensemble.address(number))
             link.ok(wire.sync("/"))
             self.assertEqual(link.ok(wire.get_data(created[-1]))["data"], MEGABYTE)
+
+    def test_http_and_locks_name_the_limit(self):
+        ensemble = self.ensemble(["tree.max_bytes=1MiB"])
+        api = Api(ensemble.http(1).port).session()
+        for size in (1 << shift for shift in range(19, -1, -1)):
+            while (refused := api.put("/tree/n-?sequential", b"x" * size)).status == 201:
+                pass
+        self.assertEqual(refused.outcome, (507, "tree_full"))
+        self.assertEqual(refused.json["limit"], 1 << 20)
+        for number in range(10_000):  # Recipes may use a reserve.
+            refused = api.acquire(f"/troupe/locks/{number}-{'x' * 200}")
+            if refused.status != 200:
+                break
+        self.assertIn("max_bytes", refused.json["detail"])
 
     def test_full_tree_serves_everything_but_growth(self):
         ensemble = self.ensemble(["tree.max_bytes=5MiB"])

@@ -79,6 +79,15 @@ api_error error_of(error_code code, std::string path) {
   return {found->status, found->code, found->detail, std::move(path)};
 }
 
+api_error error_of(const write_result& result, std::string path) {
+  if (result.error != error_code::not_read_only || result.number == 0)
+    return error_of(result.error, std::move(path));
+  api_error error{507, "tree_full", "the tree has reached max_bytes of tree.znode; delete znodes",
+                  std::move(path)};
+  error.limit = static_cast<std::uint64_t>(result.number);
+  return error;
+}
+
 api_error error_of(const role::api::reply& reply, const std::string& path) {
   if (reply.overrun) {
     return {410, "overrun",
@@ -88,6 +97,12 @@ api_error error_of(const role::api::reply& reply, const std::string& path) {
   }
   auto error = error_of(reply.error, reply.about.path.empty() ? path : reply.about.path);
   if (!reply.reason.empty()) error.detail = reply.reason;
+  // A full disk has the same error code.
+  if (reply.error == error_code::not_read_only &&
+      reply.reason.find("max_bytes") != std::string::npos) {
+    error.status = 507;
+    error.code = "tree_full";
+  }
   error.limit = reply.about.limit;
   error.size = reply.about.size;
   error.zxid = reply.zxid;

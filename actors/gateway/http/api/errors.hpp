@@ -11,6 +11,8 @@ namespace troupe::http {
 api_error bad_request(std::string detail);
 api_error session_required(std::string_view purpose);
 api_error error_of(error_code code, std::string path);
+/// For one failed operation of a write.
+api_error error_of(const write_result& result, std::string path);
 /// `path` is used if the reply names no znode.
 api_error error_of(const role::api::reply& reply, const std::string& path);
 

@@ -4,6 +4,8 @@
 #include <limits>
 #include <utility>
 
+#include <xxhash.h>
+
 #include <troupe/base/znode_path.hpp>
 
 #include "actors/gateway/http/api/errors.hpp"
@@ -12,6 +14,19 @@
 
 namespace troupe::http {
 namespace {
+
+constexpr unsigned checksum_bits = 11;
+
+/// Becomes part of a write's request id, so that another write with the same key does not get the
+/// first one's response.
+std::uint64_t request_checksum(const api_request& request) {
+  auto text = request.method + ' ' + request.target.path;
+  for (const auto& [name, value] : request.target.arguments)
+    text.append("&").append(name).append("=").append(value);
+  const auto seed = XXH3_64bits(text.data(), text.size());
+  return XXH3_64bits_withSeed(request.body.data(), request.body.size(), seed) >>
+         (64 - checksum_bits);
+}
 
 using change_kind = role::tree::tree_change::kind;
 
@@ -168,11 +183,11 @@ role::api::write write_action(const api_request& request, write_op op, bool crea
   if (!key) return {std::move(op), 0, creates_ephemeral};
   if (!request.headers.session) throw session_required("a write with an Idempotency-Key");
   const auto number = parse_integer<std::uint64_t>(*key).value_or(0);
-  if (number == 0) {
-    throw bad_request("the Idempotency-Key of a write must be a positive decimal number that is "
-                      "higher than the session's earlier keys");
+  if (number == 0 || number >> (64 - checksum_bits) != 0) {
+    throw bad_request("the Idempotency-Key of a write must be a positive decimal number below 2^53 "
+                      "that is higher than the session's earlier keys");
   }
-  return {std::move(op), number, true};
+  return {std::move(op), number << checksum_bits | request_checksum(request), true};
 }
 
 acl open_acl() { return {{permission_all, {"world", "anyone"}}}; }

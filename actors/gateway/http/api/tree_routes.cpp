@@ -86,7 +86,7 @@ const std::vector<write_result>& checked_results(const role::api::reply& reply,
   if (results.empty()) throw error_of(error_code::system_error, path);
   for (const auto& result : results) {
     if (result.error == error_code::ok) continue;
-    auto error = error_of(result.error, path);
+    auto error = error_of(result, path);
     if (result.error == precondition) error.status = 412;
     error.zxid = reply.zxid;
     throw api_error{std::move(error)};

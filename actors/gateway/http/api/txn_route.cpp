@@ -128,7 +128,7 @@ json txn_result(const txn_outline& outline, std::span<const write_result>& resul
   results = results.subspan(1);
   const auto& path = result.path.empty() ? outline.path : result.path;
   if (result.error != error_code::ok) {
-    auto error = error_of(result.error, path);
+    auto error = error_of(result, path);
     if (result.error == error_code::limit_exceeded && outline.op != "add")
       error.limit = static_cast<std::uint64_t>(result.number);
     throw api_error{std::move(error)};
