@@ -105,10 +105,10 @@ void wal_actor::use_installed(const log_place& place) {
                      {"reason", "this server's history differed from the leader's"},
                      {"do", "look there for writes that the ensemble lacks, then delete it"}});
   }
-  sdk::log::info("history_replaced", {{"snapshot_zxid", to_text(place.point.zxid)},
-                                      {"was", to_text(journal_->durable())},
-                                      {"bytes", incoming_->bytes()},
-                                      {"kept_in", kept_in}});
+  sdk::log::warning("history_replaced", {{"snapshot_zxid", to_text(place.point.zxid)},
+                                         {"was", to_text(journal_->durable())},
+                                         {"bytes", incoming_->bytes()},
+                                         {"kept_in", kept_in}});
   replaced_up_to_ = place.point.zxid;
   if (snapshot_) give_snapshot_up("its state was replaced while it began");
   journal_->restart(place.point, place.at, incoming_->plain_bytes());

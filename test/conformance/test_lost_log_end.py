@@ -75,6 +75,13 @@ class LostLogEnd(AccidentCase):
         server.start()
         self.assertEqual(self.created(server.address), list(range(100)))
 
+    def test_log_removed_together_with_the_tail_file(self):
+        server = self.crashed_server()
+        remove_log(server.data_dir)
+        (server.data_dir / "tail").unlink()
+        for _ in range(2):
+            self.assertIn(f"{server.data_dir}/log is missing", self.refusal(server))
+
     def test_a_member_does_not_outvote_the_one_that_has_every_write(self):
         ensemble = self.ensemble()
         complete = ensemble.wait()

@@ -46,7 +46,9 @@ disk_files foreign_files(server_id server) {
   TROUPE_CHECK(!storage::write_identity(disk, {server, 1}), "the disk works");
   TROUPE_CHECK(!storage::write_epochs(disk, epochs, {}), "the disk works");
   TROUPE_CHECK(!broadcast::write_ensemble_file(disk, foreign_tag), "the disk works");
-  return files_of(disk);
+  auto files = files_of(disk);
+  files["log/README"] = "";  // A list of files cannot hold an empty directory.
+  return files;
 }
 
 bool is_foreign_and_untouched(testing::sim_disk& disk) {

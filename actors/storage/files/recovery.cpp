@@ -52,10 +52,28 @@ std::uint32_t starts_before(const directory_identity& identity) {
 
 }  // namespace
 
+namespace {
+
+/// The `tail` file reveals a missing log. Without it, only the missing directory does.
+problem check_log_directory(sdk::disk& disk) {
+  const auto names = disk.list("");
+  if (!names) return {};
+  const auto has = [&](std::string_view name) { return std::ranges::count(*names, name) != 0; };
+  if (has(log_directory) || has(tail_file) || has(damaged_file)) return {};
+  const auto epochs = read_epochs(disk);
+  if (!epochs || !*epochs || (*epochs)->current == 0) return {};
+  return failure{disk.full_path(log_directory) +
+                 " is missing, although this server has had a history. Choices: put it back; " +
+                 usual_choices};
+}
+
+}  // namespace
+
 result<std::unique_ptr<recovery>> recovery::open(sdk::disk& disk, server_id server,
                                                  std::uint64_t new_instance, on_damage policy) {
   std::unique_ptr<recovery> made{new recovery{disk}};
   if (auto bad = made->identify(server)) return failure{bad->message};
+  if (auto bad = check_log_directory(disk)) return failure{bad->message};
   if (auto bad = made->make_directories()) return failure{bad->message};
   if (made->facts_.first_start) {
     if (auto bad = made->initialise({server, new_instance})) return failure{bad->message};

@@ -12,3 +12,4 @@ components:
   shapes:     { type: recipe.barrier, mount: /shapes, max_calls: [], max_calls_per_session: ten, max_decisions: }
   relative:   { type: recipe.barrier, mount: barrier }
   unsure:     { type: recipe.barrier, mount: /unsure, inherit_acl: sometimes }
+  limits:     { type: recipe.barrier, mount: /limits, remembered_bytes: much, max_members: 0 }
