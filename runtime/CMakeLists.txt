@@ -64,8 +64,9 @@ target_link_libraries(troupe PRIVATE troupe_startup)
 sources_below(sources commands)
 add_library(troupe_commands SHARED ${sources})
 troupe_public_library(troupe_commands commands)
+add_dependencies(troupe_commands troupe_sdk_abi)
 target_include_directories(troupe_commands PRIVATE "${PROJECT_SOURCE_DIR}")
-target_link_libraries(troupe_commands PUBLIC troupe_client)
+target_link_libraries(troupe_commands PUBLIC troupe_client PRIVATE nlohmann_json::nlohmann_json)
 
 # libtroupe-testing.so: the simulator.
 sources_below(sources testing)

@@ -26,6 +26,7 @@ std::size_t pick(const kept_txn& from, const role::tree::read_changes& asked,
     told.stat = one.stat;
     told.zxid = from.zxid;
     told.time = from.time;
+    told.open = !one.readers;
     bytes += told.path.size() + told.data.size();
   }
   if (into.size() > before) into.back().last = true;

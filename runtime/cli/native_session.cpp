@@ -7,6 +7,7 @@
 
 #include <troupe/client/blocking_session.hpp>
 
+#include "runtime/cli/call/json_caller.hpp"
 #include "runtime/cli/default_servers.hpp"
 #include "runtime/cli/interrupt.hpp"
 #include "runtime/cli/native_feed.hpp"
@@ -128,6 +129,11 @@ public:
     return client_.call([](client::session& one) { return one.mounts(); });
   }
   client::blocking_session& native() override { return client_; }
+  std::string call(const std::string& mount, const std::string& method,
+                   const std::string& params) override {
+    throw_if_interrupted();
+    return recipes_.call(client_, mount, method, params);
+  }
 
 private:
   /// As the answer to a `get_children_op`, but not of one moment.
@@ -167,6 +173,7 @@ private:
 
   std::string why_refused_;
   change_queue changes_;  // before the client, which tells it
+  json_caller recipes_;
   client::blocking_session client_;
 };
 

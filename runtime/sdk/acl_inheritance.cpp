@@ -42,6 +42,8 @@ public:
     return tree_.set_data(path, std::move(data), version);
   }
   void let_linger() noexcept override { tree_.let_linger(); }
+  void send(const recipe_message& message) override { tree_.send(message); }
+  void spare_reserve() noexcept override { tree_.spare_reserve(); }
 
 private:
   decision_tree& tree_;

@@ -16,6 +16,11 @@ namespace {
 
 constexpr nanoseconds retry_delay = 50ms;
 
+/// The tree filters events by the watcher's identities. A recipe must receive all of them.
+identities super_user() {
+  return std::make_shared<const std::vector<identity>>(1, identity{"super", ""});
+}
+
 std::size_t count_of(const component_context& context, const char* option) {
   return static_cast<std::size_t>(context.options.integer(option));
 }
@@ -135,11 +140,16 @@ void recipe_actor::serving_changed(const role::broadcast::serving_changed& messa
 
 /// Calls wait until changes are told: what happened between would never be heard of.
 void recipe_actor::set_watch() {
-  // The tree filters events by the watcher's identities. A recipe must receive all of them.
-  auto super_user = std::make_shared<const std::vector<identity>>(1, identity{"super", ""});
   const add_watch_op watch{mount_, watch_mode::persistent_recursive};
   watch_token_ = next_token_++;
-  coordinator_.send(coordinator::read{client_, watch_token_, {}, std::move(super_user), watch});
+  coordinator_.send(coordinator::read{client_, watch_token_, {}, super_user(), watch});
+}
+
+void recipe_actor::watch_whole_tree(bool wanted) {
+  if (std::exchange(watches_whole_tree_, wanted) == wanted) return;
+  read_op op = add_watch_op{"/", watch_mode::persistent_recursive};
+  if (!wanted) op = remove_watches_op{"/", watch_selector::persistent_recursive};
+  coordinator_.send(coordinator::read{client_, 0, {}, super_user(), std::move(op)});
 }
 
 void recipe_actor::read_done(const coordinator::read_done& message) {
@@ -169,6 +179,7 @@ void recipe_actor::lose_lead() {
   lead_->lasts = false;
   coordinator_.send(coordinator::read{
       client_, 0, {}, {}, remove_watches_op{mount_, watch_selector::persistent_recursive}});
+  watch_whole_tree(false);
   deciding_.clear();
   guarded("on_leader", [this] { on_leader(false); });
   while (!calls_.empty())

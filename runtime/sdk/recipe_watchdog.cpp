@@ -24,6 +24,10 @@ public:
     const watchdog::watched running{watchdog_, "its guard's remains"};
     return inner_->remains(tree, path);
   }
+  bool receive(decision_tree& tree, const recipe_message& message) const override {
+    const watchdog::watched running{watchdog_, "its guard's receive"};
+    return inner_->receive(tree, message);
+  }
   std::vector<std::string> elsewhere() const override {
     const watchdog::watched running{watchdog_, "its guard's elsewhere"};
     return inner_->elsewhere();

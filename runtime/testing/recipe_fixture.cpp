@@ -11,10 +11,13 @@ constexpr std::chrono::minutes answer_limit{2};
 }  // namespace
 
 recipe_fixture::recipe_fixture(std::uint64_t seed, std::function<void(sdk::catalog&)> add_types,
-                               const std::string& mount, const std::string& component)
-    : ensemble_(seed, {.components = "  recipe: { " + component + ", mount: " + mount + " }\n",
-                       .add = std::move(add_types),
-                       .host = true}),
+                               const std::string& mount, const std::string& component,
+                               const std::string& others, const std::string& plugins)
+    : ensemble_(seed,
+                {.components = "  recipe: { " + component + ", mount: " + mount + " }\n" + others,
+                 .add = std::move(add_types),
+                 .host = true,
+                 .plugins = plugins}),
       mount_(mount) {
   sdk::log::set_level(sdk::log::level::none);
   if (!ensemble_.start()) throw std::runtime_error{"the simulated ensemble does not start"};

@@ -3,13 +3,13 @@
 #include <memory>
 #include <optional>
 #include <ostream>
-#include <random>
 
 #include <troupe/commands/ending_signals.hpp>
 #include <troupe/sdk/component_type.hpp>
 
 #include "runtime/cli/call/call_words.hpp"
 #include "runtime/cli/call/codec/remote_recipe.hpp"
+#include "runtime/cli/call/json_caller.hpp"
 #include "runtime/cli/parser.hpp"
 #include "runtime/cli/shell/verbs.hpp"
 
@@ -47,12 +47,6 @@ int list_recipes(workplace& at) {
     rows.push_back({mount.component, mount.type, mount.path});
   at.show.lines("recipes", {"name", "type", "mount"}, rows);
   return exit_ok;
-}
-
-/// The session numbers its own requests from 1, so these ids have the top bit set.
-std::uint64_t random_request_id() {
-  std::random_device device;
-  return std::uniform_int_distribution<std::uint64_t>{std::uint64_t{1} << 63}(device);
 }
 
 int call_method(workplace& at, const call_request& request, const remote_recipe& recipe,

@@ -15,12 +15,6 @@ constexpr std::int64_t postponement_ms = 10'000;
 /// The wall clock can jump, so the driver looks again after this time at the latest.
 constexpr std::int64_t max_sleep_ms = 5'000;
 
-/// Whether the error says nothing about the timer's handler.
-bool is_temporary(error_code error) {
-  return error == error_code::throttled || error == error_code::not_leader ||
-         error == error_code::operation_timeout;
-}
-
 }  // namespace
 
 timer_driver::timer_driver(decider& actor, std::shared_ptr<const recipe::handlers> handlers,

@@ -4,20 +4,15 @@
 #include <charconv>
 
 namespace troupe::sdk::typed {
-namespace {
-
-/// With leading zeros, so that the order of names is the order of numbers.
-std::string sortable(std::uint64_t number, std::size_t digits) {
-  const auto text = std::to_string(number);
-  return std::string(digits - std::min(digits, text.size()), '0') + text;
-}
-
-}  // namespace
 
 std::string store_timer(txn& in, const timer_work& work, wall_time due, std::uint32_t ordinal) {
-  auto id = sortable(static_cast<std::uint64_t>(std::max<std::int64_t>(due.ms, 0)), 19) + "-" +
-            sortable(in.id().value, 20) + "-" + sortable(ordinal, 5);
-  in.create(in.ensure(in.private_root(true) / "timers") / id, work.handler + "\n" + work.key);
+  auto id = sortable_name(static_cast<std::uint64_t>(std::max<std::int64_t>(due.ms, 0)), 19) + "-" +
+            sortable_name(in.id().value, 20) + "-" + sortable_name(ordinal, 5);
+  // Each message that a recipe receives has a txn of its own, so ordinals can repeat.
+  const auto timers = in.ensure(in.private_root(false) / "timers");
+  while (in.find(timers / id))
+    id += "+";
+  in.create(timers / id, work.handler + "\n" + work.key);
   return id;
 }
 

@@ -1,9 +1,14 @@
 #include <troupe/sdk/txn.hpp>
 
 #include <algorithm>
+#include <array>
+
+#include <kj/encoding.h>
+#include <openssl/sha.h>
 
 #include <troupe/base/znode_path.hpp>
 
+#include "runtime/sdk/typed/private_znodes.hpp"
 #include "runtime/sdk/typed/session_marks.hpp"
 #include "runtime/sdk/typed/timer_store.hpp"
 
@@ -15,6 +20,17 @@ constexpr std::string_view private_name = ".sdk";
 constexpr std::size_t max_znode_bytes = 0xfffff;
 
 }  // namespace
+
+std::string sortable_name(std::uint64_t number, std::size_t digits) {
+  const auto text = std::to_string(number);
+  return std::string(digits - std::min(digits, text.size()), '0') + text;
+}
+
+std::string hashed_name(std::string_view key) {
+  std::array<unsigned char, SHA256_DIGEST_LENGTH> digest{};
+  SHA256(reinterpret_cast<const unsigned char*>(key.data()), key.size(), digest.data());
+  return kj::encodeHex(kj::arrayPtr(digest.data(), digest.size() / 2)).cStr();
+}
 
 znode znode::operator/(std::string_view name) const {
   if (name.size() > max_name_bytes) {
@@ -36,12 +52,22 @@ std::string znode::name() const { return std::string{base_name(path_)}; }
 
 void txn::refuse(error_code error, const std::string& why) { throw decision_refused{error, why}; }
 
-void txn::require(const znode& node, permission wanted) {
+std::string_view txn::nearest_existing(const znode& node) {
   std::string_view path = node.path();
   while (path != "/" && !tree_.node(path))
     path = parent_path(path);
-  if (tree_.allows(path, wanted, caller_)) return;
-  refuse(error_code::no_auth, "the ACL of " + std::string{path} + " does not allow this call");
+  return path;
+}
+
+bool txn::allows(const znode& node, permission wanted, const identities& who) {
+  return tree_.allows(node.path(), wanted, who) ||
+         tree_.allows(nearest_existing(node), wanted, who);
+}
+
+void txn::require(const znode& node, permission wanted) {
+  if (allows(node, wanted, caller_)) return;
+  refuse(error_code::no_auth,
+         "the ACL of " + std::string{nearest_existing(node)} + " does not allow this call");
 }
 
 void txn::check_limit(std::string_view name, std::uint64_t size, std::uint64_t limit,
@@ -70,6 +96,21 @@ std::vector<std::string> txn::children(const znode& parent, std::size_t limit,
   return names;
 }
 
+std::vector<std::string> txn::readable_children(const znode& parent, std::size_t limit,
+                                                std::string_view after) {
+  require(parent, permission_read);
+  for (std::string last{after};;) {
+    auto names = children(parent, limit, last);
+    if (names.empty()) return names;
+    last = names.back();
+    std::erase_if(names, [&](const std::string& name) {
+      return name.size() > znode::max_name_bytes || name == private_name ||
+             !tree_.allows((parent / name).path(), permission_read, caller_);
+    });
+    if (!names.empty()) return names;
+  }
+}
+
 void txn::must_succeed(error_code error, const char* action, const znode& node) {
   if (error != error_code::ok) refuse(error, std::string{"cannot "} + action + " " + node.path());
   changed_ = true;
@@ -91,8 +132,12 @@ znode txn::ensure(const znode& node) {
   for (std::string_view path = node.path(); path != "/" && !tree_.node(path);
        path = parent_path(path))
     missing.push_back(path);
-  for (auto path = missing.rbegin(); path != missing.rend(); ++path)
-    create(znode{std::string{*path}});
+  for (auto path = missing.rbegin(); path != missing.rend(); ++path) {
+    // Remembered results may be secret, and a forged timer would run without `require`.
+    acl list;
+    if (base_name(*path) == private_name) list = {{0, {"world", "anyone"}}};
+    make(znode{std::string{*path}}, {}, node_kind::persistent, false, std::move(list));
+  }
   return node;
 }
 
@@ -154,12 +199,37 @@ void txn::watch_session() { typed::mark_session(*this); }
 
 znode txn::private_root(bool create) {
   znode root{mount_.path() + "/" + std::string{private_name}};
-  if (create && !find(root)) {
-    ensure(mount_);
-    // Remembered results may be secret, and a forged timer would run without `require`.
-    make(root, {}, node_kind::persistent, false, {{0, {"world", "anyone"}}});
-  }
-  return root;
+  return create ? ensure(root) : root;
+}
+
+znode txn::private_data() const {
+  return znode{mount_.path() + "/" + std::string{private_name} + "/data"};
+}
+
+std::optional<std::string> txn::recall(std::string_view key) {
+  const auto found = find(typed::remembered_keys(*this) / hashed_name(key));
+  if (!found) return std::nullopt;
+  return std::string{found->data.view()};
+}
+
+void txn::remember(std::string_view key, std::string_view value, milliseconds lifetime) {
+  const auto name = hashed_name(key);
+  create(ensure(typed::remembered_keys(*this)) / name, value);
+  set_timer(typed::forget_key_timer, name, {now().ms + lifetime.count()});
+}
+
+void txn::send(recipe_message message) {
+  message.after_commit = &after_commit_;
+  tree_.send(message);
+  changed_ = changed_ || !message.check_only;
+}
+
+void txn::follow_tree(bool wanted) {
+  const auto cursor = typed::tree_cursor(*this);
+  if (!wanted)
+    remove(cursor);
+  else if (!find(cursor))
+    put(cursor, std::to_string(id().value) + " 0");
 }
 
 }  // namespace troupe::sdk

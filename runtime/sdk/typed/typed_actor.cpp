@@ -7,6 +7,7 @@
 #include <troupe/base/znode_path.hpp>
 
 #include "runtime/sdk/typed/call_memory.hpp"
+#include "runtime/sdk/typed/message_receiver.hpp"
 #include "runtime/sdk/typed/timer_store.hpp"
 
 namespace troupe::sdk::typed {
@@ -29,6 +30,11 @@ blob run_handler(const recipe::served& method, txn& in, const blob& params,
   }
 }
 
+void run_all(const txn::actions& actions) {
+  for (const auto& action : actions)
+    action();
+}
+
 }  // namespace
 
 typed_actor::typed_actor(caf::actor_config& config, reactor_unit& home, component_context& context,
@@ -39,6 +45,7 @@ typed_actor::typed_actor(caf::actor_config& config, reactor_unit& home, componen
       private_root_(mount() + "/.sdk") {
   for (const auto& method : handlers_->methods)
     serve(method.method, [this, &method](const recipe_call& call) { begin(method, call); });
+  if (handlers_->message_handler) guard(std::make_shared<message_receiver>(handlers_, mount()));
 }
 
 caf::behavior typed_actor::make_behavior() {
@@ -74,14 +81,18 @@ void typed_actor::run(const running_call& running) {
         txn in{tree, top, call.session, call.who};
         std::optional<call_memory> memory;
         if (id != 0) {
-          if (auto earlier = memory.emplace(in, id).recall()) return run_result{*earlier, {}};
+          if (auto earlier = memory.emplace(in, id).recall()) return run_result{*earlier};
         }
         if (call.session && !tree.is_open(call.session))
           txn::refuse(error_code::session_expired, "the caller's session has ended");
-        auto results = run_handler(*method, in, call.params, *facts);
-        if (may_wait && in.waits()) return run_result{std::move(results), in.waits()};
-        if (memory && in.has_changes()) memory->remember(results, remembered);
-        return run_result{std::move(results), {}};
+        run_result result{run_handler(*method, in, call.params, *facts)};
+        if (may_wait) result.waits_for = in.waits();
+        result.runs_again = in.runs_again();
+        result.changed = in.has_changes();
+        result.after_commit = in.take_after_commit();
+        if (memory && result.changed && !result.waits_for && !result.runs_again)
+          memory->remember(result.results, remembered);
+        return result;
       },
       [this, number = running.call.number, facts](const decided<run_result>& outcome) {
         ran(number, outcome, *facts);
@@ -90,19 +101,25 @@ void typed_actor::run(const running_call& running) {
 
 void typed_actor::ran(std::uint64_t number, const decided<run_result>& outcome,
                       const role::recipe::refusal_facts& facts) {
+  if (outcome.value != nullptr) run_all(outcome.value->after_commit);
   const auto found = running_.find(number);
   if (found == running_.end()) return;
   auto& running = found->second;
   if (outcome.value == nullptr) {
     refuse(number, outcome.error, outcome.why, facts);
-  } else if (const auto& wait = outcome.value->waits_for; wait && running.may_wait) {
-    running.parked = true;
-    running.waits_for = wait;
-    running.results = outcome.value->results;
-    return waiting_.add(*wait, number);
-  } else {
-    answer(number, outcome.value->results);
+    return drop(number);
   }
+  const auto& result = *outcome.value;
+  if (result.runs_again) return run(running);
+  if (result.waits_for && running.may_wait) {
+    running.parked = true;
+    running.waits_for = result.waits_for;
+    running.results = result.results;
+    return waiting_.add(*result.waits_for, number);
+  }
+  answer(number, result.results);
+  if (result.changed && running.waits_for && running.waits_for->how == wake::one_per_child)
+    running.waits_for.reset();  // The call has used the change that woke it.
   drop(number);
 }
 
@@ -122,7 +139,7 @@ void typed_actor::drop(std::uint64_t number) {
   if (!wait) return;
   if (gone.mapped().parked) return waiting_.remove(wait->path, number);
   // The call had been woken. What it has left of the change may be enough for the next one.
-  if (wait->how == wake::one) wake_calls(wait->path, wake::one);
+  if (wait->how != wake::all) wake_calls(wait->path, wait->how);
 }
 
 void typed_actor::wake_calls(std::string_view path, wake which) {
@@ -141,39 +158,73 @@ void typed_actor::on_leader(bool leading) {
   timers_.reset();
   sessions_.reset();
   changes_.reset();
-  ++changes_token_;
+  whole_tree_.reset();
+  tasks_.clear();
+  changes_token_ = whole_tree_token_ = 0;
   if (!leading) return;
   decider& actor = *this;
   timers_.emplace(actor, handlers_, mount());
   sessions_.emplace(actor);
-  if (handlers_->change_handler)
-    changes_.emplace(actor, handlers_, [this](std::optional<zxid> after) { read_changes(after); });
+  if (handlers_->change_handler) {
+    changes_.emplace(actor, handlers_, [this](std::optional<zxid> after) {
+      changes_token_ = read_changes(mount(), after);
+    });
+  }
+  if (handlers_->tree_handler) {
+    whole_tree_.emplace(actor, handlers_, mount(),
+                        tree_follower::tree_port{
+                            [this](zxid after) { whole_tree_token_ = read_changes("/", after); },
+                            [this](bool wanted) { watch_whole_tree(wanted); }});
+  }
+  for (const auto& start : handlers_->tasks)
+    tasks_.push_back(start(actor));
 }
 
 void typed_actor::on_change(const recipe_change& change) {
+  if (whole_tree_) whole_tree_->changed();
+  if (!is_at_or_below(change.path, mount())) return;
+  if (!waiting_.empty()) wake_for(change);
+  for (const auto& task : tasks_)
+    task->changed(change);
+  if (is_at_or_below(change.path, private_root_))
+    on_private_change(change);
+  else if (changes_)
+    changes_->changed();
+}
+
+void typed_actor::wake_for(const recipe_change& change) {
   const auto parent = parent_path(change.path);
-  if (!is_at_or_below(change.path, private_root_)) {
-    wake_calls(change.path, wake::all);
-    wake_calls(parent, wake::all);
-    if (changes_) changes_->changed();
-    return;
+  for (const auto how : {wake::all, wake::one}) {
+    wake_calls(change.path, how);
+    wake_calls(parent, how);
   }
+  if (change.kind == event_kind::node_created) wake_calls(parent, wake::one_per_child);
+  if (change.kind == event_kind::node_data_changed) wake_calls(change.path, wake::one_per_child);
+}
+
+void typed_actor::on_private_change(const recipe_change& change) {
+  const auto parent = parent_path(change.path);
   const auto folder = parent.substr(std::min(parent.size(), private_root_.size()));
   if (timers_ && folder == "/timers" && change.kind == event_kind::node_created)
     timers_->stored(due_time_of(base_name(change.path)));
   if (sessions_ && folder == "/alive" && change.kind == event_kind::node_deleted)
     sessions_->ended(std::string{base_name(change.path)});
+  if (whole_tree_ && folder.empty() && base_name(change.path) == "cursor" &&
+      change.kind != event_kind::node_data_changed)
+    whole_tree_->switched();
 }
 
-void typed_actor::read_changes(std::optional<zxid> after) {
+std::uint64_t typed_actor::read_changes(const std::string& prefix, std::optional<zxid> after) {
   using start = role::tree::read_changes::start;
   tree_.send(role::tree::read_changes{
-      self<handle<role::tree::changes>>(), ++changes_token_, mount(), after.value_or(zxid{}),
+      self<handle<role::tree::changes>>(), ++last_token_, prefix, after.value_or(zxid{}),
       std::make_shared<const std::vector<identity>>(1, identity{"super", ""}),
       page_of_changes_bytes, after ? start::after : start::now});
+  return last_token_;
 }
 
 void typed_actor::take_changes(role::tree::changes& page) {
+  if (whole_tree_ && page.token == whole_tree_token_) return whole_tree_->received(page);
   if (!changes_ || page.token != changes_token_) return;
   std::erase_if(page.changes,
                 [&](const auto& one) { return is_at_or_below(one.path, private_root_); });
@@ -186,9 +237,12 @@ void typed_actor::decide(std::string name, work what, completion then) {
       [body = std::move(what), top = mount()](decision_tree& tree) {
         txn in{tree, top};
         body(in);
-        return true;
+        return in.take_after_commit();
       },
-      [next = std::move(then)](const decided<bool>& outcome) { next(outcome.error, outcome.why); });
+      [next = std::move(then)](const decided<txn::actions>& outcome) {
+        if (outcome.value != nullptr) run_all(*outcome.value);
+        next(outcome.error, outcome.why);
+      });
 }
 
 timer typed_actor::start_timer(nanoseconds delay, std::function<void()> callback) {

@@ -6,12 +6,14 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include <troupe/sdk/typed_recipe.hpp>
 
 #include "runtime/sdk/typed/change_follower.hpp"
 #include "runtime/sdk/typed/session_watcher.hpp"
 #include "runtime/sdk/typed/timer_driver.hpp"
+#include "runtime/sdk/typed/tree_follower.hpp"
 #include "runtime/sdk/typed/wait_queues.hpp"
 
 namespace troupe::sdk::typed {
@@ -40,7 +42,10 @@ private:
   };
   struct run_result {
     blob results;
-    std::optional<txn::wait> waits_for;
+    std::optional<txn::wait> waits_for = {};
+    bool runs_again = false;
+    bool changed = false;
+    txn::actions after_commit = {};
   };
 
   void begin(const recipe::served& method, const recipe_call& call);
@@ -50,7 +55,10 @@ private:
   void stop_waiting(std::uint64_t number);
   void drop(std::uint64_t number);
   void wake_calls(std::string_view path, wake which);
-  void read_changes(std::optional<zxid> after);
+  void wake_for(const recipe_change& change);
+  void on_private_change(const recipe_change& change);
+  /// Returns the token of the answer.
+  std::uint64_t read_changes(const std::string& prefix, std::optional<zxid> after);
   void take_changes(role::tree::changes& page);
 
   void on_leader(bool leading) override;
@@ -59,6 +67,7 @@ private:
   void on_forget(std::uint64_t call) override { drop(call); }
   void decide(std::string name, work what, completion then) override;
   timer start_timer(nanoseconds delay, std::function<void()> callback) override;
+  sdk::ports& ports() override { return context().ports; }
 
   const std::shared_ptr<const recipe::handlers> handlers_;
   const role::tree::actor tree_;
@@ -69,7 +78,11 @@ private:
   std::optional<timer_driver> timers_;
   std::optional<session_watcher> sessions_;
   std::optional<change_follower> changes_;
-  std::uint64_t changes_token_ = 0;  ///< Of the newest question to the tree.
+  std::optional<tree_follower> whole_tree_;
+  std::vector<std::unique_ptr<leader_task>> tasks_;
+  std::uint64_t last_token_ = 0;
+  /// Of the newest question that each follower has put to the tree.
+  std::uint64_t changes_token_ = 0, whole_tree_token_ = 0;
 };
 
 }  // namespace troupe::sdk::typed

@@ -4,6 +4,8 @@
 #include <stdexcept>
 
 #include "runtime/sdk/typed/call_memory.hpp"
+#include "runtime/sdk/typed/patrol.hpp"
+#include "runtime/sdk/typed/private_znodes.hpp"
 #include "runtime/sdk/typed/session_marks.hpp"
 #include "runtime/sdk/typed/typed_actor.hpp"
 
@@ -25,6 +27,9 @@ std::shared_ptr<const recipe::handlers> handlers_of(const recipe_description& de
   recipe defined{context};
   defined.on_batch(typed::forget_calls_batch, [](txn& in, const std::string& generation) {
     return typed::call_memory::forget(in, generation) ? progress::done : progress::more;
+  });
+  defined.on_timer(typed::forget_key_timer, [](txn& in, const std::string& name) {
+    in.remove(typed::remembered_keys(in) / name);
   });
   description.define(defined);
   return std::make_shared<const recipe::handlers>(defined.take());
@@ -87,6 +92,43 @@ void recipe::on_change(std::function<void(txn&, const change&)> handler,
                        std::function<void(txn&)> catch_up) {
   handlers_.change_handler = std::move(handler);
   handlers_.catch_up = catch_up ? std::move(catch_up) : [](txn&) {};
+}
+
+void recipe::on_tree_changes(std::function<void(txn&, std::span<const change>)> handler,
+                             std::function<void(txn&, zxid, zxid)> gap) {
+  handlers_.tree_handler = std::move(handler);
+  handlers_.gap_handler = std::move(gap);
+}
+
+void recipe::on_message(std::function<void(txn&, const recipe_message&)> handler) {
+  handlers_.message_handler = std::move(handler);
+}
+
+void recipe::while_leading(std::function<std::unique_ptr<leader_task>(leader_context&)> start) {
+  handlers_.tasks.push_back(std::move(start));
+}
+
+void recipe::patrol(nanoseconds pause, std::function<std::string(txn&, const std::string&)> step) {
+  const auto advance = [step = std::move(step)](txn& in, typed::patrol::pass& state) {
+    state.position = step(in, state.position);
+  };
+  while_leading([pause, advance](leader_context& context) {
+    return std::make_unique<typed::patrol>(context, pause, advance, std::vector<gauge>{});
+  });
+}
+
+void recipe::measure(std::vector<gauge> gauges,
+                     std::function<void(txn&, const std::string&, std::span<double>)> add) {
+  const auto advance = [add = std::move(add)](txn& in, typed::patrol::pass& state) {
+    constexpr std::size_t page = 16;
+    const auto names = in.children(in.mount(), page, state.position);
+    for (const auto& name : names)
+      if (name.size() <= znode::max_name_bytes) add(in, name, state.values);
+    state.position = names.size() < page ? "" : names.back();
+  };
+  while_leading([gauges = std::move(gauges), advance](leader_context& context) {
+    return std::make_unique<typed::patrol>(context, std::chrono::seconds{5}, advance, gauges);
+  });
 }
 
 component_type recipe_type(recipe_description description, blob schema) {

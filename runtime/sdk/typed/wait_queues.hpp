@@ -1,6 +1,8 @@
 /// The calls that wait for a change, by znode.
 #pragma once
 
+#include <algorithm>
+#include <array>
 #include <cstdint>
 #include <functional>
 #include <map>
@@ -18,36 +20,36 @@ class wait_queues {
 public:
   void add(const txn::wait& at, std::uint64_t call) {
     auto& queue = queues_[at.path];
-    (at.how == wake::all ? queue.all : queue.one).insert(call);
+    queue[static_cast<std::size_t>(at.how)].insert(call);
   }
 
   void remove(std::string_view path, std::uint64_t call) {
     const auto found = queues_.find(path);
     if (found == queues_.end()) return;
-    found->second.all.erase(call);
-    found->second.one.erase(call);
-    if (found->second.all.empty() && found->second.one.empty()) queues_.erase(found);
+    for (auto& calls : found->second)
+      calls.erase(call);
+    if (std::ranges::all_of(found->second, &std::set<std::uint64_t>::empty)) queues_.erase(found);
   }
 
-  /// Removes and returns the calls that a change of `path` wakes. With `wake::one`, only the next
-  /// of those that take turns.
-  std::vector<std::uint64_t> take(std::string_view path, wake which) {
+  /// Removes and returns the calls that wait for `path` in this way: all of them for `wake::all`,
+  /// otherwise the oldest.
+  std::vector<std::uint64_t> take(std::string_view path, wake how) {
     const auto found = queues_.find(path);
     if (found == queues_.end()) return {};
-    std::vector<std::uint64_t> woken;
-    if (which == wake::all) woken.assign(found->second.all.begin(), found->second.all.end());
-    if (!found->second.one.empty()) woken.push_back(*found->second.one.begin());
+    const auto& calls = found->second[static_cast<std::size_t>(how)];
+    if (calls.empty()) return {};
+    std::vector<std::uint64_t> woken(calls.begin(),
+                                     how == wake::all ? calls.end() : std::next(calls.begin()));
     for (const auto call : woken)
       remove(path, call);
     return woken;
   }
 
+  [[nodiscard]] bool empty() const noexcept { return queues_.empty(); }
   void clear() { queues_.clear(); }
 
 private:
-  struct waiters {
-    std::set<std::uint64_t> all, one;
-  };
+  using waiters = std::array<std::set<std::uint64_t>, 3>;  ///< By `wake`.
   std::map<std::string, waiters, std::less<>> queues_;
 };
 

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "actors/tree/core/deciding/checks.hpp"
+#include "actors/tree/core/deciding/mount_guards.hpp"
 #include "actors/tree/core/state/access.hpp"
 
 namespace troupe::tree {
@@ -107,6 +108,11 @@ error_code decision_run::set_data(std::string_view path, blob data, std::int32_t
   spend_bytes(path.size() + data.size());
   set_data_op op{std::string{path}, std::move(data), version};
   return draft(op, {});
+}
+
+void decision_run::send(const recipe_message& message) {
+  const auto* const receiver = receivers_ ? receivers_->at(message.mount) : nullptr;
+  if (receiver == nullptr || !receiver->receive(*this, message)) decision_tree::send(message);
 }
 
 }  // namespace troupe::tree

@@ -16,6 +16,8 @@
 
 namespace troupe::tree {
 
+class mount_guards;
+
 /// What a creation adds to a transaction, about: its path, data and access control list.
 std::size_t bytes_of(const create_op& op) noexcept;
 
@@ -26,8 +28,9 @@ class decision_run final : public decision_tree {
 public:
   /// Appends to `into`. All must outlive it; the draft belongs to the caller.
   decision_run(const state& committed, const tree_options& options, overlay& pending,
-               std::vector<txn_change>& into)
-      : committed_(committed), options_(options), pending_(pending), into_(into) {}
+               std::vector<txn_change>& into, const mount_guards* receivers = nullptr)
+      : committed_(committed), options_(options), pending_(pending), into_(into),
+        receivers_(receivers) {}
 
   std::optional<node_facts> node(std::string_view path) override;
   std::vector<std::string> children(std::string_view path) override;
@@ -43,6 +46,8 @@ public:
   error_code remove(std::string_view path, std::int32_t version) override;
   error_code set_data(std::string_view path, blob data, std::int32_t version) override;
   void let_linger() noexcept override { lingers_ = true; }
+  void send(const recipe_message& message) override;
+  void spare_reserve() noexcept override { spares_reserve_ = true; }
 
   /// Counts accesses; over the budget, throws.
   void spend(std::size_t accesses);
@@ -53,6 +58,7 @@ public:
   /// Whether the budget was ever exceeded, whatever became of the exception.
   [[nodiscard]] bool exceeded() const noexcept { return exceeded_; }
   [[nodiscard]] bool lingers() const noexcept { return lingers_; }
+  [[nodiscard]] bool spares_reserve() const noexcept { return spares_reserve_; }
 
 private:
   template <class Op>
@@ -62,8 +68,9 @@ private:
   const tree_options& options_;
   overlay& pending_;
   std::vector<txn_change>& into_;
+  const mount_guards* const receivers_;  ///< Null if no messages can be sent.
   std::size_t accesses_ = 0, bytes_ = 0;
-  bool exceeded_ = false, lingers_ = false;
+  bool exceeded_ = false, lingers_ = false, spares_reserve_ = false;
 };
 
 }  // namespace troupe::tree

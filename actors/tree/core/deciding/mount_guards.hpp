@@ -42,6 +42,11 @@ public:
   void set(std::string mount, std::shared_ptr<const mount_guard> guard);
   [[nodiscard]] bool empty() const noexcept { return guards_.empty(); }
   [[nodiscard]] bool is_mount(std::string_view path) const { return guards_.contains(path); }
+  /// Returns the guard of exactly this mount, or null.
+  [[nodiscard]] const mount_guard* at(std::string_view mount) const {
+    const auto found = guards_.find(mount);
+    return found == guards_.end() ? nullptr : found->second.guard.get();
+  }
   error_code ask(const mount_guard::write& what) override;
   std::optional<bool> is_holder(tree_view& tree, const guard_op& what) override;
   /// What is to be left of an ephemeral node whose session has expired. A guard that fails says

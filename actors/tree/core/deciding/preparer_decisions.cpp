@@ -35,7 +35,7 @@ std::variant<txn, verdict> preparer::decide(const write_request& request, const 
 }
 
 preparer::outcome preparer::run(const write_request& request, const decision& what, txn& into) {
-  decision_run view{committed_, options_, overlay_, into.changes};
+  decision_run view{committed_, options_, overlay_, into.changes, &guards_};
   const auto failed = [&](error_code error, const char* why) {
     guards_.complain(
         {complaint::kind::decision_failed, std::string{what.name()}, why, request.session, {}});
@@ -46,7 +46,8 @@ preparer::outcome preparer::run(const write_request& request, const decision& wh
     auto reply = what.decide(view);
     if (view.exceeded())
       return failed(error_code::limit_exceeded, "it went on after it had exceeded its budget");
-    if (!has_room(request, size_budget::writer::recipe)) {
+    using enum size_budget::writer;
+    if (!has_room(request, view.spares_reserve() ? client : recipe)) {
       throw decision_refused{error_code::not_read_only,
                              "the tree has reached its limit of " +
                                  std::to_string(budget_.limit()) +

@@ -33,6 +33,9 @@ public:
   /// The token of an assignment is its fence.
   [[nodiscard]] std::optional<bool> is_holder(troupe::tree_view& tree, std::string_view path,
                                               troupe::zxid token) const override;
+  /// A message from another recipe becomes an event of the job that it names.
+  [[nodiscard]] bool receive(troupe::decision_tree& tree,
+                             const troupe::recipe_message& message) const override;
   [[nodiscard]] std::string_view name() const noexcept override { return name_; }
 
 private:

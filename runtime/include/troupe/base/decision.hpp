@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <stdexcept>
 #include <string>
@@ -69,6 +70,19 @@ public:
   [[nodiscard]] virtual wall_time now() const = 0;
 };
 
+/// Data that one recipe hands to another within a single transaction: a message for a queue, or the
+/// parameters of a job's run. The views are valid during the call.
+struct recipe_message {
+  std::string_view mount;   ///< Of the receiving recipe.
+  std::string_view target;  ///< A name that the receiver defines, such as that of a queue.
+  std::string_view id;      ///< Unique for the sender: 1 to 64 letters, digits, `_` and `-`.
+  std::string_view data;
+  identities sender;        ///< The receiver checks its ACLs against these.
+  bool check_only = false;  ///< The receiver only checks the target and the permission.
+  /// The receiver may add functions that run after the commit. May be null.
+  std::vector<std::function<void()>>* after_commit = nullptr;
+};
+
 /// What a decision is given: the tree to look at and to change.
 class decision_tree : public tree_view {
 public:
@@ -101,6 +115,17 @@ public:
     if (names.size() > limit) names.resize(limit);
     return names;
   }
+
+  /// Lets the recipe at `message.mount` act on the message as a part of this decision.
+  /// @throws decision_refused if no such recipe is mounted, or if it refuses.
+  virtual void send(const recipe_message& message) {
+    throw decision_refused{error_code::unimplemented,
+                           "no recipe at " + std::string{message.mount} + " takes messages"};
+  }
+
+  /// The decision accepts new work. It is refused at `tree.max_bytes`, and so leaves the reserve
+  /// above that limit to the decisions that finish work.
+  virtual void spare_reserve() noexcept {}
 
   static constexpr std::size_t most_bytes = 4 << 20;
 };
@@ -177,6 +202,12 @@ public:
   [[nodiscard]] virtual std::optional<remnant> remains(tree_view& /*tree*/,
                                                        std::string_view /*path*/) const {
     return std::nullopt;
+  }
+  /// Acts on a message from another recipe's decision, and writes only at and below the mount.
+  /// Returns false if the recipe takes no messages.
+  [[nodiscard]] virtual bool receive(decision_tree& /*tree*/,
+                                     const recipe_message& /*message*/) const {
+    return false;
   }
   /// Subtrees elsewhere about whose writes it is asked as well.
   [[nodiscard]] virtual std::vector<std::string> elsewhere() const { return {}; }

@@ -65,6 +65,13 @@ public:
   virtual change_told next() = 0;
 };
 
+/// A recipe has refused a call, or its parameters are invalid. `what()` is for people.
+class recipe_refusal : public std::runtime_error {
+public:
+  recipe_refusal(error_code code, const std::string& why) : std::runtime_error(why), error(code) {}
+  error_code error;
+};
+
 /// A session with a deployment. Every call waits for its answer, and throws `not_connected` if
 /// there will be none.
 class session {
@@ -93,6 +100,12 @@ public:
   /// Returns the underlying native session, for calls to recipes.
   /// @throws not_connected if the session does not use the native protocol.
   virtual client::blocking_session& native() {
+    throw not_connected("this command needs the native protocol");
+  }
+  /// Calls a method of the recipe at `mount` in JSON (docs/json-calls.md), and returns the results.
+  /// @throws recipe_refusal
+  virtual std::string call(const std::string& /*mount*/, const std::string& /*method*/,
+                           const std::string& /*params*/) {
     throw not_connected("this command needs the native protocol");
   }
 };

@@ -153,6 +153,7 @@ struct tree_change {
   troupe::zxid zxid;  ///< of the transaction; of present the mzxid
   wall_time time;     ///< the same
   bool last = false;  ///< of those that are told of the transaction
+  bool open = false;  ///< The znode's ACL let everybody read it at that moment. Not of present.
 };
 /// The answer to `read_changes`. It comes behind what the tree has told the same actor before.
 struct changes {

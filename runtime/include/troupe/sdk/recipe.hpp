@@ -102,6 +102,9 @@ protected:
   /// Has plain clients' writes below the mount looked at, on the leader, from now on. In the
   /// constructor. The recipe's `watchdog` holds for it, too.
   void guard(std::shared_ptr<const mount_guard> how);
+  /// Whether `on_change` also gets the changes outside the mount, until this server stops leading.
+  /// Every write to the tree then costs a message to this actor.
+  void watch_whole_tree(bool wanted);
 
   /// This server leads from now on, or does so no more. Nothing is left of the time before, and
   /// calls that still wait are to be answered.
@@ -234,6 +237,7 @@ private:
   bool leads_ = false;  ///< and changes are told
   std::shared_ptr<time_of_leading> lead_ = std::make_shared<time_of_leading>();
   std::shared_ptr<const void> releasing_;
+  bool watches_whole_tree_ = false;
   bool stopping_ = false;
   timer retry_;
   const counters counters_;
@@ -280,6 +284,8 @@ public:
   error_code remove(std::string_view path, std::int32_t version) override;
   error_code set_data(std::string_view path, blob data, std::int32_t version) override;
   void let_linger() noexcept override { whole_.let_linger(); }
+  void send(const recipe_message& message) override { whole_.send(message); }
+  void spare_reserve() noexcept override { whole_.spare_reserve(); }
 
 private:
   void must_be_inside(std::string_view path) const;

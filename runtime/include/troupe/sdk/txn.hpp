@@ -3,6 +3,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -10,6 +11,7 @@
 #include <vector>
 
 #include <troupe/base/decision.hpp>
+#include <troupe/sdk/metrics.hpp>
 
 namespace troupe::sdk {
 
@@ -37,6 +39,11 @@ private:
   std::string path_;
 };
 
+/// Returns a znode name for a number, with leading zeros, so that names sort like their numbers.
+[[nodiscard]] std::string sortable_name(std::uint64_t number, std::size_t digits = 20);
+/// Returns a znode name of 32 characters for any key, by a cryptographic hash.
+[[nodiscard]] std::string hashed_name(std::string_view key);
+
 /// A refusal that tells the caller which limit it has exceeded.
 class limit_refusal : public decision_refused {
 public:
@@ -51,7 +58,10 @@ public:
 /// Which waiting calls a change runs again.
 enum class wake : std::uint8_t {
   all,
-  one,  ///< The oldest. When that call ends, the next one runs. For queues.
+  one,  ///< The oldest. When that call ends, the next one runs.
+  /// The oldest, for each new child and for each change of the znode's own data. The next one runs
+  /// only if that call ends without changing anything. For queues.
+  one_per_child,
 };
 
 /// One run of a handler on the leader. Its changes take effect together, or not at all if it
@@ -66,6 +76,8 @@ public:
   [[nodiscard]] const znode& mount() const noexcept { return mount_; }
   /// The caller's session. Zero for a call without one, and in handlers of timers and changes.
   [[nodiscard]] session_id session() const noexcept { return session_; }
+  /// The caller's identities. Null in handlers of timers and changes.
+  [[nodiscard]] const identities& caller() const noexcept { return caller_; }
   [[nodiscard]] wall_time now() const { return tree_.now(); }
   /// The zxid that this transaction gets if it changes something. It can serve as a fencing token.
   [[nodiscard]] zxid id() const { return tree_.next_zxid(); }
@@ -77,6 +89,11 @@ public:
   /// Refuses with `no_auth` unless the caller has the permission at `node`, or at its nearest
   /// existing ancestor, whose ACL it would inherit.
   void require(const znode& node, permission wanted);
+  /// Whether `require` would pass for these identities.
+  [[nodiscard]] bool allows(const znode& node, permission wanted, const identities& who);
+  /// Refuses the call if the tree has reached its `max_bytes`. Use it in methods that accept new
+  /// work. Other handlers may exceed that limit by a tenth, so that they can finish accepted work.
+  void require_room() { tree_.spare_reserve(); }
   /// Refuses with `limit_exceeded` if `size` is above `limit`. `name` is the limit's option.
   static void check_limit(std::string_view name, std::uint64_t size, std::uint64_t limit,
                           const znode& at);
@@ -90,6 +107,10 @@ public:
   /// number of children.
   [[nodiscard]] std::vector<std::string> children(const znode& parent, std::size_t limit,
                                                   std::string_view after = {});
+  /// The same for a listing: requires READ at `parent`, and leaves out the children that the caller
+  /// may not read. The result is empty only at the end.
+  [[nodiscard]] std::vector<std::string> readable_children(const znode& parent, std::size_t limit,
+                                                           std::string_view after = {});
 
   // ---------------------------------------------------------------- writing
 
@@ -107,8 +128,29 @@ public:
   bool remove(const znode& node);
   /// Removes up to `limit` znodes of a subtree. Returns true when `top` is gone. For a batch.
   bool remove_some(const znode& top, std::size_t limit = 1000);
+  /// A parent for znodes that no client may read or write. `ensure` and `put` create it.
+  [[nodiscard]] znode private_data() const;
+  /// Returns what `remember` has stored for `key`, unless its lifetime is over.
+  [[nodiscard]] std::optional<std::string> recall(std::string_view key);
+  /// Stores a small value for at least `lifetime`, such as the result for a deduplication id. The
+  /// key must be new.
+  void remember(std::string_view key, std::string_view value, milliseconds lifetime);
+  /// Lets another recipe act on a message in this transaction. Its refusal refuses the call.
+  void send(recipe_message message);
 
   // ---------------------------------------------------------------- later work
+
+  /// Runs `action` on the recipe's thread after this run has committed, and never otherwise.
+  void after_commit(std::function<void()> action) { after_commit_.push_back(std::move(action)); }
+  /// Adds to a counter after the commit.
+  void count(const counter& series, std::uint64_t amount = 1) {
+    after_commit([series, amount] { series.add(amount); });
+  }
+  /// Commits the changes so far, and runs the call's handler again at once. Each run must make
+  /// progress. For a call that has to clear away more than one transaction can.
+  void run_again() { runs_again_ = true; }
+  /// Switches the handler `on_tree_changes` on, from this transaction onwards, or off.
+  void follow_tree(bool wanted);
 
   /// Commits the changes so far, and runs the handler again when `node` or one of its children
   /// changes, also at a new leader. The handler must therefore find what its earlier runs did. When
@@ -131,6 +173,9 @@ public:
     wake how = wake::all;
   };
   [[nodiscard]] const std::optional<wait>& waits() const noexcept { return wait_; }
+  [[nodiscard]] bool runs_again() const noexcept { return runs_again_; }
+  using actions = std::vector<std::function<void()>>;
+  [[nodiscard]] actions take_after_commit() { return std::move(after_commit_); }
   [[nodiscard]] bool has_changes() const noexcept { return changed_; }
   /// The znode `.sdk` below the mount, which holds timers and remembered calls. `create` makes it,
   /// with an ACL that allows clients nothing.
@@ -139,6 +184,7 @@ public:
 private:
   std::string make(const znode& node, std::string_view data, node_kind kind, bool sequential,
                    acl list = {});
+  std::string_view nearest_existing(const znode& node);
   void must_succeed(error_code error, const char* action, const znode& node);
 
   decision_tree& tree_;
@@ -146,7 +192,8 @@ private:
   session_id session_;
   identities caller_;
   std::optional<wait> wait_;
-  bool changed_ = false;
+  actions after_commit_;
+  bool changed_ = false, runs_again_ = false;
   std::uint32_t timers_set_ = 0;
 };
 

@@ -6,12 +6,14 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <utility>
 #include <vector>
 
 #include <troupe/roles/tree.hpp>
+#include <troupe/sdk/leader_task.hpp>
 #include <troupe/sdk/recipe_codec.hpp>
 #include <troupe/sdk/txn.hpp>
 
@@ -74,6 +76,15 @@ void write_record(txn& in, const znode& node, Fill&& fill) {
   in.put(node, write_params<Struct>(std::forward<Fill>(fill)).view());
 }
 
+/// Views of Cap'n Proto's texts and data, and the way back.
+inline std::string_view view_of(capnp::Text::Reader text) { return {text.cStr(), text.size()}; }
+inline std::string_view view_of(capnp::Data::Reader data) {
+  return {data.asChars().begin(), data.size()};
+}
+inline capnp::Data::Reader data_of(std::string_view bytes) {
+  return {reinterpret_cast<const kj::byte*>(bytes.data()), bytes.size()};
+}
+
 /// Collects the handlers of one mounted recipe. Handlers run on the leader, on the tree's thread,
 /// and may run more than once. They must depend only on their arguments and on constants.
 class recipe {
@@ -88,6 +99,13 @@ public:
   /// something gets the first results instead of running again.
   template <class Client, class Params, class Results, class Handler>
   void serve(request_function<Client, Params, Results> method, Handler handler);
+  /// The same for `handler(txn&, const Constants&, Params::Reader, Results::Builder)`.
+  template <class Method, class Constants, class Handler>
+  void serve(Method method, std::shared_ptr<const Constants> constants, Handler handler) {
+    serve(method, [constants = std::move(constants), handler](txn& in, auto params, auto results) {
+      handler(in, *constants, params, results);
+    });
+  }
 
   /// Handles timers that `txn::set_timer` stored under `name`. If the handler throws, the timer
   /// fires again ten seconds later.
@@ -102,6 +120,24 @@ public:
   /// changes may have been missed: at a new leader, and after the tree's `change_window` overran.
   void on_change(std::function<void(txn&, const change&)> handler,
                  std::function<void(txn&)> catch_up);
+  /// Handles the changes everywhere outside the mount, whatever their ACL, after
+  /// `txn::follow_tree`. Each change is in exactly one committed run, in order, also across
+  /// restarts. If the tree's `change_window` has lost changes, `gap` runs in their place.
+  void on_tree_changes(std::function<void(txn&, std::span<const change>)> handler,
+                       std::function<void(txn&, zxid after, zxid through)> gap);
+  /// Handles what other recipes pass to `txn::send`. The sender is the txn's caller.
+  void on_message(std::function<void(txn&, const recipe_message&)> handler);
+
+  /// Starts a task whenever this server becomes the leader.
+  void while_leading(std::function<std::unique_ptr<leader_task>(leader_context&)> start);
+  /// Repeats a pass over the recipe's znodes, with `pause` between passes. `step` gets the empty
+  /// position first, and returns the next position, or the empty one to end the pass.
+  void patrol(nanoseconds pause,
+              std::function<std::string(txn&, const std::string& position)> step);
+  /// Sets gauges every few seconds. `add` runs for each child of the mount, and updates one value
+  /// for each gauge. The gauges are zero on members that do not lead.
+  void measure(std::vector<gauge> gauges,
+               std::function<void(txn&, const std::string& child, std::span<double> values)> add);
 
   // ---------------------------------------------------------------- for the server
 
@@ -119,6 +155,10 @@ public:
     std::map<std::string, std::function<void(txn&, const std::string&)>> timers;
     std::function<void(txn&, const change&)> change_handler;
     std::function<void(txn&)> catch_up;
+    std::function<void(txn&, std::span<const change>)> tree_handler;
+    std::function<void(txn&, zxid, zxid)> gap_handler;
+    std::function<void(txn&, const recipe_message&)> message_handler;
+    std::vector<std::function<std::unique_ptr<leader_task>(leader_context&)>> tasks;
   };
   [[nodiscard]] handlers take() { return std::move(handlers_); }
 

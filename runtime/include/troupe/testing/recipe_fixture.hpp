@@ -41,6 +41,7 @@ struct call_settings {
   std::int64_t wait_ms = 0;  ///< Negative: without limit.
   identities who = {};
   std::uint64_t request_id = 0;  ///< Zero: a new one.
+  std::string mount = {};        ///< Of another recipe than the one under test.
 };
 
 ///     recipe_fixture world{seed, register_types, "/barrier", "type: recipe.barrier"};
@@ -50,9 +51,11 @@ struct call_settings {
 class recipe_fixture {
 public:
   /// `component`: the recipe's entry in a deployment file, without its braces and its mount.
+  /// `others` and `plugins`: more components and their libraries, as in `sim_ensemble_options`.
   /// @throws std::runtime_error if the ensemble does not start.
   recipe_fixture(std::uint64_t seed, std::function<void(sdk::catalog&)> add_types,
-                 const std::string& mount, const std::string& component);
+                 const std::string& mount, const std::string& component,
+                 const std::string& others = {}, const std::string& plugins = {});
   ~recipe_fixture();
   recipe_fixture(const recipe_fixture&) = delete;
   recipe_fixture& operator=(const recipe_fixture&) = delete;
@@ -73,7 +76,8 @@ public:
       }
       fill(root);
     });
-    calls_[number].call = {mount_, sdk::detail::method_of(method), params, how.session, how.who};
+    calls_[number].call = {how.mount.empty() ? mount_ : how.mount, sdk::detail::method_of(method),
+                           params, how.session, how.who};
     repeat_calls();
     return {number};
   }

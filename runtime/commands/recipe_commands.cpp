@@ -1,0 +1,171 @@
+#include <troupe/commands/recipe_commands.hpp>
+
+#include <unistd.h>
+
+#include <algorithm>
+#include <cmath>
+#include <iostream>
+
+#include <kj/encoding.h>
+
+namespace troupe::cli {
+namespace {
+
+/// More than any recipe takes in one znode, so that the server names its own limit.
+constexpr std::size_t max_stdin_bytes = std::size_t{2} << 20U;
+
+std::string cell_of(const json_value& value) {
+  return harmless(value.is_string() ? value.get<std::string>() : value.dump());
+}
+
+std::string aligned(const std::vector<std::vector<std::string>>& rows) {
+  std::vector<std::size_t> widths(rows.empty() ? 0 : rows.front().size());
+  for (const auto& row : rows)
+    for (std::size_t i = 0; i < row.size(); ++i)
+      widths[i] = std::max(widths[i], row[i].size());
+  std::string text;
+  for (const auto& row : rows) {
+    for (std::size_t i = 0; i < row.size(); ++i)
+      text +=
+          row[i] + (i + 1 < row.size() ? std::string(widths[i] - row[i].size() + 2, ' ') : "\n");
+  }
+  return text;
+}
+
+std::string choose_mount(session& with, const std::string& type, const std::string& wanted) {
+  std::vector<std::string> paths;
+  for (const auto& mount : with.mounts()) {
+    if (mount.type != type) continue;
+    if (wanted == mount.component || wanted == mount.path) return mount.path;
+    paths.push_back(mount.path);
+  }
+  if (paths.empty()) {
+    throw recipe_refusal{error_code::unimplemented,
+                         "the server has no " + type + "; add one to its deployment file"};
+  }
+  if (wanted.empty() && paths.size() == 1) return paths.front();
+  std::string choices;
+  for (const auto& path : paths)
+    choices += " " + path;
+  throw usage_error{"choose a mount with --mount:" + choices};
+}
+
+}  // namespace
+
+json_value recipe_client::call(const std::string& method, const json_value& params) {
+  std::string text;
+  try {
+    text = params.is_null() ? "{}" : params.dump();
+  } catch (const json_value::type_error&) {
+    throw usage_error{"an argument is not UTF-8"};
+  }
+  return json_value::parse(at.with.call(mount_, method, text));
+}
+
+json_value recipe_client::call_for_all(const std::string& method, json_value params,
+                                       const std::string& name, const std::string& key) {
+  auto all = json_value::array();
+  for (;;) {
+    const auto page = call(method, params).at(name);
+    if (page.empty()) return all;
+    all.insert(all.end(), page.begin(), page.end());
+    params["after"] = page.back().at(key);
+  }
+}
+
+int recipe_client::print(const json_value& results, const std::string& text) {
+  at.show.record(results.dump(), text);
+  return exit_ok;
+}
+
+std::string fields_text(const json_value& object) {
+  std::vector<std::vector<std::string>> rows;
+  for (const auto& field : object.items())
+    rows.push_back({field.key(), cell_of(field.value())});
+  return aligned(rows);
+}
+
+std::string table_text(const json_value& rows, const std::vector<std::string>& columns) {
+  std::vector<std::vector<std::string>> cells{columns};
+  for (const auto& row : rows) {
+    auto& line = cells.emplace_back();
+    for (const auto& column : columns)
+      line.push_back(column == "data" ? harmless(data_in(row))
+                                      : cell_of(row.value(column, json_value(""))));
+  }
+  return aligned(cells);
+}
+
+int recipe_client::print_fields(const json_value& results) {
+  return print(results, fields_text(results));
+}
+
+int recipe_client::print_table(const std::string& name, const json_value& rows,
+                               const std::vector<std::string>& columns) {
+  return print({{name, rows}}, table_text(rows, columns));
+}
+
+int recipe_client::print_data(const json_value& message) {
+  const auto data = data_in(message);
+  return print(message, (::isatty(STDOUT_FILENO) != 0 ? harmless(data) : data) + "\n");
+}
+
+recipe_commands::recipe_commands(command_host& host, const std::string& name, std::string type,
+                                 const std::string& summary)
+    : command_(*host.root.add_subcommand(name, summary)), take_(host.take), type_(std::move(type)) {
+  command_.require_subcommand();
+  command_.add_option("--mount", *mount_, "The component or its mount, if the server has several");
+}
+
+command_spec& recipe_commands::declare(const std::string& name, const std::string& summary,
+                                       std::function<int(recipe_client&)> run) const {
+  const job work = [type = type_, mount = mount_, run = std::move(run)](workplace& at) {
+    try {
+      recipe_client client{at, choose_mount(at.with, type, *mount)};
+      return run(client);
+    } catch (const recipe_refusal& refusal) {
+      at.err << "troupe: " << harmless(refusal.what()) << " (" << to_string(refusal.error) << ")\n";
+      return exit_refused;
+    } catch (const usage_error& mistake) {
+      at.err << "troupe: " << harmless(mistake.what()) << '\n';
+      return exit_usage;
+    }
+  };
+  return *command_.add_subcommand(name, summary)->callback([take = take_, work] { take(work); });
+}
+
+argument_spec* add_duration(command_spec& command, const std::string& names, double& seconds,
+                            const std::string& help) {
+  return command.add_option(names, seconds, help)->seconds()->check([](const std::string& word) {
+    constexpr double ten_years = 10.0 * 365 * 86400;
+    const auto value = std::stod(word);
+    return value >= 0 && value <= ten_years ? "" : "write a duration of at most ten years";
+  });
+}
+
+std::int64_t to_milliseconds(double seconds) {
+  return std::max<std::int64_t>(std::llround(seconds * 1000), seconds > 0 ? 1 : 0);
+}
+
+json_value data_field(const std::optional<std::string>& argument, const workplace& at) {
+  if (!argument && at.in_shell) throw usage_error{"give the data as an argument"};
+  auto bytes = argument.value_or("");
+  if (!argument) {
+    bytes.resize(max_stdin_bytes + 1);
+    std::cin.read(bytes.data(), static_cast<std::streamsize>(bytes.size()));
+    bytes.resize(static_cast<std::size_t>(std::cin.gcount()));
+    if (bytes.size() > max_stdin_bytes) throw usage_error{"stdin has more than 2 MiB"};
+  }
+  // Base64 has a fixed size, whereas JSON's escapes can take six bytes for one.
+  return {
+      {"data_base64", kj::encodeBase64(kj::arrayPtr(bytes.data(), bytes.size()).asBytes()).cStr()}};
+}
+
+std::string data_in(const json_value& message) {
+  if (!message.contains("data_base64")) return message.value("data", "");
+  const auto& text = message.at("data_base64").get_ref<const std::string&>();
+  const auto bytes = kj::decodeBase64(kj::arrayPtr(text.data(), text.size()));
+  return {bytes.asChars().begin(), bytes.size()};
+}
+
+}  // namespace troupe::cli

@@ -1,0 +1,111 @@
+/// Shell commands for a recipe, as calls in JSON.
+///
+///     struct arguments { std::string queue; };
+///     int show_stats(recipe_client& client, const arguments& given) {
+///       return client.print_fields(client.call("stats", {{"queue", given.queue}}));
+///     }
+///
+///     const recipe_commands queue{host, "queue", "recipe.queue", "Work queues"};
+///     auto [command, given] = queue.add("stats", "Count the messages", show_stats);
+///     command.add_option("QUEUE", given.queue)->required();
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include <nlohmann/json.hpp>
+
+#include <troupe/commands/plugin.hpp>
+
+namespace troupe::cli {
+
+using json_value = nlohmann::ordered_json;
+
+/// One mounted recipe, while a command runs.
+class recipe_client {
+public:
+  recipe_client(workplace& place, std::string mount) : at(place), mount_(std::move(mount)) {}
+
+  /// @throws recipe_refusal, which ends the command with its message and `exit_refused`.
+  json_value call(const std::string& method, const json_value& params);
+  /// Calls a method with the parameter `after` until the list `name` in its results is empty, and
+  /// returns all its elements. `key` is the field of an element that `after` takes.
+  json_value call_for_all(const std::string& method, json_value params, const std::string& name,
+                          const std::string& key);
+
+  // These print JSON with `--json`, and return `exit_ok`.
+  int print(const json_value& results, const std::string& text);
+  /// Prints one line for each field.
+  int print_fields(const json_value& results);
+  /// Prints some fields of a list of objects. The JSON form has all fields, under `name`.
+  int print_table(const std::string& name, const json_value& rows,
+                  const std::vector<std::string>& columns);
+  /// Prints the field `data` and a line break. Only a terminal gets control characters escaped.
+  int print_data(const json_value& message);
+
+  workplace& at;
+
+private:
+  const std::string mount_;
+};
+
+/// A subcommand, and the variables for its arguments. The parser owns both.
+template <class Arguments>
+struct declared_command {
+  command_spec& command;
+  Arguments& given;
+};
+
+/// A command with one subcommand for each task, and the option `--mount`.
+class recipe_commands {
+public:
+  /// @param type of the component, such as "recipe.queue".
+  recipe_commands(command_host& host, const std::string& name, std::string type,
+                  const std::string& summary);
+
+  /// Declares a subcommand. The caller adds its arguments to the result.
+  template <class Arguments>
+  // NOLINTNEXTLINE(modernize-use-nodiscard): a subcommand may have no arguments.
+  declared_command<Arguments> add(const std::string& name, const std::string& summary,
+                                  int (*run)(recipe_client&, const Arguments&)) const {
+    const auto given = std::make_shared<Arguments>();
+    return {
+        declare(name, summary, [run, given](recipe_client& client) { return run(client, *given); }),
+        *given};
+  }
+
+private:
+  [[nodiscard]] command_spec& declare(const std::string& name, const std::string& summary,
+                                      std::function<int(recipe_client&)> run) const;
+
+  command_spec& command_;
+  const take_job take_;
+  const std::string type_;
+  const std::shared_ptr<std::string> mount_ = std::make_shared<std::string>();
+};
+
+/// The texts of `print_fields` and `print_table`.
+[[nodiscard]] std::string fields_text(const json_value& object);
+[[nodiscard]] std::string table_text(const json_value& rows,
+                                     const std::vector<std::string>& columns);
+
+/// Declares an option that takes a duration of at most ten years, such as `500ms` or `1h30m`.
+argument_spec* add_duration(command_spec& command, const std::string& names, double& seconds,
+                            const std::string& help);
+/// Only zero gives zero.
+[[nodiscard]] std::int64_t to_milliseconds(double seconds);
+
+/// Returns an object with the field `data` or `data_base64`. The bytes are `argument`, or stdin if
+/// that is missing.
+/// @throws usage_error in the shell, if the argument is missing.
+[[nodiscard]] json_value data_field(const std::optional<std::string>& argument,
+                                    const workplace& at);
+/// Returns the bytes in the field `data` or `data_base64` of an object.
+[[nodiscard]] std::string data_in(const json_value& message);
+
+}  // namespace troupe::cli

@@ -1,0 +1,15 @@
+/// Names below a mount's `.sdk` that several parts of the SDK use (docs/formats.md).
+#pragma once
+
+#include <troupe/sdk/txn.hpp>
+
+namespace troupe::sdk::typed {
+
+/// The timer that ends the lifetime of a remembered key. Its key is the znode's name.
+inline constexpr const char* forget_key_timer = "sdk.forget_key";
+
+inline znode remembered_keys(txn& in) { return in.private_root(false) / "keys"; }
+/// Exists while the recipe follows the whole tree.
+inline znode tree_cursor(txn& in) { return in.private_root(false) / "cursor"; }
+
+}  // namespace troupe::sdk::typed
