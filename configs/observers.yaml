@@ -10,7 +10,7 @@ node:
   id: 1
   data_dir: "./data/observers/${node.id}"
 
-plugins: [ lock, scheduler ]
+plugins: [ lock, scheduler, queue, topic, trigger ]
 
 components:
   peers:
@@ -31,7 +31,10 @@ components:
   native:    { type: gateway.rpc, listen: "127.0.0.1:219${node.id}" }
   http:      { type: gateway.http, listen: "127.0.0.1:217${node.id}", api: true }
 
-  # Recipes for `troupe lock`, `troupe tasks` and `troupe worker`. They use only /troupe.
+  # Recipes for `troupe lock`, `tasks`, `worker`, `queue`, `topic` and `trigger`. They use only /troupe.
   local:     { type: gateway.local }
   locks:     { type: recipe.lock, mount: /troupe/locks, inherit_acl: true }
   tasks:     { type: recipe.scheduler, mount: /troupe/tasks, inherit_acl: true }
+  queues:    { type: recipe.queue, mount: /troupe/queues }
+  topics:    { type: recipe.topic, mount: /troupe/topics }
+  triggers:  { type: recipe.trigger, mount: /troupe/triggers, webhook_hosts: [] }

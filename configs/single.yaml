@@ -7,7 +7,7 @@ node:
   id: 1
   data_dir: ./data
 
-plugins: [ lock, scheduler ]
+plugins: [ lock, scheduler, queue, topic, trigger ]
 
 components:
   log:       { type: storage.wal }
@@ -18,7 +18,10 @@ components:
   native:    { type: gateway.rpc, listen: "127.0.0.1:2190" }       # docs/native-protocol.md
   http:      { type: gateway.http, listen: "127.0.0.1:2180", api: true }   # /v1 /metrics /health /status /commands
 
-  # Recipes for `troupe lock`, `troupe tasks` and `troupe worker`. They use only /troupe.
+  # Recipes for `troupe lock`, `tasks`, `worker`, `queue`, `topic` and `trigger`. They use only /troupe.
   local:     { type: gateway.local }
   locks:     { type: recipe.lock, mount: /troupe/locks, inherit_acl: true }
   tasks:     { type: recipe.scheduler, mount: /troupe/tasks, inherit_acl: true }
+  queues:    { type: recipe.queue, mount: /troupe/queues }
+  topics:    { type: recipe.topic, mount: /troupe/topics }
+  triggers:  { type: recipe.trigger, mount: /troupe/triggers, webhook_hosts: [] }

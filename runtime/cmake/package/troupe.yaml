@@ -8,7 +8,7 @@ node:
   id: 1
   data_dir: /var/lib/troupe
 
-plugins: [ lock, scheduler ]
+plugins: [ lock, scheduler, queue, topic, trigger ]
 
 components:
   log:       { type: storage.wal }
@@ -26,7 +26,10 @@ components:
   # /metrics /health /status /commands; without passwords, so keep it on the loopback address.
   http:      { type: gateway.http, listen: "127.0.0.1:2180", api: true }
 
-  # Recipes for `troupe lock`, `troupe tasks` and `troupe worker`. They use only /troupe.
+  # Recipes for `troupe lock`, `tasks`, `worker`, `queue`, `topic` and `trigger`. They use only /troupe.
   local:     { type: gateway.local }
   locks:     { type: recipe.lock, mount: /troupe/locks, inherit_acl: true }
   tasks:     { type: recipe.scheduler, mount: /troupe/tasks, inherit_acl: true }
+  queues:    { type: recipe.queue, mount: /troupe/queues }
+  topics:    { type: recipe.topic, mount: /troupe/topics }
+  triggers:  { type: recipe.trigger, mount: /troupe/triggers, webhook_hosts: [] }

@@ -1,0 +1,24 @@
+cmake_minimum_required(VERSION 3.25)
+project(queue VERSION 0.1.0 LANGUAGES CXX)
+
+if(NOT COMMAND troupe_add_plugin) # otherwise this is Troupe's own tree
+  find_package(Troupe 0.1 REQUIRED)
+  find_package(nlohmann_json REQUIRED)
+  enable_testing()
+endif()
+
+troupe_publish_schema(queue.capnp schema)
+troupe_add_plugin(
+  queue
+  SOURCES component.cpp methods.cpp queue_store.cpp upkeep.cpp core/curator_frame.cpp
+  SCHEMAS "${TROUPE_SCHEMA_DIR}/recipe.capnp" "${schema}"
+  COMMANDS commands/consumer.cpp commands/queue_commands.cpp
+  COMMAND_LIBRARIES nlohmann_json::nlohmann_json
+  TESTS test/queue_test.cpp test/queue_faults_test.cpp test/curator_frame_test.cpp)
+
+if(TROUPE_FUZZ)
+  add_executable(fuzz_curator_frame test/fuzz/curator_frame_fuzz.cpp core/curator_frame.cpp)
+  target_include_directories(fuzz_curator_frame PRIVATE "${CMAKE_CURRENT_SOURCE_DIR}")
+  target_link_options(fuzz_curator_frame PRIVATE -fsanitize=fuzzer)
+  add_dependencies(fuzz_programs fuzz_curator_frame)
+endif()

@@ -1,0 +1,209 @@
+/// `troupe queue` (docs/queues.md).
+#include <memory>
+#include <ostream>
+
+#include <troupe/commands/recipe_commands.hpp>
+
+#include "commands/consumer.hpp"
+
+namespace queues {
+namespace {
+
+namespace cli = troupe::cli;
+using cli::json_value;
+using cli::recipe_client;
+
+struct arguments {
+  std::string queue, receipt, group, dedup_id, reason;
+  std::optional<std::string> data;
+  std::uint32_t priority = 100, count = 1;
+  double delay_s = 0, ttl_s = 0, wait_s = 0, visibility_s = 0;
+  bool ack = false, dead = false;
+  consumer_options consumer;
+};
+
+int put_message(recipe_client& client, const arguments& given) {
+  auto params = cli::data_field(given.data, client.at);
+  params.update({{"queue", given.queue},
+                 {"priority", given.priority},
+                 {"delay_ms", cli::to_milliseconds(given.delay_s)},
+                 {"ttl_ms", cli::to_milliseconds(given.ttl_s)},
+                 {"dedup_id", given.dedup_id},
+                 {"group", given.group}});
+  const auto results = client.call("put", params);
+  if (results.at("duplicates") != 0) client.at.err << "troupe: a duplicate; nothing was added\n";
+  return client.print(results, results.at("ids").at(0).get<std::string>() + "\n");
+}
+
+int take_messages(recipe_client& client, const arguments& given) {
+  const auto results =
+      client.call("take", {{"queue", given.queue},
+                           {"max", given.count},
+                           {"wait_ms", cli::to_milliseconds(given.wait_s)},
+                           {"visibility_ms", cli::to_milliseconds(given.visibility_s)}});
+  if (results.at("messages").empty()) {
+    client.at.err << "troupe: the queue " << cli::harmless(given.queue)
+                  << " has no ready message\n";
+    return cli::exit_refused;
+  }
+  for (const auto& message : results.at("messages")) {
+    client.print_data(message);
+    // A message that could not be printed stays in the queue.
+    if (client.at.show.failed()) return cli::exit_failure;
+    if (given.ack)
+      client.call("ack", {{"queue", given.queue}, {"receipt", message.at("receipt")}});
+    else
+      client.at.err << "receipt: " << cli::harmless(message.at("receipt").get<std::string>())
+                    << '\n';
+  }
+  return cli::exit_ok;
+}
+
+int redrive_all(recipe_client& client, const arguments& given) {
+  // Messages that fail again meanwhile are not moved a second time for ever.
+  auto left = client.call("stats", {{"queue", given.queue}}).at("dead").get<std::int64_t>();
+  std::int64_t moved = 0;
+  for (std::int64_t step = 1; left > 0 && step > 0; left -= step, moved += step)
+    step =
+        client.call("redrive", {{"queue", given.queue}, {"max", std::min<std::int64_t>(left, 500)}})
+            .at("moved");
+  return client.print_fields({{"moved", moved}});
+}
+
+int run_consumer(recipe_client& client, const arguments& given) {
+  auto options = given.consumer;
+  options.queue = given.queue;
+  if (options.visibility_s <= 0) throw cli::usage_error{"--visibility must be positive"};
+  return consume(client, options);
+}
+
+int ack_message(recipe_client& client, const arguments& given) {
+  return client.print(client.call("ack", {{"queue", given.queue}, {"receipt", given.receipt}}), "");
+}
+
+int nack_message(recipe_client& client, const arguments& given) {
+  const auto results = client.call("nack", {{"queue", given.queue},
+                                            {"receipt", given.receipt},
+                                            {"reason", given.reason},
+                                            {"delay_ms", cli::to_milliseconds(given.delay_s)}});
+  return client.print(results,
+                      results.at("dead") == true ? "the message is now a dead letter\n" : "");
+}
+
+int extend_message(recipe_client& client, const arguments& given) {
+  return client.print(
+      client.call("extend", {{"queue", given.queue},
+                             {"receipt", given.receipt},
+                             {"visibility_ms", cli::to_milliseconds(given.visibility_s)}}),
+      "");
+}
+
+int list_queues(recipe_client& client, const arguments& /*given*/) {
+  return client.print_table("queues", client.call_for_all("list", {}, "queues", "queue"),
+                            {"queue", "ready", "in_flight", "delayed", "blocked", "dead"});
+}
+
+int show_stats(recipe_client& client, const arguments& given) {
+  return client.print_fields(client.call("stats", {{"queue", given.queue}}));
+}
+
+int peek_messages(recipe_client& client, const arguments& given) {
+  const auto results =
+      client.call("peek", {{"queue", given.queue}, {"max", given.count}, {"dead", given.dead}});
+  return client.print_table("messages", results.at("messages"),
+                            {"id", "deliveries", "reason", "data"});
+}
+
+int purge_queue(recipe_client& client, const arguments& given) {
+  return client.print_fields(client.call("purge", {{"queue", given.queue}, {"dead", given.dead}}));
+}
+
+int delete_queue(recipe_client& client, const arguments& given) {
+  return client.print(client.call("delete", {{"queue", given.queue}}), "");
+}
+
+cli::declared_command<arguments> add(const cli::recipe_commands& commands, const char* name,
+                                     const char* summary,
+                                     int (*run)(recipe_client&, const arguments&)) {
+  const auto declared = commands.add(name, summary, run);
+  declared.command.add_option("QUEUE", declared.given.queue, "The queue's name")->required();
+  return declared;
+}
+
+void add_put(const cli::recipe_commands& commands) {
+  auto [command, given] = add(commands, "put", "Add a message, and print its id", put_message);
+  command.add_option("DATA", given.data, "The message; without it, stdin");
+  command.add_option("--priority", given.priority, "Lower numbers are delivered first")
+      ->between(0, 999)
+      ->show_default();
+  cli::add_duration(command, "--delay", given.delay_s, "Deliver the message only after this time");
+  cli::add_duration(command, "--ttl", given.ttl_s,
+                    "Drop the message if it still waits after this time");
+  command.add_option("--dedup-id", given.dedup_id, "A second put with this id adds nothing");
+  command.add_option("--group", given.group,
+                     "Deliver this group's messages one at a time, in order");
+}
+
+void add_take(const cli::recipe_commands& commands) {
+  auto [command, given] =
+      add(commands, "take", "Print the next message; exit code 3 if there is none", take_messages);
+  cli::add_duration(command, "--wait", given.wait_s, "Wait so long for a message");
+  cli::add_duration(command, "--visibility", given.visibility_s,
+                    "Deliver it again unless it is acknowledged in this time");
+  command.add_flag("--ack", given.ack,
+                   "Acknowledge it after printing; otherwise the receipt goes to stderr");
+  command.add_option("-n,--count", given.count, "Take up to so many messages")->between(1, 500);
+}
+
+void add_consume(const cli::recipe_commands& commands) {
+  auto [command, given] =
+      add(commands, "consume", "Run a command for each message; exit code 0 acknowledges it",
+          run_consumer);
+  auto& options = given.consumer;
+  cli::add_duration(
+      command, "--visibility", options.visibility_s,
+      "The visibility timeout, which is extended while the command runs (default 30s)");
+  cli::add_duration(command, "--retry-delay", options.retry_delay_s,
+                    "The delay of a message whose command has failed (default 1s)");
+  command.add_option("-n,--count", options.count, "End after so many deliveries");
+  command.add_program("COMMAND", options.command, "Gets the message on stdin")->required();
+}
+
+void add_receipt_commands(const cli::recipe_commands& commands) {
+  const auto ack = add(commands, "ack", "Delete a message that was handled", ack_message);
+  const auto nack = add(commands, "nack", "Return a message to the queue", nack_message);
+  const auto extend =
+      add(commands, "extend", "Restart a message's visibility timeout", extend_message);
+  for (const auto& [command, given] : {ack, nack, extend})
+    command.add_option("RECEIPT", given.receipt, "From `queue take`")->required();
+  cli::add_duration(nack.command, "--delay", nack.given.delay_s,
+                    "Deliver it again only after this time");
+  nack.command.add_option("--reason", nack.given.reason, "Stays with the message");
+  cli::add_duration(extend.command, "--visibility", extend.given.visibility_s,
+                    "The new timeout, from now");
+}
+
+void add_queue_commands(cli::command_host& host) {
+  const cli::recipe_commands commands{host, "queue", "recipe.queue",
+                                      "Put, take and inspect messages in work queues"};
+  add_put(commands);
+  add_take(commands);
+  add_consume(commands);
+  add_receipt_commands(commands);
+  commands.add("list", "List the queues", list_queues);
+  add(commands, "stats", "Count a queue's messages", show_stats);
+  const auto peek = add(commands, "peek", "Show messages without taking them", peek_messages);
+  peek.command.add_option("-n,--count", peek.given.count = 10, "Show up to so many")
+      ->between(1, 500)
+      ->show_default();
+  peek.command.add_flag("--dead", peek.given.dead, "Show dead letters");
+  const auto purge = add(commands, "purge", "Delete the messages that wait", purge_queue);
+  purge.command.add_flag("--dead", purge.given.dead, "Delete the dead letters instead");
+  add(commands, "redrive", "Return the dead letters to the queue", redrive_all);
+  add(commands, "delete", "Delete an empty queue", delete_queue);
+}
+
+}  // namespace
+}  // namespace queues
+
+TROUPE_COMMANDS(queues::add_queue_commands)

@@ -1,0 +1,114 @@
+@0xfa0afb38ecbbbe03;
+# Work queues (docs/queues.md). Add methods and fields at the end, and never change a number.
+
+using Cxx = import "/capnp/c++.capnp";
+$Cxx.namespace("troupe::api::queues");
+using Recipe = import "/recipe.capnp";
+
+struct NewMessage {
+  data @0 :Data;
+  priority @1 :UInt16 = 100;
+  # From 0 to 999. Lower numbers are delivered first.
+  delayMs @2 :Int64;
+  # The message is not delivered before this time has passed.
+  ttlMs @3 :Int64;
+  # The message is dropped if it still waits so long after the put. Zero: never.
+  dedupId @4 :Text;
+  # Another put with this id adds nothing within the mount's `dedup_window`.
+  group @5 :Text;
+  # Messages of one group are delivered one at a time, in the order of their puts.
+}
+
+struct Message {
+  id @0 :Text;
+  data @1 :Data;
+  receipt @2 :Text;
+  # Identifies this delivery for `ack`, `nack` and `extend`. Only `take` sets it.
+  deliveries @3 :UInt32;
+  # How often `take` has returned the message, including this time.
+  group @4 :Text;
+  putAtMs @5 :Int64;
+  # Milliseconds since the Unix epoch.
+  reason @6 :Text;
+  # Why the last delivery has failed.
+}
+
+struct Stats {
+  queue @0 :Text;
+  ready @1 :UInt32;
+  inFlight @2 :UInt32;
+  # Taken, and not yet acknowledged.
+  delayed @3 :UInt32;
+  blocked @4 :UInt32;
+  # Behind an earlier message of their group.
+  dead @5 :UInt32;
+  nextAgeMs @6 :Int64;
+  # The time since the put of the first ready message.
+}
+
+interface Queues {
+  # Work queues that deliver each message at least once, to one consumer at a time.
+
+  put @0 (call :Recipe.CallOptions, queue :Text, message :NewMessage $Recipe.jsonInline,
+          messages :List(NewMessage)) -> (ids :List(Text), duplicates :UInt32) $Recipe.sessionless;
+  # Adds one message, or all of `messages` atomically, and creates the queue if it is missing.
+  # A duplicate gets the id of the first message.
+
+  take @1 (call :Recipe.CallOptions, queue :Text, max :UInt32 = 1, visibilityMs :Int64,
+           releaseWithSession :Bool) -> (messages :List(Message)) $Recipe.sessionless;
+  # Returns up to `max` messages, or none when the wait is over. A message is delivered again unless
+  # it is acknowledged within `visibility_ms` (default: the mount's `visibility`). With
+  # `release_with_session`, the end of the caller's session ends that time early.
+
+  ack @2 (call :Recipe.CallOptions, queue :Text, receipt :Text, receipts :List(Text))
+      -> (stale :List(Text)) $Recipe.sessionless;
+  # Deletes messages that were handled. A stale `receipt` fails with `fenced`. Stale elements of
+  # `receipts` are returned, and the others take effect.
+
+  nack @3 (call :Recipe.CallOptions, queue :Text, receipt :Text, delayMs :Int64, reason :Text)
+       -> (dead :Bool) $Recipe.sessionless;
+  # Returns a message to the queue after `delay_ms`. After the mount's `max_deliveries`, the message
+  # becomes a dead letter instead.
+
+  extend @4 (call :Recipe.CallOptions, queue :Text, receipt :Text, visibilityMs :Int64) -> ()
+         $Recipe.sessionless;
+  # Restarts the visibility timeout of a message. The receipt stays valid.
+
+  peek @5 (queue :Text, max :UInt32 = 10, dead :Bool, after :Text) -> (messages :List(Message))
+       $Recipe.sessionless;
+  # Returns ready messages, or dead letters, behind the id `after`. It changes nothing.
+
+  stats @6 (queue :Text) -> (stats :Stats $Recipe.jsonInline) $Recipe.sessionless;
+  # Counts the messages of a queue.
+
+  purge @7 (call :Recipe.CallOptions, queue :Text, dead :Bool) -> (messages :UInt32)
+        $Recipe.sessionless;
+  # Deletes the ready, delayed and blocked messages, or the dead letters, and returns their number.
+  # A long queue is purged in the background; later messages are kept.
+
+  redrive @8 (call :Recipe.CallOptions, queue :Text, max :UInt32 = 500)
+          -> (moved :UInt32, remaining :UInt32) $Recipe.sessionless;
+  # Returns dead letters to the queue, with their delivery count at zero and without a TTL.
+
+  list @9 (after :Text) -> (queues :List(Stats)) $Recipe.sessionless;
+  # Returns up to 100 queues that the caller may read, behind the name `after`.
+
+  delete @10 (call :Recipe.CallOptions, queue :Text) -> () $Recipe.sessionless;
+  # Deletes a queue that has no messages and no dead letters.
+}
+
+struct StoredMessage {
+  # The data of a message's znode below .sdk/data (docs/formats.md).
+
+  id @0 :Text;
+  data @1 :Data;
+  group @2 :Text;
+  reason @3 :Text;
+  timer @4 :Text;
+  deliveries @5 :UInt32;
+  putAtMs @6 :Int64;
+  dueAtMs @7 :Int64;
+  expiresAtMs @8 :Int64;
+  token @9 :UInt64;
+  session @10 :UInt64;
+}

@@ -1,0 +1,117 @@
+/// The znodes of one queue, and the moves of a message between its states.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include <troupe/sdk/txn.hpp>
+
+#include "settings.hpp"
+
+namespace queues {
+
+struct message {
+  std::string id;
+  std::string data = {};
+  std::string group = {};
+  std::string reason = {};  ///< Why the last delivery has failed.
+  std::string timer = {};   ///< Ends the delay or the visibility timeout.
+  std::uint32_t deliveries = 0;
+  std::int64_t put_at_ms = 0, due_at_ms = 0;
+  std::int64_t expires_at_ms = 0;   ///< Zero: never.
+  std::uint64_t token = 0;          ///< The zxid of the take, while in flight.
+  troupe::session_id session = {};  ///< If set, its end returns the message.
+};
+
+/// A message has exactly one znode, below the parent of its state. Ready messages are in the format
+/// of kazoo or Curator, whose clients take them directly. The others are private records.
+enum class state : std::uint8_t { ready, in_flight, delayed, blocked, dead };
+
+/// The timers' key is the queue's name, a slash and the message's id.
+inline constexpr const char* visibility_timer = "visibility";
+inline constexpr const char* delay_timer = "delay";
+
+/// Valid for one transaction. Of each group, one message is ready, delayed or in flight, as long
+/// as the group's marker exists; the later ones are blocked.
+class queue_store {
+public:
+  /// Refuses the call if the name is invalid.
+  queue_store(sdk::txn& txn, const settings& options, std::string_view name);
+
+  [[nodiscard]] const std::string& name() const noexcept { return name_; }
+  [[nodiscard]] const sdk::znode& root() const noexcept { return root_; }
+  [[nodiscard]] sdk::znode parent(state of) const;
+  /// kazoo's consumers mark the ready messages that they handle with a znode here.
+  [[nodiscard]] sdk::znode claims() const { return root_ / "taken"; }
+  /// Holds what the format of a ready message cannot: its group, TTL and deliveries.
+  [[nodiscard]] sdk::znode details() const { return private_ / "details"; }
+
+  /// Refuses the call unless the caller has the permission at the queue and at its ready messages.
+  void require(troupe::permission wanted);
+  [[nodiscard]] std::size_t count(state of) { return txn_.child_count(parent(of)); }
+  /// All messages, including dead letters.
+  [[nodiscard]] std::size_t size();
+  /// Whether the transaction has room for another move.
+  [[nodiscard]] bool has_budget() const noexcept;
+
+  /// Returns an id that sorts behind those of all earlier messages with this priority.
+  [[nodiscard]] std::string new_id(std::uint16_t priority);
+  /// Returns the ids of up to `limit` ready messages, in the order of delivery.
+  [[nodiscard]] std::vector<std::string> ready_ids(std::string_view after, std::size_t limit);
+  /// Returns nothing if the message does not exist, or is not for the caller: kazoo has claimed it,
+  /// its ACL forbids it, or it exceeds the limits. Of several items in a znode, returns the first.
+  [[nodiscard]] std::optional<message> find_ready(const std::string& id);
+  /// The time of the put of a ready message that exists.
+  [[nodiscard]] std::int64_t put_time(const std::string& id);
+  /// Not for ready messages. `name` is the id, except for blocked messages.
+  [[nodiscard]] std::optional<message> find(state in, std::string_view name);
+
+  /// A message without a znode becomes ready, delayed or blocked.
+  void enqueue(const message& added);
+  /// Removes a message that `find_ready` has just returned. Its id changes if more items remain.
+  void remove_ready(message& found);
+  void remove(state from, const message& found);
+  /// A message without a znode goes in flight until `deadline`.
+  void hold(message& taken, troupe::wall_time deadline);
+  /// A message without a znode becomes ready, or delayed until it is due.
+  void schedule(message due);
+  /// Ends a delivery that has failed. Returns true if the message has become a dead letter.
+  bool give_back(message held, std::string reason, std::int64_t delay_ms = 0);
+  void bury(message failed);
+  /// A message without a znode is gone for good. Unblocks the next one of its group.
+  void finish(const message& gone);
+
+  /// Cleans up after a ready message that a ZooKeeper client has deleted, or that has expired.
+  void review(const std::string& id);
+  /// Deletes one message without a delivery. `name` is that of its znode.
+  void discard(state from, const std::string& name);
+  /// Deletes the znodes of an empty queue.
+  void erase();
+
+  /// Set by `find_ready` as the reason of a message that is no frame of Curator.
+  static constexpr std::string_view malformed = "the znode is not in Curator's format";
+
+private:
+  [[nodiscard]] sdk::znode marker_of(const std::string& group) const;
+  [[nodiscard]] std::optional<message> read(const sdk::znode& node);
+  void write(const sdk::znode& node, const message& stored, bool with_data);
+  /// Changes the id if it is taken: ZooKeeper clients reuse names when they create a queue again.
+  void make_id_unique(const sdk::znode& below, message& stored);
+  [[nodiscard]] std::string unique_suffix();
+  void store_with_timer(state in, message& stored, troupe::wall_time due);
+
+  sdk::txn& txn_;
+  const settings& options_;
+  const std::string name_;
+  const sdk::znode root_, private_;
+  std::size_t bytes_written_ = 0;
+  std::uint32_t suffixes_ = 0;
+};
+
+/// The private parent of all queues' private znodes.
+[[nodiscard]] sdk::znode private_queues(sdk::txn& txn);
+
+}  // namespace queues

@@ -1,0 +1,30 @@
+/// The options and counters of one mount, which all its handlers share.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+
+#include <troupe/base/time.hpp>
+#include <troupe/sdk/metrics.hpp>
+
+namespace queues {
+
+namespace sdk = troupe::sdk;
+
+/// Messages that one call may put, take, acknowledge or move.
+inline constexpr std::size_t max_batch = 500;
+/// The largest message, and the data that one call returns. A znode holds a little more.
+inline constexpr std::size_t max_data_bytes = std::size_t{1000} << 10U;
+inline constexpr std::uint16_t default_priority = 100;
+
+struct settings {
+  bool curator = false;  ///< The format of ready messages is Curator's instead of kazoo's.
+  std::uint64_t max_queues = 0, max_messages = 0, max_message_bytes = 0, max_deliveries = 0;
+  troupe::milliseconds visibility{}, dedup_window{};
+  sdk::counter put, duplicate, delivered, acked, returned, dead, expired;
+};
+
+using shared_settings = std::shared_ptr<const settings>;
+
+}  // namespace queues

@@ -1,0 +1,103 @@
+#include "component.hpp"
+
+#include <algorithm>
+#include <chrono>
+#include <memory>
+
+#include <troupe/sdk/plugin.hpp>
+
+#include "methods.hpp"
+
+namespace topics {
+namespace {
+
+using namespace std::chrono_literals;
+
+std::vector<sdk::option_spec> option_specs() {
+  using sdk::option_spec;
+  return {option_spec::integer("max_topics", "Topics of this mount.")
+              .by_default(10'000)
+              .between(1, 1'000'000),
+          option_spec::integer("max_groups", "Consumer groups of one topic.")
+              .by_default(100)
+              .between(1, 500),
+          option_spec::bytes("max_message_bytes", "The size of one message's data.")
+              .by_default(std::int64_t{256} << 10U)
+              .between(1, std::int64_t{max_data_bytes}),
+          option_spec::integer("max_messages", "Each topic keeps at most so many messages.")
+              .by_default(100'000)
+              .between(1, 1'000'000'000),
+          option_spec::bytes("max_bytes", "Each topic keeps at most so much data.")
+              .by_default(std::int64_t{64} << 20U)
+              .between(1, std::int64_t{1} << 40U),
+          option_spec::duration("max_age", "Each topic keeps a message at most so long.")
+              .by_default(168h)
+              .between(1s, 87600h),
+          option_spec::duration("dedup_window", "How long a publish's dedup_id is remembered.")
+              .by_default(5min)
+              .between(1s, 168h)};
+}
+
+shared_settings settings_of(sdk::recipe& recipe) {
+  const auto& given = recipe.options();
+  const auto events = [&](const char* event) {
+    return recipe.metrics().counter(
+        "topic_events_total", "What has happened to messages and groups.", {{"event", event}});
+  };
+  return std::make_shared<const settings>(settings{
+      .max_topics = static_cast<std::uint64_t>(given.integer("max_topics")),
+      .max_groups = static_cast<std::uint64_t>(given.integer("max_groups")),
+      .max_message_bytes = given.bytes("max_message_bytes"),
+      .limits = {given.integer("max_messages"), static_cast<std::int64_t>(given.bytes("max_bytes")),
+                 given.milliseconds("max_age").count()},
+      .dedup_window = given.milliseconds("dedup_window"),
+      .published = events("published"),
+      .duplicate = events("duplicate"),
+      .trimmed = events("trimmed"),
+      .takeovers = events("takeover")});
+}
+
+void define_gauges(sdk::recipe& recipe, const shared_settings& options) {
+  auto& metrics = recipe.metrics();
+  recipe.measure(
+      {metrics.gauge("topic_messages", "Messages that all topics keep."),
+       metrics.gauge("topic_bytes", "The data of those messages."),
+       metrics.gauge("topic_max_lag", "The highest lag of a consumer group, in messages."),
+       metrics.gauge("topic_groups_behind_retention", "Groups whose next message was deleted.")},
+      [options](sdk::txn& txn, const std::string& name, std::span<double> values) {
+        topic_store topic{txn, *options, name};
+        values[0] += static_cast<double>(topic.next() - topic.first());
+        values[1] += static_cast<double>(topic.bytes());
+        for (const auto& group : txn.children(topic.groups(), options->max_groups)) {
+          const auto cursor = topic.cursor(group).value();
+          values[2] = std::max(values[2], static_cast<double>(topic.next() - cursor));
+          values[3] += cursor < topic.first() ? 1 : 0;
+        }
+      });
+}
+
+void define(sdk::recipe& recipe) {
+  const auto options = settings_of(recipe);
+  serve_methods(recipe, options);
+  recipe.on_timer(trim_timer, [options](sdk::txn& txn, const std::string& name) {
+    if (topic_store topic{txn, *options, name}; topic.exists()) topic.save();
+  });
+  recipe.on_batch(erase_batch, [](sdk::txn& txn, const std::string& generation) {
+    return txn.remove_some(contents_of(txn, generation)) ? sdk::progress::done
+                                                         : sdk::progress::more;
+  });
+  define_gauges(recipe, options);
+}
+
+}  // namespace
+
+void register_types(sdk::catalog& types) {
+  types.add(sdk::recipe_type({.name = "recipe.topic",
+                              .summary = "Ordered logs of messages with consumer groups.",
+                              .options = option_specs(),
+                              .define = define}));
+}
+
+}  // namespace topics
+
+TROUPE_PLUGIN(TROUPE_PLUGIN_NAME, TROUPE_PLUGIN_VERSION, "Topics", topics::register_types)

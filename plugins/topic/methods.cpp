@@ -1,0 +1,320 @@
+#include "methods.hpp"
+
+#include <algorithm>
+#include <charconv>
+#include <vector>
+
+#include <troupe/base/znode_path.hpp>
+#include <troupe/sdk/typed_recipe.hpp>
+
+#include "schemas/topic.capnp.h"
+
+namespace topics {
+namespace {
+
+namespace api = troupe::api::topics;
+using api::Topics;
+using sdk::view_of;
+using troupe::error_code;
+
+constexpr std::size_t max_batch = 500;
+constexpr std::size_t max_publish_bytes = std::size_t{3} << 20U;
+constexpr std::size_t max_text_bytes = 256;
+
+topic_store open_topic(sdk::txn& txn, const settings& options, capnp::Text::Reader name,
+                       std::initializer_list<troupe::permission> wanted) {
+  topic_store topic{txn, options, view_of(name)};
+  for (const auto permission : wanted)
+    txn.require(topic.root(), permission);
+  return topic;
+}
+
+topic_store open_for_group(sdk::txn& txn, const settings& options, capnp::Text::Reader name) {
+  return open_topic(txn, options, name, {troupe::permission_read, troupe::permission_write});
+}
+
+void check_offset(const topic_store& topic, std::int64_t offset) {
+  if (offset >= 0 && offset <= topic.next()) return;
+  sdk::txn::refuse(error_code::bad_arguments,
+                   "the offset " + std::to_string(offset) + " is outside the topic " +
+                       topic.name() + ", whose next offset is " + std::to_string(topic.next()));
+}
+
+// ---------------------------------------------------------------- messages
+
+std::vector<api::NewMessage::Reader> messages_of(Topics::PublishParams::Reader params,
+                                                 const topic_store& topic) {
+  if (!params.hasMessages()) return {params.getMessage()};
+  if (params.getMessage().hasData() || params.getMessage().hasDedupId())
+    sdk::txn::refuse(error_code::bad_arguments,
+                     "with messages, put data and dedup_id into each one");
+  sdk::txn::check_limit("the size of a batch", params.getMessages().size(), max_batch,
+                        topic.root());
+  std::vector<api::NewMessage::Reader> all;
+  std::size_t bytes = 0;
+  for (const auto given : params.getMessages())
+    bytes += all.emplace_back(given).getData().size();
+  sdk::txn::check_limit("the bytes of a batch", bytes, max_publish_bytes, topic.root());
+  return all;
+}
+
+void publish(sdk::txn& txn, const settings& options, Topics::PublishParams::Reader params,
+             Topics::PublishResults::Builder results) {
+  auto topic = open_topic(txn, options, params.getTopic(), {troupe::permission_create});
+  const auto all = messages_of(params, topic);
+  topic.ensure_exists();
+  auto offsets = results.initOffsets(static_cast<unsigned>(all.size()));
+  for (unsigned i = 0; i < all.size(); ++i) {
+    if (!all[i].hasData()) sdk::txn::refuse(error_code::bad_arguments, "a message needs data");
+    const auto dedup_id = view_of(all[i].getDedupId());
+    sdk::txn::check_limit("the length of a dedup_id", dedup_id.size(), max_text_bytes,
+                          topic.root());
+    const auto key = topic.generation() + "/" + std::string{dedup_id};
+    if (const auto first = dedup_id.empty() ? std::nullopt : txn.recall(key)) {
+      offsets.set(i, std::stoll(*first));
+      results.setDuplicates(results.getDuplicates() + 1);
+      continue;
+    }
+    offsets.set(i, topic.append(view_of(all[i].getData())));
+    if (!dedup_id.empty()) txn.remember(key, std::to_string(offsets[i]), options.dedup_window);
+  }
+  txn.count(options.duplicate, results.getDuplicates());
+  topic.save();
+}
+
+void publish_from_recipe(sdk::txn& txn, const settings& options,
+                         const troupe::recipe_message& sent) {
+  topic_store topic{txn, options, sent.target};
+  txn.require(topic.root(), troupe::permission_create);
+  if (sent.check_only) return;
+  topic.ensure_exists();
+  topic.append(sent.data);
+  topic.save();
+}
+
+/// Waits if there is nothing to report.
+void write_page(sdk::txn& txn, topic_store& topic, std::int64_t offset, std::uint32_t max,
+                api::Page::Builder page) {
+  if (max == 0) sdk::txn::refuse(error_code::bad_arguments, "max must be at least 1");
+  sdk::txn::check_limit("the size of a batch", max, max_batch, topic.root());
+  check_offset(topic, offset);
+  const auto start = std::max(offset, topic.first());
+  std::vector<troupe::tree_view::node_facts> found;
+  std::size_t bytes = 0;
+  for (auto next = start; next < topic.next() && found.size() < max; ++next) {
+    auto message = topic.message(next);
+    bytes += message.data.size();
+    if (bytes > max_data_bytes && !found.empty()) break;
+    found.push_back(std::move(message));
+  }
+  auto messages = page.initMessages(static_cast<unsigned>(found.size()));
+  for (unsigned i = 0; i < messages.size(); ++i) {
+    messages[i].setOffset(start + i);
+    messages[i].setData(sdk::data_of(found[i].data.view()));
+    messages[i].setTimeMs(found[i].stat.ctime_ms);
+  }
+  page.setNextOffset(start + messages.size());
+  page.setMissed(start - offset);
+  if (page.getNextOffset() == offset) txn.wait_for(topic.header());
+}
+
+void read_messages(sdk::txn& txn, const settings& options, Topics::ReadParams::Reader params,
+                   Topics::ReadResults::Builder results) {
+  auto topic = open_topic(txn, options, params.getTopic(), {troupe::permission_read});
+  const auto offset = params.getOffset() == -1 ? topic.first() : params.getOffset();
+  write_page(txn, topic, offset, params.getMax(), results.initPage());
+}
+
+// ---------------------------------------------------------------- groups
+
+bool is_active(sdk::txn& txn, const topic_store& topic, std::string_view group,
+               std::uint64_t token) {
+  const auto consumer = txn.find(topic.consumer(group));
+  return consumer && consumer->stat.czxid.value == token;
+}
+
+/// Returns the group's cursor.
+std::int64_t require_active(sdk::txn& txn, topic_store& topic, std::string_view group,
+                            std::uint64_t token) {
+  if (is_active(txn, topic, group, token)) return topic.cursor(group).value();
+  sdk::txn::refuse(error_code::fenced, "this consumer is not active in the group " +
+                                           std::string{group} +
+                                           ": its session has ended, another one has taken over, "
+                                           "or the cursor was moved; join again");
+}
+
+/// Also ends the consumer's waiting `fetch`.
+void fence(sdk::txn& txn, topic_store& topic, std::string_view group) {
+  if (txn.remove(topic.consumer(group))) topic.save();
+}
+
+void join(sdk::txn& txn, const settings& options, Topics::JoinParams::Reader params,
+          Topics::JoinResults::Builder results) {
+  auto topic = open_for_group(txn, options, params.getTopic());
+  const auto group = view_of(params.getGroup());
+  sdk::txn::check_limit("the length of a consumer's name", params.getConsumer().size(),
+                        max_text_bytes, topic.root());
+  const auto name = params.getConsumer().size() > 0 ? std::string{view_of(params.getConsumer())}
+                                                    : "session " + troupe::to_string(txn.session());
+  topic.ensure_exists();
+  if (!topic.cursor(group))
+    topic.set_cursor(group, params.getFrom() == api::Start::LATEST ? topic.next() : topic.first());
+  const auto node = topic.consumer(group);
+  const auto active = txn.find(node);
+  if (!active || active->stat.ephemeral_owner != txn.session() || active->data.view() != name) {
+    if (active && !params.getTakeover()) return txn.wait_for(node);
+    if (active) txn.count(options.takeovers);
+    fence(txn, topic, group);
+    txn.ensure(sdk::znode{std::string{troupe::parent_path(node.path())}});
+    txn.create_ephemeral(node, name);
+  }
+  results.setActive(true);
+  results.setToken(txn.find(node).value().stat.czxid.value);
+  results.setOffset(topic.cursor(group).value());
+}
+
+void fetch(sdk::txn& txn, const settings& options, Topics::FetchParams::Reader params,
+           Topics::FetchResults::Builder results) {
+  auto topic = open_topic(txn, options, params.getTopic(), {troupe::permission_read});
+  const auto cursor = require_active(txn, topic, view_of(params.getGroup()), params.getToken());
+  write_page(txn, topic, params.getOffset() == -1 ? cursor : params.getOffset(), params.getMax(),
+             results.initPage());
+}
+
+void commit(sdk::txn& txn, const settings& options, Topics::CommitParams::Reader params,
+            Topics::CommitResults::Builder /*results*/) {
+  auto topic = open_for_group(txn, options, params.getTopic());
+  const auto cursor = require_active(txn, topic, view_of(params.getGroup()), params.getToken());
+  check_offset(topic, params.getOffset());
+  if (params.getOffset() > cursor) topic.set_cursor(view_of(params.getGroup()), params.getOffset());
+}
+
+void leave(sdk::txn& txn, const settings& options, Topics::LeaveParams::Reader params,
+           Topics::LeaveResults::Builder /*results*/) {
+  const auto topic = open_for_group(txn, options, params.getTopic());
+  const auto group = view_of(params.getGroup());
+  if (is_active(txn, topic, group, params.getToken())) txn.remove(topic.consumer(group));
+}
+
+std::int64_t seek_target(topic_store& topic, std::string_view to, std::int64_t time_ms) {
+  if (to.empty() && time_ms >= 0) return topic.offset_at(time_ms);
+  if (time_ms != -1)
+    sdk::txn::refuse(error_code::bad_arguments,
+                     "give either to, or a time_ms that is not negative");
+  if (to == "earliest") return topic.first();
+  if (to == "latest") return topic.next();
+  std::int64_t offset = 0;
+  const auto [end, error] = std::from_chars(to.begin(), to.end(), offset);
+  if (error != std::errc{} || end != to.end())
+    sdk::txn::refuse(error_code::bad_arguments, "to must be earliest, latest or an offset");
+  check_offset(topic, offset);
+  return offset;
+}
+
+void seek(sdk::txn& txn, const settings& options, Topics::SeekParams::Reader params,
+          Topics::SeekResults::Builder results) {
+  auto topic = open_for_group(txn, options, params.getTopic());
+  topic.require_exists();
+  results.setOffset(seek_target(topic, view_of(params.getTo()), params.getTimeMs()));
+  topic.set_cursor(view_of(params.getGroup()), results.getOffset());
+  fence(txn, topic, view_of(params.getGroup()));
+}
+
+void delete_group(sdk::txn& txn, const settings& options, Topics::DeleteGroupParams::Reader params,
+                  Topics::DeleteGroupResults::Builder /*results*/) {
+  auto topic = open_for_group(txn, options, params.getTopic());
+  const std::string group{view_of(params.getGroup())};
+  topic.require_exists();
+  if (!txn.remove(topic.groups() / group))
+    sdk::txn::refuse(error_code::no_node, "the topic " + topic.name() + " has no group " + group);
+  fence(txn, topic, group);
+}
+
+// ---------------------------------------------------------------- administration
+
+void write_stats(const topic_store& topic, api::Stats::Builder stats) {
+  stats.setTopic(topic.name());
+  stats.setFirstOffset(topic.first());
+  stats.setNextOffset(topic.next());
+  stats.setMessages(topic.next() - topic.first());
+  stats.setBytes(topic.bytes());
+  auto limits = stats.initRetention();
+  limits.setMaxMessages(topic.limits().max_messages);
+  limits.setMaxBytes(topic.limits().max_bytes);
+  limits.setMaxAgeMs(topic.limits().max_age_ms);
+}
+
+void stats(sdk::txn& txn, const settings& options, Topics::StatsParams::Reader params,
+           Topics::StatsResults::Builder results) {
+  auto topic = open_topic(txn, options, params.getTopic(), {troupe::permission_read});
+  topic.require_exists();
+  write_stats(topic, results.initStats());
+  const auto names = txn.children(topic.groups(), txn.child_count(topic.groups()));
+  auto groups = results.initGroups(static_cast<unsigned>(names.size()));
+  for (unsigned i = 0; i < groups.size(); ++i) {
+    const auto cursor = topic.cursor(names[i]).value();
+    const auto consumer = txn.find(topic.consumer(names[i]));
+    groups[i].setGroup(names[i]);
+    groups[i].setOffset(cursor);
+    groups[i].setLag(topic.next() - cursor);
+    groups[i].setMissed(std::max<std::int64_t>(topic.first() - cursor, 0));
+    if (consumer) groups[i].setConsumer(std::string{consumer->data.view()});
+  }
+}
+
+void configure(sdk::txn& txn, const settings& options, Topics::ConfigureParams::Reader params,
+               Topics::ConfigureResults::Builder /*results*/) {
+  auto topic = open_topic(txn, options, params.getTopic(), {troupe::permission_admin});
+  const auto checked = [&](const char* option, std::int64_t value, std::int64_t limit) {
+    if (value < 0) sdk::txn::refuse(error_code::bad_arguments, "a retention cannot be negative");
+    sdk::txn::check_limit(option, static_cast<std::uint64_t>(value),
+                          static_cast<std::uint64_t>(limit), topic.root());
+    return value;
+  };
+  const auto given = params.getRetention();
+  topic.ensure_exists();
+  topic.set_retention(
+      {checked("the mount's max_messages", given.getMaxMessages(), options.limits.max_messages),
+       checked("the mount's max_bytes", given.getMaxBytes(), options.limits.max_bytes),
+       checked("the mount's max_age in ms", given.getMaxAgeMs(), options.limits.max_age_ms)});
+  topic.save();
+}
+
+void list(sdk::txn& txn, const settings& options, Topics::ListParams::Reader params,
+          Topics::ListResults::Builder results) {
+  const auto names = txn.readable_children(txn.mount(), 100, view_of(params.getAfter()));
+  auto all = results.initTopics(static_cast<unsigned>(names.size()));
+  for (unsigned i = 0; i < all.size(); ++i)
+    write_stats(topic_store{txn, options, names[i]}, all[i]);
+}
+
+void erase(sdk::txn& txn, const settings& options, Topics::DeleteParams::Reader params,
+           Topics::DeleteResults::Builder /*results*/) {
+  auto topic = open_topic(txn, options, params.getTopic(), {troupe::permission_delete});
+  txn.require(txn.mount(), troupe::permission_delete);
+  topic.require_exists();
+  topic.erase();
+}
+
+}  // namespace
+
+void serve_methods(sdk::recipe& recipe, const shared_settings& options) {
+  using methods = Topics::Client;
+  recipe.serve(&methods::publishRequest, options, publish);
+  recipe.serve(&methods::readRequest, options, read_messages);
+  recipe.serve(&methods::joinRequest, options, join);
+  recipe.serve(&methods::fetchRequest, options, fetch);
+  recipe.serve(&methods::commitRequest, options, commit);
+  recipe.serve(&methods::leaveRequest, options, leave);
+  recipe.serve(&methods::seekRequest, options, seek);
+  recipe.serve(&methods::statsRequest, options, stats);
+  recipe.serve(&methods::configureRequest, options, configure);
+  recipe.serve(&methods::listRequest, options, list);
+  recipe.serve(&methods::deleteGroupRequest, options, delete_group);
+  recipe.serve(&methods::deleteRequest, options, erase);
+  recipe.on_message([options](sdk::txn& txn, const troupe::recipe_message& sent) {
+    publish_from_recipe(txn, *options, sent);
+  });
+}
+
+}  // namespace topics

@@ -1,0 +1,126 @@
+@0xf5894aa61e6c9027;
+# Topics (docs/topics.md). Add methods and fields at the end, and never change a number.
+
+using Cxx = import "/capnp/c++.capnp";
+$Cxx.namespace("troupe::api::topics");
+using Recipe = import "/recipe.capnp";
+
+struct NewMessage {
+  data @0 :Data;
+  dedupId @1 :Text;
+  # Another publish with this id adds nothing within the mount's `dedup_window`.
+}
+
+struct Message {
+  offset @0 :Int64;
+  data @1 :Data;
+  timeMs @2 :Int64;
+  # The time of the publish, in milliseconds since the Unix epoch.
+}
+
+struct Page {
+  messages @0 :List(Message);
+  nextOffset @1 :Int64;
+  # The offset behind these messages: read from there next, or commit it.
+  missed @2 :Int64;
+  # The messages at the requested offset that the retention has already deleted.
+}
+
+struct Retention {
+  # The oldest messages are deleted as soon as one limit is exceeded. Zero: the mount's limit.
+
+  maxMessages @0 :Int64;
+  maxBytes @1 :Int64;
+  maxAgeMs @2 :Int64;
+}
+
+struct Group {
+  group @0 :Text;
+  offset @1 :Int64;
+  # The cursor: the first message that the group has not committed.
+  lag @2 :Int64;
+  # The messages from the cursor onwards, including the missed ones.
+  missed @3 :Int64;
+  consumer @4 :Text;
+  # The name of the active consumer; empty if there is none.
+}
+
+struct Stats {
+  topic @0 :Text;
+  firstOffset @1 :Int64;
+  nextOffset @2 :Int64;
+  messages @3 :Int64;
+  bytes @4 :Int64;
+  retention @5 :Retention;
+}
+
+enum Start {
+  earliest @0;
+  latest @1;
+}
+
+interface Topics {
+  # Ordered logs of messages that are kept for a while, with a durable cursor per consumer group.
+
+  publish @0 (call :Recipe.CallOptions, topic :Text, message :NewMessage $Recipe.jsonInline,
+              messages :List(NewMessage))
+          -> (offsets :List(Int64), duplicates :UInt32) $Recipe.sessionless;
+  # Appends one message, or all of `messages` atomically, and creates the topic if it is missing.
+  # A duplicate gets the offset of the first message.
+
+  read @1 (call :Recipe.CallOptions, topic :Text, offset :Int64 = -1, max :UInt32 = 100)
+       -> (page :Page $Recipe.jsonInline) $Recipe.sessionless;
+  # Returns messages without a group, or none when the wait is over. Without `offset`, it begins
+  # with the oldest message.
+
+  join @2 (call :Recipe.CallOptions, topic :Text, group :Text, consumer :Text, from :Start,
+           takeover :Bool) -> (active :Bool, token :UInt64, offset :Int64) $Recipe.needsSession;
+  # Makes the caller the group's active consumer, until `leave` or the end of its session. It waits
+  # while another consumer is active, unless `takeover` is set; `active` is false if the wait is over
+  # first. `from` places the cursor of a new group. Each consumer of a session needs its own name.
+
+  fetch @3 (call :Recipe.CallOptions, topic :Text, group :Text, token :UInt64, offset :Int64 = -1,
+            max :UInt32 = 100) -> (page :Page $Recipe.jsonInline) $Recipe.sessionless;
+  # Returns messages from the group's cursor, or from `offset`, and does not move the cursor.
+  # Fails with `fenced` unless `token` is that of the active consumer.
+
+  commit @4 (topic :Text, group :Text, token :UInt64, offset :Int64) -> () $Recipe.sessionless;
+  # Moves the cursor forward to `offset`, the first message that is not handled yet. Fails with
+  # `fenced` unless `token` is that of the active consumer.
+
+  leave @5 (topic :Text, group :Text, token :UInt64) -> () $Recipe.sessionless;
+  # Lets the next consumer become active. A stale token changes nothing.
+
+  seek @6 (call :Recipe.CallOptions, topic :Text, group :Text, to :Text, timeMs :Int64 = -1)
+       -> (offset :Int64) $Recipe.sessionless;
+  # Moves a group's cursor to `to` (`earliest`, `latest` or an offset), or to the first message at
+  # or after `time_ms`. It creates a missing group, and fences the active consumer.
+
+  stats @7 (topic :Text) -> (stats :Stats $Recipe.jsonInline, groups :List(Group))
+        $Recipe.sessionless;
+  # Returns the size of a topic, its retention, and each group's lag.
+
+  configure @8 (topic :Text, retention :Retention $Recipe.jsonInline) -> () $Recipe.sessionless;
+  # Replaces a topic's retention, and creates the topic if it is missing.
+
+  list @9 (after :Text) -> (topics :List(Stats)) $Recipe.sessionless;
+  # Returns up to 100 topics that the caller may read, behind the name `after`.
+
+  deleteGroup @10 (call :Recipe.CallOptions, topic :Text, group :Text) -> () $Recipe.sessionless;
+  # Deletes a group's cursor, and fences its consumer.
+
+  delete @11 (call :Recipe.CallOptions, topic :Text) -> () $Recipe.sessionless;
+  # Deletes a topic with its messages and groups.
+}
+
+struct StoredTopic {
+  # The data of a topic's znode below .sdk/data (docs/formats.md).
+
+  generation @0 :UInt64;
+  firstOffset @1 :Int64;
+  nextOffset @2 :Int64;
+  bytes @3 :Int64;
+  retention @4 :Retention;
+  timer @5 :Text;
+  timerAtMs @6 :Int64;
+}

@@ -1,0 +1,161 @@
+#include "topic_store.hpp"
+
+#include <algorithm>
+
+#include <troupe/base/check.hpp>
+#include <troupe/sdk/typed_recipe.hpp>
+
+#include "schemas/topic.capnp.h"
+
+namespace topics {
+namespace {
+
+using troupe::api::topics::StoredTopic;
+
+/// Messages that one transaction deletes. It is more than one can add.
+constexpr int max_trimmed = 1000;
+/// Old messages are deleted together, at most so often.
+constexpr std::int64_t trim_period_ms = 1000;
+
+}  // namespace
+
+sdk::znode contents_of(sdk::txn& txn, const std::string& generation) {
+  return txn.private_data() / "contents" / generation;
+}
+
+topic_store::topic_store(sdk::txn& txn, const settings& options, std::string_view name)
+    : txn_(txn), options_(options), name_(name), root_(txn.mount() / name),
+      header_(txn.private_data() / "topics" / name) {
+  const auto record = sdk::read_record<StoredTopic>(txn_, header_);
+  if (!record) return;
+  const auto stored = **record;
+  generation_ = stored.getGeneration();
+  first_ = stored.getFirstOffset();
+  next_ = stored.getNextOffset();
+  bytes_ = stored.getBytes();
+  const auto own = stored.getRetention();
+  own_ = {own.getMaxMessages(), own.getMaxBytes(), own.getMaxAgeMs()};
+  timer_ = stored.getTimer();
+  timer_at_ms_ = stored.getTimerAtMs();
+}
+
+sdk::znode topic_store::contents() const { return contents_of(txn_, generation()); }
+
+sdk::znode topic_store::message_node(std::int64_t offset) const {
+  return contents() / "messages" / sdk::sortable_name(static_cast<std::uint64_t>(offset), 19);
+}
+
+retention topic_store::limits() const noexcept {
+  const auto lower = [](std::int64_t own, std::int64_t mount) {
+    return own == 0 ? mount : std::min(own, mount);
+  };
+  const auto& mount = options_.limits;
+  return {lower(own_.max_messages, mount.max_messages), lower(own_.max_bytes, mount.max_bytes),
+          lower(own_.max_age_ms, mount.max_age_ms)};
+}
+
+void topic_store::require_exists() const {
+  if (!exists()) sdk::txn::refuse(troupe::error_code::no_node, "there is no topic " + name_);
+}
+
+void topic_store::ensure_exists() {
+  if (!exists()) {
+    txn_.require(root_, troupe::permission_create);
+    txn_.require_room();
+    sdk::txn::check_limit("max_topics", txn_.child_count(txn_.private_data() / "topics") + 1,
+                          options_.max_topics, txn_.mount());
+    // One transaction can create several topics.
+    for (generation_ = txn_.id().value; txn_.find(contents());)
+      ++generation_;
+    txn_.ensure(contents() / "messages");
+    save();
+  }
+  txn_.ensure(root_);
+}
+
+void topic_store::erase() {
+  if (!timer_.empty()) txn_.cancel_timer(timer_);
+  txn_.remove(header_);
+  txn_.remove(root_);
+  txn_.start_batch(erase_batch, generation());
+}
+
+std::int64_t topic_store::append(std::string_view data) {
+  sdk::txn::check_limit("max_message_bytes", data.size(), options_.max_message_bytes, root_);
+  sdk::txn::check_limit("the retention's max_bytes", data.size(),
+                        static_cast<std::uint64_t>(limits().max_bytes), root_);
+  txn_.require_room();
+  txn_.create(message_node(next_), data);
+  txn_.count(options_.published);
+  bytes_ += static_cast<std::int64_t>(data.size());
+  return next_++;
+}
+
+std::optional<troupe::wall_time> topic_store::trim() {
+  const auto allowed = limits();
+  const auto now = txn_.now();
+  for (int trimmed = 0; first_ < next_; ++trimmed) {
+    if (trimmed == max_trimmed) return now;
+    const auto oldest = message(first_).stat;
+    const auto expiry = oldest.ctime_ms + allowed.max_age_ms;
+    if (next_ - first_ <= allowed.max_messages && bytes_ <= allowed.max_bytes && expiry > now.ms)
+      return troupe::wall_time{std::max(expiry, now.ms + trim_period_ms)};
+    txn_.remove(message_node(first_++));
+    txn_.count(options_.trimmed);
+    bytes_ -= oldest.data_length;
+  }
+  return std::nullopt;
+}
+
+void topic_store::save() {
+  const auto due = trim();
+  TROUPE_CHECK(first_ <= next_, "a topic's offsets are in order");
+  // A timer that fires too early only sets the next one, so it need not move at every publish.
+  if (due && (timer_at_ms_ <= txn_.now().ms || due->ms < timer_at_ms_)) {
+    if (!timer_.empty()) txn_.cancel_timer(timer_);
+    timer_ = txn_.set_timer(trim_timer, name_, *due);
+    timer_at_ms_ = due->ms;
+  }
+  sdk::write_record<StoredTopic>(txn_, header_, [&](auto record) {
+    record.setGeneration(generation_);
+    record.setFirstOffset(first_);
+    record.setNextOffset(next_);
+    record.setBytes(bytes_);
+    auto own = record.initRetention();
+    own.setMaxMessages(own_.max_messages);
+    own.setMaxBytes(own_.max_bytes);
+    own.setMaxAgeMs(own_.max_age_ms);
+    record.setTimer(timer_);
+    record.setTimerAtMs(timer_at_ms_);
+  });
+}
+
+troupe::tree_view::node_facts topic_store::message(std::int64_t offset) {
+  return txn_.find(message_node(offset)).value();
+}
+
+std::int64_t topic_store::offset_at(std::int64_t time_ms) {
+  auto low = first_;
+  for (auto high = next_; low < high;) {
+    const auto middle = low + (high - low) / 2;
+    if (message(middle).stat.ctime_ms < time_ms)
+      low = middle + 1;
+    else
+      high = middle;
+  }
+  return low;
+}
+
+std::optional<std::int64_t> topic_store::cursor(std::string_view group) {
+  const auto found = txn_.find(groups() / group);
+  if (!found) return std::nullopt;
+  return std::stoll(std::string{found->data.view()});
+}
+
+void topic_store::set_cursor(std::string_view group, std::int64_t offset) {
+  if (!txn_.find(groups() / group))
+    sdk::txn::check_limit("max_groups", txn_.child_count(groups()) + 1, options_.max_groups, root_);
+  txn_.put(groups() / group, std::to_string(offset));
+}
+
+}  // namespace topics

@@ -1,0 +1,103 @@
+/// The znodes of one topic: its messages, its retention, and its groups.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include <troupe/sdk/txn.hpp>
+
+namespace topics {
+
+namespace sdk = troupe::sdk;
+
+/// The largest message, and the data that one call returns. A znode holds a little more.
+inline constexpr std::size_t max_data_bytes = std::size_t{1000} << 10U;
+/// Its key is the topic's name.
+inline constexpr const char* trim_timer = "trim";
+/// Its key is the generation of a deleted topic.
+inline constexpr const char* erase_batch = "erase";
+
+struct retention {
+  std::int64_t max_messages = 0, max_bytes = 0, max_age_ms = 0;
+};
+
+/// The options and counters of one mount, which all its handlers share.
+struct settings {
+  std::uint64_t max_topics = 0, max_groups = 0, max_message_bytes = 0;
+  retention limits;
+  troupe::milliseconds dedup_window{};
+  sdk::counter published, duplicate, trimmed, takeovers;
+};
+using shared_settings = std::shared_ptr<const settings>;
+
+/// Valid for one transaction. The messages have the offsets from `first()` up to `next()`, without
+/// holes. Only the topic's own znode is public; it carries the ACL.
+class topic_store {
+public:
+  /// Refuses the call if the name is invalid.
+  topic_store(sdk::txn& txn, const settings& options, std::string_view name);
+
+  [[nodiscard]] const std::string& name() const noexcept { return name_; }
+  [[nodiscard]] const sdk::znode& root() const noexcept { return root_; }
+  /// Changes whenever messages are added.
+  [[nodiscard]] const sdk::znode& header() const noexcept { return header_; }
+  [[nodiscard]] bool exists() const noexcept { return generation_ != 0; }
+  /// Tells this topic from an earlier one with the same name.
+  [[nodiscard]] std::string generation() const { return std::to_string(generation_); }
+  [[nodiscard]] std::int64_t first() const noexcept { return first_; }
+  [[nodiscard]] std::int64_t next() const noexcept { return next_; }
+  [[nodiscard]] std::int64_t bytes() const noexcept { return bytes_; }
+  /// The topic's own limits where it has lower ones, otherwise the mount's.
+  [[nodiscard]] retention limits() const noexcept;
+
+  /// Refuses the call with `no_node` if the topic is missing.
+  void require_exists() const;
+  /// Needs the permission CREATE if the topic is missing.
+  void ensure_exists();
+  void erase();
+
+  /// These two take effect with `save`.
+  void set_retention(const retention& own) { own_ = own; }
+  std::int64_t append(std::string_view data);
+  /// Applies the retention, and stores the header.
+  void save();
+
+  /// `offset` must be that of a message.
+  [[nodiscard]] troupe::tree_view::node_facts message(std::int64_t offset);
+  /// Returns the first message at or after the time, or `next()`.
+  [[nodiscard]] std::int64_t offset_at(std::int64_t time_ms);
+
+  /// Has a child for each group, whose data is the cursor.
+  [[nodiscard]] sdk::znode groups() const { return contents() / "groups"; }
+  /// An ephemeral znode while the group has an active consumer. Its czxid is the token.
+  [[nodiscard]] sdk::znode consumer(std::string_view group) const {
+    return contents() / "consumers" / group;
+  }
+  [[nodiscard]] std::optional<std::int64_t> cursor(std::string_view group);
+  /// Creates a missing group.
+  void set_cursor(std::string_view group, std::int64_t offset);
+
+private:
+  [[nodiscard]] sdk::znode contents() const;
+  [[nodiscard]] sdk::znode message_node(std::int64_t offset) const;
+  /// Returns when the next message must be deleted, if there is one.
+  std::optional<troupe::wall_time> trim();
+
+  sdk::txn& txn_;
+  const settings& options_;
+  const std::string name_;
+  const sdk::znode root_, header_;
+  std::uint64_t generation_ = 0;  ///< The zxid of the topic's creation.
+  std::int64_t first_ = 0, next_ = 0, bytes_ = 0;
+  retention own_;
+  std::string timer_;
+  std::int64_t timer_at_ms_ = 0;
+};
+
+/// The parent of a topic's messages and groups.
+[[nodiscard]] sdk::znode contents_of(sdk::txn& txn, const std::string& generation);
+
+}  // namespace topics

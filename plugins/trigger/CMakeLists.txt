@@ -1,0 +1,26 @@
+cmake_minimum_required(VERSION 3.25)
+project(trigger VERSION 0.1.0 LANGUAGES CXX)
+
+if(NOT COMMAND troupe_add_plugin) # otherwise this is Troupe's own tree
+  find_package(Troupe 0.1 REQUIRED)
+  find_package(nlohmann_json REQUIRED)
+  enable_testing()
+endif()
+
+troupe_publish_schema(trigger.capnp schema)
+troupe_add_plugin(
+  trigger
+  SOURCES capture.cpp component.cpp dispatcher.cpp methods.cpp rule.cpp webhook.cpp
+          core/path_pattern.cpp
+  SCHEMAS "${TROUPE_SCHEMA_DIR}/recipe.capnp" "${schema}"
+  LIBRARIES nlohmann_json::nlohmann_json
+  COMMANDS commands/trigger_commands.cpp
+  TESTS test/trigger_test.cpp test/path_pattern_test.cpp)
+
+if(TROUPE_FUZZ)
+  add_executable(fuzz_path_pattern test/fuzz/path_pattern_fuzz.cpp core/path_pattern.cpp)
+  target_include_directories(fuzz_path_pattern PRIVATE "${CMAKE_CURRENT_SOURCE_DIR}")
+  target_link_libraries(fuzz_path_pattern PRIVATE Troupe::client)
+  target_link_options(fuzz_path_pattern PRIVATE -fsanitize=fuzzer)
+  add_dependencies(fuzz_programs fuzz_path_pattern)
+endif()

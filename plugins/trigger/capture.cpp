@@ -1,0 +1,168 @@
+#include "capture.hpp"
+
+#include <algorithm>
+#include <utility>
+
+#include <kj/encoding.h>
+#include <nlohmann/json.hpp>
+
+#include <troupe/base/znode_path.hpp>
+#include <troupe/sdk/log.hpp>
+
+#include "core/path_pattern.hpp"
+
+namespace triggers {
+namespace {
+
+using event_json = nlohmann::ordered_json;
+using change_kind = sdk::change::kind;
+
+constexpr std::size_t max_path_bytes = 4096;
+
+bool is_utf8(std::string_view bytes) {
+  try {
+    static_cast<void>(event_json(bytes).dump());
+    return true;
+  } catch (const event_json::type_error&) {
+    return false;
+  }
+}
+
+std::string text_of(const event_json& event) {
+  return event.dump(-1, ' ', false, event_json::error_handler_t::replace);
+}
+
+/// The events that one transaction adds.
+class event_writer {
+public:
+  event_writer(sdk::txn& txn, const settings& options) : txn_(txn), options_(options) {}
+
+  void add_change(rule& fired, const sdk::change& change, bool may_read_data) {
+    const auto pending = txn_.child_count(pending_events(txn_, fired));
+    if (pending >= options_.max_pending) {
+      ++fired.dropped;
+      txn_.count(options_.dropped);
+      // One event beyond the limit marks the place.
+      if (pending == options_.max_pending)
+        add_gap(fired, "max_pending was reached", {change.zxid.value - 1});
+      return save_rule(txn_, fired);
+    }
+    auto event = begin(fired, change.what == change_kind::created   ? "created"
+                              : change.what == change_kind::deleted ? "deleted"
+                                                                    : "changed");
+    event["path"] = change.path.substr(0, max_path_bytes);
+    event["zxid"] = std::to_string(change.zxid.value);
+    event["time_ms"] = change.time.ms;
+    if (change.what != change_kind::deleted) {
+      event["version"] = change.stat.version;
+      if (!may_read_data || !add_data(event, change.data.view())) event["data_omitted"] = true;
+    }
+    store(fired, event);
+    txn_.count(options_.fired);
+  }
+
+  /// The caller saves the rule.
+  void add_gap(rule& affected, const char* reason, troupe::zxid after) {
+    ++affected.gaps;
+    txn_.count(options_.gaps);
+    txn_.after_commit([name = affected.name, reason] {
+      sdk::log::warning("trigger_gap", {{"rule", name}, {"reason", reason}});
+    });
+    if (txn_.child_count(pending_events(txn_, affected)) > options_.max_pending) return;
+    auto event = begin(affected, "gap");
+    event["after_zxid"] = std::to_string(after.value);
+    event["reason"] = reason;
+    store(affected, event);
+  }
+
+private:
+  /// Ids sort in the order of the changes.
+  event_json begin(const rule& of, const char* kind) {
+    const auto id =
+        sdk::sortable_name(txn_.id().value, 19) + "-" + sdk::sortable_name(events_++, 5);
+    return {{"id", id}, {"rule", of.name}, {"event", kind}};
+  }
+
+  /// Returns false if the event would be too large with the data.
+  static bool add_data(event_json& event, std::string_view data) {
+    if (data.size() > max_event_bytes) return false;
+    auto larger = event;
+    if (is_utf8(data))
+      larger["data"] = data;
+    else
+      larger["data_base64"] = kj::encodeBase64(sdk::data_of(data)).cStr();
+    if (text_of(larger).size() > max_event_bytes) return false;
+    event = std::move(larger);
+    return true;
+  }
+
+  void store(const rule& of, const event_json& event) {
+    txn_.put(pending_events(txn_, of) / event.at("id").get<std::string>(), text_of(event));
+  }
+
+  sdk::txn& txn_;
+  const settings& options_;
+  std::uint64_t events_ = 0;
+};
+
+bool is_wanted(const rule& by, change_kind kind) {
+  const auto wants = [&](api::Change change) { return std::ranges::count(by.on, change) != 0; };
+  return (kind == change_kind::created && wants(api::Change::CREATED)) ||
+         (kind == change_kind::data_changed && wants(api::Change::CHANGED)) ||
+         (kind == change_kind::deleted && wants(api::Change::DELETED));
+}
+
+/// The ACL of a znode that is gone is unknown, unless it was open. Its name is then visible to
+/// those who may list its parent, and its data to nobody.
+void fire(sdk::txn& txn, event_writer& events, rule& matching, const sdk::change& change) {
+  if (change.open) return events.add_change(matching, change, true);
+  const sdk::znode node{change.path};
+  const auto now = txn.find(node);
+  if (now && now->stat.czxid == change.stat.czxid) {
+    if (txn.allows(node, troupe::permission_read, matching.identities()))
+      events.add_change(matching, change, true);
+  } else if (txn.allows(sdk::znode{std::string{troupe::parent_path(change.path)}},
+                        troupe::permission_read, matching.identities())) {
+    events.add_change(matching, change, false);
+  }
+}
+
+void capture(sdk::txn& txn, const settings& options, std::span<const sdk::change> changes) {
+  event_writer events{txn, options};
+  for (auto& candidate : all_rules(txn)) {
+    const auto pattern = path_pattern::parse(candidate.path).value();
+    for (const auto& change : changes) {
+      if (change.zxid.value > candidate.since && is_wanted(candidate, change.what) &&
+          pattern.matches(change.path) && change.path.find("/.sdk") == std::string::npos &&
+          !could_loop(options, candidate.kind, change.path))
+        fire(txn, events, candidate, change);
+    }
+  }
+}
+
+}  // namespace
+
+/// A job's changes may fire a message, but a message's changes fire only webhooks.
+bool could_loop(const settings& options, action kind, std::string_view path) {
+  if (kind == action::webhook) return false;
+  return troupe::is_at_or_below(path, options.queues) ||
+         troupe::is_at_or_below(path, options.topics) ||
+         (kind == action::job && troupe::is_at_or_below(path, options.tasks));
+}
+
+void define_capture(sdk::recipe& recipe, const shared_settings& options) {
+  recipe.on_tree_changes(
+      [options](sdk::txn& txn, std::span<const sdk::change> changes) {
+        capture(txn, *options, changes);
+      },
+      [options](sdk::txn& txn, troupe::zxid after, troupe::zxid through) {
+        event_writer events{txn, *options};
+        for (auto& affected : all_rules(txn)) {
+          if (affected.since >= through.value) continue;
+          events.add_gap(affected, "the tree's change_window has lost changes", after);
+          save_rule(txn, affected);
+        }
+      });
+}
+
+}  // namespace triggers

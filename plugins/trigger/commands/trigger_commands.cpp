@@ -1,0 +1,117 @@
+/// `troupe trigger` (docs/triggers.md).
+#include <sstream>
+
+#include <troupe/commands/recipe_commands.hpp>
+
+namespace triggers {
+namespace {
+
+namespace cli = troupe::cli;
+using cli::json_value;
+using cli::recipe_client;
+
+struct arguments {
+  std::string method, name, path, on, queue, topic, job, webhook;
+  std::optional<std::int64_t> max_attempts, max_per_minute;
+  bool dead = false;
+};
+
+int define_rule(recipe_client& client, const arguments& given) {
+  json_value params{{"name", given.name},   {"path", given.path}, {"queue", given.queue},
+                    {"topic", given.topic}, {"job", given.job},   {"webhook", given.webhook}};
+  std::istringstream changes{given.on};
+  for (std::string change; std::getline(changes >> std::ws, change, ',');)
+    params["on"].push_back(change);
+  if (given.max_attempts) params["max_attempts"] = *given.max_attempts;
+  if (given.max_per_minute) params["max_per_minute"] = *given.max_per_minute;
+  return client.print(client.call("define", params), "");
+}
+
+/// Joins the four fields of the action, and the changes, into one text each.
+json_value readable(json_value rule) {
+  std::string changes;
+  for (const auto& change : rule.at("on"))
+    changes += (changes.empty() ? "" : ",") + change.get<std::string>();
+  rule["on"] = changes;
+  for (const std::string kind : {"queue", "topic", "job", "webhook"}) {
+    if (const auto target = rule.value(kind, ""); !target.empty())
+      rule["action"] = kind + " " + target;
+    rule.erase(kind);
+  }
+  return rule;
+}
+
+int list_rules(recipe_client& client, const arguments& /*given*/) {
+  const auto results = client.call("list", {});
+  auto rows = json_value::array();
+  for (const auto& rule : results.at("rules"))
+    rows.push_back(readable(rule));
+  return client.print(results, cli::table_text(rows, {"name", "path", "on", "action", "done",
+                                                      "pending", "dead", "gaps", "paused"}));
+}
+
+int describe_rule(recipe_client& client, const arguments& given) {
+  const auto results = client.call("describe", {{"name", given.name}});
+  return client.print(results, cli::fields_text(readable(results)));
+}
+
+int list_letters(recipe_client& client, const arguments& given) {
+  return client.print_table(
+      "letters", client.call_for_all("dead_letters", {{"name", given.name}}, "letters", "id"),
+      {"id", "error", "event"});
+}
+
+int redrive_all(recipe_client& client, const arguments& given) {
+  // Events that fail again meanwhile must not keep this command running.
+  const auto dead = client.call("describe", {{"name", given.name}}).at("dead").get<std::int64_t>();
+  std::int64_t moved = 0;
+  for (std::int64_t step = 1; moved < dead && step > 0; moved += step)
+    step = client.call("redrive", {{"name", given.name}}).at("moved");
+  return client.print_fields({{"moved", moved}});
+}
+
+int purge_events(recipe_client& client, const arguments& given) {
+  return client.print_fields(client.call("purge", {{"name", given.name}, {"dead", given.dead}}));
+}
+
+int call_with_name(recipe_client& client, const arguments& given) {
+  return client.print(client.call(given.method, {{"name", given.name}}), "");
+}
+
+void add_trigger_commands(cli::command_host& host) {
+  const cli::recipe_commands commands{host, "trigger", "recipe.trigger",
+                                      "Act on changes of znodes"};
+  const auto add = [&](const char* name, const char* summary, auto run) {
+    const auto declared = commands.add(name, summary, run);
+    declared.given.method = name;
+    declared.command.add_option("NAME", declared.given.name, "The rule's name")->required();
+    return declared;
+  };
+  auto [command, given] = add("define", "Create or replace a rule", define_rule);
+  command
+      .add_option("PATH", given.path, "A pattern, such as '/config/*' or '/config/**'; quote it")
+      ->required();
+  command.add_option("--on", given.on, "Some of created,changed,deleted; default: all");
+  command.add_option("--queue", given.queue, "Put each event into this queue");
+  command.add_option("--topic", given.topic, "Publish each event to this topic");
+  command.add_option("--job", given.job, "Start a run of this job for each event");
+  command.add_option("--webhook", given.webhook, "POST each event to this URL");
+  command.add_option("--max-attempts", given.max_attempts,
+                     "Failures before a dead letter (default 10; 0: no limit)");
+  command.add_option("--max-per-minute", given.max_per_minute,
+                     "More actions pause the rule as a loop (default 10000; 0: no limit)");
+  commands.add("list", "List the rules", list_rules);
+  add("describe", "Show a rule, its counts and its last error", describe_rule);
+  add("pause", "Stop a rule's actions, and keep its events", call_with_name);
+  add("resume", "Continue a rule's actions", call_with_name);
+  add("dead-letters", "Show the events whose action has failed for good", list_letters);
+  add("redrive", "Try the dead letters again", redrive_all);
+  const auto purge = add("purge", "Delete a rule's pending events", purge_events);
+  purge.command.add_flag("--dead", purge.given.dead, "Delete the dead letters instead");
+  add("delete", "Delete a rule with its events", call_with_name);
+}
+
+}  // namespace
+}  // namespace triggers
+
+TROUPE_COMMANDS(triggers::add_trigger_commands)

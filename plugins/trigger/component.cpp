@@ -1,0 +1,120 @@
+#include "component.hpp"
+
+#include <chrono>
+#include <memory>
+
+#include <troupe/base/znode_path.hpp>
+#include <troupe/sdk/plugin.hpp>
+
+#include "capture.hpp"
+#include "dispatcher.hpp"
+#include "methods.hpp"
+
+namespace triggers {
+namespace {
+
+using namespace std::chrono_literals;
+
+std::vector<sdk::option_spec> option_specs() {
+  using sdk::option_spec;
+  return {option_spec::text("queues", "The mount of the queues that rules put into.")
+              .by_default("/troupe/queues"),
+          option_spec::text("topics", "The mount of the topics that rules publish to.")
+              .by_default("/troupe/topics"),
+          option_spec::text("tasks", "The mount of the scheduler whose jobs rules start.")
+              .by_default("/troupe/tasks"),
+          option_spec::list("webhook_hosts",
+                            "The only hosts that webhooks may name, each as HOST or HOST:PORT.")
+              .by_default(std::vector<std::string>{}),
+          option_spec::duration("webhook_timeout",
+                                "A webhook that has not answered after this time has failed.")
+              .by_default(10s)
+              .between(10ms, 10min),
+          option_spec::duration("retry_delay",
+                                "The pause after a failed action. It doubles up to five minutes.")
+              .by_default(1s)
+              .between(1ms, 5min),
+          option_spec::integer(
+              "max_pending",
+              "Events of one rule that wait. Further ones are dropped, and reported as a gap.")
+              .by_default(100'000)
+              .between(1, 100'000'000)};
+}
+
+std::vector<sdk::option_problem> check_options(const sdk::option_values& options) {
+  auto problems = sdk::check_recipe_options(options);
+  for (const auto* name : {"queues", "topics", "tasks"}) {
+    if (!troupe::is_valid_path(options.text(name)) || options.text(name) == "/")
+      problems.push_back({name, "this is not the path of a mount",
+                          "write that recipe's mount, such as /troupe/" + std::string{name}});
+  }
+  const auto& hosts = options.list("webhook_hosts");
+  for (std::size_t i = 0; i < hosts.size(); ++i) {
+    if (hosts[i].empty() || hosts[i].find_first_of("/*@, ") != std::string::npos)
+      problems.push_back({"webhook_hosts[" + std::to_string(i) + "]", "this is not a host",
+                          "write one such as hooks.example.com or 10.0.0.5:8080, without a scheme, "
+                          "a path or wildcards"});
+  }
+  return problems;
+}
+
+shared_settings settings_of(sdk::recipe& recipe) {
+  const auto& given = recipe.options();
+  const auto events = [&](const char* event) {
+    return recipe.metrics().counter("trigger_events_total",
+                                    "What has happened to events and rules.", {{"event", event}});
+  };
+  return std::make_shared<const settings>(
+      settings{.queues = given.text("queues"),
+               .topics = given.text("topics"),
+               .tasks = given.text("tasks"),
+               .webhook_hosts = given.list("webhook_hosts"),
+               .webhook_timeout = given.milliseconds("webhook_timeout"),
+               .retry_delay = given.milliseconds("retry_delay"),
+               .max_pending = static_cast<std::uint64_t>(given.integer("max_pending")),
+               .fired = events("fired"),
+               .done = events("done"),
+               .failed = events("failed"),
+               .dead = events("dead"),
+               .dropped = events("dropped"),
+               .gaps = events("gap"),
+               .loops = events("loop")});
+}
+
+void define(sdk::recipe& recipe) {
+  const auto options = settings_of(recipe);
+  serve_methods(recipe, options);
+  define_capture(recipe, options);
+  recipe.while_leading(
+      [options, mount = recipe.options().text("mount")](sdk::leader_context& context) {
+        return std::make_unique<dispatcher>(context, options, mount);
+      });
+  auto& metrics = recipe.metrics();
+  recipe.measure({metrics.gauge("trigger_pending_events", "Events that wait for their action."),
+                  metrics.gauge("trigger_dead_letters", "Events whose action has failed for good."),
+                  metrics.gauge("trigger_paused_rules", "Rules that are paused.")},
+                 [](sdk::txn& txn, const std::string& name, std::span<double> values) {
+                   const auto measured = find_rule(txn, name);
+                   if (!measured) return;
+                   values[0] +=
+                       static_cast<double>(txn.child_count(pending_events(txn, *measured)));
+                   values[1] += static_cast<double>(txn.child_count(dead_letters(txn, *measured)));
+                   values[2] += measured->paused.empty() ? 0 : 1;
+                 });
+}
+
+}  // namespace
+
+void register_types(sdk::catalog& types) {
+  auto type = sdk::recipe_type(
+      {.name = "recipe.trigger",
+       .summary = "Rules that turn changes of znodes into messages, runs and webhooks.",
+       .options = option_specs(),
+       .define = define});
+  type.check = check_options;
+  types.add(std::move(type));
+}
+
+}  // namespace triggers
+
+TROUPE_PLUGIN(TROUPE_PLUGIN_NAME, TROUPE_PLUGIN_VERSION, "Triggers", triggers::register_types)

@@ -1,0 +1,28 @@
+/// Patterns for znode paths, such as `/config/*/limits` or `/jobs/**`.
+#pragma once
+
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include <troupe/base/result.hpp>
+
+namespace triggers {
+
+/// Each name is matched as by the shell. The name `**` matches any number of names, also none.
+class path_pattern {
+public:
+  static constexpr std::size_t max_bytes = 1024;
+
+  [[nodiscard]] static troupe::result<path_pattern> parse(std::string_view text);
+
+  [[nodiscard]] bool matches(std::string_view path) const;
+  /// The path at or below which all matches lie.
+  [[nodiscard]] const std::string& prefix() const noexcept { return prefix_; }
+
+private:
+  std::vector<std::string> names_;
+  std::string prefix_;
+};
+
+}  // namespace triggers

@@ -1,0 +1,210 @@
+#include "dispatcher.hpp"
+
+#include <algorithm>
+#include <utility>
+#include <vector>
+
+#include <troupe/sdk/log.hpp>
+
+#include "rule.hpp"
+
+namespace triggers {
+namespace {
+
+using troupe::error_code;
+using troupe::milliseconds;
+
+constexpr std::size_t max_actions_at_once = 32;
+constexpr std::size_t max_error_bytes = 500;
+constexpr std::int64_t minute_ms = 60'000, max_retry_delay_ms = 5 * minute_ms;
+constexpr milliseconds busy_pause{200};
+
+/// Returns the actions that the rule may still take in this minute. Pauses it if there are none.
+std::size_t allowance(sdk::txn& txn, const settings& options, rule& limited) {
+  if (limited.max_per_minute == 0) return max_actions_at_once;
+  if (txn.now().ms - limited.minute_start_ms >= minute_ms) {
+    limited.minute_start_ms = txn.now().ms;
+    limited.actions_in_minute = 0;
+  }
+  if (limited.actions_in_minute < limited.max_per_minute)
+    return limited.max_per_minute - limited.actions_in_minute;
+  limited.paused = "more than max_per_minute (" + std::to_string(limited.max_per_minute) +
+                   ") actions, which looks like a loop; remove its cause or raise the limit, then "
+                   "resume the rule";
+  txn.count(options.loops);
+  txn.after_commit([name = limited.name, reason = limited.paused] {
+    sdk::log::warning("trigger_paused", {{"rule", name}, {"reason", reason}});
+  });
+  return 0;
+}
+
+void complete(sdk::txn& txn, const settings& options, rule& of, const sdk::znode& event) {
+  txn.remove(event);
+  txn.count(options.done);
+  ++of.done;
+  ++of.actions_in_minute;
+  of.attempts = 0;
+  of.retry_at_ms = 0;
+  of.last_error.clear();
+}
+
+void fail(sdk::txn& txn, const settings& options, rule& of, const sdk::znode& event,
+          const std::string& error) {
+  of.last_error = error.substr(0, max_error_bytes);
+  txn.count(options.failed);
+  const auto doublings = std::min<std::uint32_t>(of.attempts++, 20);
+  of.retry_at_ms =
+      txn.now().ms + std::min(options.retry_delay.count() << doublings, max_retry_delay_ms);
+  // With too many dead letters the event stays pending, so that it is not lost.
+  const bool gives_up = of.max_attempts != 0 && of.attempts >= of.max_attempts &&
+                        txn.child_count(dead_letters(txn, of)) < options.max_pending;
+  if (of.attempts == 1 || gives_up) {
+    txn.after_commit([gives_up, name = of.name, id = event.name(), reason = of.last_error] {
+      sdk::log::warning(gives_up ? "trigger_dead_letter" : "trigger_action_failed",
+                        {{"rule", name}, {"event_id", id}, {"reason", reason}});
+    });
+  }
+  if (!gives_up) return;
+  txn.put(dead_letters(txn, of) / event.name(),
+          std::string{txn.find(event).value().data.view()} + "\n" + of.last_error);
+  txn.remove(event);
+  txn.count(options.dead);
+  of.attempts = 0;
+  of.retry_at_ms = 0;
+}
+
+/// Fills `found` as it goes, so that a refusal can be charged to its event.
+void act(sdk::txn& txn, const settings& options, const std::string& name, std::size_t batch,
+         dispatcher::step& found) {
+  found = {};
+  auto acting = find_rule(txn, name);
+  found.rule_exists = acting.has_value();
+  if (!acting || !acting->paused.empty()) return;
+  const auto pending = pending_events(txn, *acting);
+  if (txn.child_count(pending) == 0) return;
+  if (acting->retry_at_ms > txn.now().ms) {
+    found.retry_in = milliseconds{std::min(acting->retry_at_ms - txn.now().ms, minute_ms)};
+    return;
+  }
+  const auto minute = acting->minute_start_ms;
+  for (const auto& id : txn.children(pending, std::min(batch, allowance(txn, options, *acting)))) {
+    if (found.event_id.empty()) found.event_id = id;
+    const auto event = txn.find(pending / id).value().data;
+    if (acting->kind == action::webhook) {
+      found.webhook = acting->target;
+      found.event = event.view();
+      if (acting->minute_start_ms == minute) return;
+      break;
+    }
+    auto message = acting->message(options);
+    message.id = id;
+    message.data = event.view();
+    txn.send(message);
+    complete(txn, options, *acting, pending / id);
+  }
+  save_rule(txn, *acting);
+}
+
+}  // namespace
+
+dispatcher::dispatcher(sdk::leader_context& context, shared_settings options,
+                       const std::string& mount)
+    : context_(context), options_(std::move(options)), rules_prefix_(mount + "/.sdk/data/rules/"),
+      events_prefix_(mount + "/.sdk/data/events/"), webhooks_(context.ports(), *options_) {
+  find_rules();
+}
+
+void dispatcher::find_rules() {
+  const auto names = std::make_shared<std::vector<std::string>>();
+  context_.decide(
+      "find rules", [names](sdk::txn& txn) { *names = txn.children(rules_parent(txn), max_rules); },
+      [this, names](error_code error, const std::string&) {
+        if (error != error_code::ok)
+          finding_ = context_.start_timer(busy_pause, [this] { find_rules(); });
+        for (const auto& name : *names)
+          start(name);
+      });
+}
+
+void dispatcher::changed(const sdk::recipe_change& change) {
+  const auto& path = change.path;
+  if (path.starts_with(rules_prefix_)) {
+    start(path.substr(rules_prefix_.size()));
+  } else if (path.starts_with(events_prefix_) && change.kind == troupe::event_kind::node_created) {
+    const auto rest = path.substr(events_prefix_.size());
+    start(rest.substr(0, rest.find('/')));
+  }
+}
+
+void dispatcher::start(const std::string& name) {
+  auto& running = lanes_[name];
+  running.again = std::exchange(running.busy, true);
+  if (running.again) return;
+  const auto found = std::make_shared<step>();
+  context_.decide(
+      "act",
+      [options = options_, name, batch = running.batch, found](sdk::txn& txn) {
+        act(txn, *options, name, batch, *found);
+      },
+      [this, name, found](error_code error, const std::string& why) {
+        stepped(name, *found, error, why);
+      });
+}
+
+void dispatcher::stepped(const std::string& name, const step& found, error_code error,
+                         const std::string& why) {
+  auto& running = lanes_.at(name);
+  if (error != error_code::ok) {
+    // Only the refusal of a single action shows which event has caused it.
+    if (std::exchange(running.batch, 1) > 1) return start_later(name, milliseconds{0});
+    if (sdk::is_temporary(error) || found.event_id.empty()) return start_later(name, busy_pause);
+    return record(name, found.event_id, why.empty() ? std::string{to_string(error)} : why);
+  }
+  if (!found.webhook.empty()) {
+    running.call = webhooks_.post(found.webhook, found.event_id, found.event)
+                       .then([this, name, id = found.event_id](const std::string& failure) {
+                         record(name, id, failure);
+                       })
+                       .eagerlyEvaluate(nullptr);
+    return;
+  }
+  running.busy = false;
+  if (!found.event_id.empty()) running.batch = std::min(2 * running.batch, max_actions_at_once);
+  if (running.again || !found.event_id.empty())
+    start(name);
+  else if (found.retry_in.count() > 0)
+    start_later(name, found.retry_in);
+  else if (!found.rule_exists)
+    lanes_.erase(name);
+}
+
+void dispatcher::record(const std::string& name, const std::string& event_id,
+                        const std::string& error) {
+  context_.decide(
+      "record action",
+      [options = options_, name, event_id, error](sdk::txn& txn) {
+        auto acted = find_rule(txn, name);
+        if (!acted) return;
+        const auto event = pending_events(txn, *acted) / event_id;
+        if (!txn.find(event)) return;
+        if (error.empty())
+          complete(txn, *options, *acted, event);
+        else
+          fail(txn, *options, *acted, event, error);
+        save_rule(txn, *acted);
+      },
+      [this, name](error_code outcome, const std::string&) {
+        // While nothing can be written, the webhook is called again at the pace of a failure.
+        if (outcome != error_code::ok) return start_later(name, options_->retry_delay);
+        lanes_.at(name).busy = false;
+        start(name);
+      });
+}
+
+void dispatcher::start_later(const std::string& name, milliseconds delay) {
+  auto& waiting = lanes_.at(name);
+  waiting.busy = false;
+  waiting.retry = context_.start_timer(delay, [this, name] { start(name); });
+}
+
+}  // namespace triggers

@@ -1,0 +1,59 @@
+/// Carries out the actions of pending events.
+#pragma once
+
+#include <map>
+#include <memory>
+#include <string>
+
+#include <troupe/sdk/leader_task.hpp>
+
+#include "settings.hpp"
+#include "webhook.hpp"
+
+namespace triggers {
+
+/// Each rule has a lane, which handles the rule's events in order, so a slow webhook delays no
+/// other rule. An action inside Troupe is one transaction with the removal of its event. A webhook
+/// is called before that removal, and so may be called again by the next leader.
+class dispatcher final : public sdk::leader_task {
+public:
+  dispatcher(sdk::leader_context& context, shared_settings options, const std::string& mount);
+  /// Only KJ's types could throw.
+  ~dispatcher() noexcept override {}  // NOLINT(modernize-use-equals-default)
+
+  void changed(const sdk::recipe_change& change) override;
+
+  /// What a lane's transaction has found.
+  struct step {
+    bool rule_exists = false;
+    std::string event_id;        ///< Of the first event whose action was begun; empty if none was.
+    std::string webhook, event;  ///< Set if a webhook is to be called.
+    troupe::milliseconds retry_in{0};
+  };
+
+private:
+  struct lane {
+    bool busy = false;   ///< A transaction or a webhook is in flight.
+    bool again = false;  ///< The rule or its events have changed meanwhile.
+    std::size_t batch = 1;
+    sdk::timer retry;
+    kj::Promise<void> call = nullptr;
+  };
+
+  void find_rules();
+  void start(const std::string& name);
+  void stepped(const std::string& name, const step& found, troupe::error_code error,
+               const std::string& why);
+  /// `error` is empty after a successful webhook.
+  void record(const std::string& name, const std::string& event_id, const std::string& error);
+  void start_later(const std::string& name, troupe::milliseconds delay);
+
+  sdk::leader_context& context_;
+  const shared_settings options_;
+  const std::string rules_prefix_, events_prefix_;
+  webhook_client webhooks_;
+  std::map<std::string, lane> lanes_;
+  sdk::timer finding_;
+};
+
+}  // namespace triggers

@@ -1,0 +1,215 @@
+#include "methods.hpp"
+
+#include <algorithm>
+#include <string>
+#include <vector>
+
+#include <troupe/base/znode_path.hpp>
+
+#include "capture.hpp"
+#include "core/path_pattern.hpp"
+#include "rule.hpp"
+#include "webhook.hpp"
+
+namespace triggers {
+namespace {
+
+using api::Triggers;
+using sdk::view_of;
+using troupe::error_code;
+
+/// The owner's address counts only if the owner had no other identity.
+bool is_owner(sdk::txn& txn, const rule& of) {
+  const auto caller = txn.caller() ? *txn.caller() : std::vector<troupe::identity>{};
+  if (std::ranges::count(caller, "super", &troupe::identity::scheme) != 0) return true;
+  auto needed = of.owner;
+  std::erase_if(needed, [](const auto& identity) { return identity.scheme == "ip"; });
+  return std::ranges::all_of(needed.empty() ? of.owner : needed, [&](const auto& identity) {
+    return std::ranges::count(caller, identity) != 0;
+  });
+}
+
+/// Events hold data that only the owner may be allowed to read.
+void require_owner(sdk::txn& txn, const rule& of) {
+  if (is_owner(txn, of)) return;
+  sdk::txn::refuse(error_code::no_auth, "the rule " + of.name +
+                                            " was defined with other credentials or from "
+                                            "another address; use those, or delete the rule");
+}
+
+rule open_rule(sdk::txn& txn, capnp::Text::Reader name, troupe::permission wanted) {
+  txn.require(txn.mount() / name, wanted);
+  if (auto found = find_rule(txn, view_of(name))) return *std::move(found);
+  sdk::txn::refuse(error_code::no_node, "there is no rule " + std::string{view_of(name)});
+}
+
+void check_definition(sdk::txn& txn, const settings& options, const rule& defined) {
+  const auto pattern = path_pattern::parse(defined.path);
+  if (!pattern) sdk::txn::refuse(error_code::bad_arguments, pattern.error().message);
+  if (troupe::is_at_or_below(pattern->prefix(), txn.mount().path()) ||
+      could_loop(options, defined.kind, pattern->prefix())) {
+    sdk::txn::refuse(error_code::bad_arguments,
+                     "this rule could loop, because the actions of rules write below " +
+                         pattern->prefix());
+  }
+  if (defined.kind != action::webhook) {
+    auto message = defined.message(options);
+    message.check_only = true;
+    txn.send(message);
+  } else if (const auto objection = webhook_objection(options, defined.target)) {
+    sdk::txn::refuse(error_code::bad_arguments, *objection);
+  }
+}
+
+void define_rule(sdk::txn& txn, const settings& options, Triggers::DefineParams::Reader params,
+                 Triggers::DefineResults::Builder /*results*/) {
+  const auto node = txn.mount() / params.getRule().getName();
+  auto defined = find_rule(txn, node.name());
+  txn.require(node, defined ? troupe::permission_write : troupe::permission_create);
+  if (defined) {
+    require_owner(txn, *defined);
+  } else {
+    sdk::txn::check_limit("the number of rules", txn.child_count(rules_parent(txn)) + 1, max_rules,
+                          txn.mount());
+    txn.require_room();
+    defined.emplace();
+    defined->since = defined->pending_folder = defined->dead_folder = txn.id().value;
+  }
+  defined->take_definition(params.getRule());
+  defined->owner = txn.caller() ? *txn.caller() : std::vector<troupe::identity>{};
+  defined->retry_at_ms = 0;
+  check_definition(txn, options, *defined);
+  txn.ensure(node);
+  save_rule(txn, *defined);
+  txn.follow_tree(true);
+}
+
+void write_status(sdk::txn& txn, rule shown, api::Status::Builder status) {
+  if (shown.kind == action::webhook && !is_owner(txn, shown)) {
+    shown.target = webhook_origin(shown.target);
+    shown.last_error.clear();
+  }
+  shown.write_status(status);
+  status.setPending(static_cast<std::uint32_t>(txn.child_count(pending_events(txn, shown))));
+  status.setDead(static_cast<std::uint32_t>(txn.child_count(dead_letters(txn, shown))));
+}
+
+void describe_rule(sdk::txn& txn, Triggers::DescribeParams::Reader params,
+                   Triggers::DescribeResults::Builder results) {
+  write_status(txn, open_rule(txn, params.getName(), troupe::permission_read),
+               results.initStatus());
+}
+
+void list_rules(sdk::txn& txn, Triggers::ListParams::Reader /*params*/,
+                Triggers::ListResults::Builder results) {
+  txn.require(txn.mount(), troupe::permission_read);
+  auto rules = all_rules(txn);
+  std::erase_if(rules, [&](const rule& hidden) {
+    return !txn.allows(txn.mount() / hidden.name, troupe::permission_read, txn.caller());
+  });
+  auto all = results.initRules(static_cast<unsigned>(rules.size()));
+  for (unsigned i = 0; i < all.size(); ++i)
+    write_status(txn, rules[i], all[i]);
+}
+
+void pause_rule(sdk::txn& txn, Triggers::PauseParams::Reader params,
+                Triggers::PauseResults::Builder /*results*/) {
+  auto changed = open_rule(txn, params.getName(), troupe::permission_write);
+  changed.paused = "by request";
+  save_rule(txn, changed);
+}
+
+void resume_rule(sdk::txn& txn, Triggers::ResumeParams::Reader params,
+                 Triggers::ResumeResults::Builder /*results*/) {
+  auto changed = open_rule(txn, params.getName(), troupe::permission_write);
+  changed.paused.clear();
+  changed.retry_at_ms = changed.minute_start_ms = 0;
+  save_rule(txn, changed);
+}
+
+/// Returns the event and the error.
+std::pair<std::string, std::string> read_letter(sdk::txn& txn, const sdk::znode& letter) {
+  const std::string text{txn.find(letter).value().data.view()};
+  const auto line_end = text.find('\n');
+  return {text.substr(0, line_end), text.substr(line_end + 1)};
+}
+
+void list_letters(sdk::txn& txn, Triggers::DeadLettersParams::Reader params,
+                  Triggers::DeadLettersResults::Builder results) {
+  const auto of = open_rule(txn, params.getName(), troupe::permission_read);
+  require_owner(txn, of);
+  const auto ids = txn.children(dead_letters(txn, of), 20, view_of(params.getAfter()));
+  auto letters = results.initLetters(static_cast<unsigned>(ids.size()));
+  for (unsigned i = 0; i < letters.size(); ++i) {
+    const auto [event, error] = read_letter(txn, dead_letters(txn, of) / ids[i]);
+    letters[i].setId(ids[i]);
+    letters[i].setEvent(event);
+    letters[i].setError(error);
+  }
+}
+
+void redrive(sdk::txn& txn, Triggers::RedriveParams::Reader params,
+             Triggers::RedriveResults::Builder results) {
+  auto of = open_rule(txn, params.getName(), troupe::permission_write);
+  const auto letters = dead_letters(txn, of);
+  for (const auto& id : txn.children(letters, 100)) {
+    txn.put(pending_events(txn, of) / id, read_letter(txn, letters / id).first);
+    txn.remove(letters / id);
+    results.setMoved(results.getMoved() + 1);
+  }
+  results.setRemaining(static_cast<std::uint32_t>(txn.child_count(letters)));
+  of.attempts = 0;
+  of.retry_at_ms = 0;
+  save_rule(txn, of);
+}
+
+void erase_later(sdk::txn& txn, const rule& of, const sdk::znode& folder) {
+  txn.start_batch(erase_batch, of.name + "/" + folder.name());
+}
+
+sdk::progress erase_events(sdk::txn& txn, const std::string& key) {
+  const auto slash = key.find('/');
+  const auto parent = events_parent(txn) / key.substr(0, slash);
+  if (!txn.remove_some(parent / key.substr(slash + 1))) return sdk::progress::more;
+  if (txn.child_count(parent) == 0) txn.remove(parent);
+  return sdk::progress::done;
+}
+
+void purge(sdk::txn& txn, Triggers::PurgeParams::Reader params,
+           Triggers::PurgeResults::Builder results) {
+  auto of = open_rule(txn, params.getName(), troupe::permission_delete);
+  const auto folder = params.getDead() ? dead_letters(txn, of) : pending_events(txn, of);
+  results.setEvents(static_cast<std::uint32_t>(txn.child_count(folder)));
+  erase_later(txn, of, folder);
+  (params.getDead() ? of.dead_folder : of.pending_folder) = txn.id().value;
+  if (!params.getDead()) of.retry_at_ms = of.attempts = 0;
+  save_rule(txn, of);
+}
+
+void delete_rule(sdk::txn& txn, Triggers::DeleteParams::Reader params,
+                 Triggers::DeleteResults::Builder /*results*/) {
+  const auto deleted = open_rule(txn, params.getName(), troupe::permission_delete);
+  erase_later(txn, deleted, pending_events(txn, deleted));
+  erase_later(txn, deleted, dead_letters(txn, deleted));
+  txn.remove(rules_parent(txn) / deleted.name);
+  txn.remove(txn.mount() / deleted.name);
+  txn.follow_tree(txn.child_count(rules_parent(txn)) > 0);
+}
+
+}  // namespace
+
+void serve_methods(sdk::recipe& recipe, const shared_settings& options) {
+  using methods = Triggers::Client;
+  recipe.serve(&methods::defineRequest, options, define_rule);
+  recipe.serve(&methods::describeRequest, describe_rule);
+  recipe.serve(&methods::listRequest, list_rules);
+  recipe.serve(&methods::pauseRequest, pause_rule);
+  recipe.serve(&methods::resumeRequest, resume_rule);
+  recipe.serve(&methods::deadLettersRequest, list_letters);
+  recipe.serve(&methods::redriveRequest, redrive);
+  recipe.serve(&methods::purgeRequest, purge);
+  recipe.serve(&methods::deleteRequest, delete_rule);
+  recipe.on_batch(erase_batch, erase_events);
+}
+
+}  // namespace triggers

@@ -1,0 +1,124 @@
+#include "rule.hpp"
+
+#include <array>
+#include <memory>
+
+namespace triggers {
+
+void rule::take_definition(api::Rule::Reader given) {
+  name = sdk::view_of(given.getName());
+  path = sdk::view_of(given.getPath());
+  on.clear();
+  for (const auto change : {api::Change::CREATED, api::Change::CHANGED, api::Change::DELETED}) {
+    bool wanted = given.getOn().size() == 0;
+    for (const auto listed : given.getOn())
+      wanted = wanted || listed == change;
+    if (wanted) on.push_back(change);
+  }
+  const std::array targets{given.getQueue(), given.getTopic(), given.getJob(), given.getWebhook()};
+  int actions = 0;
+  for (std::size_t i = 0; i < targets.size(); ++i) {
+    if (targets[i].size() == 0) continue;
+    kind = static_cast<action>(i);
+    target = sdk::view_of(targets[i]);
+    ++actions;
+  }
+  if (actions != 1) {
+    sdk::txn::refuse(troupe::error_code::bad_arguments,
+                     "a rule needs exactly one action: queue, topic, job or webhook");
+  }
+  max_attempts = given.getMaxAttempts();
+  max_per_minute = given.getMaxPerMinute();
+}
+
+void rule::write_status(api::Status::Builder status) const {
+  auto definition = status.initRule();
+  definition.setName(name);
+  definition.setPath(path);
+  definition.setOn(kj::arrayPtr(on.data(), on.size()));
+  if (kind == action::queue) definition.setQueue(target);
+  if (kind == action::topic) definition.setTopic(target);
+  if (kind == action::job) definition.setJob(target);
+  if (kind == action::webhook) definition.setWebhook(target);
+  definition.setMaxAttempts(max_attempts);
+  definition.setMaxPerMinute(max_per_minute);
+  status.setPaused(paused);
+  status.setDone(done);
+  status.setDropped(dropped);
+  status.setGaps(gaps);
+  status.setLastError(last_error);
+}
+
+troupe::identities rule::identities() const {
+  return std::make_shared<const std::vector<troupe::identity>>(owner);
+}
+
+troupe::recipe_message rule::message(const settings& options) const {
+  const auto& mount = kind == action::queue   ? options.queues
+                      : kind == action::topic ? options.topics
+                                              : options.tasks;
+  return {mount, target, {}, {}, identities()};
+}
+
+sdk::znode rules_parent(sdk::txn& txn) { return txn.private_data() / "rules"; }
+
+std::optional<rule> find_rule(sdk::txn& txn, std::string_view name) {
+  const auto record = sdk::read_record<api::StoredRule>(txn, rules_parent(txn) / name);
+  if (!record) return std::nullopt;
+  const auto stored = **record;
+  const auto status = stored.getStatus();
+  rule found;
+  found.take_definition(status.getRule());
+  for (const auto identity : stored.getOwner())
+    found.owner.push_back({identity.getScheme(), identity.getId()});
+  found.since = stored.getSince();
+  found.pending_folder = stored.getPendingFolder();
+  found.dead_folder = stored.getDeadFolder();
+  found.paused = status.getPaused();
+  found.last_error = status.getLastError();
+  found.done = status.getDone();
+  found.dropped = status.getDropped();
+  found.gaps = status.getGaps();
+  found.attempts = stored.getAttempts();
+  found.retry_at_ms = stored.getRetryAtMs();
+  found.minute_start_ms = stored.getMinuteStartMs();
+  found.actions_in_minute = stored.getActionsInMinute();
+  return found;
+}
+
+std::vector<rule> all_rules(sdk::txn& txn) {
+  std::vector<rule> rules;
+  for (const auto& name : txn.children(rules_parent(txn), max_rules))
+    rules.push_back(find_rule(txn, name).value());
+  return rules;
+}
+
+void save_rule(sdk::txn& txn, const rule& changed) {
+  sdk::write_record<api::StoredRule>(txn, rules_parent(txn) / changed.name, [&](auto record) {
+    changed.write_status(record.initStatus());
+    auto owner = record.initOwner(static_cast<unsigned>(changed.owner.size()));
+    for (unsigned i = 0; i < owner.size(); ++i) {
+      owner[i].setScheme(changed.owner[i].scheme);
+      owner[i].setId(changed.owner[i].id);
+    }
+    record.setSince(changed.since);
+    record.setPendingFolder(changed.pending_folder);
+    record.setDeadFolder(changed.dead_folder);
+    record.setAttempts(changed.attempts);
+    record.setRetryAtMs(changed.retry_at_ms);
+    record.setMinuteStartMs(changed.minute_start_ms);
+    record.setActionsInMinute(changed.actions_in_minute);
+  });
+}
+
+sdk::znode events_parent(sdk::txn& txn) { return txn.private_data() / "events"; }
+
+sdk::znode pending_events(sdk::txn& txn, const rule& of) {
+  return events_parent(txn) / of.name / ("pending-" + std::to_string(of.pending_folder));
+}
+
+sdk::znode dead_letters(sdk::txn& txn, const rule& of) {
+  return events_parent(txn) / of.name / ("dead-" + std::to_string(of.dead_folder));
+}
+
+}  // namespace triggers

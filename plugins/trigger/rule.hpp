@@ -1,0 +1,66 @@
+/// A stored rule, and the znodes of its events.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include <troupe/sdk/typed_recipe.hpp>
+
+#include "schemas/trigger.capnp.h"
+#include "settings.hpp"
+
+namespace triggers {
+
+namespace api = troupe::api::triggers;
+
+/// One change can fire every rule, and all their events must fit into one transaction.
+inline constexpr std::size_t max_rules = 100;
+inline constexpr std::size_t max_event_bytes = std::size_t{32} << 10U;
+/// Its key is a rule's name, a slash, and the name of a folder of events.
+inline constexpr const char* erase_batch = "erase";
+
+enum class action : std::uint8_t { queue, topic, job, webhook };
+
+struct rule {
+  std::string name, path;
+  std::vector<api::Change> on;
+  action kind = action::queue;
+  std::string target;  ///< The name of the queue, topic or job, or the URL.
+  std::uint32_t max_attempts = 0, max_per_minute = 0;
+  std::vector<troupe::identity> owner;
+
+  std::uint64_t since = 0;  ///< Only changes behind this zxid fire the rule.
+  /// The names of the parents of the events. A purge replaces one, and erases it in the background.
+  std::uint64_t pending_folder = 0, dead_folder = 0;
+  std::string paused, last_error;
+  std::int64_t done = 0, dropped = 0, gaps = 0;
+  std::uint32_t attempts = 0;  ///< Failed actions for the first pending event.
+  std::int64_t retry_at_ms = 0;
+  std::int64_t minute_start_ms = 0;
+  std::uint32_t actions_in_minute = 0;
+
+  /// Copies the fields that a caller defines. Refuses the call unless there is exactly one action.
+  void take_definition(api::Rule::Reader given);
+  /// Leaves out the numbers of pending events and dead letters.
+  void write_status(api::Status::Builder status) const;
+  [[nodiscard]] troupe::identities identities() const;
+  /// Not for webhooks.
+  [[nodiscard]] troupe::recipe_message message(const settings& options) const;
+};
+
+[[nodiscard]] sdk::znode rules_parent(sdk::txn& txn);
+[[nodiscard]] std::optional<rule> find_rule(sdk::txn& txn, std::string_view name);
+[[nodiscard]] std::vector<rule> all_rules(sdk::txn& txn);
+void save_rule(sdk::txn& txn, const rule& changed);
+
+/// Has a child for each rule, and below it the rule's folders.
+[[nodiscard]] sdk::znode events_parent(sdk::txn& txn);
+/// An event's znode is named by its id, and holds its JSON.
+[[nodiscard]] sdk::znode pending_events(sdk::txn& txn, const rule& of);
+/// A dead letter's znode holds the event's JSON, a line break, and the error.
+[[nodiscard]] sdk::znode dead_letters(sdk::txn& txn, const rule& of);
+
+}  // namespace triggers

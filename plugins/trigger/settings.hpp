@@ -1,0 +1,26 @@
+/// The options and counters of one mount, which all its handlers share.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include <troupe/base/time.hpp>
+#include <troupe/sdk/metrics.hpp>
+
+namespace triggers {
+
+namespace sdk = troupe::sdk;
+
+struct settings {
+  std::string queues, topics, tasks;  ///< The mounts of the recipes that actions use.
+  std::vector<std::string> webhook_hosts;
+  troupe::milliseconds webhook_timeout{}, retry_delay{};
+  std::uint64_t max_pending = 0;
+  sdk::counter fired, done, failed, dead, dropped, gaps, loops;
+};
+
+using shared_settings = std::shared_ptr<const settings>;
+
+}  // namespace triggers

@@ -1,0 +1,105 @@
+@0xa1fa9076a390cc0e;
+# Triggers (docs/triggers.md). Add methods and fields at the end, and never change a number.
+
+using Cxx = import "/capnp/c++.capnp";
+$Cxx.namespace("troupe::api::triggers");
+using Recipe = import "/recipe.capnp";
+
+enum Change {
+  created @0;
+  changed @1;
+  deleted @2;
+}
+
+struct Rule {
+  name @0 :Text;
+  path @1 :Text;
+  # A pattern for znode paths. `*`, `?` and `[a-z]` match within a name, and `**` any number of names.
+  on @2 :List(Change);
+  # The changes that fire the rule. Empty: all.
+  queue @3 :Text;
+  # The action: put the event into this queue. Give one of `queue`, `topic`, `job` and `webhook`.
+  topic @4 :Text;
+  # The action: publish the event to this topic.
+  job @5 :Text;
+  # The action: start a run of this job, with the event as its parameters.
+  webhook @6 :Text;
+  # The action: POST the event to this URL. The mount's `webhook_hosts` must list its host.
+  maxAttempts @7 :UInt32 = 10;
+  # Failed actions after which an event becomes a dead letter; 0: no limit.
+  maxPerMinute @8 :UInt32 = 10000;
+  # More actions in a minute count as a loop, and pause the rule; 0: no limit.
+}
+
+struct Status {
+  rule @0 :Rule $Recipe.jsonInline;
+  paused @1 :Text;
+  # Why the rule is paused; empty while it runs.
+  pending @2 :UInt32;
+  # Events that wait for their action.
+  dead @3 :UInt32;
+  done @4 :Int64;
+  dropped @5 :Int64;
+  # Events that were lost because `max_pending` was reached.
+  gaps @6 :Int64;
+  lastError @7 :Text;
+}
+
+struct DeadLetter {
+  id @0 :Text;
+  event @1 :Text;
+  # The event, as JSON.
+  error @2 :Text;
+}
+
+interface Triggers {
+  # Stored rules that turn changes of znodes into messages, runs of jobs, and calls of webhooks.
+
+  define @0 (rule :Rule $Recipe.jsonInline) -> () $Recipe.sessionless;
+  # Creates or replaces a rule. The rule reads and acts with the caller's identities.
+
+  describe @1 (name :Text) -> (status :Status $Recipe.jsonInline) $Recipe.sessionless;
+  # Returns a rule and its counts.
+
+  list @2 () -> (rules :List(Status)) $Recipe.sessionless;
+  # Returns all rules. Only a rule's owner sees its webhook's path and its last error.
+
+  pause @3 (name :Text) -> () $Recipe.sessionless;
+  # Stops a rule's actions. Its events are kept.
+
+  resume @4 (name :Text) -> () $Recipe.sessionless;
+  # Continues a rule's actions at once, also after a loop or a failure.
+
+  deadLetters @5 (name :Text, after :Text) -> (letters :List(DeadLetter)) $Recipe.sessionless;
+  # Returns up to 20 events whose action has failed `max_attempts` times, behind the id `after`.
+
+  redrive @6 (call :Recipe.CallOptions, name :Text) -> (moved :UInt32, remaining :UInt32)
+          $Recipe.sessionless;
+  # Makes up to 100 dead letters pending again, with their old ids.
+
+  purge @7 (call :Recipe.CallOptions, name :Text, dead :Bool) -> (events :UInt32)
+        $Recipe.sessionless;
+  # Deletes a rule's pending events, or its dead letters.
+
+  delete @8 (call :Recipe.CallOptions, name :Text) -> () $Recipe.sessionless;
+  # Deletes a rule with its events.
+}
+
+# The data of znodes below .sdk/data (docs/formats.md).
+
+struct StoredIdentity {
+  scheme @0 :Text;
+  id @1 :Text;
+}
+
+struct StoredRule {
+  status @0 :Status;
+  owner @1 :List(StoredIdentity);
+  since @2 :UInt64;
+  pendingFolder @3 :UInt64;
+  deadFolder @4 :UInt64;
+  attempts @5 :UInt32;
+  retryAtMs @6 :Int64;
+  minuteStartMs @7 :Int64;
+  actionsInMinute @8 :UInt32;
+}

@@ -1,0 +1,80 @@
+#include "webhook.hpp"
+
+#include <algorithm>
+#include <cctype>
+#include <utility>
+
+#include <kj/compat/url.h>
+
+#include <troupe/sdk/sockets.hpp>
+
+namespace triggers {
+namespace {
+
+constexpr std::size_t max_url_bytes = 2048;
+
+/// In lower case, and without the default port.
+std::string canonical_host(std::string host) {
+  for (auto& character : host)
+    character = static_cast<char>(std::tolower(static_cast<unsigned char>(character)));
+  if (host.ends_with(":80")) host.resize(host.size() - 3);
+  return host;
+}
+
+}  // namespace
+
+/// The client uses the same parser, so it connects to the host that is checked here.
+std::optional<std::string> webhook_objection(const settings& options, const std::string& url) {
+  const auto is_invisible = [](unsigned char character) { return character <= ' '; };
+  if (url.size() > max_url_bytes || std::ranges::any_of(url, is_invisible))
+    return "a webhook's URL has at most 2,048 bytes, and no spaces or control characters";
+  const auto parsed = kj::Url::tryParse(url.c_str(), kj::Url::HTTP_PROXY_REQUEST,
+                                        {.percentDecode = false, .allowEmpty = true});
+  KJ_IF_MAYBE (parts, parsed) {
+    if (parts->scheme != "http")
+      return "a webhook's URL must begin with http://; put a proxy in front of an HTTPS server";
+    const auto host = canonical_host(parts->host.cStr());
+    if (std::ranges::any_of(options.webhook_hosts,
+                            [&](const auto& allowed) { return canonical_host(allowed) == host; }))
+      return std::nullopt;
+    return "the host " + host +
+           " is not allowed; add it to webhook_hosts of recipe.trigger in the deployment file";
+  }
+  return "a webhook must be a URL such as http://hooks.example.com:8080/path, without a user name";
+}
+
+std::string webhook_origin(const std::string& url) {
+  return url.substr(0, url.find_first_of("/?", std::string_view{"http://"}.size()));
+}
+
+kj::Promise<std::string> webhook_client::post(const std::string& url, const std::string& id,
+                                              const std::string& event) {
+  // The deployment file may have changed since the rule was defined.
+  if (auto objection = webhook_objection(options_, url)) return *std::move(objection);
+  auto answered = kj::evalNow([&] { return send(url, id, event); });
+  return ports_.kj_timer
+      .timeoutAfter(options_.webhook_timeout.count() * kj::MILLISECONDS, kj::mv(answered))
+      .catch_(
+          [](kj::Exception&& error) { return "the webhook has failed: " + sdk::reason_of(error); });
+}
+
+kj::Promise<std::string> webhook_client::send(const std::string& url, const std::string& id,
+                                              const std::string& event) {
+  auto client = kj::newHttpClient(ports_.kj_timer, header_table_, ports_.network, nullptr);
+  kj::HttpHeaders headers{header_table_};
+  headers.set(kj::HttpHeaderId::CONTENT_TYPE, "application/json");
+  headers.add("Idempotency-Key", kj::str(id.c_str()));
+  auto body = kj::heapString(event.data(), event.size());
+  auto request = client->request(kj::HttpMethod::POST, url.c_str(), headers, body.size());
+  auto written = request.body->write(body.begin(), body.size());
+  return written.attach(kj::mv(request.body), kj::mv(body))
+      .then([response = kj::mv(request.response)]() mutable { return kj::mv(response); })
+      .then([](kj::HttpClient::Response&& response) {
+        return response.statusCode / 100 == 2
+                   ? std::string{}
+                   : "the webhook has answered with status " + std::to_string(response.statusCode);
+      })
+      .attach(kj::mv(client));
+}
+
+}  // namespace triggers

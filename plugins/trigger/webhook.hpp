@@ -1,0 +1,40 @@
+/// Calls of webhooks, to the hosts that the deployment file allows.
+#pragma once
+
+#include <optional>
+#include <string>
+
+#include <kj/async.h>
+#include <kj/compat/http.h>
+
+#include <troupe/sdk/ports.hpp>
+
+#include "settings.hpp"
+
+namespace triggers {
+
+/// Returns why the URL must not be called, or nothing.
+[[nodiscard]] std::optional<std::string> webhook_objection(const settings& options,
+                                                           const std::string& url);
+/// Returns the scheme, host and port. The rest of a webhook's URL is often a secret.
+[[nodiscard]] std::string webhook_origin(const std::string& url);
+
+class webhook_client {
+public:
+  webhook_client(sdk::ports& ports, const settings& options) : ports_(ports), options_(options) {}
+
+  /// Posts an event on a new connection, and follows no redirect. The promise gives the error,
+  /// which is empty for a status from 200 to 299.
+  kj::Promise<std::string> post(const std::string& url, const std::string& id,
+                                const std::string& event);
+
+private:
+  kj::Promise<std::string> send(const std::string& url, const std::string& id,
+                                const std::string& event);
+
+  sdk::ports& ports_;
+  const settings& options_;
+  const kj::HttpHeaderTable header_table_;
+};
+
+}  // namespace triggers
