@@ -58,6 +58,10 @@ if(TARGET plugin_scheduler)
   add_dependencies(bench_programs task_bench)
 endif()
 
+if(TARGET plugin_queue)
+  add_subdirectory(queue)
+endif()
+
 # Adds ctest entry bench:NAME, which runs function test_NAME of test_mode.py.
 function(troupe_bench_test name timeout_s)
   add_test(NAME "bench:${name}"
@@ -80,5 +84,8 @@ if(TARGET troupe_program)
   if(TARGET plugin_scheduler)
     troupe_bench_test(scheduler 60)
     troupe_bench_test(http_lock 60)
+  endif()
+  if(TARGET plugin_queue)
+    troupe_bench_test(queue 120)
   endif()
 endif()

@@ -13,12 +13,13 @@ from runner import paired, tables
 from runner.catching_up import CATCHING_UP
 from runner.http_api import HTTP_API
 from runner.native import NATIVE
+from runner.queues import QUEUES
 from runner.servers import KINDS, ROOT, BenchError
 from runner.single import SINGLE as ALONE
 from runner.workloads import COMPARABLE, ENSEMBLE, PAIRED, disk_folder
 
 RESULTS = ROOT / "build" / "bench"
-SINGLE = {**ALONE, **NATIVE, **CATCHING_UP, **HTTP_API}
+SINGLE = {**ALONE, **NATIVE, **CATCHING_UP, **HTTP_API, **QUEUES}
 MOST_STOLEN = 0.02
 
 
@@ -33,7 +34,8 @@ def arguments():
         epilog=f"Workloads: {names}. Without any: all that must hold beside ZooKeeper "
                f"({', '.join(PAIRED)}); `all`: these and those of Troupe alone; `recipes`: the "
                "native protocol, locks and the scheduler; `ensemble`: three members of each; "
-               "`http` compares the HTTP API with etcd's JSON gateway.")
+               "`http` compares the HTTP API with etcd's JSON gateway; `queue` compares work "
+               "queues with ZooKeeper's queue recipe and Redis Streams.")
     parser.add_argument("workloads", nargs="*", metavar="WORKLOAD")
     parser.add_argument("--rounds", type=int, help="paired rounds (default 5; quick: 2)")
     parser.add_argument("--quick", action="store_true", help="short rounds, for a first look")

@@ -12,7 +12,7 @@ import sys
 import tempfile
 
 from lying_proxy import LyingProxy
-from runner import catching_up, http_api, native, paired, single, snapshots, tables
+from runner import catching_up, http_api, native, paired, queues, single, snapshots, tables
 from runner.ensembles import TroupeEnsemble
 from runner.servers import BareEpoll, BareKj, BenchError, Troupe, binary
 from runner.workloads import COMPARABLE, run_load
@@ -137,6 +137,19 @@ def test_http_lock(folder):
     """The lock cycle over HTTP. The rest of that workload needs wrk and etcd."""
     figures = http_api.http_lock(folder, Tiny(), ["troupe"])
     expect(figures and all(one["value"] > 0 for one in figures), f"a figure is zero: {figures}")
+
+
+def test_queue(folder):
+    """The queue measurements of Troupe alone, and the detection of lost and repeated messages."""
+    figures = queues.queue(folder, Tiny(), ["troupe"], 500, 2000)
+    expect(figures and all(one["value"] > 0 for one in figures), f"a figure is zero: {figures}")
+    with queues.QueueTroupe(folder / "verify") as server:
+        queue = queues.Queue("http", server.http_port, server.folder / "ledger")
+        for words, states in (("acknowledged twice", "01"), ("were lost", "000")):
+            queue.ledger.write_text("")
+            queue.run("fill", 2)
+            queue.ledger.write_text(states)
+            expect_refusal(words, lambda: queue.run("drain"))
 
 
 def test_ensemble(folder):
