@@ -9,13 +9,18 @@ from ._client import Client, Recipe, connect
 from ._errors import (BadVersion, Closed, Error, LockLost, LockTimeout, NoAuth, NodeExists, NoNode,
                       OutcomeUnknown, SessionExpired, Unavailable)
 from ._locks import HeldLock
+from ._queues import Fenced, Message, Queue, QueueStats
 from ._session import Session
+from ._topics import Consumer, GroupStats, MessagesMissed, Page, Record, Topic, TopicStats
+from ._triggers import DeadLetter, Trigger, Triggers
 from ._values import Event, Stat, Znode
 from ._watch import Watch
 from ._worker import Task, Worker
 
 __all__ = [
-    "BadVersion", "Client", "Closed", "Error", "Event", "HeldLock", "LockLost", "LockTimeout",
-    "NoAuth", "NoNode", "NodeExists", "OutcomeUnknown", "Recipe", "Session", "SessionExpired",
-    "Stat", "Task", "Unavailable", "Watch", "Worker", "Znode", "connect",
+    "BadVersion", "Client", "Closed", "Consumer", "DeadLetter", "Error", "Event", "Fenced",
+    "GroupStats", "HeldLock", "LockLost", "LockTimeout", "Message", "MessagesMissed", "NoAuth",
+    "NoNode", "NodeExists", "OutcomeUnknown", "Page", "Queue", "QueueStats", "Recipe", "Record",
+    "Session", "SessionExpired", "Stat", "Task", "Topic", "TopicStats", "Trigger", "Triggers",
+    "Unavailable", "Watch", "Worker", "Znode", "connect",
 ]

@@ -1,4 +1,4 @@
-"""The client: the tree, and the entry points to watches, locks, workers and recipes."""
+"""The client: the tree, and the entry points to watches and recipes."""
 
 import threading
 from collections.abc import Callable, Sequence
@@ -7,8 +7,11 @@ from typing import Any, Literal
 
 from ._errors import Error, NoNode
 from ._locks import HeldLock, hold
+from ._queues import Queue
 from ._session import Session
+from ._topics import Topic
 from ._transport import JSON_CONTENT, Request, Response, Transport
+from ._triggers import Triggers
 from ._values import Json, Stat, Znode, bytes_in, encode_json, stat_from, to_bytes, znode_target
 from ._watch import Watch
 from ._worker import TaskFunction, Worker
@@ -194,6 +197,19 @@ class Client:
                recipe: str = "tasks") -> Callable[[TaskFunction], Worker]:
         """Returns a decorator that makes a function a worker of the scheduler named `recipe`."""
         return lambda function: Worker(self._open_session, recipe, function, slots, labels)
+
+    def queue(self, name: str, *, recipe: str = "queues") -> Queue:
+        """Returns a work queue of the component `recipe`. The first put creates it."""
+        return Queue(lambda: self.session, recipe, name)
+
+    def topic(self, name: str, *, recipe: str = "topics") -> Topic:
+        """Returns a topic of the component `recipe`. The first publish creates it."""
+        return Topic(lambda: self.session, self._open_session, recipe, name)
+
+    @property
+    def triggers(self) -> Triggers:
+        """The rules of the component `triggers`."""
+        return Triggers(lambda: self.session, "triggers")
 
     def recipe(self, component: str) -> Recipe:
         """Returns the methods of any mounted recipe, by its name in the deployment file."""

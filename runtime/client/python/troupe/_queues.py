@@ -1,0 +1,238 @@
+"""Work queues of the queue recipe, and what topics and triggers share with them."""
+
+import contextlib
+import dataclasses
+import math
+import threading
+import time
+import traceback
+from collections.abc import Callable, Iterable, Iterator
+
+from ._errors import Error, OutcomeUnknown, SessionExpired, Unavailable
+from ._session import Session
+from ._transport import log
+from ._values import Json, bytes_in, to_bytes
+
+# A long wait is a series of polls, because a repeated call waits again from the start.
+POLL_S = 1.0
+MAX_BATCH = 500
+INTERRUPTIONS = (Unavailable, OutcomeUnknown, SessionExpired)
+
+
+class Fenced(Error):
+    """A message's receipt is stale, or a topic's consumer is no longer the active one."""
+
+    code = "fenced"
+
+
+class Calls:
+    """Calls the methods of one recipe for one queue, topic or rule."""
+
+    def __init__(self, session: Callable[[], Session], component: str, **subject: str) -> None:
+        self._session = session
+        self._component = component
+        self._subject = subject
+
+    def __call__(self, method: str, /, **parameters: object) -> Json:
+        try:
+            return self._session().call(self._component, method,
+                                        {**self._subject, **parameters}).json()
+        except Error as error:
+            if error.code == Fenced.code:
+                raise Fenced(str(error), error.problem) from None
+            raise
+
+
+def milliseconds(seconds: float | None) -> int:
+    """Rounds up, because the server reads zero as `not set`."""
+    return 0 if seconds is None else math.ceil(seconds * 1000)
+
+
+def polls(wait: float | None) -> Iterator[int]:
+    """Yields the `wait_ms` of at least one call, until `wait` seconds have passed."""
+    deadline = time.monotonic() + (math.inf if wait is None else wait)
+    while True:
+        yield milliseconds(min(max(deadline - time.monotonic(), 0), POLL_S))
+        if time.monotonic() >= deadline:
+            return
+
+
+def batch(items: Iterable[bytes | str], dedup_ids: Iterable[str] | None) -> list[Json]:
+    if isinstance(items, (bytes, str)):
+        raise TypeError("expected a list of messages, not a single message")
+    if dedup_ids is None:
+        return [{"data": to_bytes(data)} for data in items]
+    return [{"data": to_bytes(data), "dedup_id": dedup_id}
+            for data, dedup_id in zip(items, dedup_ids, strict=True)]
+
+
+@dataclasses.dataclass(frozen=True)
+class QueueStats:
+    """The number of a queue's messages in each state."""
+
+    ready: int
+    in_flight: int
+    delayed: int
+    blocked: int  #: Behind an earlier message of their group.
+    dead: int
+    next_age_ms: int  #: The time since the put of the first ready message.
+
+
+class Message:
+    """A message of a queue. Its methods raise Fenced once this delivery has ended."""
+
+    def __init__(self, call: Calls, fields: Json) -> None:
+        self.id: str = fields["id"]
+        self.data = bytes_in(fields, "data")
+        self.group: str = fields["group"]
+        self.deliveries: int = fields["deliveries"]  #: Including this one.
+        self.put_at_ms: int = fields["put_at_ms"]
+        self.reason: str = fields["reason"]  #: Why the last delivery has failed.
+        self.receipt: str = fields["receipt"]  #: Empty after `peek`.
+        self._call = call
+        self._settled = False  # `ack` or `nack` has succeeded.
+
+    def __repr__(self) -> str:
+        return f"<troupe.Message {self.id}, {len(self.data)} bytes>"
+
+    def ack(self) -> None:
+        """Deletes the message, because it was handled."""
+        self._call("ack", receipt=self.receipt)
+        self._settled = True
+
+    def nack(self, *, delay: float = 0, reason: str = "") -> bool:
+        """Returns the message to the queue. The result says whether it became a dead letter."""
+        results = self._call("nack", receipt=self.receipt, delay_ms=milliseconds(delay),
+                             reason=reason.encode(errors="replace").decode())
+        self._settled = True
+        return bool(results["dead"])
+
+    def extend(self, visibility: float | None = None) -> None:
+        """Restarts the visibility timeout, with these seconds or the mount's default."""
+        self._call("extend", receipt=self.receipt, visibility_ms=milliseconds(visibility))
+
+
+class Queue:
+    """Made by `Client.queue`. Durations are seconds."""
+
+    def __init__(self, session: Callable[[], Session], component: str, name: str) -> None:
+        self.name = name
+        self._call = Calls(session, component, queue=name)
+
+    def put(self, data: bytes | str, *, priority: int | None = None, delay: float = 0,
+            ttl: float | None = None, group: str = "", dedup_id: str = "") -> str:
+        """Adds a message and returns its id. A duplicate gets the id of the first message."""
+        return self.put_many([data], priority=priority, delay=delay, ttl=ttl, group=group,
+                             dedup_ids=[dedup_id])[0]
+
+    def put_many(self, items: Iterable[bytes | str], *, priority: int | None = None,
+                 delay: float = 0, ttl: float | None = None, group: str = "",
+                 dedup_ids: Iterable[str] | None = None) -> list[str]:
+        """Adds up to 500 messages atomically, and returns their ids."""
+        options = {"priority": priority, "delay_ms": milliseconds(delay),
+                   "ttl_ms": milliseconds(ttl), "group": group}
+        messages = [message | options for message in batch(items, dedup_ids)]
+        return list(self._call("put", messages=messages)["ids"])
+
+    def take(self, *, wait: float | None = 0, visibility: float | None = None,
+             release_with_session: bool = False) -> Message | None:
+        """Returns the next message, or None after `wait` seconds. `wait=None` sets no limit.
+
+        The message is delivered again unless it is acknowledged within `visibility` seconds and,
+        with `release_with_session`, before the client's session ends.
+        """
+        return next(iter(self.take_many(1, wait=wait, visibility=visibility,
+                                        release_with_session=release_with_session)), None)
+
+    def take_many(self, count: int, *, wait: float | None = 0, visibility: float | None = None,
+                  release_with_session: bool = False) -> list[Message]:
+        """Like `take`, but returns up to `count` messages as soon as one is ready."""
+        for wait_ms in polls(wait):
+            results = self._call("take", max=count, wait_ms=wait_ms,
+                                 visibility_ms=milliseconds(visibility),
+                                 release_with_session=release_with_session)
+            if results["messages"]:
+                return [Message(self._call, fields) for fields in results["messages"]]
+        return []
+
+    def consume(self, handler: Callable[[Message], object], *, visibility: float = 30,
+                retry_delay: float = 1, stop: threading.Event | None = None) -> None:
+        """Calls `handler` for one message after another until `stop` is set, also across outages.
+
+        A return acknowledges the message; an exception redelivers it after `retry_delay` seconds.
+        The visibility timeout is extended while the handler runs.
+        """
+        if visibility <= 0 or retry_delay < 0:
+            raise ValueError("visibility must be positive, and retry_delay must not be negative")
+        while stop is None or not stop.is_set():
+            try:
+                message = self.take(wait=POLL_S, visibility=visibility, release_with_session=True)
+                if message is not None:
+                    _handle(message, handler, visibility, retry_delay)
+            except (Fenced, *INTERRUPTIONS) as error:
+                log.warning("the queue %s may deliver a message again: %s", self.name, error)
+
+    def peek(self, count: int = 10, *, dead: bool = False, after: str = "") -> list[Message]:
+        """Returns ready messages, or dead letters, behind the id `after` without taking them."""
+        results = self._call("peek", max=count, dead=dead, after=after)
+        return [Message(self._call, fields) for fields in results["messages"]]
+
+    def stats(self) -> QueueStats:
+        """Counts the messages. Raises NoNode before the first put."""
+        results = self._call("stats")
+        return QueueStats(*(results[field.name] for field in dataclasses.fields(QueueStats)))
+
+    def purge(self, *, dead: bool = False) -> int:
+        """Deletes the waiting messages, or the dead letters, and returns their number."""
+        return int(self._call("purge", dead=dead)["messages"])
+
+    def redrive(self) -> int:
+        """Returns the dead letters to the queue. The result is their number."""
+        # The first count bounds the loop, because messages can fail again meanwhile.
+        dead, moved = self.stats().dead, 0
+        while moved < dead and (
+                step := self._call("redrive", max=min(dead - moved, MAX_BATCH))["moved"]):
+            moved += step
+        return moved
+
+    def delete(self) -> None:
+        """Deletes the queue, which must be empty."""
+        self._call("delete")
+
+
+def _handle(message: Message, handler: Callable[[Message], object], visibility: float,
+            retry_delay: float) -> None:
+    try:
+        with _kept_invisible(message, visibility):
+            handler(message)
+    except Exception as error:
+        log.exception("the handler of message %s failed", message.id)
+        if not message._settled:
+            reason = "".join(traceback.format_exception_only(type(error), error)).strip()
+            message.nack(delay=retry_delay, reason=reason)
+    except BaseException:
+        with contextlib.suppress(Error):
+            message.nack(reason="the consumer was stopped")
+        raise
+    else:
+        if not message._settled:
+            message.ack()
+
+
+@contextlib.contextmanager
+def _kept_invisible(message: Message, visibility: float) -> Iterator[None]:
+    def extend() -> None:
+        while not done.wait(visibility / 3):
+            try:
+                message.extend(visibility)
+            except Error as error:
+                log.info("cannot extend message %s: %s", message.id, error)
+                if not isinstance(error, INTERRUPTIONS):
+                    return
+
+    done = threading.Event()
+    try:
+        threading.Thread(target=extend, name="troupe-queue", daemon=True).start()
+        yield
+    finally:
+        done.set()

@@ -1,0 +1,325 @@
+#!/usr/bin/python3
+"""Triggers on one server: each action, failures of webhooks, loops, gaps and restarts."""
+
+import collections
+import http.server
+import json
+import threading
+import time
+
+from support.case import Worker, main
+from support.kazoo_case import Inbox
+from support.messaging import BINARY, OWNER, OWNER_ONLY, MessagingCase, drain
+from support.python_package import DEADLINE_S, troupe
+from support.servers import wait_until
+
+RETRY_DELAY_S = 0.05
+
+Post = collections.namedtuple("Post", "time path headers event")
+
+
+class Receiver(http.server.ThreadingHTTPServer):
+    """Receives webhooks on loopback. `answer` returns the status for an event."""
+
+    def __init__(self):
+        super().__init__(("127.0.0.1", 0), ReceiverHandler)
+        self.host = f"127.0.0.1:{self.server_address[1]}"
+        self.url = f"http://{self.host}/hook?key=secret"
+        self.reset()
+        threading.Thread(target=self.serve_forever, args=(0.01,), daemon=True).start()
+
+    def reset(self):
+        self.posts = []
+        self.answer = lambda event: 204
+
+    def handle_error(self, request, client_address):
+        """The server closes the connection of a webhook that is too slow."""
+
+    def close(self):
+        self.shutdown()
+        self.server_close()
+
+
+class ReceiverHandler(http.server.BaseHTTPRequestHandler):
+
+    def do_POST(self):
+        event = json.loads(self.rfile.read(int(self.headers["Content-Length"])))
+        self.server.posts.append(Post(time.monotonic(), self.path, self.headers, event))
+        self.send_response(self.server.answer(event))
+        self.send_header("Content-Length", "0")
+        self.end_headers()
+
+    def log_message(self, *_):
+        pass
+
+
+class TriggerCase(MessagingCase):
+
+    @classmethod
+    def setUpClass(cls):
+        cls.receiver = Receiver()
+        cls.addClassCleanup(cls.receiver.close)
+        cls.options = {"triggers.webhook_hosts": cls.receiver.host,
+                       "triggers.retry_delay": f"{RETRY_DELAY_S * 1000:.0f}ms", **cls.options}
+        super().setUpClass()
+
+    def setUp(self):
+        super().setUp()
+        self.receiver.reset()
+        self.triggers = self.client.triggers
+        self.root = self.client.create(f"/{self.name}")
+
+    def define(self, pattern="*", **options):
+        self.triggers.define(self.name, f"{self.root}/{pattern}", **options)
+
+    def create(self, *names):
+        return [self.client.create(f"{self.root}/{name}") for name in names]
+
+    def wait_for(self, **expected):
+        """Returns the rule as soon as its fields have these values."""
+        def matching():
+            rule = self.triggers.describe(self.name)
+            return expected.items() <= vars(rule).items() and rule
+        try:
+            return wait_until(matching, f"a rule with {expected}", DEADLINE_S)
+        except AssertionError as error:
+            raise AssertionError(f"{error}: {self.triggers.describe(self.name)}") from None
+
+    def queued(self, client=None):
+        return [json.loads(data) for data in drain((client or self.client).queue(self.name))]
+
+
+class Actions(TriggerCase):
+
+    def test_a_queue_gets_the_matching_changes_in_order(self):
+        self.create("before.json")
+        self.define("*.json", queue=self.name)
+        zk, path = self.kazoo(), f"{self.root}/a.json"
+        zk.create(f"{self.root}/other/b.json", makepath=True)
+        zk.create(path, b"one")
+        zxid = zk.set(path, BINARY).mzxid
+        zk.delete(path)
+        self.wait_for(done=3, pending=0)
+        created, changed, deleted = events = self.queued()
+        self.assertEqual([(event["rule"], event["event"], event["path"]) for event in events],
+                         [(self.name, kind, path) for kind in ("created", "changed", "deleted")])
+        self.assertEqual((created["data"], changed["zxid"], changed["version"]),
+                         ("one", str(zxid), 1))
+        self.assertIn("data_base64", changed)
+        self.assertTrue(created["id"] < changed["id"] < deleted["id"])
+
+    def test_a_topic_gets_the_end_of_an_ephemeral_znode(self):
+        self.define("**", on="deleted", topic=self.name)
+        with troupe.connect(f"127.0.0.1:{self.http.port}") as member:
+            path = member.create(f"{self.root}/web/1", parents=True, ephemeral=True)
+        (record,) = self.client.topic(self.name).read(wait=DEADLINE_S).messages
+        event = json.loads(record.data)
+        self.assertEqual((event["event"], event["path"]), ("deleted", path))
+
+    def test_a_job_gets_the_event_as_its_parameters(self):
+        self.client.recipe("tasks").define_job(job={"name": self.name, "tasks": [{"name": "a"}]})
+        self.define(job=self.name)
+        parameters = Inbox()
+        worker = self.client.worker()(lambda task: parameters(json.loads(task.parameters())))
+        self.addCleanup(Worker(worker.run).finish)
+        self.addCleanup(worker.stop)
+        paths = self.create("a", "b")
+        self.assertCountEqual([parameters.take()["path"] for _ in paths], paths)
+
+    def test_the_commands(self):
+        def trigger(command, *words, **options):
+            return self.troupe("trigger", command, self.name, *words, **options).stdout
+        self.receiver.answer = lambda event: 500
+        trigger("define", f"{self.root}/*", "--on", "created,deleted", "--webhook",
+                self.receiver.url, "--max-attempts", "1", "--max-per-minute", "0")
+        self.assertRegex(self.troupe("trigger", "list").stdout,
+                         rf"\n{self.name} +{self.root}/\* +created,deleted +webhook http://")
+        self.create("a")
+        self.wait_for(dead=1)
+        self.assertRegex(trigger("describe"), "last_error +.*status 500")
+        self.assertIn(f"{self.root}/a", trigger("dead-letters"))
+        trigger("pause")
+        self.assertEqual(self.json("trigger", "redrive", self.name), {"moved": 1})
+        self.assertEqual(self.json("trigger", "purge", self.name), {"events": 1})
+        trigger("resume")
+        self.create("b")
+        self.wait_for(dead=1, pending=0, paused="")
+        self.assertEqual(self.json("trigger", "purge", self.name, "--dead"), {"events": 1})
+        trigger("delete")
+        trigger("describe", code=3)
+
+    def test_pause_purge_and_delete(self):
+        self.define(queue=self.name)
+        self.triggers.pause(self.name)
+        self.create("purged")
+        self.wait_for(pending=1)
+        self.assertEqual(self.triggers.purge(self.name), 1)
+        kept = self.create("kept")
+        self.wait_for(pending=1, done=0)
+        self.triggers.resume(self.name)
+        self.assertIn(self.wait_for(pending=0, done=1), self.triggers.list())
+        self.triggers.delete(self.name)
+        self.assertRaises(troupe.NoNode, self.triggers.describe, self.name)
+        self.create("unseen")
+        self.define(queue=self.name)
+        kept += self.create("seen")
+        self.wait_for(pending=0, done=1)
+        self.assertEqual([event["path"] for event in self.queued()], kept)
+
+    def test_invalid_rules(self):
+        for options in ({}, {"queue": "a", "topic": "b"}, {"queue": "a/b"}):
+            with self.subTest(options), self.refused("bad_request"):
+                self.define(**options)
+        with self.refused("bad_request"):
+            self.triggers.define(self.name, "relative", queue="a")
+        with self.refused("invalid_value"):
+            self.define(on="renamed", queue="a")
+        self.assertRaises(troupe.NoNode, self.triggers.describe, self.name)
+
+    def test_a_rule_reads_and_acts_as_its_owner(self):
+        owner = self.connect(auth=OWNER)
+        closed = f"closed-{self.name}"
+        owner.create(f"/troupe/queues/{closed}", acl=OWNER_ONLY)
+        self.assertRaises(troupe.NoAuth, self.define, queue=closed)
+        owner.triggers.define(closed, f"{self.root}/*", queue=closed)
+        self.assertRaises(troupe.NoAuth, self.triggers.define, closed, "/a", queue=self.name)
+        self.assertRaises(troupe.NoAuth, list, self.triggers.dead_letters(closed))
+        self.define(queue=self.name)
+        owner.create(f"{self.root}/secret", "42", acl=OWNER_ONLY)
+        public = self.create("public")
+        self.assertEqual(json.loads(owner.queue(closed).take(wait=DEADLINE_S).data)["data"], "42")
+        self.wait_for(done=1, pending=0)
+        self.assertEqual([event["path"] for event in self.queued()], public)
+
+    def test_a_rule_cannot_feed_itself(self):
+        with self.refused("bad_request", "loop"):
+            self.triggers.define(self.name, "/troupe/queues/**", queue=self.name)
+        self.triggers.define(self.name, "/**", on="created", queue=self.name)
+        self.addCleanup(self.triggers.delete, self.name)
+        paths = []
+        for name in "abc":
+            paths += self.create(name)
+            self.wait_for(done=len(paths), pending=0)
+        self.assertEqual([event["path"] for event in self.queued()], paths)
+
+
+class Webhooks(TriggerCase):
+    options = {"triggers.webhook_timeout": "1s"}
+
+    def test_back_off_dead_letter_and_redrive(self):
+        before = {event: self.metric("trigger_events_total", event=event)
+                  for event in ("fired", "failed", "dead", "done")}
+        self.receiver.answer = lambda event: 503 if event["path"].endswith("/bad") else 200
+        self.define(webhook=self.receiver.url, max_attempts=4)
+        bad, good = self.create("bad", "good")
+        self.wait_for(dead=1, done=1)
+        posts = self.receiver.posts
+        self.assertEqual([post.event["path"] for post in posts], [bad] * 4 + [good])
+        for number in range(3):
+            self.assertGreater(posts[number + 1].time - posts[number].time,
+                               0.9 * RETRY_DELAY_S * 2**number)
+        (letter,) = self.triggers.dead_letters(self.name)
+        self.assertIn("503", letter.error)
+        wait_until(lambda: self.metric("trigger_dead_letters") == 1, "the gauge")
+        self.receiver.answer = lambda event: 200
+        self.assertEqual(self.triggers.redrive(self.name), 1)
+        self.wait_for(dead=0, done=2)
+        self.assertEqual([(post.path, post.headers["Idempotency-Key"], post.event)
+                          for post in posts if post.event["path"] == bad],
+                         [("/hook?key=secret", letter.id, letter.event)] * 5)
+        self.assertEqual({event: self.metric("trigger_events_total", event=event) - count
+                          for event, count in before.items()},
+                         {"fired": 2, "failed": 4, "dead": 1, "done": 2})
+
+    def test_a_webhook_that_hangs_fails(self):
+        released = threading.Event()
+        self.addCleanup(released.set)
+        self.receiver.answer = lambda event: released.wait(DEADLINE_S) and 200
+        self.define(webhook=self.receiver.url, max_attempts=1)
+        self.create("a")
+        self.assertIn("failed", self.wait_for(dead=1).last_error)
+        self.assertEqual(self.triggers.purge(self.name, dead=True), 1)
+
+    def test_a_host_that_is_not_listed_is_refused(self):
+        other = Receiver()
+        self.addCleanup(other.close)
+        with self.refused("bad_request", "webhook_hosts"):
+            self.define(webhook=other.url)
+        with self.refused("bad_request", "user name"):
+            self.define(webhook=f"http://{self.receiver.host}@{other.host}/")
+
+    def test_only_the_owner_sees_the_whole_url(self):
+        owner = self.connect(auth=OWNER).triggers
+        owner.define(self.name, self.root, webhook=self.receiver.url)
+        self.assertEqual(owner.describe(self.name).webhook, self.receiver.url)
+        self.assertEqual(self.triggers.describe(self.name).webhook, f"http://{self.receiver.host}")
+
+    def test_a_loop_through_a_webhook_pauses_the_rule(self):
+        def write_again(event):
+            self.client.set(event["path"], "again")
+            return 200
+        self.receiver.answer = write_again
+        self.define(webhook=self.receiver.url, max_per_minute=5)
+        self.create("a")
+        wait_until(lambda: "loop" in self.triggers.describe(self.name).paused, "the pause")
+        self.assertEqual(len(self.receiver.posts), 5)
+        self.receiver.answer = lambda event: 200
+        self.triggers.resume(self.name)
+        self.wait_for(paused="", pending=0, done=6)
+
+
+class Gaps(TriggerCase):
+    options = {"tree.change_window": "64KiB", "triggers.max_pending": "3"}
+
+    def test_changes_that_leave_the_window_are_reported(self):
+        self.define("watched", queue=self.name)
+        self.client.transaction(*({"op": "create", "path": f"{self.root}/{number}",
+                                   "data": "x" * 50_000} for number in range(10)))
+        self.wait_for(gaps=1, pending=0)
+        self.create("watched")
+        self.wait_for(done=2)
+        gap, change = self.queued()
+        self.assertEqual((gap["event"], change["event"]), ("gap", "created"))
+        self.assertIn("change_window", gap["reason"])
+
+    def test_events_beyond_max_pending_are_reported(self):
+        self.define(queue=self.name)
+        self.triggers.pause(self.name)
+        self.create(*"abcde")
+        self.wait_for(dropped=2, gaps=1)
+        self.triggers.resume(self.name)
+        self.wait_for(pending=0)
+        self.assertEqual([event["event"] for event in self.queued()], ["created"] * 3 + ["gap"])
+
+
+class Restarts(TriggerCase):
+
+    def test_each_change_fires_once(self):
+        self.define(queue=self.name)
+        paths = []
+        for number, end in enumerate((self.server.kill9, self.server.stop, self.server.kill9)):
+            # The server ends while it still works on the events of this transaction.
+            paths += [result["path"] for result in self.client.transaction(
+                *({"op": "create", "path": f"{self.root}/{number}-{n}"} for n in range(300)))]
+            end()
+            self.server.start()
+        self.wait_for(done=len(paths), pending=0, gaps=0)
+        self.assertEqual([event["path"] for event in self.queued()], paths)
+
+    def test_an_unanswered_webhook_is_repeated_with_its_id(self):
+        killed = threading.Event()
+        self.addCleanup(killed.set)
+        self.receiver.answer = lambda event: killed.wait(DEADLINE_S) and 200
+        self.define(webhook=self.receiver.url)
+        self.create("a")
+        wait_until(lambda: self.receiver.posts, "the first call")
+        self.server.kill9()
+        killed.set()
+        self.server.start()
+        self.wait_for(done=1, pending=0)
+        before, after = self.receiver.posts
+        self.assertEqual(before.event, after.event)
+
+
+if __name__ == "__main__":
+    main()
