@@ -40,7 +40,8 @@ troupe::sdk::counter outcomes(troupe::sdk::component_context& context, const cha
 
 /// Unlike a full disk, a full tree lasts until an operator acts.
 bool is_tree_full(const troupe::sdk::decided<desk_outcome>& reply) {
-  return reply.error == error_code::not_read_only && reply.why.find("max_bytes") != std::string::npos;
+  return reply.error == error_code::not_read_only &&
+         reply.why.find("max_bytes") != std::string::npos;
 }
 
 }  // namespace

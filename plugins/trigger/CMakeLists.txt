@@ -15,7 +15,16 @@ troupe_add_plugin(
   SCHEMAS "${TROUPE_SCHEMA_DIR}/recipe.capnp" "${schema}"
   LIBRARIES nlohmann_json::nlohmann_json
   COMMANDS commands/trigger_commands.cpp
-  TESTS test/trigger_test.cpp test/path_pattern_test.cpp)
+  TESTS test/path_pattern_test.cpp)
+
+# The simulated servers load the recipes that actions use.
+if(TARGET plugin_trigger_tests AND TARGET plugin_queue AND TARGET plugin_topic)
+  target_sources(plugin_trigger_tests PRIVATE test/trigger_test.cpp)
+  target_compile_definitions(plugin_trigger_tests PRIVATE "QUEUE_PLUGIN=\"$<TARGET_FILE:plugin_queue>\""
+                                                          "TOPIC_PLUGIN=\"$<TARGET_FILE:plugin_topic>\"")
+  troupe_add_schemas(plugin_trigger_tests PRIVATE "${TROUPE_SCHEMA_DIR}/topic.capnp")
+  add_dependencies(plugin_trigger_tests plugin_queue plugin_topic)
+endif()
 
 if(TROUPE_FUZZ)
   add_executable(fuzz_path_pattern test/fuzz/path_pattern_fuzz.cpp core/path_pattern.cpp)

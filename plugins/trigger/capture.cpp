@@ -18,6 +18,8 @@ using event_json = nlohmann::ordered_json;
 using change_kind = sdk::change::kind;
 
 constexpr std::size_t max_path_bytes = 4096;
+/// A transaction begins no further change after so many events or bytes.
+constexpr std::size_t max_matches = 800, max_written_bytes = std::size_t{512} << 10U;
 
 bool is_utf8(std::string_view bytes) {
   try {
@@ -37,6 +39,8 @@ class event_writer {
 public:
   event_writer(sdk::txn& txn, const settings& options) : txn_(txn), options_(options) {}
 
+  [[nodiscard]] bool has_room() const noexcept { return bytes_ < max_written_bytes; }
+
   void add_change(rule& fired, const sdk::change& change, bool may_read_data) {
     const auto pending = txn_.child_count(pending_events(txn_, fired));
     if (pending >= options_.max_pending) {
@@ -45,6 +49,7 @@ public:
       // One event beyond the limit marks the place.
       if (pending == options_.max_pending)
         add_gap(fired, "max_pending was reached", {change.zxid.value - 1});
+      bytes_ += max_path_bytes;  // More than a rule's record.
       return save_rule(txn_, fired);
     }
     auto event = begin(fired, change.what == change_kind::created   ? "created"
@@ -97,12 +102,15 @@ private:
   }
 
   void store(const rule& of, const event_json& event) {
-    txn_.put(pending_events(txn_, of) / event.at("id").get<std::string>(), text_of(event));
+    const auto text = text_of(event);
+    txn_.put(pending_events(txn_, of) / event.at("id").get<std::string>(), text);
+    bytes_ += text.size();
   }
 
   sdk::txn& txn_;
   const settings& options_;
   std::uint64_t events_ = 0;
+  std::size_t bytes_ = 0;
 };
 
 bool is_wanted(const rule& by, change_kind kind) {
@@ -127,17 +135,31 @@ void fire(sdk::txn& txn, event_writer& events, rule& matching, const sdk::change
   }
 }
 
-void capture(sdk::txn& txn, const settings& options, std::span<const sdk::change> changes) {
+/// The private znodes of recipes are no part of their interface.
+bool is_private(const std::string& path) {
+  return path.ends_with("/.sdk") || path.find("/.sdk/") != std::string::npos;
+}
+
+/// Returns the number of changes that it has handled.
+std::size_t capture(sdk::txn& txn, const settings& options, std::span<const sdk::change> changes) {
   event_writer events{txn, options};
-  for (auto& candidate : all_rules(txn)) {
-    const auto pattern = path_pattern::parse(candidate.path).value();
-    for (const auto& change : changes) {
-      if (change.zxid.value > candidate.since && is_wanted(candidate, change.what) &&
-          pattern.matches(change.path) && change.path.find("/.sdk") == std::string::npos &&
-          !could_loop(options, candidate.kind, change.path))
-        fire(txn, events, candidate, change);
+  std::vector<std::pair<rule, path_pattern>> rules;
+  for (const auto& stored : all_rules(txn))
+    rules.emplace_back(stored, path_pattern::parse(stored.path).value());
+  std::size_t handled = 0;
+  for (std::size_t matches = 0;
+       handled < changes.size() && matches < max_matches && events.has_room(); ++handled) {
+    const auto& change = changes[handled];
+    if (is_private(change.path)) continue;
+    for (auto& [candidate, pattern] : rules) {
+      if (change.zxid.value <= candidate.since || !is_wanted(candidate, change.what) ||
+          !pattern.matches(change.path) || could_loop(options, candidate.kind, change.path))
+        continue;
+      fire(txn, events, candidate, change);
+      ++matches;
     }
   }
+  return handled;
 }
 
 }  // namespace
@@ -153,7 +175,7 @@ bool could_loop(const settings& options, action kind, std::string_view path) {
 void define_capture(sdk::recipe& recipe, const shared_settings& options) {
   recipe.on_tree_changes(
       [options](sdk::txn& txn, std::span<const sdk::change> changes) {
-        capture(txn, *options, changes);
+        return capture(txn, *options, changes);
       },
       [options](sdk::txn& txn, troupe::zxid after, troupe::zxid through) {
         event_writer events{txn, *options};

@@ -50,7 +50,7 @@ std::vector<sdk::option_problem> check_options(const sdk::option_values& options
   }
   const auto& hosts = options.list("webhook_hosts");
   for (std::size_t i = 0; i < hosts.size(); ++i) {
-    if (hosts[i].empty() || hosts[i].find_first_of("/*@, ") != std::string::npos)
+    if (hosts[i].empty() || hosts[i].find_first_of("/*@, \"") != std::string::npos)
       problems.push_back({"webhook_hosts[" + std::to_string(i) + "]", "this is not a host",
                           "write one such as hooks.example.com or 10.0.0.5:8080, without a scheme, "
                           "a path or wildcards"});

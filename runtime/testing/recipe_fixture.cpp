@@ -1,5 +1,8 @@
 #include <troupe/testing/recipe_fixture.hpp>
 
+#include <algorithm>
+#include <cstdlib>
+
 #include <troupe/sdk/log.hpp>
 
 namespace troupe::testing {
@@ -9,6 +12,11 @@ constexpr std::chrono::milliseconds repeat_interval{10};
 constexpr std::chrono::minutes answer_limit{2};
 
 }  // namespace
+
+std::uint64_t seed_count(std::uint64_t divisor) {
+  const auto* const text = std::getenv("TROUPE_SEEDS");
+  return std::max<std::uint64_t>((text != nullptr ? std::stoull(text) : 100) / divisor, 1);
+}
 
 recipe_fixture::recipe_fixture(std::uint64_t seed, std::function<void(sdk::catalog&)> add_types,
                                const std::string& mount, const std::string& component,

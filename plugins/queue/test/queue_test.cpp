@@ -1,1 +1,167 @@
+/// The behaviour of a queue, in virtual time.
 #include <catch2/catch.hpp>
+
+#include "core/curator_frame.hpp"
+#include "queue_world.hpp"
+
+namespace queue_tests {
+
+TEST_CASE("messages come by priority, then in order, and not before their delay", "[simulation]") {
+  world test;
+  test.put("late", {.priority = 0, .delay_ms = 5000});
+  test.put("a");
+  test.put("b");
+  test.put("urgent", {.priority = 5});
+  CHECK(test.drain() == texts{"urgent", "a", "b"});
+  test.run_for(5s);
+  CHECK(test.drain() == texts{"late"});
+}
+
+TEST_CASE("a receipt is stale after its visibility timeout, unless that is extended",
+          "[simulation]") {
+  world test;
+  test.put("a");
+  const auto first = test.take({}, 1000);
+  const auto second = test.take({.wait_ms = 5000}, 1000);
+  CHECK(test.ack(first) == error_code::fenced);
+  CHECK(test.finish(test.begin_with_receipt(&methods::extendRequest, second)).error ==
+        error_code::ok);
+  test.run_for(5s);
+  CHECK(test.take().empty());
+  CHECK(test.ack(second) == error_code::ok);
+  CHECK(test.ack(second) == error_code::fenced);
+  CHECK(test.ack("nonsense") == error_code::bad_arguments);
+}
+
+TEST_CASE("a failing message becomes a dead letter, unblocks its group, and can return",
+          "[simulation]") {
+  world test{", max_deliveries: 2"};
+  test.put("poison", {.group = "g"});
+  test.put("next", {.priority = 0, .group = "g"});
+  CHECK_FALSE(test.nack(test.take())->getDead());
+  CHECK(test.nack(test.take())->getDead());
+  CHECK(test.drain() == texts{"next"});
+  CHECK(test.on_queue(&methods::deleteRequest).error == error_code::not_empty);
+  CHECK(test.on_queue(&methods::redriveRequest)->getMoved() == 1);
+  CHECK(test.drain() == texts{"poison"});
+  CHECK(test.on_queue(&methods::deleteRequest).error == error_code::ok);
+  CHECK(test.on_queue(&methods::statsRequest).error == error_code::no_node);
+}
+
+TEST_CASE("a deduplication id holds for its window", "[simulation]") {
+  world test{", dedup_window: 10s"};
+  const std::string id = test.put("a", {.dedup_id = "k"})->getIds()[0];
+  CHECK(test.drain() == texts{"a"});
+  CHECK(test.put("b", {.dedup_id = "k"})->getIds()[0].cStr() == id);
+  test.run_for(11s);
+  test.put("c", {.dedup_id = "k"});
+  CHECK(test.drain() == texts{"c"});
+}
+
+TEST_CASE("a take gets past more expired messages than one transaction can delete",
+          "[simulation]") {
+  world test;
+  test.fill(500, 100);
+  test.fill(500, 100);
+  test.put("alive");
+  test.run_for(100ms);
+  CHECK(test.drain() == texts{"alive"});
+  test.fill(500, 100);
+  test.run_for(3s);
+  CHECK(test.on_queue(&methods::statsRequest)->getStats().getReady() == 0);
+}
+
+TEST_CASE("one message ends the oldest of the waiting calls", "[simulation]") {
+  world test;
+  const auto first = test.begin_take({.wait_ms = -1}), second = test.begin_take({.wait_ms = -1});
+  test.run_for(100ms);
+  test.put("a");
+  CHECK(test.finish(first)->getMessages().size() == 1);
+  test.run_for(1s);
+  CHECK_FALSE(test.is_answered(second));
+  test.put("b");
+  CHECK(test.finish(second)->getMessages().size() == 1);
+}
+
+TEST_CASE("the end of a session returns its messages and no others", "[simulation]") {
+  world test;
+  test.put("mine");
+  test.put("other");
+  const auto receipt = test.take({test.session(1)});
+  test.take({test.session(2)});
+  REQUIRE(test.ensemble().client(1).close());
+  test.run_for(1s);
+  CHECK(test.ack(receipt) == error_code::fenced);
+  CHECK(test.drain() == texts{"mine"});
+}
+
+TEST_CASE("a purge keeps later messages and those in flight", "[simulation]") {
+  world test;
+  test.put("taken");
+  const auto receipt = test.take();
+  test.put("first", {.group = "g"});
+  test.put("second", {.group = "g"});
+  test.put("delayed", {.delay_ms = 500});
+  test.fill(500);
+  const auto purge =
+      test.begin(&methods::purgeRequest, {}, [](auto params) { params.setQueue("q"); });
+  test.put("later", {.group = "g"});
+  CHECK(test.finish(purge)->getMessages() == 503);
+  test.run_for(1s);
+  CHECK(test.drain() == texts{"later"});
+  CHECK(test.ack(receipt) == error_code::ok);
+}
+
+TEST_CASE("limits and ACLs of a queue refuse a call, and change nothing", "[simulation]") {
+  world test{", max_messages: 2, max_message_bytes: 4B, max_queues: 1"};
+  const auto large = test.put("large");
+  CHECK((large.error == error_code::limit_exceeded && large.about.limit == 4));
+  test.put("a");
+  test.put("b");
+  CHECK_THAT(test.put("c").why, Catch::Contains("max_messages"));
+  CHECK_THAT(test.call(&methods::putRequest, {},
+                       [](auto params) {
+                         params.setQueue("another");
+                         params.initMessage().initData(1);
+                       })
+                 .why,
+             Catch::Contains("max_queues"));
+  const auto allow = [&](std::int32_t permissions) {
+    test.zookeeper_client().write(
+        troupe::set_acl_op{"/queues/q", {{permissions, {"world", "anyone"}}}, -1});
+  };
+  allow(troupe::permission_create | troupe::permission_admin);
+  CHECK(test.finish(test.begin_take()).error == error_code::no_auth);
+  CHECK(test.on_queue(&methods::peekRequest).error == error_code::no_auth);
+  allow(troupe::permission_all);
+  CHECK(test.drain() == texts{"a", "b"});
+}
+
+TEST_CASE("a message that kazoo has claimed is skipped until the claim ends", "[simulation]") {
+  world test;
+  const std::string id = test.put("first", {.group = "g"})->getIds()[0];
+  test.put("second", {.group = "g"});
+  auto& kazoo = test.zookeeper_client();
+  REQUIRE(kazoo.create("/queues/q/taken/" + id) == error_code::ok);
+  const auto waiting = test.begin_take({.wait_ms = -1});
+  test.run_for(2s);
+  CHECK_FALSE(test.is_answered(waiting));
+  const bool consumed = GENERATE(false, true);
+  if (consumed) kazoo.remove("/queues/q/entries/" + id);
+  kazoo.remove("/queues/q/taken/" + id);
+  CHECK(troupe::sdk::view_of(test.finish(waiting)->getMessages()[0].getData()) ==
+        (consumed ? "second" : "first"));
+}
+
+TEST_CASE("each item of a Curator znode is a message, and a malformed znode a dead letter",
+          "[simulation]") {
+  world test{", format: curator"};
+  test.put("native");
+  const std::vector<std::string_view> items{"a", "b"};
+  test.zookeeper_client().create("/queues/q/queue-0000000001", "garbage");
+  test.zookeeper_client().create("/queues/q/queue-0000000002", queues::write_frame(items));
+  CHECK(test.drain() == texts{"native", "a", "b"});
+  CHECK(test.on_queue(&methods::statsRequest)->getStats().getDead() == 1);
+}
+
+}  // namespace queue_tests

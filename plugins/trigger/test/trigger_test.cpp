@@ -1,1 +1,232 @@
+/// Rules on three simulated servers, with the real queue and topic recipes.
 #include <catch2/catch.hpp>
+
+#include <string>
+#include <vector>
+
+#include <kj/compat/http.h>
+
+#include <troupe/testing/recipe_fixture.hpp>
+
+#include "component.hpp"
+#include "schemas/topic.capnp.h"
+#include "schemas/trigger.capnp.h"
+
+namespace {
+
+using namespace std::chrono_literals;
+using troupe::error_code;
+using methods = troupe::api::triggers::Triggers::Client;
+using texts = std::vector<std::string>;
+
+/// Returns a string field of an event.
+std::string field(const std::string& event, const std::string& name) {
+  const auto key = event.find('"' + name + "\":\"");
+  if (key == std::string::npos) return {};
+  const auto start = key + name.size() + 4;
+  return event.substr(start, event.find('"', start) - start);
+}
+
+struct world : troupe::testing::recipe_fixture {
+  explicit world(const std::string& options = {}, std::uint64_t seed = 1)
+      : recipe_fixture(
+            seed, triggers::register_types, "/triggers", "type: recipe.trigger" + options,
+            "  queues: { type: recipe.queue, mount: /troupe/queues, max_messages: 200 }\n"
+            "  topics: { type: recipe.topic, mount: /troupe/topics }\n",
+            "{ path: " QUEUE_PLUGIN " }, { path: " TOPIC_PLUGIN " }") {}
+
+  template <class Fill>
+  error_code define(const char* name, const char* path, Fill fill, troupe::identities caller = {}) {
+    return call(&methods::defineRequest, {.who = std::move(caller)},
+                [&](auto params) {
+                  params.getRule().setName(name);
+                  params.getRule().setPath(path);
+                  fill(params.getRule());
+                })
+        .error;
+  }
+  error_code define_for_queue(const char* path) {
+    return define("r", path, [](auto rule) { rule.setQueue("q"); });
+  }
+  template <class Method>
+  auto on_rule(Method method) {
+    return call(method, {}, [](auto params) { params.setName("r"); });
+  }
+
+  troupe::testing::sim_client& client() { return ensemble().client(ensemble().leader().value()); }
+
+  /// Returns one field of each event in the queue, after the rules have had time to act.
+  texts queued(const std::string& name) {
+    run_for(1s);
+    texts all;
+    for (const auto& entry : client().children("/troupe/queues/q/entries"))
+      all.push_back(field(client().get("/troupe/queues/q/entries/" + entry).value(), name));
+    return all;
+  }
+
+  texts published(const std::string& name) {
+    const auto read = call(&troupe::api::topics::Topics::Client::readRequest, {.mount = "/troupe/topics"}, [](auto params) {
+      params.setTopic("t");
+      params.setMax(500);
+    });
+    texts all;
+    for (const auto message : read->getPage().getMessages())
+      all.push_back(field(std::string{troupe::sdk::view_of(message.getData())}, name));
+    return all;
+  }
+};
+
+/// Answers the first requests with status 503.
+class hook_server final : public kj::HttpService {
+public:
+  hook_server(troupe::testing::simulation& simulated, std::size_t failures)
+      : failures_(failures), server_(simulated.kj_timer(), headers_, *this),
+        listening_(simulated.network()
+                       .host("hook")
+                       .parseAddress("hook", 80)
+                       .then([this](kj::Own<kj::NetworkAddress>&& address) {
+                         auto port = address->listen();
+                         return server_.listenHttp(*port).attach(kj::mv(port));
+                       })
+                       .eagerlyEvaluate(nullptr)) {}
+
+  kj::Promise<void> request(kj::HttpMethod /*method*/, kj::StringPtr /*url*/,
+                            const kj::HttpHeaders& /*headers*/, kj::AsyncInputStream& body,
+                            Response& response) override {
+    return body.readAllText().then([this, &response](const kj::String& event) {
+      ids.push_back(field(event.cStr(), "id"));
+      response.send(ids.size() <= failures_ ? 503 : 200, "", kj::HttpHeaders{headers_},
+                    std::uint64_t{0});
+    });
+  }
+
+  texts ids;
+
+private:
+  const std::size_t failures_;
+  kj::HttpHeaderTable headers_;
+  kj::HttpServer server_;
+  kj::Promise<void> listening_;
+};
+
+}  // namespace
+
+TEST_CASE("a rule fires for matching changes after its definition", "[simulation]") {
+  world test;
+  test.client().create("/a");
+  test.client().create("/a/before");
+  REQUIRE(test.define_for_queue("/a/*") == error_code::ok);
+  test.client().create("/a/x", "1");
+  test.client().create("/elsewhere");
+  test.client().set("/a/x", "2");
+  test.client().remove("/a/x");
+  CHECK(test.queued("event") == texts{"created", "changed", "deleted"});
+  CHECK(test.queued("data") == texts{"1", "2", ""});
+  CHECK(test.on_rule(&methods::deleteRequest).error == error_code::ok);
+  test.client().create("/a/after");
+  CHECK(test.queued("event").size() == 3);
+}
+
+TEST_CASE("actions fire no further actions, and an idle rule writes nothing", "[simulation]") {
+  world test;
+  test.client().create("/troupe");
+  CHECK(test.define_for_queue("/troupe/queues/**") == error_code::bad_arguments);
+  REQUIRE(test.define_for_queue("/**") == error_code::ok);
+  test.client().create("/a");
+  CHECK(test.queued("path") == texts{"/a"});
+  const auto zxid_of_a_write = [&] {
+    return test.client().write(troupe::set_data_op{"/a", {}, -1}).value().at(0).stat.mzxid.value;
+  };
+  const auto before = zxid_of_a_write();
+  test.run_for(30s);
+  CHECK(zxid_of_a_write() - before < 10);
+}
+
+TEST_CASE("too many actions pause a rule, and too many events become a gap", "[simulation]") {
+  world test{", max_pending: 2"};
+  test.define("r", "/n*", [](auto rule) {
+    rule.setQueue("q");
+    rule.setMaxPerMinute(3);
+  });
+  for (int number = 0; number < 8; ++number) {
+    test.client().create("/n" + std::to_string(number));
+    test.run_for(200ms);
+  }
+  CHECK(test.queued("path") == texts{"/n0", "/n1", "/n2"});
+  CHECK(test.on_rule(&methods::describeRequest)->getStatus().getDropped() == 3);
+  test.on_rule(&methods::resumeRequest);
+  CHECK(test.queued("path") == texts{"/n0", "/n1", "/n2", "/n3", "/n4", ""});
+  CHECK(test.queued("event").back() == "gap");
+}
+
+TEST_CASE("a rule sees only what its owner may read", "[simulation]") {
+  world test;
+  const troupe::identity ann{"digest", "ann:hash"};
+  const auto to_queue = [](auto rule) { rule.setQueue("q"); };
+  REQUIRE(test.define("r", "/n*", to_queue,
+                      std::make_shared<const std::vector<troupe::identity>>(1, ann)) ==
+          error_code::ok);
+  CHECK(test.define_for_queue("/n*") == error_code::no_auth);
+  const auto create_for = [&](const char* path, const troupe::identity& reader) {
+    return troupe::create_op{
+        path, troupe::blob{std::string_view{"secret"}}, {{troupe::permission_all, reader}}};
+  };
+  test.client().write(create_for("/n-bob", {"digest", "bob:hash"}));
+  test.client().write(create_for("/n-ann", ann));
+  test.client().write(troupe::multi_op{
+      {create_for("/n-gone", {"digest", "bob:hash"}), troupe::delete_op{"/n-gone", -1}}});
+  CHECK(test.queued("path") == texts{"/n-ann", "/n-gone", "/n-gone"});
+  CHECK(test.queued("data") == texts{"secret", "", ""});
+}
+
+TEST_CASE("a webhook is retried with the same id, and its dead letter can return", "[simulation]") {
+  world test{", webhook_hosts: [hook]"};
+  const auto define = [&](const char* url) {
+    return test.define("r", "/a", [&](auto rule) {
+      rule.setWebhook(url);
+      rule.setMaxAttempts(3);
+    });
+  };
+  for (const auto* forbidden :
+       {"http://other/", "http://hook:81/", "http://hook@other/", "https://hook/", "hook"})
+    CHECK(define(forbidden) == error_code::bad_arguments);
+  REQUIRE(define("http://hook/x") == error_code::ok);
+  const hook_server hook{test.ensemble().world(), 3};
+  test.client().create("/a");
+  test.run_for(2s);
+  CHECK(hook.ids.size() == 2);
+  test.run_for(2s);
+  CHECK(test.on_rule(&methods::deadLettersRequest)->getLetters().size() == 1);
+  test.on_rule(&methods::redriveRequest);
+  test.run_for(10s);
+  CHECK(hook.ids == texts(4, hook.ids.at(0)));
+  CHECK(test.on_rule(&methods::describeRequest)->getStatus().getDone() == 1);
+}
+
+TEST_CASE("each change causes each action once, whatever fails", "[simulation]") {
+  for (std::uint64_t seed = 1; seed <= troupe::testing::seed_count(5); ++seed) {
+    INFO("seed " << seed);
+    world test{{}, seed};
+    REQUIRE(test.define_for_queue("/a/n*") == error_code::ok);
+    REQUIRE(test.define("t", "/a/n*", [](auto rule) { rule.setTopic("t"); }) == error_code::ok);
+    test.client().create("/a");
+    test.client().create("/a/n0");
+    test.ensemble().disturb(3s);
+    for (std::uint32_t number = 100; number < 200; ++number) {
+      auto& writer = test.ensemble().client(number % 3 + 1);
+      if (writer.connected())
+        writer.begin_write(troupe::create_op{"/a/n" + std::to_string(number),
+                                             {},
+                                             {{troupe::permission_all, {"world", "anyone"}}}},
+                           [](const auto&) {});
+      test.ensemble().run_for(30ms);
+    }
+    REQUIRE(test.ensemble().heal());
+    test.run_for(3s);
+    auto created = test.client().children("/a");
+    for (auto& name : created)
+      name.insert(0, "/a/");
+    CHECK_THAT(test.queued("path"), Catch::UnorderedEquals(created));
+    CHECK(test.published("zxid") == test.queued("zxid"));
+  }
+}

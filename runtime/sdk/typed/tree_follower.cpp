@@ -1,7 +1,7 @@
 #include "runtime/sdk/typed/tree_follower.hpp"
 
-#include <algorithm>
 #include <sstream>
+#include <stdexcept>
 #include <utility>
 
 #include <troupe/base/znode_path.hpp>
@@ -11,7 +11,6 @@
 namespace troupe::sdk::typed {
 namespace {
 
-constexpr std::size_t max_chunk = 256;
 /// Sessions and ACLs change without a watch event, so the follower also reads at every tick.
 constexpr milliseconds tick_period{250};
 
@@ -20,7 +19,7 @@ constexpr milliseconds tick_period{250};
 tree_follower::tree_follower(decider& actor, std::shared_ptr<const recipe::handlers> handlers,
                              std::string mount, tree_port tree)
     : actor_(actor), handlers_(std::move(handlers)), mount_(std::move(mount)),
-      tree_(std::move(tree)), chunk_(max_chunk) {
+      tree_(std::move(tree)) {
   next();
 }
 
@@ -46,9 +45,9 @@ void tree_follower::next() {
   busy_ = true;
   if (std::exchange(must_load_, false)) return load();
   if (stored_) {
-    if (page_) return handle_chunk();
+    if (page_) return handle_page();
     if (std::exchange(must_store_, false) && position_ != *stored_)
-      return advance([](txn&) {}, position_, true);
+      return advance([to = position_](txn&) { return to; }, true);
     if (!tick_) {
       tick_ = actor_.start_timer(tick_period, [this] {
         const auto running = std::move(tick_);
@@ -80,9 +79,12 @@ void tree_follower::load() {
 void tree_follower::received(role::tree::changes& page) {
   must_read_ = must_read_ || page.more || page.overrun;
   if (page.overrun) {
-    return advance([handlers = handlers_, after = position_.after,
-                    through = page.oldest](txn& in) { handlers->gap_handler(in, after, through); },
-                   {page.oldest, 0}, true);
+    return advance(
+        [handlers = handlers_, after = position_.after, through = page.oldest](txn& in) {
+          handlers->gap_handler(in, after, through);
+          return position{through, 0};
+        },
+        true);
   }
   std::erase_if(page.changes, [&](const auto& one) { return is_at_or_below(one.path, mount_); });
   if (page.changes.size() <= position_.handled) {
@@ -94,36 +96,42 @@ void tree_follower::received(role::tree::changes& page) {
   next();
 }
 
-void tree_follower::handle_chunk() {
-  const auto first = position_.handled, count = std::min(chunk_, page_->size() - first);
-  const auto to = first + count == page_->size() ? position{page_end_, 0}
-                                                 : position{position_.after, first + count};
-  advance([handlers = handlers_, page = page_, first,
-           count](txn& in) { handlers->tree_handler(in, std::span{*page}.subspan(first, count)); },
-          to, false);
+void tree_follower::handle_page() {
+  advance(
+      [handlers = handlers_, page = page_, from = position_, end = page_end_](txn& in) {
+        const auto count = handlers->tree_handler(in, std::span{*page}.subspan(from.handled));
+        if (count == 0) throw std::logic_error{"on_tree_changes must handle at least one change"};
+        const auto handled = from.handled + count;
+        return handled >= page->size() ? position{end, 0} : position{from.after, handled};
+      },
+      false);
 }
 
-void tree_follower::advance(decider::work body, position to, bool store) {
-  const auto written = std::make_shared<std::optional<position>>();
+void tree_follower::advance(std::function<position(txn&)> body, bool store) {
+  struct outcome {
+    position reached;
+    bool stored = false;
+  };
+  const auto result = std::make_shared<outcome>();
   actor_.decide(
       "tree changes",
-      [body = std::move(body), expected = stored_, to, store, written](txn& in) {
-        written->reset();
+      [body = std::move(body), expected = stored_, store, result](txn& in) {
         if (read_cursor(in) != expected)
           txn::refuse(error_code::bad_version, "the cursor has moved");
-        body(in);
-        if (!store && !in.has_changes()) return;
+        auto& [reached, stored] = *result;
+        reached = body(in);
+        stored = store || in.has_changes();
+        if (!stored) return;
         // Skipping this transaction keeps the follower of an idle tree from writing for ever.
-        const bool is_next = to.handled == 0 && in.id().value == to.after.value + 1;
-        const auto& now = written->emplace(is_next ? position{in.id(), 0} : to);
+        if (reached.handled == 0 && in.id().value == reached.after.value + 1)
+          reached.after = in.id();
         in.put(tree_cursor(in),
-               std::to_string(now.after.value) + " " + std::to_string(now.handled));
+               std::to_string(reached.after.value) + " " + std::to_string(reached.handled));
       },
-      [this, to, written](error_code error, const std::string&) {
+      [this, result](error_code error, const std::string&) {
         if (error != error_code::ok) return retry_later();
-        chunk_ = std::min(chunk_ + 1, max_chunk);
-        if (*written) stored_ = *written;
-        position_ = written->value_or(to);
+        position_ = result->reached;
+        if (result->stored) stored_ = position_;
         if (position_.handled == 0) page_.reset();
         next();
       });
@@ -131,8 +139,7 @@ void tree_follower::advance(decider::work body, position to, bool store) {
 
 void tree_follower::retry_later() {
   must_load_ = true;
-  chunk_ = std::max<std::size_t>(chunk_ / 4, 1);
-  retry_ = actor_.start_timer(chunk_ > 1 ? milliseconds{1} : retry_pause, [this] { next(); });
+  retry_ = actor_.start_timer(retry_pause, [this] { next(); });
 }
 
 }  // namespace troupe::sdk::typed

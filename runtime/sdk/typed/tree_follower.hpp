@@ -46,10 +46,10 @@ private:
 
   void next();
   void load();
-  void handle_chunk();
-  /// Runs `body` and moves to `to`. With `store`, the cursor is written even if `body` changes
-  /// nothing.
-  void advance(decider::work body, position to, bool store);
+  void handle_page();
+  /// Runs `body`, and moves to the position that it returns. With `store`, the cursor is written
+  /// even if `body` changes nothing.
+  void advance(std::function<position(txn&)> body, bool store);
   void retry_later();
 
   decider& actor_;
@@ -60,7 +60,6 @@ private:
   position position_;               ///< At or ahead of `stored_`.
   std::shared_ptr<const std::vector<change>> page_;  ///< Behind `position_.after`; null if handled.
   zxid page_end_;
-  std::size_t chunk_;  ///< Changes for one run. It shrinks when a run fails.
   bool busy_ = false;
   bool must_load_ = true;   ///< `stored_` may be out of date.
   bool must_read_ = false;  ///< There may be changes behind `position_`.

@@ -16,6 +16,8 @@ namespace {
 /// A longer timeout counts as none, so that no duration overflows.
 constexpr std::int64_t max_timeout_ms = std::int64_t{365} * 24 * 60 * 60 * 1000;
 constexpr std::size_t page_of_changes_bytes = std::size_t{32} << 10U;
+/// A page takes one commit, and the follower of the tree must keep up with all writers.
+constexpr std::size_t page_of_tree_bytes = std::size_t{2} << 20U;
 
 /// Runs a handler, and turns what it throws about its input into refusals.
 blob run_handler(const recipe::served& method, txn& in, const blob& params,
@@ -219,7 +221,8 @@ std::uint64_t typed_actor::read_changes(const std::string& prefix, std::optional
   tree_.send(role::tree::read_changes{
       self<handle<role::tree::changes>>(), ++last_token_, prefix, after.value_or(zxid{}),
       std::make_shared<const std::vector<identity>>(1, identity{"super", ""}),
-      page_of_changes_bytes, after ? start::after : start::now});
+      prefix == mount() ? page_of_changes_bytes : page_of_tree_bytes,
+      after ? start::after : start::now});
   return last_token_;
 }
 

@@ -1,5 +1,6 @@
 #include <troupe/sdk/typed_recipe.hpp>
 
+#include <algorithm>
 #include <cstring>
 #include <stdexcept>
 
@@ -94,7 +95,7 @@ void recipe::on_change(std::function<void(txn&, const change&)> handler,
   handlers_.catch_up = catch_up ? std::move(catch_up) : [](txn&) {};
 }
 
-void recipe::on_tree_changes(std::function<void(txn&, std::span<const change>)> handler,
+void recipe::on_tree_changes(std::function<std::size_t(txn&, std::span<const change>)> handler,
                              std::function<void(txn&, zxid, zxid)> gap) {
   handlers_.tree_handler = std::move(handler);
   handlers_.gap_handler = std::move(gap);
@@ -139,6 +140,8 @@ component_type recipe_type(recipe_description description, blob schema) {
   type.needs = recipe_needs();
   type.needs.push_back({"tree", {role::tree::name, role::tree::version}});
   type.options = recipe_options();
+  std::ranges::find(type.options, "inherit_acl", &option_spec::name)->doc =
+      "Has no effect here: the znodes of this recipe always get the ACL of their parent.";
   type.options.push_back(
       option_spec::bytes("remembered_bytes",
                          "A retried call gets its first results until later calls have stored at "

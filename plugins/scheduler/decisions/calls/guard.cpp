@@ -148,17 +148,20 @@ std::optional<bool> nodes_guard::is_holder(troupe::tree_view& tree, std::string_
   return told && told->fence == token.value;
 }
 
-bool nodes_guard::receive(troupe::decision_tree& tree, const troupe::recipe_message& message) const {
+bool nodes_guard::receive(troupe::decision_tree& tree,
+                          const troupe::recipe_message& message) const {
   using troupe::decision_refused, troupe::error_code;
   const auto job = message.target;
   if (!is_name(job) || !tree.node(paths_.events(job))) {
-    throw decision_refused{error_code::no_node,
-                           "there is no job \"" + std::string{job.substr(0, 80)} + "\"; define it first"};
+    throw decision_refused{error_code::no_node, "there is no job \"" +
+                                                    std::string{job.substr(0, 80)} +
+                                                    "\"; define it first"};
   }
   demand_right(tree, paths_, message.sender, right::to_control);
   if (message.check_only) return true;
   const auto path = paths_.events(job) + "/" + std::string{message.id};
-  if (const auto why = about_event(tree, {kind::create, path, false, troupe::node_kind::persistent, {}}, job))
+  if (const auto why =
+          about_event(tree, {kind::create, path, false, troupe::node_kind::persistent, {}}, job))
     throw decision_refused{error_code::limit_exceeded, *why};
   const auto made = tree.create({path, troupe::blob{message.data}, {}}, {});
   if (made.error != error_code::ok) throw decision_refused{made.error, "cannot create " + path};

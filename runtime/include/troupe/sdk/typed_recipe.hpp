@@ -122,8 +122,10 @@ public:
                  std::function<void(txn&)> catch_up);
   /// Handles the changes everywhere outside the mount, whatever their ACL, after
   /// `txn::follow_tree`. Each change is in exactly one committed run, in order, also across
-  /// restarts. If the tree's `change_window` has lost changes, `gap` runs in their place.
-  void on_tree_changes(std::function<void(txn&, std::span<const change>)> handler,
+  /// restarts. If the tree's `change_window` has lost changes, `gap` runs in their place. The
+  /// handler returns how many of the changes it has handled: at least one, and as many as fit into
+  /// a transaction.
+  void on_tree_changes(std::function<std::size_t(txn&, std::span<const change>)> handler,
                        std::function<void(txn&, zxid after, zxid through)> gap);
   /// Handles what other recipes pass to `txn::send`. The sender is the txn's caller.
   void on_message(std::function<void(txn&, const recipe_message&)> handler);
@@ -155,7 +157,7 @@ public:
     std::map<std::string, std::function<void(txn&, const std::string&)>> timers;
     std::function<void(txn&, const change&)> change_handler;
     std::function<void(txn&)> catch_up;
-    std::function<void(txn&, std::span<const change>)> tree_handler;
+    std::function<std::size_t(txn&, std::span<const change>)> tree_handler;
     std::function<void(txn&, zxid, zxid)> gap_handler;
     std::function<void(txn&, const recipe_message&)> message_handler;
     std::vector<std::function<std::unique_ptr<leader_task>(leader_context&)>> tasks;

@@ -15,6 +15,10 @@
 
 namespace troupe::testing {
 
+/// Returns the number of seeds that a simulation should try: the environment's `TROUPE_SEEDS`
+/// (default 100) divided by `divisor`, and at least one.
+[[nodiscard]] std::uint64_t seed_count(std::uint64_t divisor = 1);
+
 /// A call that the fixture repeats, with the same request id, until a leader answers it.
 template <class Results>
 struct pending_call {

@@ -1,0 +1,17 @@
+/// The input is a pattern, a line break and a path. A pattern's prefix must itself be a pattern
+/// that matches it.
+#include <algorithm>
+#include <cstdint>
+#include <cstdlib>
+
+#include "core/path_pattern.hpp"
+
+extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* bytes, std::size_t size) {
+  const std::string_view input{reinterpret_cast<const char*>(bytes), size};
+  const auto line_end = std::min(input.find('\n'), size);
+  const auto pattern = triggers::path_pattern::parse(input.substr(0, line_end));
+  if (!pattern) return 0;
+  static_cast<void>(pattern->matches(input.substr(std::min(line_end + 1, size))));
+  if (!triggers::path_pattern::parse(pattern->prefix())->matches(pattern->prefix())) std::abort();
+  return 0;
+}
