@@ -11,6 +11,9 @@ namespace coordinator = role::coordinator;
 
 namespace {
 
+/// The tree runs them in one go, during which the server does nothing else.
+constexpr std::size_t max_decisions_at_once = 32;
+
 /// Whether the read may set or remove a watch.
 bool concerns_watches(const read_op& op) {
   return std::visit(
@@ -42,9 +45,10 @@ local_gateway::local_gateway(caf::actor_config& config, sdk::reactor_unit& home,
 caf::behavior local_gateway::make_behavior() {
   set_down_handler([this](const caf::down_msg& m) { client_down(m); });
   return handlers<role::component::actor, coordinator::actor, role::tree::lane, role::session::lane,
-                  role::broadcast::listener>(
+                  role::broadcast::listener, handle<end_of_decisions>>(
       [this](coordinator::write& m) { write(m); }, [this](coordinator::read& m) { read(m); },
       [this](coordinator::transact& m) { transact(m); },
+      [this](const end_of_decisions&) { submit_decisions(); },
       [this](coordinator::guard_mount& m) { guard_mount(m); },
       [this](role::tree::output& m) { take_output(m); },
       [this](const coordinator::attach& m) { attach(m); },
@@ -62,6 +66,7 @@ caf::behavior local_gateway::make_behavior() {
 void local_gateway::on_exit() {
   timer_.reset();
   early_.clear();
+  decisions_.clear();
   pending_.clear();  // it may hold clients
   // A client may hold a handle to this actor for as long as it likes.
   broadcast_.reset();
@@ -103,6 +108,7 @@ bool local_gateway::all_answered() const {
 }
 
 void local_gateway::serving_changed(const role::broadcast::serving_changed& message) {
+  submit_decisions();
   serving_ = message;
   if (!serving_.serving) return;
   if (serving_.replaced) begin_anew(told_);
@@ -180,6 +186,7 @@ void local_gateway::write(coordinator::write& message) {
   pending_[from.sequence] = {
       message.client, message.token, kind::write, results_of(message.op), {}, {}};
   asking->last_write = from.sequence;
+  submit_decisions();
   role::broadcast::submit submit;
   submit.requests.push_back(
       {from, message.session, std::move(message.who), message.request_id, std::move(message.op)});
@@ -198,10 +205,17 @@ void local_gateway::transact(coordinator::transact& message) {
   pending_[from.sequence] = {message.client,       message.token, kind::transact, 1, {},
                              std::move(message.to)};
   asking->last_write = from.sequence;
+  if (decisions_.empty()) self<handle<end_of_decisions>>().send(end_of_decisions{});
+  decisions_.push_back({from, message.session, {}, 0, decide_op{std::move(message.decision)}});
+  if (decisions_.size() == max_decisions_at_once) submit_decisions();
+}
+
+void local_gateway::submit_decisions() {
+  if (decisions_.empty()) return;
   role::broadcast::submit submit;
   // Whoever called a recipe waits for this; gateways whose clients read say so themselves.
   submit.disk_bound = true;
-  submit.requests.push_back({from, message.session, {}, 0, decide_op{std::move(message.decision)}});
+  submit.requests = std::exchange(decisions_, {});
   broadcast_.send(std::move(submit));
 }
 
@@ -252,6 +266,7 @@ void local_gateway::forget_reads(std::uint64_t number) {
 }
 
 void local_gateway::close_sessions(const client& gone) {
+  submit_decisions();
   role::broadcast::submit submit;
   for (const auto session : gone.sessions) {
     // Nobody is told the outcome, but a stop waits for it.

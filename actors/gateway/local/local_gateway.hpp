@@ -20,6 +20,9 @@
 
 namespace troupe::local {
 
+/// The gateway sends this to itself, behind the requests that its mailbox already holds.
+struct end_of_decisions {};
+
 /// Passes operations of in-process clients to the tree and the broadcast, keeps their sessions
 /// alive, and closes the sessions of clients that end, and of all when it stops, because nobody can
 /// resume them. Requests that come before the server serves wait; their number is bounded by
@@ -80,6 +83,7 @@ private:
   bool waits(M& message);
   void write(role::coordinator::write& message);
   void transact(role::coordinator::transact& message);
+  void submit_decisions();
   void guard_mount(role::coordinator::guard_mount& message);
   void read(role::coordinator::read& message);
   void client_down(const caf::down_msg& message);
@@ -120,6 +124,8 @@ private:
   std::vector<std::variant<role::coordinator::open, role::coordinator::write,
                            role::coordinator::transact, role::coordinator::read>>
       early_;
+  /// Decisions that go to the broadcast together, so that they share a sync of the log.
+  std::vector<write_request> decisions_;
   std::map<std::uint64_t, client> clients_;
   std::map<std::uint64_t, pending> pending_;  ///< by sequence
   std::uint64_t next_client_ = 1;
@@ -130,3 +136,5 @@ private:
 };
 
 }  // namespace troupe::local
+
+TROUPE_MESSAGE(troupe::local::end_of_decisions)

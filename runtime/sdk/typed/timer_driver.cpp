@@ -11,6 +11,8 @@ namespace troupe::sdk::typed {
 namespace {
 
 constexpr std::size_t max_width = 32;
+/// Steps of a batch run one at a time, so that calls do not wait behind many of them.
+constexpr std::size_t max_writes_to_widen = 256;
 constexpr std::int64_t postponement_ms = 10'000;
 /// The wall clock can jump, so the driver looks again after this time at the latest.
 constexpr std::int64_t max_sleep_ms = 5'000;
@@ -32,6 +34,7 @@ void timer_driver::poll() {
   sleeping_.reset();
   next_due_.reset();
   failed_ = false;
+  writes_ = 0;
   for (in_flight_ = 0; in_flight_ < width_; ++in_flight_) {
     const auto found = std::make_shared<attempt>();
     actor_.decide(
@@ -48,6 +51,7 @@ void timer_driver::poll() {
             txn::refuse(error_code::unimplemented, "no handler is named " + first->work.handler);
           remove_timer(in, first->id);
           handler->second(in, first->work.key);
+          found->writes = in.writes();
         },
         [this, found](error_code error, const std::string& why) { finished(*found, error, why); });
   }
@@ -55,9 +59,11 @@ void timer_driver::poll() {
 
 void timer_driver::finished(const attempt& found, error_code error, const std::string& why) {
   failed_ = failed_ || error != error_code::ok;
+  writes_ += found.writes;
   if (--in_flight_ > 0) return;
   const bool fired = !found.id.empty();
-  width_ = fired && !failed_ ? std::min(2 * width_, max_width) : 1;
+  width_ =
+      fired && !failed_ && writes_ <= max_writes_to_widen ? std::min(2 * width_, max_width) : 1;
   if (error != error_code::ok && fired && !is_temporary(error)) return postpone(found.id, why);
   if (failed_) return sleep(retry_pause);
   if (fired) return poll();

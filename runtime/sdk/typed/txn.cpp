@@ -113,7 +113,7 @@ std::vector<std::string> txn::readable_children(const znode& parent, std::size_t
 
 void txn::must_succeed(error_code error, const char* action, const znode& node) {
   if (error != error_code::ok) refuse(error, std::string{"cannot "} + action + " " + node.path());
-  changed_ = true;
+  ++writes_;
 }
 
 std::string txn::make(const znode& node, std::string_view data, node_kind kind, bool sequential,
@@ -171,14 +171,14 @@ bool txn::remove(const znode& node) {
 
 bool txn::remove_some(const znode& top, std::size_t limit) {
   // Parents lie below their children. A parent is listed again when its page of children is gone.
-  constexpr std::size_t page = 64;
+  constexpr std::size_t page = 512;
   std::vector<std::string> stack{top.path()};
   for (std::size_t removed = 0; !stack.empty() && removed < limit;) {
     const auto path = stack.back();
     const auto error = tree_.remove(path, any_version);
     if (error == error_code::not_empty) {
       const auto prefix = path + "/";
-      for (const auto& name : tree_.children_after(path, {}, page))
+      for (const auto& name : tree_.children_after(path, {}, std::min(page, limit - removed)))
         stack.push_back(prefix + name);
       continue;
     }
@@ -221,7 +221,7 @@ void txn::remember(std::string_view key, std::string_view value, milliseconds li
 void txn::send(recipe_message message) {
   message.after_commit = &after_commit_;
   tree_.send(message);
-  changed_ = changed_ || !message.check_only;
+  if (!message.check_only) ++writes_;
 }
 
 void txn::follow_tree(bool wanted) {

@@ -176,7 +176,8 @@ public:
   [[nodiscard]] bool runs_again() const noexcept { return runs_again_; }
   using actions = std::vector<std::function<void()>>;
   [[nodiscard]] actions take_after_commit() { return std::move(after_commit_); }
-  [[nodiscard]] bool has_changes() const noexcept { return changed_; }
+  [[nodiscard]] bool has_changes() const noexcept { return writes_ > 0; }
+  [[nodiscard]] std::size_t writes() const noexcept { return writes_; }
   /// The znode `.sdk` below the mount, which holds timers and remembered calls. `create` makes it,
   /// with an ACL that allows clients nothing.
   znode private_root(bool create);
@@ -193,7 +194,8 @@ private:
   identities caller_;
   std::optional<wait> wait_;
   actions after_commit_;
-  bool changed_ = false, runs_again_ = false;
+  std::size_t writes_ = 0;
+  bool runs_again_ = false;
   std::uint32_t timers_set_ = 0;
 };
 
