@@ -77,7 +77,7 @@ std::string child_path(const std::string& parent, const std::string& name) {
 }
 
 int walk(workplace& at, const std::string& path,
-         const std::function<int(const std::string&, std::size_t)>& visit) {
+         const std::function<int(const std::string&, std::size_t)>& visit, bool skips_private) {
   std::vector<std::pair<std::string, std::size_t>> ahead{{path, 0}};
   while (!ahead.empty()) {
     const auto [here, level] = std::move(ahead.back());
@@ -85,6 +85,7 @@ int walk(workplace& at, const std::string& path,
     const auto answer = at.with.read(get_children_op{here});
     // What was deleted meanwhile is not there.
     if (answer.error == error_code::no_node && level > 0) continue;
+    if (skips_private && answer.error == error_code::no_auth && level > 0 && here.ends_with("/.sdk")) continue;
     if (answer.error != error_code::ok) return refused(at, here, answer.error);
     if (const int code = visit(here, level)) return code;
     auto names = answer.names.to_vector();

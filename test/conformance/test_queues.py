@@ -71,6 +71,13 @@ class Commands(QueueCase):
         wait_until(lambda: self.client.queue("mail").stats().in_flight == 0, "the acknowledgement")
         self.troupe("queue", "delete", "mail")
 
+    def test_walks_skip_the_private_znodes_and_deleteall_refuses_them(self):
+        self.run_queue("put", "hello")
+        listed = self.troupe("ls", "-R", "/troupe").stdout
+        self.assertIn(f"{self.path}/entries\n", listed)
+        self.troupe("deleteall", MOUNT, code=3)
+        self.assertEqual(self.counts(), {"ready": 1})
+
     @unittest.skipUnless(shutil.which("curl"), "curl is not installed")
     def test_the_curl_calls_of_the_manual(self):
         def curl(method, body):

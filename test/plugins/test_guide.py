@@ -127,6 +127,7 @@ def follow(folder, prefix):
         return text
 
     environment = {"PATH": "/usr/local/bin:/usr/bin:/bin", "HOME": str(folder), "LANG": "C.UTF-8",
+                   "PYTHONPATH": str(ROOT / "runtime/client/python"), "PYTHONDONTWRITEBYTECODE": "1",
                    "TROUPE_SERVER": ports["native"]}
     shell = Shell(folder, environment)
     done = {"console": 0, "diff": 0, "file": 0}

@@ -65,10 +65,11 @@ struct world : troupe::testing::recipe_fixture {
   }
 
   texts published(const std::string& name) {
-    const auto read = call(&troupe::api::topics::Topics::Client::readRequest, {.mount = "/troupe/topics"}, [](auto params) {
-      params.setTopic("t");
-      params.setMax(500);
-    });
+    const auto read = call(&troupe::api::topics::Topics::Client::readRequest,
+                           {.mount = "/troupe/topics"}, [](auto params) {
+                             params.setTopic("t");
+                             params.setMax(500);
+                           });
     texts all;
     for (const auto message : read->getPage().getMessages())
       all.push_back(field(std::string{troupe::sdk::view_of(message.getData())}, name));

@@ -71,10 +71,12 @@ bool is_the_failure(const write_result& result) {
 /// Children before their parents, many in one multi.
 int delete_all(const std::string& path, std::size_t at_once, workplace& at) {
   std::vector<std::string> paths;
-  const int walked = walk(at, path, [&](const std::string& one, std::size_t) {
+  const auto collect = [&](const std::string& one, std::size_t) {
     paths.push_back(one);
     return exit_ok;
-  });
+  };
+  // A recipe's private znodes would stop the deletion halfway.
+  const int walked = walk(at, path, collect, false);
   if (walked != exit_ok) return walked;
   std::int64_t count = 0;
   while (!paths.empty()) {

@@ -6,10 +6,10 @@
 """
 
 from ._client import Client, Recipe, connect
-from ._errors import (BadVersion, Closed, Error, LockLost, LockTimeout, NoAuth, NodeExists, NoNode,
-                      OutcomeUnknown, SessionExpired, Unavailable)
+from ._errors import (BadVersion, Closed, Error, Fenced, LockLost, LockTimeout, NoAuth, NodeExists,
+                      NoNode, OutcomeUnknown, SessionExpired, Unavailable)
 from ._locks import HeldLock
-from ._queues import Fenced, Message, Queue, QueueStats
+from ._queues import Message, Queue, QueueStats
 from ._session import Session
 from ._topics import Consumer, GroupStats, MessagesMissed, Page, Record, Topic, TopicStats
 from ._triggers import DeadLetter, Trigger, Triggers

@@ -75,8 +75,14 @@ class LockLost(Error):
     code = "lock_lost"
 
 
+class Fenced(Error):
+    """A lock's token, a message's receipt or a topic consumer's token is stale."""
+
+    code = "fenced"
+
+
 _BY_CODE = {kind.code: kind for kind in (
-    NoNode, NodeExists, BadVersion, NoAuth, SessionExpired, Unavailable, OutcomeUnknown)}
+    NoNode, NodeExists, BadVersion, NoAuth, SessionExpired, Unavailable, OutcomeUnknown, Fenced)}
 _BY_CODE["session_lost"] = SessionExpired  # The lock recipe's name for it.
 
 

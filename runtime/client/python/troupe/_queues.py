@@ -8,7 +8,7 @@ import time
 import traceback
 from collections.abc import Callable, Iterable, Iterator
 
-from ._errors import Error, OutcomeUnknown, SessionExpired, Unavailable
+from ._errors import Error, Fenced, OutcomeUnknown, SessionExpired, Unavailable
 from ._session import Session
 from ._transport import log
 from ._values import Json, bytes_in, to_bytes
@@ -17,12 +17,6 @@ from ._values import Json, bytes_in, to_bytes
 POLL_S = 1.0
 MAX_BATCH = 500
 INTERRUPTIONS = (Unavailable, OutcomeUnknown, SessionExpired)
-
-
-class Fenced(Error):
-    """A message's receipt is stale, or a topic's consumer is no longer the active one."""
-
-    code = "fenced"
 
 
 class Calls:
@@ -34,13 +28,8 @@ class Calls:
         self._subject = subject
 
     def __call__(self, method: str, /, **parameters: object) -> Json:
-        try:
-            return self._session().call(self._component, method,
-                                        {**self._subject, **parameters}).json()
-        except Error as error:
-            if error.code == Fenced.code:
-                raise Fenced(str(error), error.problem) from None
-            raise
+        return self._session().call(self._component, method,
+                                    {**self._subject, **parameters}).json()
 
 
 def milliseconds(seconds: float | None) -> int:

@@ -9,8 +9,8 @@ import threading
 from collections.abc import Callable, Iterable, Iterator
 from typing import Literal
 
-from ._errors import Error, OutcomeUnknown, SessionExpired, Unavailable
-from ._queues import POLL_S, Calls, Fenced, batch, milliseconds, polls
+from ._errors import Error, Fenced, OutcomeUnknown, SessionExpired, Unavailable
+from ._queues import POLL_S, Calls, batch, milliseconds, polls
 from ._session import Session
 from ._transport import log
 from ._values import Json, bytes_in

@@ -45,9 +45,10 @@ int refused(workplace& at, const std::string& path, error_code error,
 std::string subject_of(const create_op& op, error_code error);
 
 /// Visits the subtree at `path`, parents before children. Stops at the first non-zero result of
-/// `visit`, and returns it.
+/// `visit`, and returns it. With `skips_private`, a recipe's closed znode `.sdk` is no error.
 int walk(workplace& at, const std::string& path,
-         const std::function<int(const std::string& path, std::size_t level)>& visit);
+         const std::function<int(const std::string& path, std::size_t level)>& visit,
+         bool skips_private = true);
 
 /// "/a" and "b" give "/a/b"; "/" and "b" give "/b".
 std::string child_path(const std::string& parent, const std::string& name);
