@@ -68,6 +68,14 @@ std::shared_ptr<capnp::MessageReader> detail::open_message(std::string_view byte
   return error == nullptr ? message : nullptr;
 }
 
+void recipe::serve_page(std::function<std::string(txn&, std::string_view)> handler) {
+  handlers_.methods.push_back({{role::recipe::page_interface, 0, "page"},
+                               [](const blob&) { return call_options{}; },
+                               [handler = std::move(handler)](txn& in, const blob& path) {
+                                 return blob{std::string_view{handler(in, path.view())}};
+                               }});
+}
+
 void recipe::on_timer(const std::string& name,
                       std::function<void(txn&, const std::string&)> handler) {
   if (name.find('\n') != std::string::npos ||

@@ -45,7 +45,7 @@ struct member {
   explicit member(std::uint32_t number)
       : id{number},
         desk({[] { return role::recipe::caller{}; },
-              [this](server_id to, std::uint64_t, const recipe_message& m) {
+              [this](server_id to, std::uint64_t, const rpc::recipe_message& m) {
                 told.push_back(std::to_string(to.value) + ": " +
                                std::visit([](auto& one) { return words(one); }, m));
                 sent.emplace_back(to, *codec::decode(codec::encode(m)));
@@ -100,7 +100,7 @@ struct member {
 
   server_id id;
   strings told, answers;
-  std::vector<std::pair<server_id, recipe_message>> sent;
+  std::vector<std::pair<server_id, rpc::recipe_message>> sent;
   int retries = 0, dropping = 0, lost = 0;
   std::uint64_t generations = 0;
   monotonic_time now;

@@ -107,6 +107,10 @@ public:
     });
   }
 
+  /// Serves `GET` of the mount and of the paths below it on the HTTP port, without credentials. The
+  /// handler returns a JSON document, and must change nothing.
+  void serve_page(std::function<std::string(txn&, std::string_view path)> handler);
+
   /// Handles timers that `txn::set_timer` stored under `name`. If the handler throws, the timer
   /// fires again ten seconds later.
   void on_timer(const std::string& name, std::function<void(txn&, const std::string& key)> handler);
