@@ -271,7 +271,8 @@ TEST_CASE("zab: a member that differs says nothing of what is about to be replac
   it.persists(zxid::of(1, 1));
   it.hears(one, new_leader{2, zxid::of(1, 1), 77});
   it.hears(one, entries{{txn(1, 2)}});
-  CHECK(it.locates(zxid::of(1, 1), 78) == "truncate, alarm, differs to 1");
+  CHECK(it.locates(zxid::of(1, 1), 78) == "alarm, differs to 1");
+  CHECK(it.persists(zxid::of(1, 2)) == "truncate");
   CHECK(it.core.log().last() == zxid{});
   CHECK(it.hears(one, entries{{txn(1, 3)}}).empty());
   it.hears(one, snapshot_begin{zxid::of(1, 2), 1, 77});

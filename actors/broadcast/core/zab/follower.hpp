@@ -75,6 +75,7 @@ private:
   outcome take(const cut& message);
   outcome take(const new_leader& message);
   void claim_when_durable();
+  void cut_leaders_entries();
   void claim();
 
   // follower_snapshot.cpp

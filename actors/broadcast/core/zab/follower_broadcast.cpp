@@ -18,6 +18,7 @@ outcome follower::take(entries& message) {
 }
 
 outcome follower::persisted() {
+  cut_leaders_entries();
   claim_when_durable();
   say_durable();
   return outcome::goes_on;

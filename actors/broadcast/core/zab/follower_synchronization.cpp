@@ -57,16 +57,23 @@ void follower::located(std::uint64_t token, std::optional<std::uint64_t> hash) {
   phase_ = phase::synchronization;
   history_complete_ = false;
   differs_ = true;
-  // If the snapshot never comes, the other history's transactions must not stay on top of this one.
-  if (appended_ && shared_.log.cut(own_end_)) {
-    ++cutting_;
-    shared_.out.emplace_back(effect::truncate{own_end_});
-    said_durable_ = std::min(said_durable_, own_end_);
-  }
+  cut_leaders_entries();
   shared_.out.emplace_back(effect::alarm{
       "histories_differ", "up to " + to_string(claimed_.at) + " it is another one than that of " +
                               "the leader, server " + std::to_string(leader_.value)});
   say(history_differs{});
+}
+
+/// If the snapshot never comes, the other history's transactions must not stay on top of this one.
+/// Like every cut, this one waits until the disk has answered all appends.
+void follower::cut_leaders_entries() {
+  auto& log = shared_.log;
+  if (!differs_ || !appended_ || installing_ != installation::none || log.durable() != log.last() ||
+      log.last() == own_end_ || !log.cut(own_end_))
+    return;
+  ++cutting_;
+  shared_.out.emplace_back(effect::truncate{own_end_});
+  said_durable_ = std::min(said_durable_, own_end_);
 }
 
 void follower::claim() {
