@@ -103,6 +103,7 @@ private:
 
   void store(const rule& of, const event_json& event) {
     const auto text = text_of(event);
+    txn_.require_room();
     txn_.put(pending_events(txn_, of) / event.at("id").get<std::string>(), text);
     bytes_ += text.size();
   }

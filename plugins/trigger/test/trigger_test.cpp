@@ -160,6 +160,21 @@ TEST_CASE("too many actions pause a rule, and too many events become a gap", "[s
   CHECK(test.queued("event").back() == "gap");
 }
 
+TEST_CASE("a burst of events for one rule causes no gap", "[simulation]") {
+  world test;
+  REQUIRE(test.define_for_queue("/other*") == error_code::ok);
+  test.define("burst", "/n*", [](auto rule) { rule.setTopic("t"); });
+  const troupe::acl open{{troupe::permission_all, {"world", "anyone"}}};
+  troupe::multi_op burst;
+  for (int number = 0; number < 200; ++number)
+    burst.items.emplace_back(troupe::create_op{"/n" + std::to_string(number),
+                                               troupe::blob{std::string(4000, '\1')}, open});
+  test.client().write(burst);
+  for (int number = 0; number < 20; ++number)
+    test.client().create("/other" + std::to_string(number));
+  CHECK(test.queued("event") == texts(20, "created"));
+}
+
 TEST_CASE("a rule sees only what its owner may read", "[simulation]") {
   world test;
   const troupe::identity ann{"digest", "ann:hash"};

@@ -1,5 +1,6 @@
 #include "runtime/sdk/typed/tree_follower.hpp"
 
+#include <algorithm>
 #include <sstream>
 #include <stdexcept>
 #include <utility>
@@ -11,6 +12,8 @@
 namespace troupe::sdk::typed {
 namespace {
 
+constexpr std::size_t max_buffered_bytes = std::size_t{32} << 20U;
+constexpr std::size_t max_batch_bytes = std::size_t{1} << 20U;
 /// Sessions and ACLs change without a watch event, so the follower also reads at every tick.
 constexpr milliseconds tick_period{250};
 
@@ -33,7 +36,7 @@ std::optional<tree_follower::position> tree_follower::read_cursor(txn& in) {
 
 void tree_follower::changed() {
   must_read_ = true;
-  if (!busy_) next();
+  read_ahead();
 }
 
 void tree_follower::switched() {
@@ -41,23 +44,54 @@ void tree_follower::switched() {
   if (!busy_) next();
 }
 
+void tree_follower::read_ahead() {
+  if (!stored_ || reading_ || !must_read_ || buffered_bytes_ > max_buffered_bytes) return;
+  reading_ = true;
+  must_read_ = false;
+  tree_.read(read_through_);
+}
+
+void tree_follower::received(role::tree::changes& answer) {
+  reading_ = false;
+  if (!stored_) return;
+  must_read_ = must_read_ || answer.more || answer.overrun;
+  read_through_ = answer.overrun ? answer.oldest : answer.through;
+  std::erase_if(answer.changes, [&](const auto& one) { return is_at_or_below(one.path, mount_); });
+  if (answer.overrun && pages_.size() > 1 && !pages_.back().changes) {
+    pages_.back().end = read_through_;
+  } else {
+    page added{nullptr, read_through_, sizeof(page)};
+    for (const auto& one : answer.changes)
+      added.bytes += sizeof(change) + one.path.size() + one.data.size();
+    answer.changes.shrink_to_fit();
+    if (!answer.overrun)
+      added.changes = std::make_shared<const std::vector<change>>(std::move(answer.changes));
+    buffered_bytes_ += added.bytes;
+    pages_.push_back(std::move(added));
+  }
+  read_ahead();
+  if (!busy_) next();
+}
+
 void tree_follower::next() {
   busy_ = true;
   if (std::exchange(must_load_, false)) return load();
-  if (stored_) {
-    if (page_) return handle_page();
-    if (std::exchange(must_store_, false) && position_ != *stored_)
-      return advance([to = position_](txn&) { return to; }, true);
-    if (!tick_) {
-      tick_ = actor_.start_timer(tick_period, [this] {
-        const auto running = std::move(tick_);
-        must_store_ = true;
-        changed();
-      });
-    }
-    if (std::exchange(must_read_, false)) return tree_.read(position_.after);
+  if (stored_ && std::exchange(must_store_, false) && position_ != *stored_)
+    return advance(step::checkpoint, [to = position_](txn&) { return to; });
+  while (!pages_.empty()) {
+    const auto& [changes, end, bytes] = pages_.front();
+    if (!changes || changes->size() > position_.handled) return handle_page();
+    position_ = {std::max(end, position_.after), position_.handled - changes->size()};
+    drop_page();
   }
   busy_ = false;
+}
+
+void tree_follower::tick() {
+  if (!stored_) return;
+  must_store_ = true;
+  changed();
+  const auto running = std::exchange(tick_, actor_.start_timer(tick_period, [this] { tick(); }));
 }
 
 void tree_follower::load() {
@@ -68,46 +102,53 @@ void tree_follower::load() {
         if (error != error_code::ok) return retry_later();
         if (std::exchange(stored_, *found) != *found) {
           position_ = found->value_or(position{});
-          page_.reset();
+          pages_.clear();
+          buffered_bytes_ = 0;
+          read_through_ = position_.after;
+          reading_ = false;  // The next question makes the answer in flight obsolete.
         }
         tree_.watch(stored_.has_value());
-        must_read_ = true;
+        tick();
         next();
       });
 }
 
-void tree_follower::received(role::tree::changes& page) {
-  must_read_ = must_read_ || page.more || page.overrun;
-  if (page.overrun) {
-    return advance(
-        [handlers = handlers_, after = position_.after, through = page.oldest](txn& in) {
-          handlers->gap_handler(in, after, through);
-          return position{through, 0};
-        },
-        true);
-  }
-  std::erase_if(page.changes, [&](const auto& one) { return is_at_or_below(one.path, mount_); });
-  if (page.changes.size() <= position_.handled) {
-    position_ = {page.through, position_.handled - page.changes.size()};
-  } else {
-    page_ = std::make_shared<const std::vector<change>>(std::move(page.changes));
-    page_end_ = page.through;
-  }
-  next();
+void tree_follower::drop_page() {
+  buffered_bytes_ -= pages_.front().bytes;
+  pages_.pop_front();
+  read_ahead();
 }
 
 void tree_follower::handle_page() {
-  advance(
-      [handlers = handlers_, page = page_, from = position_, end = page_end_](txn& in) {
-        const auto count = handlers->tree_handler(in, std::span{*page}.subspan(from.handled));
-        if (count == 0) throw std::logic_error{"on_tree_changes must handle at least one change"};
-        const auto handled = from.handled + count;
-        return handled >= page->size() ? position{end, 0} : position{from.after, handled};
-      },
-      false);
+  const auto& first = pages_.front();
+  if (!first.changes) {
+    return advance(step::gap,
+                   [handlers = handlers_, after = position_.after, end = first.end](txn& in) {
+                     handlers->gap_handler(in, after, end);
+                     return position{end, 0};
+                   });
+  }
+  // Pages that have piled up share a transaction.
+  std::vector<page> batch{first};
+  for (std::size_t i = 1, bytes = first.bytes;
+       i < pages_.size() && pages_[i].changes && bytes < max_batch_bytes; ++i)
+    bytes += batch.emplace_back(pages_[i]).bytes;
+  advance(step::changes, [handlers = handlers_, batch, from = position_](txn& in) {
+    std::vector<change> all;
+    for (const auto& part : batch)
+      all.insert(all.end(), part.changes->begin(), part.changes->end());
+    const auto count = handlers->tree_handler(in, std::span{all}.subspan(from.handled));
+    if (count == 0) throw std::logic_error{"on_tree_changes must handle at least one change"};
+    position reached{from.after, from.handled + count};
+    for (const auto& part : batch) {
+      if (part.changes->size() > reached.handled) break;
+      reached = {std::max(part.end, reached.after), reached.handled - part.changes->size()};
+    }
+    return reached;
+  });
 }
 
-void tree_follower::advance(std::function<position(txn&)> body, bool store) {
+void tree_follower::advance(step kind, std::function<position(txn&)> body) {
   struct outcome {
     position reached;
     bool stored = false;
@@ -115,15 +156,16 @@ void tree_follower::advance(std::function<position(txn&)> body, bool store) {
   const auto result = std::make_shared<outcome>();
   actor_.decide(
       "tree changes",
-      [body = std::move(body), expected = stored_, store, result](txn& in) {
+      [body = std::move(body), expected = stored_, kind, result](txn& in) {
         if (read_cursor(in) != expected)
           txn::refuse(error_code::bad_version, "the cursor has moved");
         auto& [reached, stored] = *result;
         reached = body(in);
-        stored = store || in.has_changes();
+        stored = kind != step::changes || in.has_changes();
         if (!stored) return;
         // Skipping this transaction keeps the follower of an idle tree from writing for ever.
-        if (reached.handled == 0 && in.id().value == reached.after.value + 1)
+        if (kind == step::checkpoint && reached.handled == 0 &&
+            in.id().value == reached.after.value + 1)
           reached.after = in.id();
         in.put(tree_cursor(in),
                std::to_string(reached.after.value) + " " + std::to_string(reached.handled));
@@ -132,7 +174,8 @@ void tree_follower::advance(std::function<position(txn&)> body, bool store) {
         if (error != error_code::ok) return retry_later();
         position_ = result->reached;
         if (result->stored) stored_ = position_;
-        if (position_.handled == 0) page_.reset();
+        while (!pages_.empty() && pages_.front().end <= position_.after)
+          drop_page();
         next();
       });
 }
