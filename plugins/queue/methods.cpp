@@ -114,10 +114,13 @@ void put(sdk::txn& txn, const settings& options, Queues::PutParams::Reader param
   prepare_put(txn, options, queue);
   auto ids = results.initIds(static_cast<unsigned>(all.size()));
   auto size = queue.size();
+  // A queue that is created again remembers no ids.
+  const auto dedup_prefix =
+      queue.name() + "/" + std::to_string(txn.find(queue.root()).value().stat.czxid.value) + "/";
   for (unsigned i = 0; i < all.size(); ++i) {
     auto added = checked_message(txn, options, queue, all[i]);
     const auto dedup_id = checked_text("the length of a dedup_id", all[i].getDedupId(), queue);
-    const auto key = queue.name() + "/" + dedup_id;
+    const auto key = dedup_prefix + dedup_id;
     if (const auto first = dedup_id.empty() ? std::nullopt : txn.recall(key)) {
       ids.set(i, *first);
       results.setDuplicates(results.getDuplicates() + 1);

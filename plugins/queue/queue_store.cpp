@@ -45,6 +45,17 @@ sdk::znode queue_store::marker_of(const std::string& group) const {
 void queue_store::require(troupe::permission wanted) {
   txn_.require(root_, wanted);
   txn_.require(parent(state::ready), wanted);
+  if (has_other_format()) {
+    sdk::txn::refuse(troupe::error_code::bad_arguments,
+                     root_.path() + " is in another format than its mount; restore the option "
+                                    "format, or delete these znodes");
+  }
+}
+
+bool queue_store::has_other_format() {
+  if (options_.curator) return txn_.find(root_ / "entries").has_value();
+  const auto next = txn_.children(root_, 1, curator_prefix);
+  return !next.empty() && next.front().starts_with(curator_prefix);
 }
 
 std::size_t queue_store::size() {

@@ -49,7 +49,8 @@ public:
   /// Holds what the format of a ready message cannot: its group, TTL and deliveries.
   [[nodiscard]] sdk::znode details() const { return private_ / "details"; }
 
-  /// Refuses the call unless the caller has the permission at the queue and at its ready messages.
+  /// Refuses the call unless the caller has the permission at the queue and at its ready messages,
+  /// and the queue has the mount's format.
   void require(troupe::permission wanted);
   [[nodiscard]] std::size_t count(state of) { return txn_.child_count(parent(of)); }
   /// All messages, including dead letters.
@@ -95,6 +96,7 @@ public:
   static constexpr std::string_view malformed = "the znode is not in Curator's format";
 
 private:
+  [[nodiscard]] bool has_other_format();
   [[nodiscard]] sdk::znode marker_of(const std::string& group) const;
   [[nodiscard]] std::optional<message> read(const sdk::znode& node);
   void write(const sdk::znode& node, const message& stored, bool with_data);

@@ -233,6 +233,12 @@ void define_upkeep(sdk::recipe& recipe, const shared_settings& options) {
       [options, mount = recipe.options().text("mount")](sdk::leader_context& context) {
         return std::make_unique<claim_watcher>(context, options, mount);
       });
+  recipe.guard_children(
+      [options](sdk::txn& txn, const std::string& name) -> std::optional<std::string> {
+        if (queue_store{txn, *options, name}.size() == 0) return std::nullopt;
+        return "this znode holds the ACL of a queue with messages; use `troupe queue purge` and "
+               "`delete`";
+      });
   define_gauges(recipe, options);
 }
 

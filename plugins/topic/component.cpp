@@ -86,6 +86,11 @@ void define(sdk::recipe& recipe) {
     return txn.remove_some(contents_of(txn, generation)) ? sdk::progress::done
                                                          : sdk::progress::more;
   });
+  recipe.guard_children(
+      [options](sdk::txn& txn, const std::string& name) -> std::optional<std::string> {
+        if (!topic_store{txn, *options, name}.exists()) return std::nullopt;
+        return "this znode holds the ACL of a topic; use `troupe topic delete`";
+      });
   define_gauges(recipe, options);
 }
 

@@ -206,7 +206,8 @@ std::int64_t seek_target(topic_store& topic, std::string_view to, std::int64_t t
   std::int64_t offset = 0;
   const auto [end, error] = std::from_chars(to.begin(), to.end(), offset);
   if (error != std::errc{} || end != to.end())
-    sdk::txn::refuse(error_code::bad_arguments, "to must be earliest, latest or an offset");
+    sdk::txn::refuse(error_code::bad_arguments,
+                     "the position must be earliest, latest, an offset or a valid time");
   check_offset(topic, offset);
   return offset;
 }

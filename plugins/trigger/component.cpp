@@ -89,6 +89,10 @@ void define(sdk::recipe& recipe) {
       [options, mount = recipe.options().text("mount")](sdk::leader_context& context) {
         return std::make_unique<dispatcher>(context, options, mount);
       });
+  recipe.guard_children([](sdk::txn& txn, const std::string& name) -> std::optional<std::string> {
+    if (!find_rule(txn, name)) return std::nullopt;
+    return "this znode holds the ACL of a rule; use `troupe trigger delete`";
+  });
   auto& metrics = recipe.metrics();
   recipe.measure({metrics.gauge("trigger_pending_events", "Events that wait for their action."),
                   metrics.gauge("trigger_dead_letters", "Events whose action has failed for good."),

@@ -85,7 +85,8 @@ int walk(workplace& at, const std::string& path,
     const auto answer = at.with.read(get_children_op{here});
     // What was deleted meanwhile is not there.
     if (answer.error == error_code::no_node && level > 0) continue;
-    if (skips_private && answer.error == error_code::no_auth && level > 0 && here.ends_with("/.sdk")) continue;
+    const bool is_private = level > 0 && here.ends_with("/.sdk");
+    if (skips_private && is_private && answer.error == error_code::no_auth) continue;
     if (answer.error != error_code::ok) return refused(at, here, answer.error);
     if (const int code = visit(here, level)) return code;
     auto names = answer.names.to_vector();

@@ -37,6 +37,7 @@ decision_tree::created memory_tree::create(create_op op, session_id owner) {
   made.data = op.data.view();
   made.kind = op.kind;
   made.stat.czxid = made.stat.mzxid = made.stat.pzxid = next_zxid();
+  made.stat.ctime_ms = made.stat.mtime_ms = time_.ms;
   made.stat.ephemeral_owner = owner;
   if (!now_.nodes.emplace(op.path, std::move(made)).second) return {error_code::node_exists, {}};
   touch_parent(op.path, 1);

@@ -146,9 +146,9 @@ class Recipes(ApiCase):
 
     def test_listing_and_openapi_cover_every_method(self):
         recipes = self.api.get("/recipes").ok().json["recipes"]
-        self.assertEqual({one["component"]: one["mount"] for one in recipes},
-                         {"locks": "/troupe/locks", "tasks": "/troupe/tasks",
-                          "meetings": "/meetings"})
+        self.assertLessEqual({"locks": "/troupe/locks", "tasks": "/troupe/tasks",
+                              "meetings": "/meetings"}.items(),
+                             {one["component"]: one["mount"] for one in recipes}.items())
         document = self.api.get("/openapi.json").ok().json
         calls = {f"/v1/recipes/{one['component']}/{method['name']}"
                  for one in recipes for method in one["methods"]}

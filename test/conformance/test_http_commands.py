@@ -177,7 +177,8 @@ class LongLists(HttpCase):
     options = {"http.max_list_entries": "3"}
 
     def test_cut(self):
-        recipes = 2  # Each of the default recipes watches its mount.
+        # Each of the default recipes watches its mount.
+        recipes = servers.troupe_config("single.yaml").read_text().count("type: recipe.")
         wait_until(lambda: self.http.command("wchs")["num_total_watches"] == recipes,
                    "the watches of the recipes")
         sessions = [self.wire() for _ in range(6)]

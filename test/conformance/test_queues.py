@@ -71,6 +71,13 @@ class Commands(QueueCase):
         wait_until(lambda: self.client.queue("mail").stats().in_flight == 0, "the acknowledgement")
         self.troupe("queue", "delete", "mail")
 
+    def test_a_consumer_ends_when_its_output_is_closed(self):
+        self.queue.put_many([b"a", b"b"])
+        consumer = self.background("queue", "consume", self.name, "--", "cat")
+        consumer.stdout.close()
+        self.assertEqual(consumer.wait(DEADLINE_S), 1)
+        self.assertNotIn("dead", self.counts())
+
     def test_walks_skip_the_private_znodes_and_deleteall_refuses_them(self):
         self.run_queue("put", "hello")
         listed = self.troupe("ls", "-R", "/troupe").stdout

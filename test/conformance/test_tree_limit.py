@@ -31,11 +31,11 @@ class TreeLimit(AccidentCase):
         return created
 
     def test_default_follows_the_memory_limit(self):
-        limited = dict.fromkeys((1, 2, 3), ["prlimit", f"--data={200 << 20}"])
+        limited = dict.fromkeys((1, 2, 3), ["prlimit", f"--data={400 << 20}"])
         ensemble = self.ensemble(wrapped=limited)
         created = self.fill(ensemble.address(ensemble.leader() % 3 + 1))
         self.assertGreater(len(created), 10)
-        self.assertLess(len(created), 100)
+        self.assertLess(len(created), 200)
         for number in ensemble.ports:
             link = self.connect(ensemble.address(number))
             link.ok(wire.sync("/"))

@@ -292,6 +292,24 @@ class Gaps(TriggerCase):
         self.assertEqual([event["event"] for event in self.queued()], ["created"] * 3 + ["gap"])
 
 
+class FullTree(TriggerCase):
+    options = {"tree.max_bytes": "2MiB"}
+
+    def test_events_leave_room_for_consumers(self):
+        self.define(queue=self.name)
+        self.create("a")
+        self.client.set(f"{self.root}/a", b"x" * 20_000)
+        self.wait_for(done=2)
+        queue = self.client.queue(self.name)
+        with self.assertRaisesRegex(troupe.Error, "max_bytes"):
+            for _ in range(100):
+                queue.put(b"x" * 50_000)
+        for _ in range(40):
+            self.client.set(f"{self.root}/a", b"y" * 20_000)
+        queue.take().ack()
+        self.triggers.delete(self.name)
+
+
 class Restarts(TriggerCase):
 
     def test_each_change_fires_once(self):

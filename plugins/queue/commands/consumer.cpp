@@ -7,6 +7,7 @@
 #include <algorithm>
 #include <array>
 #include <ostream>
+#include <thread>
 
 #include <troupe/commands/process_tree.hpp>
 
@@ -24,6 +25,25 @@ kj::AutoCloseFd file_with(const std::string& data) {
   kj::FdOutputStream{file.get()}.write(data.data(), data.size());
   cli::or_throw(static_cast<int>(::lseek(file.get(), 0, SEEK_SET)), "lseek");
   return file;
+}
+
+/// Every further command would fail, and its message become a dead letter.
+bool is_stdout_closed() {
+  pollfd output{STDOUT_FILENO, 0, 0};
+  return ::poll(&output, 1, 0) > 0;
+}
+
+/// A full disk or tree passes, often because other consumers acknowledge their messages.
+json_value take_when_writable(cli::recipe_client& client, const json_value& params) {
+  for (bool reported = false;; std::this_thread::sleep_for(std::chrono::seconds{1})) {
+    try {
+      return client.call("take", params);
+    } catch (const cli::recipe_refusal& refusal) {
+      if (refusal.error != troupe::error_code::not_read_only) throw;
+      if (!std::exchange(reported, true))
+        client.at.err << "troupe: " << cli::harmless(refusal.what()) << "; retrying\n";
+    }
+  }
 }
 
 /// One message, from its take until it is acknowledged or returned.
@@ -112,11 +132,12 @@ int consume(cli::recipe_client& client, const consumer_options& options) {
                         {"visibility_ms", cli::to_milliseconds(options.visibility_s)},
                         {"release_with_session", true}};
   for (std::uint64_t handled = 0; options.count == 0 || handled < options.count;) {
-    const auto results = client.call("take", take);
+    const auto results = take_when_writable(client, take);
     for (const auto& message : results.at("messages")) {
       ++handled;
       // A mistyped command would otherwise turn the whole queue into dead letters.
       const int code = delivery{client, options, message}.handle();
+      if (is_stdout_closed()) return cli::exit_failure;
       if (code != cannot_execute && code != not_found) continue;
       client.at.err << "troupe: the command cannot be run, so this consumer stops\n";
       return code;

@@ -56,6 +56,9 @@ TEST_CASE("a deduplication id holds for its window", "[simulation]") {
   test.run_for(11s);
   test.put("c", {.dedup_id = "k"});
   CHECK(test.drain() == texts{"c"});
+  test.on_queue(&methods::deleteRequest);
+  test.put("d", {.dedup_id = "k"});
+  CHECK(test.drain() == texts{"d"});
 }
 
 TEST_CASE("a take gets past more expired messages than one transaction can delete",
@@ -135,6 +138,24 @@ TEST_CASE("limits and ACLs of a queue refuse a call, and change nothing", "[simu
   CHECK(test.on_queue(&methods::peekRequest).error == error_code::no_auth);
   allow(troupe::permission_all);
   CHECK(test.drain() == texts{"a", "b"});
+}
+
+TEST_CASE("the znode with a queue's ACL stays while the queue has messages", "[simulation]") {
+  world test;
+  test.put("secret", {.delay_ms = 1000});
+  test.zookeeper_client().remove("/queues/q/entries");
+  test.zookeeper_client().remove("/queues/q/taken");
+  CHECK(test.zookeeper_client().remove("/queues/q") == error_code::no_auth);
+  test.on_queue(&methods::purgeRequest);
+  CHECK(test.zookeeper_client().remove("/queues/q") == error_code::ok);
+}
+
+TEST_CASE("a queue in another format than its mount is refused", "[simulation]") {
+  const bool curator = GENERATE(false, true);
+  world test{curator ? ", format: curator" : ""};
+  test.put("a");
+  test.zookeeper_client().create(curator ? "/queues/q/entries" : "/queues/q/queue-0000000001");
+  CHECK_THAT(test.on_queue(&methods::statsRequest).why, Catch::Contains("another format"));
 }
 
 TEST_CASE("a message that kazoo has claimed is skipped until the claim ends", "[simulation]") {

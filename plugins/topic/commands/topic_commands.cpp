@@ -183,7 +183,8 @@ void add_topic_commands(cli::command_host& host) {
     auto [command, given] =
         add("configure", "Set a topic's retention; 0 means the mount's limit", configure_topic);
     command.add_option("--max-messages", given.max_messages, "Keep at most so many messages");
-    command.add_option("--max-bytes", given.max_bytes, "Keep at most so many bytes");
+    command.add_option("--max-bytes", given.max_bytes,
+                       "Keep at most so many bytes; a plain number");
     cli::add_duration(command, "--max-age", given.max_age_s, "Keep a message at most so long");
   }
   add("stats", "Show a topic's size and each group's lag", show_stats);

@@ -140,6 +140,7 @@ TEST_CASE("seek finds a time and fences the consumer, and a deleted topic starts
             ->getOffset() == 1);
   CHECK(test.fetch(token).error == error_code::fenced);
   CHECK(joined_data(test.fetch(test.join(1))) == "bc");
+  CHECK(test.ensemble().client(1).remove("/topics/t") == error_code::no_auth);
   CHECK(test.on_topic(&methods::deleteRequest).error == error_code::ok);
   test.publish("again", "a");
   CHECK(joined_data(test.fetch(test.join(1))) == "again");

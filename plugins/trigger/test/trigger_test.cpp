@@ -123,6 +123,7 @@ TEST_CASE("a rule fires for matching changes after its definition", "[simulation
   test.client().remove("/a/x");
   CHECK(test.queued("event") == texts{"created", "changed", "deleted"});
   CHECK(test.queued("data") == texts{"1", "2", ""});
+  CHECK(test.client().remove("/triggers/r") == error_code::no_auth);
   CHECK(test.on_rule(&methods::deleteRequest).error == error_code::ok);
   test.client().create("/a/after");
   CHECK(test.queued("event").size() == 3);

@@ -8,6 +8,7 @@ namespace {
 
 /// What a remembered call takes beside its results.
 constexpr std::uint64_t bytes_per_call = 256;
+constexpr std::int64_t min_shed_age_ms = 30'000;
 
 }  // namespace
 
@@ -40,6 +41,18 @@ void call_memory::remember(const blob& results, std::uint64_t generation_bytes) 
 
 bool call_memory::forget(txn& in, const std::string& generation) {
   return in.remove_some(in.private_root(false) / "calls" / generation);
+}
+
+bool call_memory::shed(txn& in) {
+  const auto writes = in.writes();
+  const auto calls = in.private_root(false) / "calls";
+  for (const auto& generation : in.children(calls, 2)) {
+    for (const auto& name : in.children(calls / generation, 2000)) {
+      const auto result = calls / generation / name;
+      if (in.now().ms - in.find(result).value().stat.ctime_ms >= min_shed_age_ms) in.remove(result);
+    }
+  }
+  return in.writes() > writes;
 }
 
 }  // namespace troupe::sdk::typed

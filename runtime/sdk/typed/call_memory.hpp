@@ -23,6 +23,8 @@ public:
 
   /// One step of `forget_calls_batch`. Returns true when the generation is gone.
   static bool forget(txn& in, const std::string& generation);
+  /// Removes some results that are older than a retry usually is. Returns false if it finds none.
+  static bool shed(txn& in);
 
 private:
   txn& txn_;

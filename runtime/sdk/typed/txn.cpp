@@ -40,10 +40,11 @@ znode znode::operator/(std::string_view name) const {
   }
   auto child = path_ + "/" + std::string{name};
   if (name.find('/') != std::string_view::npos || name == private_name || !is_valid_path(child)) {
-    txn::refuse(error_code::bad_arguments,
-                "a name below " + path_ +
-                    " is not valid: it must be UTF-8 text without slashes or control characters, "
-                    "and not empty, '.', '..' or '.sdk'");
+    txn::refuse(
+        error_code::bad_arguments,
+        "a name below " + path_ +
+            " is not valid: it must be UTF-8 text without slashes, control characters or emoji, "
+            "and not empty, '.', '..' or '.sdk'");
   }
   return znode{std::move(child)};
 }

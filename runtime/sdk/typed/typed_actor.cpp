@@ -7,7 +7,7 @@
 #include <troupe/base/znode_path.hpp>
 
 #include "runtime/sdk/typed/call_memory.hpp"
-#include "runtime/sdk/typed/message_receiver.hpp"
+#include "runtime/sdk/typed/mount_hooks.hpp"
 #include "runtime/sdk/typed/timer_store.hpp"
 
 namespace troupe::sdk::typed {
@@ -47,7 +47,8 @@ typed_actor::typed_actor(caf::actor_config& config, reactor_unit& home, componen
       private_root_(mount() + "/.sdk") {
   for (const auto& method : handlers_->methods)
     serve(method.method, [this, &method](const recipe_call& call) { begin(method, call); });
-  if (handlers_->message_handler) guard(std::make_shared<message_receiver>(handlers_, mount()));
+  if (handlers_->message_handler || handlers_->child_guard)
+    guard(std::make_shared<mount_hooks>(handlers_, mount()));
 }
 
 caf::behavior typed_actor::make_behavior() {
@@ -108,6 +109,7 @@ void typed_actor::ran(std::uint64_t number, const decided<run_result>& outcome,
   if (found == running_.end()) return;
   auto& running = found->second;
   if (outcome.value == nullptr) {
+    if (outcome.error == error_code::not_read_only) shed_calls();
     refuse(number, outcome.error, outcome.why, facts);
     return drop(number);
   }
@@ -123,6 +125,21 @@ void typed_actor::ran(std::uint64_t number, const decided<run_result>& outcome,
   if (result.changed && running.waits_for && running.waits_for->how == wake::one_per_child)
     running.waits_for.reset();  // The call has used the change that woke it.
   drop(number);
+}
+
+/// Remembered results could keep a full tree full, because only further calls displace them.
+void typed_actor::shed_calls() {
+  if (std::exchange(shedding_, true)) return;
+  const auto removed = std::make_shared<bool>();
+  decide(
+      "shed calls", [removed](txn& in) { *removed = call_memory::shed(in); },
+      [this, removed](error_code error, const std::string&) {
+        if (error == error_code::ok && *removed) {
+          shedding_ = false;
+          return shed_calls();
+        }
+        shedding_pause_ = after(std::chrono::seconds{1}, [this] { shedding_ = false; });
+      });
 }
 
 void typed_actor::stop_waiting(std::uint64_t number) {
@@ -162,6 +179,8 @@ void typed_actor::on_leader(bool leading) {
   changes_.reset();
   whole_tree_.reset();
   tasks_.clear();
+  shedding_pause_.reset();
+  shedding_ = false;
   changes_token_ = whole_tree_token_ = 0;
   if (!leading) return;
   decider& actor = *this;

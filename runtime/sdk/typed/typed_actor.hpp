@@ -52,6 +52,7 @@ private:
   void run(const running_call& call);
   void ran(std::uint64_t number, const decided<run_result>& outcome,
            const role::recipe::refusal_facts& facts);
+  void shed_calls();
   void stop_waiting(std::uint64_t number);
   void drop(std::uint64_t number);
   void wake_calls(std::string_view path, wake which);
@@ -80,6 +81,8 @@ private:
   std::optional<change_follower> changes_;
   std::optional<tree_follower> whole_tree_;
   std::vector<std::unique_ptr<leader_task>> tasks_;
+  bool shedding_ = false;  ///< A step of `shed_calls` is in flight, or the pause after the last.
+  timer shedding_pause_;
   std::uint64_t last_token_ = 0;
   /// Of the newest question that each follower has put to the tree.
   std::uint64_t changes_token_ = 0, whole_tree_token_ = 0;

@@ -133,6 +133,12 @@ public:
                        std::function<void(txn&, zxid after, zxid through)> gap);
   /// Handles what other recipes pass to `txn::send`. The sender is the txn's caller.
   void on_message(std::function<void(txn&, const recipe_message&)> handler);
+  /// Lets the recipe keep clients from deleting a child of the mount, such as one that carries the
+  /// ACL of private data. The handler only reads, and returns its objection for the log.
+  void
+  guard_children(std::function<std::optional<std::string>(txn&, const std::string& name)> handler) {
+    handlers_.child_guard = std::move(handler);
+  }
 
   /// Starts a task whenever this server becomes the leader.
   void while_leading(std::function<std::unique_ptr<leader_task>(leader_context&)> start);
@@ -164,6 +170,7 @@ public:
     std::function<std::size_t(txn&, std::span<const change>)> tree_handler;
     std::function<void(txn&, zxid, zxid)> gap_handler;
     std::function<void(txn&, const recipe_message&)> message_handler;
+    std::function<std::optional<std::string>(txn&, const std::string&)> child_guard;
     std::vector<std::function<std::unique_ptr<leader_task>(leader_context&)>> tasks;
   };
   [[nodiscard]] handlers take() { return std::move(handlers_); }

@@ -1,0 +1,76 @@
+/// Connects a recipe's handlers `on_message` and `guard_children` to the tree.
+#pragma once
+
+#include <algorithm>
+#include <iterator>
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+
+#include <troupe/base/znode_path.hpp>
+#include <troupe/sdk/typed_recipe.hpp>
+
+namespace troupe::sdk::typed {
+
+/// Lets a txn read what a guard sees.
+class read_only_tree final : public decision_tree {
+public:
+  explicit read_only_tree(tree_view& view) : view_(view) {}
+
+  std::optional<node_facts> node(std::string_view path) override { return view_.node(path); }
+  std::vector<std::string> children(std::string_view path) override { return view_.children(path); }
+  bool is_open(session_id session) override { return view_.is_open(session); }
+  bool allows(std::string_view path, std::int32_t wanted, const identities& caller) override {
+    return view_.allows(path, wanted, caller);
+  }
+  [[nodiscard]] zxid next_zxid() const override { return view_.next_zxid(); }
+  [[nodiscard]] wall_time now() const override { return view_.now(); }
+  created create(create_op /*op*/, session_id /*owner*/) override {
+    return {error_code::not_read_only, {}};
+  }
+  error_code remove(std::string_view /*path*/, std::int32_t /*version*/) override {
+    return error_code::not_read_only;
+  }
+  error_code set_data(std::string_view /*path*/, blob /*data*/, std::int32_t /*version*/) override {
+    return error_code::not_read_only;
+  }
+
+private:
+  tree_view& view_;
+};
+
+/// The tree finds a recipe's code by the guard of its mount.
+class mount_hooks final : public mount_guard {
+public:
+  mount_hooks(std::shared_ptr<const recipe::handlers> handlers, std::string mount)
+      : handlers_(std::move(handlers)), mount_(std::move(mount)) {}
+
+  std::optional<std::string> objection(tree_view& tree, const write& what) const override {
+    if (!handlers_->child_guard || what.what != write::kind::remove || what.path == mount_ ||
+        parent_path(what.path) != mount_ || base_name(what.path).size() > znode::max_name_bytes)
+      return std::nullopt;
+    if (base_name(what.path) == ".sdk") return std::nullopt;
+    read_only_tree view{tree};
+    txn in{view, mount_};
+    return handlers_->child_guard(in, std::string{base_name(what.path)});
+  }
+
+  bool receive(decision_tree& tree, const recipe_message& message) const override {
+    if (!handlers_->message_handler) return false;
+    detail::mount_tree inside{tree, mount_};
+    txn in{inside, mount_, {}, message.sender};
+    handlers_->message_handler(in, message);
+    if (message.after_commit != nullptr)
+      std::ranges::move(in.take_after_commit(), std::back_inserter(*message.after_commit));
+    return true;
+  }
+
+  std::string_view name() const noexcept override { return mount_; }
+
+private:
+  const std::shared_ptr<const recipe::handlers> handlers_;
+  const std::string mount_;
+};
+
+}  // namespace troupe::sdk::typed
