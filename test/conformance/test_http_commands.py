@@ -178,7 +178,7 @@ class LongLists(HttpCase):
 
     def test_cut(self):
         # Each of the default recipes watches its mount.
-        recipes = servers.troupe_config("single.yaml").read_text().count("type: recipe.")
+        recipes = (servers.ROOT / "configs" / "single.yaml").read_text().count("type: recipe.")
         wait_until(lambda: self.http.command("wchs")["num_total_watches"] == recipes,
                    "the watches of the recipes")
         sessions = [self.wire() for _ in range(6)]

@@ -51,6 +51,8 @@ int set_subtree(const access_wish& wish, workplace& at) {
     ahead.pop_back();
     const auto children = set_and_list(wish, path, at);
     if (children.error == error_code::no_node && path != wish.path) continue;  // deleted meanwhile
+    if (children.error == error_code::no_auth && path != wish.path && path.ends_with("/.sdk"))
+      continue;  // The private znodes of a recipe are closed to all clients.
     if (children.error != error_code::ok) return refused(at, path, children.error);
     ++changed;
     auto names = children.names.to_vector();
