@@ -1,7 +1,14 @@
 #include <catch2/catch.hpp>
 
+#include <sys/wait.h>
+#include <unistd.h>
+
 #include <algorithm>
+#include <csignal>
+#include <functional>
 #include <iostream>
+
+#include <kj/io.h>
 
 #include "test/simulation/ensemble_bugs.hpp"
 #include "test/simulation/ensemble_world.hpp"
@@ -23,6 +30,27 @@ std::string found(const test::ensemble_bug& bug, const std::vector<std::string>&
   return {};
 }
 
+/// Returns what `run` returns in a child process. A planted bug can also break an assertion of a
+/// member before the checkers see anything; the result is then empty.
+std::string in_child(const std::function<std::string()>& run) {
+  int ends[2];
+  REQUIRE(::pipe(ends) == 0);
+  const pid_t child = ::fork();
+  REQUIRE(child >= 0);
+  if (child == 0) {
+    std::signal(SIGABRT, SIG_DFL);
+    const auto text = run();
+    kj::FdOutputStream{ends[1]}.write(text.data(), text.size());
+    ::_exit(0);
+  }
+  ::close(ends[1]);
+  const auto text = kj::FdInputStream{kj::AutoCloseFd{ends[0]}}.readAllText();
+  int status = 0;
+  REQUIRE(::waitpid(child, &status, 0) == child);
+  REQUIRE((status == 0 || WTERMSIG(status) == SIGABRT));
+  return text.cStr();
+}
+
 }  // namespace
 
 TEST_CASE("simulation: bugs planted in ensembles are found") {
@@ -35,9 +63,11 @@ TEST_CASE("simulation: bugs planted in ensembles are found") {
         for (const auto& part : bug.parts())
           types = test::catalog_with(part, types);
         // A full disk discards transactions. If a planted bug has reported them as durable, an
-        // assertion of the member ends the test program before the checkers see anything.
-        test::ensemble_world world{seed, {.full_disks = false}, types};
-        what = found(bug, world.run(steps));
+        // assertion of the member ends the run before the checkers see anything.
+        what = in_child([&] {
+          test::ensemble_world world{seed, {.full_disks = false}, types};
+          return found(bug, world.run(steps));
+        });
         if (!what.empty()) found_by = seed;
       }
       std::cout << "bug planted in an ensemble, " << bug.name << ": found by seed " << found_by
