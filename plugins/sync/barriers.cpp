@@ -1,0 +1,180 @@
+#include "core/counter_value.hpp"
+#include "double_barrier.hpp"
+#include "methods.hpp"
+
+namespace synchronization {
+namespace {
+
+// ---------------------------------------------------------------- barriers
+
+void set_barrier(sdk::txn& txn, const settings& options, Sync::SetBarrierParams::Reader params,
+                 Sync::SetBarrierResults::Builder results) {
+  const auto parent = txn.mount() / barriers_znode;
+  const auto node = parent / params.getName();
+  txn.require(parent, troupe::permission_create);
+  if (txn.find(node)) return;
+  require_room_in(txn, options, parent);
+  txn.ensure(node);
+  results.setCreated(true);
+}
+
+void remove_barrier(sdk::txn& txn, const settings& options,
+                    Sync::RemoveBarrierParams::Reader params,
+                    Sync::RemoveBarrierResults::Builder results) {
+  const auto parent = txn.mount() / barriers_znode;
+  const auto node = parent / params.getName();
+  require_delete(txn, parent, node);
+  results.setRemoved(txn.remove(node));
+  if (results.getRemoved()) txn.count(options.barrier_removed);
+}
+
+void wait_barrier(sdk::txn& txn, Sync::WaitBarrierParams::Reader params,
+                  Sync::WaitBarrierResults::Builder results) {
+  const auto node = txn.mount() / barriers_znode / params.getName();
+  txn.require(node, troupe::permission_read);
+  const auto found = txn.find(node);
+  if (!found || (params.getInstance() != 0 && params.getInstance() != found->stat.czxid.value))
+    return results.setOpen(true);
+  results.setInstance(found->stat.czxid.value);
+  txn.wait_for(node);
+}
+
+// ---------------------------------------------------------------- double barriers
+
+double_barrier open_double_barrier(sdk::txn& txn, const settings& options, capnp::Text::Reader name,
+                                   troupe::permission wanted) {
+  const auto root = txn.mount() / double_barriers_znode / name;
+  txn.require(root, troupe::permission_read);
+  txn.require(root, wanted);
+  return {txn, options, root};
+}
+
+void enter(sdk::txn& txn, const settings& options, Sync::EnterParams::Reader params,
+           Sync::EnterResults::Builder results) {
+  auto barrier = open_double_barrier(txn, options, params.getName(), troupe::permission_create);
+  if (params.getParties() == 0)
+    sdk::txn::refuse(error_code::bad_arguments, "parties must be at least 1");
+  sdk::txn::check_limit("max_parties", params.getParties(), options.max_parties, barrier.root());
+  results.setEntered(barrier.enter(view_of(params.getMember()), params.getParties()));
+  if (results.getEntered()) results.setGeneration(barrier.generation());
+}
+
+void leave(sdk::txn& txn, const settings& options, Sync::LeaveParams::Reader params,
+           Sync::LeaveResults::Builder results) {
+  auto barrier = open_double_barrier(txn, options, params.getName(), troupe::permission_create);
+  const auto broken = barrier.leave(view_of(params.getMember()), params.getGeneration());
+  results.setLeft(broken.has_value());
+  results.setBroken(broken.value_or(false));
+}
+
+void withdraw(sdk::txn& txn, const settings& options, Sync::WithdrawParams::Reader params,
+              Sync::WithdrawResults::Builder /*results*/) {
+  open_double_barrier(txn, options, params.getName(), troupe::permission_create)
+      .withdraw(view_of(params.getMember()));
+}
+
+void get_double_barrier(sdk::txn& txn, const settings& options,
+                        Sync::GetDoubleBarrierParams::Reader params,
+                        Sync::GetDoubleBarrierResults::Builder results) {
+  auto barrier = open_double_barrier(txn, options, params.getName(), troupe::permission_read);
+  results.setGeneration(barrier.generation());
+  results.setParties(barrier.parties());
+  results.setMembers(static_cast<std::uint32_t>(barrier.member_count()));
+  results.setRunning(barrier.is_running());
+  results.setBroken(barrier.is_broken());
+}
+
+void delete_double_barrier(sdk::txn& txn, const settings& options,
+                           Sync::DeleteDoubleBarrierParams::Reader params,
+                           Sync::DeleteDoubleBarrierResults::Builder /*results*/) {
+  const auto parent = txn.mount() / double_barriers_znode;
+  const auto root = parent / params.getName();
+  require_delete(txn, parent, root);
+  double_barrier{txn, options, root}.erase();
+}
+
+// ---------------------------------------------------------------- latches
+
+struct latch_state {
+  std::int64_t count = 0;
+  std::uint64_t instance = 0;  ///< The czxid of the latch's znode.
+};
+
+/// An empty znode is no latch yet: it only carries an ACL.
+latch_state read_latch(sdk::txn& txn, const sdk::znode& node) {
+  const auto found = txn.find(node);
+  if (!found || found->data.size() == 0)
+    sdk::txn::refuse(error_code::no_node, "there is no latch " + node.name() + "; create it");
+  const auto count = decode(found->data.view(), encoding::ascii);
+  if (!count || *count < 0)
+    sdk::txn::refuse(error_code::bad_arguments, node.path() + " holds no count; delete it");
+  return {*count, found->stat.czxid.value};
+}
+
+void create_latch(sdk::txn& txn, const settings& options, Sync::CreateLatchParams::Reader params,
+                  Sync::CreateLatchResults::Builder /*results*/) {
+  const auto parent = txn.mount() / latches_znode;
+  const auto node = parent / params.getName();
+  txn.require(node, troupe::permission_create);
+  if (params.getCount() < 1)
+    sdk::txn::refuse(error_code::bad_arguments, "count must be at least 1");
+  const auto found = txn.find(node);
+  if (!found) require_room_in(txn, options, parent);
+  if (found && found->data.size() > 0)
+    sdk::txn::refuse(error_code::node_exists,
+                     "the latch " + node.name() + " exists; delete it, or use another name");
+  txn.put(node, encode(params.getCount(), encoding::ascii));
+}
+
+void count_down(sdk::txn& txn, const settings& options, Sync::CountDownParams::Reader params,
+                Sync::CountDownResults::Builder results) {
+  const auto node = txn.mount() / latches_znode / params.getName();
+  txn.require(node, troupe::permission_read);
+  txn.require(node, troupe::permission_write);
+  const auto count = read_latch(txn, node).count;
+  if (count == 0) return;
+  txn.put(node, encode(count - 1, encoding::ascii));
+  results.setCount(count - 1);
+  if (count == 1) txn.count(options.latch_opened);
+}
+
+void wait_latch(sdk::txn& txn, Sync::WaitLatchParams::Reader params,
+                Sync::WaitLatchResults::Builder results) {
+  const auto node = txn.mount() / latches_znode / params.getName();
+  txn.require(node, troupe::permission_read);
+  const auto latch = read_latch(txn, node);
+  if (params.getInstance() != 0 && params.getInstance() != latch.instance)
+    sdk::txn::refuse(error_code::no_node,
+                     "the latch " + node.name() + " was deleted and created again");
+  results.setCount(latch.count);
+  results.setInstance(latch.instance);
+  if (latch.count > 0) txn.wait_for(node);
+}
+
+void delete_latch(sdk::txn& txn, Sync::DeleteLatchParams::Reader params,
+                  Sync::DeleteLatchResults::Builder /*results*/) {
+  const auto parent = txn.mount() / latches_znode;
+  const auto node = parent / params.getName();
+  require_delete(txn, parent, node);
+  if (!txn.remove(node)) sdk::txn::refuse(error_code::no_node, "there is no latch " + node.name());
+}
+
+}  // namespace
+
+void serve_barriers(sdk::recipe& recipe, const shared_settings& options) {
+  using methods = Sync::Client;
+  recipe.serve(&methods::setBarrierRequest, options, set_barrier);
+  recipe.serve(&methods::removeBarrierRequest, options, remove_barrier);
+  recipe.serve(&methods::waitBarrierRequest, wait_barrier);
+  recipe.serve(&methods::enterRequest, options, enter);
+  recipe.serve(&methods::leaveRequest, options, leave);
+  recipe.serve(&methods::withdrawRequest, options, withdraw);
+  recipe.serve(&methods::getDoubleBarrierRequest, options, get_double_barrier);
+  recipe.serve(&methods::deleteDoubleBarrierRequest, options, delete_double_barrier);
+  recipe.serve(&methods::createLatchRequest, options, create_latch);
+  recipe.serve(&methods::countDownRequest, options, count_down);
+  recipe.serve(&methods::waitLatchRequest, wait_latch);
+  recipe.serve(&methods::deleteLatchRequest, delete_latch);
+}
+
+}  // namespace synchronization

@@ -1,0 +1,260 @@
+/// `troupe barrier`, `latch`, `counter` and `ratelimit` (docs/sync.md).
+#include <ostream>
+
+#include <troupe/commands/recipe_commands.hpp>
+
+namespace synchronization {
+namespace {
+
+namespace cli = troupe::cli;
+using cli::json_value;
+using cli::recipe_client;
+
+struct arguments {
+  std::string name, encoding, overflow = "error";
+  std::int64_t amount = 1, burst = 0;
+  std::optional<std::int64_t> min, max, expected;
+  double wait_s = -1, period_s = 1;
+};
+
+/// Returns the parameters `name` and `more`, with the encoding if the command line has one.
+json_value named(const arguments& given, json_value more = json_value::object()) {
+  more["name"] = given.name;
+  if (!given.encoding.empty()) more["encoding"] = given.encoding;
+  return more;
+}
+
+std::int64_t wait_ms(const arguments& given) {
+  return given.wait_s < 0 ? -1 : cli::to_milliseconds(given.wait_s);
+}
+
+int print_number(recipe_client& client, const json_value& results, const char* field) {
+  return client.print(results, results.at(field).dump() + "\n");
+}
+
+/// Prints the results only as JSON, and fails with `reason` unless `succeeded` is set.
+int conclude(recipe_client& client, const json_value& results, bool succeeded,
+             const std::string& reason) {
+  client.print(results, "");
+  if (succeeded) return cli::exit_ok;
+  client.at.err << "troupe: " << reason << '\n';
+  return cli::exit_refused;
+}
+
+/// Waits for the barrier or latch that exists now, even if another one replaces it.
+json_value wait_for_instance(recipe_client& client, const char* method, const arguments& given) {
+  auto first = client.call(method, named(given));
+  if (first.at("instance") == "0") return first;
+  return client.call(
+      method, named(given, {{"instance", first.at("instance")}, {"wait_ms", wait_ms(given)}}));
+}
+
+// ---------------------------------------------------------------- barriers and latches
+
+int barrier_set(recipe_client& client, const arguments& given) {
+  return client.print(client.call("set_barrier", named(given)), "");
+}
+
+int barrier_remove(recipe_client& client, const arguments& given) {
+  return client.print(client.call("remove_barrier", named(given)), "");
+}
+
+int barrier_wait(recipe_client& client, const arguments& given) {
+  const auto results = wait_for_instance(client, "wait_barrier", given);
+  return conclude(client, results, results.at("open") == true, "the barrier is still closed");
+}
+
+int barrier_enter(recipe_client& client, const arguments& given) {
+  auto results =
+      client.call("enter", named(given, {{"parties", given.amount}, {"wait_ms", wait_ms(given)}}));
+  if (results.at("entered") == false) {
+    client.call("withdraw", named(given));
+    return conclude(client, results, false, "not all parties have entered in time");
+  }
+  results.update(client.call("leave", named(given, {{"generation", results.at("generation")},
+                                                    {"wait_ms", wait_ms(given)}})));
+  if (results.at("left") == false)
+    return conclude(client, results, false, "not all parties have left in time");
+  if (results.at("broken") == true)
+    return conclude(client, results, false, "the generation is broken: a member has failed");
+  return print_number(client, results, "generation");
+}
+
+int barrier_status(recipe_client& client, const arguments& given) {
+  return client.print_fields(client.call("get_double_barrier", named(given)));
+}
+
+int barrier_delete(recipe_client& client, const arguments& given) {
+  return client.print(client.call("delete_double_barrier", named(given)), "");
+}
+
+int latch_create(recipe_client& client, const arguments& given) {
+  return client.print(client.call("create_latch", named(given, {{"count", given.amount}})), "");
+}
+
+int latch_count_down(recipe_client& client, const arguments& given) {
+  return print_number(client, client.call("count_down", named(given)), "count");
+}
+
+int latch_get(recipe_client& client, const arguments& given) {
+  return print_number(client, client.call("wait_latch", named(given)), "count");
+}
+
+int latch_wait(recipe_client& client, const arguments& given) {
+  const auto results = wait_for_instance(client, "wait_latch", given);
+  return conclude(client, results, results.at("count") == 0,
+                  "the latch is still at " + results.at("count").dump());
+}
+
+int latch_delete(recipe_client& client, const arguments& given) {
+  return client.print(client.call("delete_latch", named(given)), "");
+}
+
+// ---------------------------------------------------------------- counters and rate limits
+
+int counter_get(recipe_client& client, const arguments& given) {
+  return print_number(client, client.call("get_counter", named(given)), "value");
+}
+
+int counter_add(recipe_client& client, const arguments& given) {
+  auto params = named(given, {{"delta", given.amount}, {"overflow", given.overflow}});
+  if (given.min) params["min"] = *given.min;
+  if (given.max) params["max"] = *given.max;
+  return print_number(client, client.call("add", params), "value");
+}
+
+int counter_set(recipe_client& client, const arguments& given) {
+  auto params = named(given, {{"value", given.amount}});
+  if (!given.expected) return client.print(client.call("set_counter", params), "");
+  params["expected"] = *given.expected;
+  const auto results = client.call("compare_and_set", params);
+  return conclude(client, results, results.at("swapped") == true,
+                  "the counter is " + results.at("previous").dump() + "; nothing was changed");
+}
+
+int counter_reserve(recipe_client& client, const arguments& given) {
+  const auto results = client.call("reserve", named(given, {{"count", given.amount}}));
+  return client.print(results, results.at("first").dump() + " " + results.at("last").dump() + "\n");
+}
+
+int counter_delete(recipe_client& client, const arguments& given) {
+  return client.print(client.call("delete_counter", named(given)), "");
+}
+
+int limit_set(recipe_client& client, const arguments& given) {
+  const auto params = named(given, {{"rate", given.amount},
+                                    {"period_ms", cli::to_milliseconds(given.period_s)},
+                                    {"burst", given.burst}});
+  return client.print(client.call("set_rate_limit", params), "");
+}
+
+int limit_acquire(recipe_client& client, const arguments& given) {
+  const auto results = client.call(
+      "acquire",
+      named(given, {{"tokens", given.amount}, {"wait_ms", given.wait_s < 0 ? 0 : wait_ms(given)}}));
+  return conclude(client, results, results.at("granted") == true,
+                  "too few tokens; retry in " + results.at("retry_after_ms").dump() + "ms");
+}
+
+int limit_get(recipe_client& client, const arguments& given) {
+  return client.print_fields(client.call("get_rate_limit", named(given)));
+}
+
+int limit_delete(recipe_client& client, const arguments& given) {
+  return client.print(client.call("delete_rate_limit", named(given)), "");
+}
+
+// ---------------------------------------------------------------- declarations
+
+using subcommand = cli::declared_command<arguments>;
+
+subcommand declare(const cli::recipe_commands& commands, const char* name, const char* summary,
+                   int (*run)(recipe_client&, const arguments&)) {
+  const auto made = commands.add(name, summary, run);
+  made.command.add_option("NAME", made.given.name, "The name, without slashes")->required();
+  return made;
+}
+
+subcommand with_wait(subcommand made, const char* help = "Exit with 3 after so long") {
+  cli::add_duration(made.command, "--wait", made.given.wait_s, help);
+  return made;
+}
+
+subcommand with_amount(subcommand made, const char* name, const char* help, bool required = true) {
+  made.command.add_option(name, made.given.amount, help)->required(required);
+  return made;
+}
+
+subcommand with_encoding(subcommand made) {
+  made.command
+      .add_option("--encoding", made.given.encoding,
+                  "The znode's format (default: that of the first change, or ascii)")
+      ->one_of({"ascii", "i32be", "i64be"});
+  return made;
+}
+
+void add_barrier_commands(cli::command_host& host) {
+  const cli::recipe_commands barrier{host, "barrier", "recipe.sync",
+                                     "Hold processes back, or let them wait for each other"};
+  declare(barrier, "set", "Close a barrier", barrier_set);
+  declare(barrier, "remove", "Open a barrier", barrier_remove);
+  with_wait(declare(barrier, "wait", "Wait until a barrier is open", barrier_wait));
+  const auto enter = declare(
+      barrier, "enter", "Enter a double barrier and leave it, with all parties", barrier_enter);
+  with_wait(with_amount(enter, "--parties", "The number of members to wait for"));
+  declare(barrier, "status", "Show a double barrier's generation and members", barrier_status);
+  declare(barrier, "delete", "Delete a double barrier", barrier_delete);
+
+  const cli::recipe_commands latch{host, "latch", "recipe.sync", "Wait for a number of events"};
+  with_amount(declare(latch, "create", "Create a latch", latch_create), "COUNT",
+              "The number of events");
+  declare(latch, "count-down", "Subtract one, and print the remaining count", latch_count_down);
+  declare(latch, "get", "Print the remaining count", latch_get);
+  with_wait(declare(latch, "wait", "Wait until the count is zero", latch_wait));
+  declare(latch, "delete", "Delete a latch", latch_delete);
+}
+
+void add_counter_commands(cli::command_host& host) {
+  const cli::recipe_commands counter{host, "counter", "recipe.sync",
+                                     "Count atomically, and reserve blocks of ids"};
+  with_encoding(declare(counter, "get", "Print the value", counter_get));
+  const auto add = with_encoding(declare(counter, "add", "Add, and print the sum", counter_add));
+  with_amount(add, "DELTA", "The number to add (default: 1)", false);
+  add.command.add_option("--min", add.given.min, "The lowest value");
+  add.command.add_option("--max", add.given.max, "The highest value");
+  add.command.add_option("--overflow", add.given.overflow, "What happens at a bound")
+      ->one_of({"error", "saturate", "wrap"})
+      ->show_default();
+  const auto set = with_encoding(declare(counter, "set", "Replace the value", counter_set));
+  with_amount(set, "VALUE", "The new value");
+  set.command.add_option("--expect", set.given.expected, "Exit with 3 unless this is the value");
+  with_amount(with_encoding(declare(counter, "reserve", "Print the first and last id of a block",
+                                    counter_reserve)),
+              "COUNT", "The number of ids");
+  declare(counter, "delete", "Delete a counter", counter_delete);
+}
+
+void add_ratelimit_commands(cli::command_host& host) {
+  const cli::recipe_commands limit{host, "ratelimit", "recipe.sync",
+                                   "Share a rate limit among processes"};
+  const auto set = declare(limit, "set", "Create a rate limit, or change it", limit_set);
+  with_amount(set, "RATE", "The tokens per period");
+  cli::add_duration(set.command, "--per", set.given.period_s, "The period (default: 1s)");
+  set.command.add_option("--burst", set.given.burst, "The bucket's capacity (default: RATE)");
+  const auto acquire = declare(limit, "acquire", "Take tokens, or exit with 3", limit_acquire);
+  with_amount(acquire, "TOKENS", "The number of tokens (default: 1)", false);
+  with_wait(acquire, "Wait up to so long for the tokens");
+  declare(limit, "get", "Show the rate and the available tokens", limit_get);
+  declare(limit, "delete", "Delete a rate limit", limit_delete);
+}
+
+void add_sync_commands(cli::command_host& host) {
+  add_barrier_commands(host);
+  add_counter_commands(host);
+  add_ratelimit_commands(host);
+}
+
+}  // namespace
+}  // namespace synchronization
+
+TROUPE_COMMANDS(synchronization::add_sync_commands)

@@ -1,0 +1,100 @@
+#include "component.hpp"
+
+#include <array>
+#include <memory>
+
+#include <troupe/base/znode_path.hpp>
+#include <troupe/sdk/plugin.hpp>
+
+#include "double_barrier.hpp"
+#include "methods.hpp"
+
+namespace synchronization {
+namespace {
+
+constexpr std::array kinds{barriers_znode, double_barriers_znode, latches_znode, counters_znode,
+                           rate_limits_znode};
+
+std::vector<sdk::option_spec> option_specs() {
+  using sdk::option_spec;
+  return {option_spec::integer("max_objects", "Objects of each kind, such as counters.")
+              .by_default(10'000)
+              .between(1, 1'000'000),
+          option_spec::integer("max_parties", "Members of one double barrier.")
+              .by_default(500)
+              .between(1, std::int64_t{double_barrier::max_members / 2})};
+}
+
+shared_settings settings_of(sdk::recipe& recipe) {
+  const auto events = [&](const char* event) {
+    return recipe.metrics().counter("sync_events_total",
+                                    "What has happened to barriers, latches, counters and limits.",
+                                    {{"event", event}});
+  };
+  return std::make_shared<const settings>(
+      settings{.max_objects = static_cast<std::uint64_t>(recipe.options().integer("max_objects")),
+               .max_parties = static_cast<std::uint64_t>(recipe.options().integer("max_parties")),
+               .barrier_removed = events("barrier_removed"),
+               .generation_started = events("generation_started"),
+               .generation_broken = events("generation_broken"),
+               .latch_opened = events("latch_opened"),
+               .counter_changed = events("counter_changed"),
+               .rate_granted = events("rate_granted"),
+               .rate_denied = events("rate_denied")});
+}
+
+void define_gauges(sdk::recipe& recipe) {
+  std::vector<sdk::gauge> gauges;
+  gauges.reserve(kinds.size());
+  for (const auto kind : kinds)
+    gauges.push_back(recipe.metrics().gauge("sync_objects", "The objects of each kind.",
+                                            {{"kind", std::string{kind}}}));
+  recipe.measure(std::move(gauges),
+                 [](sdk::txn& txn, const std::string& child, std::span<double> values) {
+                   for (std::size_t i = 0; i < kinds.size(); ++i)
+                     if (kinds[i] == child)
+                       values[i] += static_cast<double>(txn.child_count(txn.mount() / child));
+                 });
+}
+
+/// Follows what ZooKeeper clients and the ends of sessions do to the recipe's znodes.
+void follow_change(sdk::txn& txn, const settings& options, const sdk::change& change) {
+  const bool deleted = change.what == sdk::change::kind::deleted;
+  if (!deleted && change.what != sdk::change::kind::created) return;
+  if (change.path == txn.mount().path()) return;
+  const auto name = troupe::base_name(change.path);
+  const auto parent = troupe::parent_path(change.path);
+  if (parent == txn.mount().path()) return;
+  if (deleted && parent == (txn.mount() / counters_znode).path())
+    return forget_deleted_counter(txn, name);
+  if (troupe::parent_path(parent) != (txn.mount() / double_barriers_znode).path()) return;
+  double_barrier barrier{txn, options, sdk::znode{std::string{parent}}};
+  if (deleted) return barrier.settle();
+  if (name == double_barrier::ready_name) barrier.follow_ready(change.zxid);
+}
+
+void define(sdk::recipe& recipe) {
+  const auto options = settings_of(recipe);
+  serve_barriers(recipe, options);
+  serve_counters(recipe, options);
+  serve_rate_limits(recipe, options);
+  // There is no catch-up, because each call of a double barrier settles it first.
+  recipe.on_change(
+      [options](sdk::txn& txn, const sdk::change& change) { follow_change(txn, *options, change); },
+      [](sdk::txn& /*txn*/) {});
+  define_gauges(recipe);
+}
+
+}  // namespace
+
+void register_types(sdk::catalog& types) {
+  types.add(sdk::recipe_type({.name = "recipe.sync",
+                              .summary = "Barriers, latches, counters and rate limits.",
+                              .options = option_specs(),
+                              .define = define}));
+}
+
+}  // namespace synchronization
+
+TROUPE_PLUGIN(TROUPE_PLUGIN_NAME, TROUPE_PLUGIN_VERSION,
+              "Barriers, latches, counters and rate limits", synchronization::register_types)

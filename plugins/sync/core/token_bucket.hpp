@@ -1,0 +1,42 @@
+/// A token bucket in integer arithmetic, so that no fraction of a token is lost to rounding.
+#pragma once
+
+#include <algorithm>
+#include <cstdint>
+
+namespace synchronization {
+
+struct token_bucket {
+  // Within these limits, no product overflows.
+  static constexpr std::int64_t max_tokens = 1'000'000'000;
+  static constexpr std::int64_t max_period_ms = std::int64_t{31} * 24 * 60 * 60 * 1000;
+
+  std::int64_t rate = 1;  ///< Tokens per period.
+  std::int64_t period_ms = 1;
+  std::int64_t burst = 1;
+  std::int64_t credit = 0;  ///< The tokens at `updated_ms`, multiplied by `period_ms`.
+  /// Never decreases, so that a clock that was set back does not add the same tokens twice.
+  std::int64_t updated_ms = 0;
+
+  [[nodiscard]] constexpr std::int64_t available() const { return credit / period_ms; }
+
+  /// Returns the first time at which the bucket has `tokens`, which must not exceed `burst`.
+  [[nodiscard]] constexpr std::int64_t time_of(std::int64_t tokens) const {
+    return updated_ms + (std::max<std::int64_t>(tokens * period_ms - credit, 0) + rate - 1) / rate;
+  }
+
+  constexpr void refill(std::int64_t now_ms) {
+    if (now_ms <= updated_ms) return;
+    credit = now_ms >= time_of(burst) ? burst * period_ms : credit + (now_ms - updated_ms) * rate;
+    updated_ms = now_ms;
+  }
+
+  /// Takes all of `tokens`, or none.
+  constexpr bool take(std::int64_t tokens) {
+    if (available() < tokens) return false;
+    credit -= tokens * period_ms;
+    return true;
+  }
+};
+
+}  // namespace synchronization

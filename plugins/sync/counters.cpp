@@ -1,0 +1,195 @@
+#include "core/counter_value.hpp"
+#include "methods.hpp"
+
+namespace synchronization {
+namespace {
+
+encoding encoding_of(api::Encoding given) {
+  switch (given) {
+  case api::Encoding::STORED:
+  case api::Encoding::ASCII:
+    return encoding::ascii;
+  case api::Encoding::I32BE:
+    return encoding::i32be;
+  case api::Encoding::I64BE:
+    return encoding::i64be;
+  }
+  sdk::txn::refuse(error_code::bad_arguments, "encoding must be ascii, i32be or i64be");
+}
+
+std::string name_of(api::Encoding given) {
+  if (given == api::Encoding::I32BE) return "i32be";
+  return given == api::Encoding::I64BE ? "i64be" : "ascii";
+}
+
+overflow overflow_of(api::Overflow given) {
+  switch (given) {
+  case api::Overflow::ERROR:
+    return overflow::error;
+  case api::Overflow::SATURATE:
+    return overflow::saturate;
+  case api::Overflow::WRAP:
+    return overflow::wrap;
+  }
+  sdk::txn::refuse(error_code::bad_arguments, "overflow must be error, saturate or wrap");
+}
+
+sdk::znode encoding_record(sdk::txn& txn, std::string_view name) {
+  return listed_child(txn.private_data() / counters_znode, name);
+}
+
+/// One counter within one transaction. Each change is an ordinary write of its znode, so that the
+/// version check of a ZooKeeper client detects it.
+class counter_store {
+public:
+  template <class Params>
+  counter_store(sdk::txn& txn, const settings& options, Params params, troupe::permission wanted)
+      : txn_(txn), options_(options), node_(txn.mount() / counters_znode / params.getName()),
+        format_(params.getEncoding()) {
+    txn.require(node_, troupe::permission_read);
+    txn.require(node_, wanted);
+    load();
+  }
+
+  [[nodiscard]] std::int64_t value() const noexcept { return value_; }
+  [[nodiscard]] api::Encoding format() const noexcept { return format_; }
+
+  void add(std::int64_t delta, bounds allowed, overflow policy) {
+    const auto range = range_of(encoding_of(format_));
+    allowed = {std::max(allowed.min, range.min), std::min(allowed.max, range.max)};
+    if (allowed.min > allowed.max)
+      sdk::txn::refuse(error_code::bad_arguments,
+                       "min and max must enclose a value of the encoding " + name_of(format_));
+    const auto sum = add_within(value_, delta, allowed, policy);
+    if (!sum) refuse_outside(std::to_string(value_) + " + " + std::to_string(delta), allowed);
+    set(*sum);
+  }
+
+  void set(std::int64_t value) {
+    const auto range = range_of(encoding_of(format_));
+    if (value < range.min || value > range.max) refuse_outside(std::to_string(value), range);
+    if (!czxid_) {
+      txn_.require(node_, troupe::permission_create);
+      require_room_in(txn_, options_, txn_.mount() / counters_znode);
+    }
+    txn_.put(node_, encode(value, encoding_of(format_)));
+    value_ = value;
+    txn_.count(options_.counter_changed);
+    if (format_stored_) return;
+    sdk::write_record<api::StoredCounter>(txn_, encoding_record(txn_, node_.name()),
+                                          [&](auto stored) {
+                                            stored.setCzxid(czxid_.value_or(txn_.id().value));
+                                            stored.setEncoding(format_);
+                                          });
+  }
+
+private:
+  void load() {
+    const auto found = txn_.find(node_);
+    if (found) czxid_ = found->stat.czxid.value;
+    const auto stored =
+        sdk::read_record<api::StoredCounter>(txn_, encoding_record(txn_, node_.name()));
+    if (stored && (*stored)->getCzxid() == czxid_) {
+      if (format_ != api::Encoding::STORED && format_ != (*stored)->getEncoding())
+        sdk::txn::refuse(error_code::bad_arguments,
+                         "the counter " + node_.name() + " has the encoding " +
+                             name_of((*stored)->getEncoding()) + "; pass that one, or none");
+      format_ = (*stored)->getEncoding();
+      format_stored_ = true;
+    }
+    if (format_ == api::Encoding::STORED) format_ = api::Encoding::ASCII;
+    const auto value = decode(found ? found->data.view() : "", encoding_of(format_));
+    if (!value)
+      sdk::txn::refuse(error_code::bad_arguments,
+                       node_.path() + " holds no 64-bit integer in the encoding " +
+                           name_of(format_) +
+                           "; all its clients must use one encoding: ascii, i32be or i64be");
+    value_ = *value;
+  }
+
+  [[noreturn]] void refuse_outside(const std::string& result, bounds allowed) const {
+    sdk::txn::refuse(error_code::limit_exceeded,
+                     node_.path() + ": " + result + " is outside the range from " +
+                         std::to_string(allowed.min) + " to " + std::to_string(allowed.max));
+  }
+
+  sdk::txn& txn_;
+  const settings& options_;
+  const sdk::znode node_;
+  api::Encoding format_;
+  bool format_stored_ = false;
+  std::optional<std::uint64_t> czxid_;  ///< Empty if the znode did not exist.
+  std::int64_t value_ = 0;
+};
+
+void get_counter(sdk::txn& txn, const settings& options, Sync::GetCounterParams::Reader params,
+                 Sync::GetCounterResults::Builder results) {
+  const counter_store counter{txn, options, params, troupe::permission_read};
+  results.setValue(counter.value());
+  results.setEncoding(counter.format());
+}
+
+void add(sdk::txn& txn, const settings& options, Sync::AddParams::Reader params,
+         Sync::AddResults::Builder results) {
+  counter_store counter{txn, options, params, troupe::permission_write};
+  results.setPrevious(counter.value());
+  counter.add(params.getDelta(), {params.getMin(), params.getMax()},
+              overflow_of(params.getOverflow()));
+  results.setValue(counter.value());
+}
+
+void set_counter(sdk::txn& txn, const settings& options, Sync::SetCounterParams::Reader params,
+                 Sync::SetCounterResults::Builder results) {
+  counter_store counter{txn, options, params, troupe::permission_write};
+  results.setPrevious(counter.value());
+  counter.set(params.getValue());
+}
+
+void compare_and_set(sdk::txn& txn, const settings& options,
+                     Sync::CompareAndSetParams::Reader params,
+                     Sync::CompareAndSetResults::Builder results) {
+  counter_store counter{txn, options, params, troupe::permission_write};
+  results.setPrevious(counter.value());
+  results.setSwapped(counter.value() == params.getExpected());
+  if (results.getSwapped()) counter.set(params.getValue());
+}
+
+void reserve(sdk::txn& txn, const settings& options, Sync::ReserveParams::Reader params,
+             Sync::ReserveResults::Builder results) {
+  counter_store counter{txn, options, params, troupe::permission_write};
+  if (params.getCount() < 1)
+    sdk::txn::refuse(error_code::bad_arguments, "count must be at least 1");
+  const auto previous = counter.value();
+  counter.add(params.getCount(), {}, overflow::error);
+  results.setFirst(previous + 1);
+  results.setLast(counter.value());
+}
+
+void delete_counter(sdk::txn& txn, Sync::DeleteCounterParams::Reader params,
+                    Sync::DeleteCounterResults::Builder /*results*/) {
+  const auto parent = txn.mount() / counters_znode;
+  const auto node = parent / params.getName();
+  require_delete(txn, parent, node);
+  if (!txn.remove(node))
+    sdk::txn::refuse(error_code::no_node, "there is no counter " + node.name());
+  txn.remove(encoding_record(txn, node.name()));
+}
+
+}  // namespace
+
+void forget_deleted_counter(sdk::txn& txn, std::string_view name) {
+  if (!txn.find(listed_child(txn.mount() / counters_znode, name)))
+    txn.remove(encoding_record(txn, name));
+}
+
+void serve_counters(sdk::recipe& recipe, const shared_settings& options) {
+  using methods = Sync::Client;
+  recipe.serve(&methods::getCounterRequest, options, get_counter);
+  recipe.serve(&methods::addRequest, options, add);
+  recipe.serve(&methods::setCounterRequest, options, set_counter);
+  recipe.serve(&methods::compareAndSetRequest, options, compare_and_set);
+  recipe.serve(&methods::reserveRequest, options, reserve);
+  recipe.serve(&methods::deleteCounterRequest, delete_counter);
+}
+
+}  // namespace synchronization

@@ -1,0 +1,192 @@
+#include "double_barrier.hpp"
+
+#include <algorithm>
+#include <utility>
+
+#include "methods.hpp"
+
+namespace synchronization {
+namespace {
+
+/// Sorts behind the UUIDs of Curator and kazoo. Their lowest member leaves last, and the others
+/// wait only for it, so a native member, which leaves at once, must never be the lowest.
+constexpr std::string_view native_prefix = "native-";
+constexpr std::size_t max_member_bytes = 200;
+constexpr std::int64_t remembered_generations = 64;
+
+}  // namespace
+
+double_barrier::double_barrier(sdk::txn& txn, const settings& options, sdk::znode root)
+    : txn_(txn), options_(options), root_(std::move(root)), ready_(root_ / ready_name),
+      record_(listed_child(txn.private_data() / double_barriers_znode, root_.name())),
+      roster_(listed_child(txn.private_data() / "rosters", root_.name())) {
+  const auto stored = sdk::read_record<api::StoredDoubleBarrier>(txn_, record_);
+  if (!stored) return;
+  stored_ = true;
+  generation_ = (*stored)->getGeneration();
+  parties_ = (*stored)->getParties();
+  running_ = (*stored)->getRunning();
+  broken_ = (*stored)->getBroken();
+}
+
+std::size_t double_barrier::member_count() {
+  return txn_.child_count(root_) - (txn_.find(ready_) ? 1 : 0);
+}
+
+bool double_barrier::is_running() {
+  return std::ranges::any_of(txn_.children(roster_, max_members), [&](const std::string& name) {
+    return txn_.find(listed_child(root_, name)).has_value();
+  });
+}
+
+bool double_barrier::is_broken() {
+  return (broken_ & 1U) != 0 ||
+         std::ranges::any_of(txn_.children(roster_, max_members), [&](const std::string& name) {
+           return name.starts_with(native_prefix) && !txn_.find(listed_child(root_, name));
+         });
+}
+
+void double_barrier::settle() {
+  while (running_) {
+    const auto first = txn_.children(roster_, 1);
+    if (first.empty()) {
+      running_ = false;
+      txn_.remove(ready_);
+      return save();
+    }
+    if (txn_.find(listed_child(root_, first.front()))) return;
+    txn_.remove(listed_child(roster_, first.front()));
+    if (first.front().starts_with(native_prefix)) mark_broken();
+  }
+}
+
+void double_barrier::follow_ready(troupe::zxid at) {
+  if (!stored_ || running_ || member_count() > max_members) return;
+  const auto waiting = first_native_member();
+  if (waiting && txn_.find(*waiting).value().stat.czxid < at) start_generation();
+}
+
+bool double_barrier::enter(std::string_view member, std::uint32_t parties) {
+  const auto own = own_znode(member);
+  sdk::txn::check_limit("the members of a double barrier", member_count(), max_members, root_);
+  settle();
+  if (const auto ready = txn_.find(ready_); ready && !running_) {
+    follow_ready(ready->stat.czxid);
+    // ZooKeeper clients leave `ready` behind when all of them fail.
+    if (!running_ && !has_member_older_than(ready->stat.czxid)) txn_.remove(ready_);
+  }
+  if (!running_ && !txn_.find(own) && !txn_.find(ready_)) join(own, parties);
+  if (is_on_roster(own)) return true;
+  txn_.wait_for(root_);
+  return false;
+}
+
+std::optional<bool> double_barrier::leave(std::string_view member, std::int64_t generation) {
+  if (!stored_) sdk::txn::refuse(error_code::no_node, "there is no double barrier " + root_.name());
+  if (generation < 1 || generation > generation_)
+    sdk::txn::refuse(error_code::bad_arguments, "pass the generation that enter has returned");
+  const auto age = generation_ - generation;
+  if (age >= remembered_generations)
+    sdk::txn::refuse(error_code::fenced, "the generation " + std::to_string(generation) +
+                                             " has ended, and its outcome is no longer stored");
+  const auto own = own_znode(member);
+  if (age == 0 && is_on_roster(own)) {
+    txn_.remove(own);
+    txn_.remove(roster_ / own.name());
+  }
+  settle();
+  if (age > 0 || !running_) return ((broken_ >> static_cast<unsigned>(age)) & 1U) != 0;
+  txn_.wait_for(listed_child(root_, txn_.children(roster_, 1).front()));
+  return std::nullopt;
+}
+
+void double_barrier::withdraw(std::string_view member) {
+  const auto own = own_znode(member);
+  if (txn_.remove(own) && txn_.remove(roster_ / own.name())) mark_broken();
+  settle();
+}
+
+void double_barrier::erase() {
+  if (member_count() > 0)
+    sdk::txn::refuse(error_code::not_empty, "the double barrier " + root_.name() +
+                                                " has members; delete it after they have left");
+  settle();
+  txn_.remove(ready_);
+  txn_.remove(roster_);
+  txn_.remove(record_);
+  if (!txn_.remove(root_) && !stored_)
+    sdk::txn::refuse(error_code::no_node, "there is no double barrier " + root_.name());
+}
+
+sdk::znode double_barrier::own_znode(std::string_view member) const {
+  sdk::txn::check_limit("the length of a member's name", member.size(), max_member_bytes, root_);
+  return root_ / (std::string{native_prefix} + troupe::to_string(txn_.session()) + "-" +
+                  std::string{member});
+}
+
+bool double_barrier::is_on_roster(const sdk::znode& member) {
+  return running_ && txn_.find(member) && txn_.find(roster_ / member.name());
+}
+
+std::optional<sdk::znode> double_barrier::first_native_member() {
+  const auto names = txn_.children(root_, 1, native_prefix);
+  if (names.empty() || !names.front().starts_with(native_prefix)) return std::nullopt;
+  return listed_child(root_, names.front());
+}
+
+bool double_barrier::has_member_older_than(troupe::zxid limit) {
+  return std::ranges::any_of(txn_.children(root_, max_members + 1), [&](const std::string& name) {
+    return txn_.find(listed_child(root_, name)).value().stat.czxid < limit;
+  });
+}
+
+void double_barrier::join(const sdk::znode& member, std::uint32_t parties) {
+  if (stored_ && parties != parties_ && first_native_member())
+    sdk::txn::refuse(error_code::bad_arguments, "the members of " + root_.name() + " wait for " +
+                                                    std::to_string(parties_) +
+                                                    " parties; pass the same number");
+  // The last member was a ZooKeeper client, which is about to create `ready`.
+  if (member_count() >= parties) return;
+  if (!stored_) require_room_in(txn_, options_, txn_.private_data() / double_barriers_znode);
+  txn_.ensure(root_);
+  txn_.create_ephemeral(member);
+  if (!stored_ || parties != parties_) {
+    parties_ = parties;
+    save();
+  }
+  if (member_count() < parties) return;
+  txn_.create(ready_);
+  start_generation();
+}
+
+void double_barrier::start_generation() {
+  txn_.ensure(roster_);
+  for (const auto& name : txn_.children(root_, max_members + 1))
+    if (name != ready_name) txn_.create(listed_child(roster_, name));
+  ++generation_;
+  running_ = true;
+  broken_ <<= 1U;
+  save();
+  txn_.count(options_.generation_started);
+}
+
+void double_barrier::mark_broken() {
+  if ((broken_ & 1U) != 0) return;
+  broken_ |= 1U;
+  save();
+  txn_.count(options_.generation_broken);
+}
+
+void double_barrier::save() {
+  sdk::write_record<api::StoredDoubleBarrier>(txn_, record_, [&](auto stored) {
+    stored.setGeneration(generation_);
+    stored.setParties(parties_);
+    stored.setRunning(running_);
+    stored.setBroken(broken_);
+  });
+  stored_ = true;
+  // This also wakes the calls of `enter`.
+  if (txn_.find(root_)) txn_.put(root_, std::to_string(generation_));
+}
+
+}  // namespace synchronization

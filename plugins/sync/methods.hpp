@@ -1,0 +1,25 @@
+/// The handlers of the recipe, by the kind of object.
+#pragma once
+
+#include <string_view>
+
+#include <troupe/sdk/typed_recipe.hpp>
+
+#include "schemas/sync.capnp.h"
+#include "settings.hpp"
+
+namespace synchronization {
+
+namespace api = troupe::api::synchronization;
+using api::Sync;
+using sdk::view_of;
+
+/// Barriers, double barriers and latches.
+void serve_barriers(sdk::recipe& recipe, const shared_settings& options);
+void serve_counters(sdk::recipe& recipe, const shared_settings& options);
+void serve_rate_limits(sdk::recipe& recipe, const shared_settings& options);
+
+/// Removes the stored encoding of a counter whose znode a client has deleted.
+void forget_deleted_counter(sdk::txn& txn, std::string_view name);
+
+}  // namespace synchronization

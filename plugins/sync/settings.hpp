@@ -1,0 +1,50 @@
+/// What all parts of the recipe share: the options of a mount, and the layout of its znodes.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <string_view>
+
+#include <troupe/sdk/txn.hpp>
+
+namespace synchronization {
+
+namespace sdk = troupe::sdk;
+using troupe::error_code;
+
+// The children of the mount. Each is the parent of all objects of one kind.
+inline constexpr std::string_view barriers_znode = "barriers";
+inline constexpr std::string_view double_barriers_znode = "double-barriers";
+inline constexpr std::string_view latches_znode = "latches";
+inline constexpr std::string_view counters_znode = "counters";
+inline constexpr std::string_view rate_limits_znode = "rate-limits";
+
+struct settings {
+  std::uint64_t max_objects = 0;
+  std::uint64_t max_parties = 0;
+  sdk::counter barrier_removed, generation_started, generation_broken, latch_opened,
+      counter_changed, rate_granted, rate_denied;
+};
+using shared_settings = std::shared_ptr<const settings>;
+
+/// Returns a child whose name comes from the tree. ZooKeeper clients may use names that
+/// `znode::operator/` refuses.
+inline sdk::znode listed_child(const sdk::znode& parent, std::string_view name) {
+  return sdk::znode{parent.path() + "/" + std::string{name}};
+}
+
+/// Refuses the call unless `parent` has room for one more object.
+inline void require_room_in(sdk::txn& txn, const settings& options, const sdk::znode& parent) {
+  txn.require_room();
+  sdk::txn::check_limit("max_objects", txn.child_count(parent) + 1, options.max_objects,
+                        txn.mount() / parent.name());
+}
+
+/// Refuses the call unless the caller may delete `node`, a child of `parent`.
+inline void require_delete(sdk::txn& txn, const sdk::znode& parent, const sdk::znode& node) {
+  txn.require(parent, troupe::permission_delete);
+  txn.require(node, troupe::permission_delete);
+}
+
+}  // namespace synchronization

@@ -1,0 +1,153 @@
+@0xd48d742b8f683ece;
+# Barriers, latches, counters and rate limits (docs/sync.md). Add methods and fields at the end,
+# and never change a number.
+
+using Cxx = import "/capnp/c++.capnp";
+$Cxx.namespace("troupe::api::synchronization");
+using Recipe = import "/recipe.capnp";
+
+enum Encoding {
+  # The format of a counter's znode.
+
+  stored @0;
+  # The encoding of the counter's first change through this recipe. Before that, ascii.
+  ascii @1;
+  # Decimal digits: kazoo's Counter.
+  i32be @2 $Recipe.jsonName("i32be");
+  # Four bytes, big-endian: Curator's SharedCount and DistributedAtomicInteger.
+  i64be @3 $Recipe.jsonName("i64be");
+  # Eight bytes, big-endian: Curator's DistributedAtomicLong.
+}
+
+enum Overflow {
+  error @0;
+  saturate @1;
+  wrap @2;
+}
+
+struct Rate {
+  rate @0 :Int64;
+  # The tokens that are added in each period, evenly.
+  periodMs @1 :Int64 = 1000;
+  burst @2 :Int64;
+  # The capacity of the bucket. Zero: the same as `rate`.
+}
+
+interface Sync {
+  # Barriers, double barriers, countdown latches, counters and rate limits.
+
+  setBarrier @0 (call :Recipe.CallOptions, name :Text) -> (created :Bool) $Recipe.sessionless;
+  # Closes a barrier. `created` is false if it was already closed.
+
+  removeBarrier @1 (call :Recipe.CallOptions, name :Text) -> (removed :Bool) $Recipe.sessionless;
+  # Opens a barrier. `removed` is false if it was already open.
+
+  waitBarrier @2 (call :Recipe.CallOptions, name :Text, instance :UInt64)
+              -> (open :Bool, instance :UInt64) $Recipe.sessionless;
+  # Waits until a barrier is open. With the `instance` of an earlier result, the barrier also counts
+  # as open if it was removed and set again since then.
+
+  enter @3 (call :Recipe.CallOptions, name :Text, parties :UInt32, member :Text)
+        -> (entered :Bool, generation :Int64) $Recipe.needsSession;
+  # Joins a double barrier, and waits until it has `parties` members. If `entered` is false, call
+  # `enter` again or `withdraw`. Members that share a session need different `member` names.
+
+  leave @4 (call :Recipe.CallOptions, name :Text, generation :Int64, member :Text)
+        -> (left :Bool, broken :Bool) $Recipe.needsSession;
+  # Ends the member's part in a generation, and waits for all other members. If `left` is false, call
+  # it again. `broken` says that a member has withdrawn or lost its session instead of leaving.
+
+  withdraw @5 (call :Recipe.CallOptions, name :Text, member :Text) -> () $Recipe.needsSession;
+  # Removes a member from a double barrier. If it had entered, its generation is broken.
+
+  getDoubleBarrier @6 (name :Text)
+                   -> (generation :Int64, parties :UInt32, members :UInt32, running :Bool,
+                       broken :Bool) $Recipe.sessionless;
+  # Describes the latest generation. `members` have entered and not left, or wait to enter.
+
+  deleteDoubleBarrier @7 (call :Recipe.CallOptions, name :Text) -> () $Recipe.sessionless;
+  # Deletes a double barrier that has no members.
+
+  createLatch @8 (call :Recipe.CallOptions, name :Text, count :Int64) -> () $Recipe.sessionless;
+  # Creates a latch that opens after `count` calls of `count_down`.
+
+  countDown @9 (call :Recipe.CallOptions, name :Text) -> (count :Int64) $Recipe.sessionless;
+  # Subtracts one from a latch that is above zero, and returns the remaining count.
+
+  waitLatch @10 (call :Recipe.CallOptions, name :Text, instance :UInt64)
+            -> (count :Int64, instance :UInt64) $Recipe.sessionless;
+  # Waits until a latch's count is zero, and returns the count. With the `instance` of an earlier
+  # result, it fails with `no_node` if the latch was deleted and created again since then.
+
+  deleteLatch @11 (call :Recipe.CallOptions, name :Text) -> () $Recipe.sessionless;
+  # Deletes a latch. Its waiting calls fail with `no_node`.
+
+  getCounter @12 (name :Text, encoding :Encoding) -> (value :Int64, encoding :Encoding)
+             $Recipe.sessionless;
+  # Returns a counter's value. A missing or empty znode is zero.
+
+  add @13 (call :Recipe.CallOptions, name :Text, encoding :Encoding, delta :Int64 = 1,
+           min :Int64 = -9223372036854775808, max :Int64 = 9223372036854775807, overflow :Overflow)
+      -> (previous :Int64, value :Int64) $Recipe.sessionless;
+  # Adds `delta` atomically. `overflow` decides about a sum outside `min`, `max` or the encoding's
+  # range: fail with `limit_exceeded`, stop at the bound, or continue at the other bound.
+
+  setCounter @14 (call :Recipe.CallOptions, name :Text, encoding :Encoding, value :Int64)
+             -> (previous :Int64) $Recipe.sessionless;
+  # Replaces a counter's value.
+
+  compareAndSet @15 (call :Recipe.CallOptions, name :Text, encoding :Encoding, expected :Int64,
+                     value :Int64) -> (swapped :Bool, previous :Int64) $Recipe.sessionless;
+  # Replaces a counter's value only if it is `expected`.
+
+  reserve @16 (call :Recipe.CallOptions, name :Text, encoding :Encoding, count :Int64 = 1)
+          -> (first :Int64, last :Int64) $Recipe.sessionless;
+  # Adds `count` to a counter, and returns the block of ids that the counter has passed.
+
+  deleteCounter @17 (call :Recipe.CallOptions, name :Text) -> () $Recipe.sessionless;
+  # Deletes a counter with its encoding.
+
+  setRateLimit @18 (call :Recipe.CallOptions, name :Text, limit :Rate $Recipe.jsonInline) -> ()
+               $Recipe.sessionless;
+  # Creates a full token bucket, or changes the rate of one, which keeps its whole tokens.
+
+  acquire @19 (call :Recipe.CallOptions, name :Text, tokens :Int64 = 1)
+          -> (granted :Bool, available :Int64, retryAfterMs :Int64) $Recipe.sessionless;
+  # Waits until a bucket has `tokens`, and takes them. If `granted` is false, it has taken none.
+
+  getRateLimit @20 (name :Text) -> (limit :Rate $Recipe.jsonInline, available :Int64)
+               $Recipe.sessionless;
+  # Returns a bucket's rate and its whole tokens.
+
+  deleteRateLimit @21 (call :Recipe.CallOptions, name :Text) -> () $Recipe.sessionless;
+  # Deletes a rate limit. Its waiting calls fail with `no_node`.
+}
+
+struct StoredDoubleBarrier {
+  # The data of .sdk/data/double-barriers/NAME.
+
+  generation @0 :Int64;
+  parties @1 :UInt32;
+  running @2 :Bool;
+  broken @3 :UInt64;
+  # Bit i is set if the generation `generation - i` is broken.
+}
+
+struct StoredCounter {
+  # The data of .sdk/data/counters/NAME.
+
+  czxid @0 :UInt64;
+  # Of the counter's znode. The record does not apply to a later znode with the same name.
+  encoding @1 :Encoding;
+}
+
+struct StoredBucket {
+  # The data of .sdk/data/rate-limits/NAME.
+
+  limit @0 :Rate;
+  credit @1 :Int64;
+  # The tokens at `updatedMs`, multiplied by the period.
+  updatedMs @2 :Int64;
+  timer @3 :Text;
+  timerAtMs @4 :Int64;
+}
