@@ -11,6 +11,7 @@ from ._errors import (BadVersion, Closed, Error, Fenced, LockLost, LockTimeout, 
 from ._locks import HeldLock
 from ._queues import Message, Queue, QueueStats
 from ._session import Session
+from ._sync import Barrier, BarrierBroken, Counter, DoubleBarrier, Latch, RateLimit, Sync
 from ._topics import Consumer, GroupStats, MessagesMissed, Page, Record, Topic, TopicStats
 from ._triggers import DeadLetter, Trigger, Triggers
 from ._values import Event, Stat, Znode
@@ -23,4 +24,5 @@ __all__ = [
     "NoNode", "NodeExists", "OutcomeUnknown", "Page", "Queue", "QueueStats", "Recipe", "Record",
     "Session", "SessionExpired", "Stat", "Task", "Topic", "TopicStats", "Trigger", "Triggers",
     "Unavailable", "Watch", "Worker", "Znode", "connect",
+    "Barrier", "BarrierBroken", "Counter", "DoubleBarrier", "Latch", "RateLimit", "Sync",
 ]

@@ -9,6 +9,7 @@ from ._errors import Error, NoNode
 from ._locks import HeldLock, hold
 from ._queues import Queue
 from ._session import Session
+from ._sync import Sync
 from ._topics import Topic
 from ._transport import JSON_CONTENT, Request, Response, Transport
 from ._triggers import Triggers
@@ -210,6 +211,11 @@ class Client:
     def triggers(self) -> Triggers:
         """The rules of the component `triggers`."""
         return Triggers(lambda: self.session, "triggers")
+
+    @property
+    def sync(self) -> Sync:
+        """The barriers, latches, counters and rate limits of the component `sync`."""
+        return Sync(lambda: self.session, "sync")
 
     def recipe(self, component: str) -> Recipe:
         """Returns the methods of any mounted recipe, by its name in the deployment file."""
