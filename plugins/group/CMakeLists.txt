@@ -1,0 +1,17 @@
+cmake_minimum_required(VERSION 3.25)
+project(group VERSION 0.1.0 LANGUAGES CXX)
+
+if(NOT COMMAND troupe_add_plugin) # otherwise this is Troupe's own tree
+  find_package(Troupe 0.1 REQUIRED)
+  find_package(nlohmann_json REQUIRED)
+  enable_testing()
+endif()
+
+troupe_publish_schema(group.capnp schema)
+troupe_add_plugin(
+  group
+  SOURCES component.cpp methods.cpp group_store.cpp core/assignment.cpp
+  SCHEMAS "${TROUPE_SCHEMA_DIR}/recipe.capnp" "${schema}"
+  COMMANDS commands/group_commands.cpp
+  COMMAND_LIBRARIES nlohmann_json::nlohmann_json
+  TESTS test/group_test.cpp)

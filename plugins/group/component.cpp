@@ -1,0 +1,124 @@
+#include "component.hpp"
+
+#include <memory>
+
+#include <troupe/base/znode_path.hpp>
+#include <troupe/sdk/plugin.hpp>
+
+#include "methods.hpp"
+
+namespace groups {
+namespace {
+
+/// Its key is the last group that the scan has refreshed.
+constexpr const char* scan_batch = "scan";
+
+std::vector<sdk::option_spec> option_specs() {
+  using sdk::option_spec;
+  return {
+      option_spec::integer("max_groups", "Groups of this mount.")
+          .by_default(1000)
+          .between(1, 10'000),
+      option_spec::integer("max_members", "Members of one group.").by_default(500).between(1, 500),
+      option_spec::integer("max_partitions", "Partitions of one group.")
+          .by_default(1024)
+          .between(1, 4096),
+      option_spec::integer("max_views", "Each group keeps so many of its latest views.")
+          .by_default(100)
+          .between(1, 1000)};
+}
+
+shared_settings settings_of(sdk::recipe& recipe) {
+  const auto number = [&](const char* name) {
+    return static_cast<std::uint64_t>(recipe.options().integer(name));
+  };
+  const auto events = [&](const char* event) {
+    return recipe.metrics().counter(
+        "group_events_total", "What has happened to members and partitions.", {{"event", event}});
+  };
+  return std::make_shared<const settings>(
+      settings{.max_groups = number("max_groups"),
+               .max_members = number("max_members"),
+               .max_partitions = number("max_partitions"),
+               .max_views = number("max_views"),
+               .views = events("view"),
+               .joined = events("joined"),
+               .granted = events("granted"),
+               .departed = {{api::State::LEFT, events("left")},
+                            {api::State::FAILED, events("failed")},
+                            {api::State::REMOVED, events("removed")},
+                            {api::State::GONE, events("gone")}}});
+}
+
+void refresh_group(sdk::txn& txn, const settings& options, std::string_view name) {
+  if (is_usable_name(name)) group_store{txn, options, name}.refresh();
+}
+
+/// Refreshes one group in each transaction.
+void scan_groups(sdk::txn& txn, const settings& options, const std::string& after) {
+  const auto names = group_names(txn, 2, after);
+  if (!names.empty()) refresh_group(txn, options, names.front());
+  if (names.size() > 1) txn.start_batch(scan_batch, names.front());
+}
+
+/// ZooKeeper clients and the end of a session change the members' znodes without a call.
+void follow_members(sdk::recipe& recipe, const shared_settings& options) {
+  recipe.on_change(
+      [options](sdk::txn& txn, const sdk::change& change) {
+        if (change.what != sdk::change::kind::created && change.what != sdk::change::kind::deleted)
+          return;
+        const auto parent = troupe::parent_path(change.path);
+        if (troupe::parent_path(parent) == txn.mount().path())
+          refresh_group(txn, *options, troupe::base_name(parent));
+      },
+      [options](sdk::txn& txn) { scan_groups(txn, *options, {}); });
+  recipe.on_timer(scan_batch, [options](sdk::txn& txn, const std::string& after) {
+    scan_groups(txn, *options, after);
+  });
+}
+
+void define_gauges(sdk::recipe& recipe, const shared_settings& options) {
+  auto& metrics = recipe.metrics();
+  const auto partitions = [&](const char* state) {
+    return metrics.gauge("group_partitions", "Partitions of all groups, by state.",
+                         {{"state", state}});
+  };
+  recipe.measure({metrics.gauge("group_members", "Members in the current views of all groups."),
+                  metrics.gauge("group_members_excluded",
+                                "Member znodes that a limit keeps out of the views."),
+                  partitions("owned"), partitions("revoked"), partitions("unowned")},
+                 [options](sdk::txn& txn, const std::string& name, std::span<double> values) {
+                   const group_store group{txn, *options, name};
+                   values[0] += static_cast<double>(group.members().size());
+                   values[1] += static_cast<double>(group.excluded());
+                   for (const auto& partition : group.partitions()) {
+                     if (partition.owner == no_member)
+                       ++values[4];
+                     else
+                       ++values[partition.is_revoked() ? 3 : 2];
+                   }
+                 });
+}
+
+void define(sdk::recipe& recipe) {
+  const auto options = settings_of(recipe);
+  serve_methods(recipe, options);
+  follow_members(recipe, options);
+  recipe.on_timer(settle_timer, [options](sdk::txn& txn, const std::string& name) {
+    if (group_store group{txn, *options, name}; group.exists()) group.end_settle_period();
+  });
+  define_gauges(recipe, options);
+}
+
+}  // namespace
+
+void register_types(sdk::catalog& types) {
+  types.add(sdk::recipe_type({.name = "recipe.group",
+                              .summary = "Group membership with views and fenced partitions.",
+                              .options = option_specs(),
+                              .define = define}));
+}
+
+}  // namespace groups
+
+TROUPE_PLUGIN(TROUPE_PLUGIN_NAME, TROUPE_PLUGIN_VERSION, "Group membership", groups::register_types)

@@ -1,0 +1,158 @@
+@0xe794a34ea5db3a62;
+# Group membership (docs/groups.md). Add methods and fields at the end, and never change a number.
+
+using Cxx = import "/capnp/c++.capnp";
+$Cxx.namespace("troupe::api::groups");
+using Recipe = import "/recipe.capnp";
+
+enum State {
+  alive @0;
+  joining @1;
+  # The member's znode exists, but no view has the member yet.
+  left @2;
+  # The member has called `leave`.
+  failed @3;
+  # The member's session has ended, or its znode was deleted, without `leave`.
+  removed @4;
+  # A caller has used `remove`.
+  gone @5;
+  # The znode of a ZooKeeper client has disappeared. Such a member cannot announce its departure.
+}
+
+struct Member {
+  member @0 :Text;
+  incarnation @1 :UInt64;
+  # The czxid of the member's znode. It tells a restarted member from its predecessor.
+  weight @2 :UInt32;
+  # The member's relative share of the partitions. Zero for a ZooKeeper client.
+}
+
+struct Departure {
+  member @0 :Text;
+  reason @1 :State;
+  # `left`, `failed`, `removed` or `gone`.
+}
+
+struct View {
+  number @0 :Int64;
+  # From 1, without holes.
+  timeMs @1 :Int64;
+  partitions @2 :UInt32;
+  members @3 :List(Member);
+  # In the order of their names.
+  joined @4 :List(Text);
+  # The members that the previous view did not have. A restarted member is also in `departed`.
+  departed @5 :List(Departure);
+}
+
+struct Grant {
+  partition @0 :UInt32;
+  token @1 :UInt64;
+  # The fencing token. It grows with each grant of this partition.
+}
+
+struct Assignment {
+  owned @0 :List(Grant);
+  # The partitions that the member is to work on.
+  revoked @1 :List(Grant);
+  # The partitions that the member still owns, but must stop working on and then `release`.
+}
+
+struct MemberStatus {
+  member @0 :Member $Recipe.jsonInline;
+  state @1 :State;
+  assignment @2 :Assignment $Recipe.jsonInline;
+  data @3 :Data;
+  # The data of the member's znode. Empty if that exceeds 1 KiB, or if the caller may not read it.
+  dataBytes @4 :UInt32;
+}
+
+struct Summary {
+  group @0 :Text;
+  view @1 :Int64;
+  # The number of the current view; zero if there is none yet.
+  size @2 :UInt32;
+  # The members of that view.
+  excluded @3 :UInt32;
+  # Znodes of ZooKeeper clients that no view can have, because of `max_members` or their names.
+  partitions @4 :UInt32;
+  revoked @5 :UInt32;
+  # The partitions that wait for their owner's `release`.
+  unowned @6 :UInt32;
+  settleMs @7 :Int64;
+}
+
+interface Groups {
+  # Group membership with numbered views, and a fenced assignment of partitions to the members.
+
+  join @0 (call :Recipe.CallOptions, group :Text, member :Text, data :Data, weight :UInt32 = 1)
+       -> (joined :Bool, incarnation :UInt64) $Recipe.needsSession;
+  # Makes the caller a member until `leave` or the end of its session, and creates a missing group.
+  # It waits while the name `member` is taken; `joined` is false if the wait is over first.
+
+  leave @1 (group :Text, member :Text, incarnation :UInt64) -> () $Recipe.needsSession;
+  # Ends the caller's membership as `left`. Stop the work on all partitions first. A stale
+  # incarnation changes nothing.
+
+  views @2 (call :Recipe.CallOptions, group :Text, after :Int64 = -1)
+        -> (views :List(View), missed :Int64) $Recipe.sessionless;
+  # Returns the next views behind the number `after`, or none when the wait is over. Without `after`,
+  # it returns the current view. `missed` counts the requested views that are no longer kept.
+
+  assignment @3 (call :Recipe.CallOptions, group :Text, member :Text, incarnation :UInt64,
+                 etag :Text) -> (assignment :Assignment $Recipe.jsonInline, etag :Text)
+             $Recipe.sessionless;
+  # Returns a member's partitions. With the `etag` of an earlier result, it waits until they differ.
+  # Fails with `fenced` if this incarnation is no longer a member.
+
+  release @4 (group :Text, member :Text, incarnation :UInt64, grants :List(Grant)) -> ()
+          $Recipe.needsSession;
+  # Hands partitions of the caller to their next owners. A stale token changes nothing. Fails with
+  # `fenced` if this incarnation is no longer a member.
+
+  verify @5 (group :Text, partition :UInt32, token :UInt64) -> () $Recipe.sessionless;
+  # Fails with `fenced` unless `token` is that of the partition's present owner.
+
+  configure @6 (call :Recipe.CallOptions, group :Text, partitions :Int64 = -1, settleMs :Int64 = -1)
+            -> () $Recipe.sessionless;
+  # Sets the number of partitions, and for how long changes of the members are collected into one
+  # view. An omitted value stays as it is. It creates a missing group.
+
+  describe @7 (group :Text) -> (summary :Summary $Recipe.jsonInline, members :List(MemberStatus))
+           $Recipe.sessionless;
+  # Returns the members of the current view and the joining ones, with their data and partitions.
+
+  list @8 (after :Text) -> (groups :List(Summary)) $Recipe.sessionless;
+  # Returns up to 20 groups that the caller may read, behind the name `after`.
+
+  remove @9 (call :Recipe.CallOptions, group :Text, member :Text) -> () $Recipe.sessionless;
+  # Ends a membership as `removed`, and fences the member's partitions without its `release`.
+
+  delete @10 (call :Recipe.CallOptions, group :Text) -> () $Recipe.sessionless;
+  # Deletes a group that has no members, with its views and its configuration.
+}
+
+struct StoredMember {
+  member @0 :Member;
+  state @1 :State;
+  native @2 :Bool;
+}
+
+struct StoredPartition {
+  # `assignee` and `owner` are indexes into the group's `members`, or -1.
+
+  assignee @0 :Int32;
+  owner @1 :Int32;
+  token @2 :UInt64;
+}
+
+struct StoredGroup {
+  # The data of a group's znode below .sdk/data (docs/groups.md).
+
+  view @0 :Int64;
+  settleMs @1 :Int64;
+  timer @2 :Text;
+  members @3 :List(StoredMember);
+  joins @4 :List(StoredMember);
+  partitions @5 :List(StoredPartition);
+}

@@ -1,0 +1,326 @@
+#include "group_store.hpp"
+
+#include <algorithm>
+#include <iterator>
+#include <utility>
+
+#include <troupe/base/check.hpp>
+
+namespace groups {
+namespace {
+
+bool is_alive(const group_member& member) { return member.state == api::State::ALIVE; }
+
+/// `sorted` is in the order of the names.
+member_index position_in(const std::vector<group_member>& sorted, std::string_view name) {
+  const auto found = std::ranges::lower_bound(sorted, name, std::less{}, &group_member::name);
+  if (found == sorted.end() || found->name != name) return no_member;
+  return static_cast<member_index>(found - sorted.begin());
+}
+
+std::vector<group_member> read_members(capnp::List<api::StoredMember>::Reader stored) {
+  std::vector<group_member> members;
+  for (const auto entry : stored) {
+    const auto member = entry.getMember();
+    members.push_back({std::string{sdk::view_of(member.getMember())}, member.getIncarnation(),
+                       member.getWeight(), entry.getNative(), entry.getState()});
+  }
+  return members;
+}
+
+void write_members(const std::vector<group_member>& members,
+                   capnp::List<api::StoredMember>::Builder stored) {
+  for (unsigned i = 0; i < stored.size(); ++i) {
+    write_member(members[i], stored[i].initMember());
+    stored[i].setNative(members[i].native);
+    stored[i].setState(members[i].state);
+  }
+}
+
+}  // namespace
+
+sdk::znode group_headers(sdk::txn& txn) { return txn.private_data() / "groups"; }
+
+bool is_usable_name(std::string_view name) {
+  return name.size() <= sdk::znode::max_name_bytes && name != ".sdk";
+}
+
+std::vector<std::string> group_names(sdk::txn& txn, std::size_t limit, std::string_view after) {
+  std::vector<std::string> names;
+  std::ranges::set_union(txn.children(txn.mount(), limit, after),
+                         txn.children(group_headers(txn), limit, after), std::back_inserter(names));
+  names.resize(std::min(names.size(), limit));
+  return names;
+}
+
+void write_member(const group_member& member, api::Member::Builder out) {
+  out.setMember(member.name);
+  out.setIncarnation(member.incarnation);
+  out.setWeight(member.weight);
+}
+
+group_store::group_store(sdk::txn& txn, const settings& options, std::string_view name)
+    : txn_(txn), options_(options), name_(name), root_(txn.mount() / name),
+      header_(group_headers(txn) / name), views_(txn.private_data() / "views" / name) {
+  const auto record = sdk::read_record<api::StoredGroup>(txn_, header_);
+  if (!record) return;
+  const auto stored = **record;
+  exists_ = true;
+  view_ = stored.getView();
+  settle_ms_ = stored.getSettleMs();
+  timer_ = stored.getTimer();
+  members_ = read_members(stored.getMembers());
+  joins_ = read_members(stored.getJoins());
+  for (const auto partition : stored.getPartitions())
+    partitions_.push_back({partition.getAssignee(), partition.getOwner(), partition.getToken()});
+}
+
+// ---------------------------------------------------------------- reading
+
+std::size_t group_store::alive_count() const {
+  return static_cast<std::size_t>(std::ranges::count_if(members_, is_alive));
+}
+
+std::vector<group_member> group_store::newcomers() const {
+  const auto alive = alive_count();
+  // Native members come first, because `join` has admitted them.
+  auto found = joins_;
+  for (auto& name : txn_.children(root_, 2 * options_.max_members)) {
+    if (alive + found.size() >= options_.max_members) break;
+    const auto index = position_in(members_, name);
+    if (index != no_member && is_alive(members_[static_cast<std::size_t>(index)])) continue;
+    if (!is_usable_name(name) || std::ranges::count(joins_, name, &group_member::name) != 0)
+      continue;
+    const auto incarnation = txn_.find(root_ / name).value().stat.czxid.value;
+    found.push_back({std::move(name), incarnation});
+  }
+  std::ranges::sort(found, {}, &group_member::name);
+  return found;
+}
+
+std::size_t group_store::excluded() const {
+  const auto znodes = txn_.child_count(root_);
+  if (znodes <= alive_count()) return 0;
+  return znodes - std::min(znodes, alive_count() + (exists_ ? newcomers().size() : 0));
+}
+
+member_index group_store::index_of(std::string_view member, std::uint64_t incarnation) const {
+  const auto index = position_in(members_, member);
+  if (index == no_member) return no_member;
+  return members_[static_cast<std::size_t>(index)].incarnation == incarnation ? index : no_member;
+}
+
+std::optional<troupe::tree_view::node_facts>
+group_store::znode_of(std::string_view member, std::uint64_t incarnation) const {
+  auto found = txn_.find(root_ / member);
+  if (found && found->stat.czxid.value != incarnation) found.reset();
+  return found;
+}
+
+void group_store::require_slot() const {
+  if (exists_) return;
+  sdk::txn::check_limit("max_groups", txn_.child_count(group_headers(txn_)) + 1,
+                        options_.max_groups, txn_.mount());
+}
+
+// ---------------------------------------------------------------- changes
+
+void group_store::join(std::string_view member, std::string_view data, std::uint32_t weight) {
+  require_slot();
+  txn_.require_room();
+  sdk::txn::check_limit("max_members", txn_.child_count(root_) + 1, options_.max_members, root_);
+  txn_.create_ephemeral(txn_.ensure(root_) / member, data);
+  joins_.push_back({std::string{member}, txn_.id().value, weight, true});
+  dirty_ = true;
+  refresh();
+}
+
+void group_store::depart(std::string_view member, api::State reason) {
+  const auto node = root_ / member;
+  const auto index = index_of(member, txn_.find(node).value().stat.czxid.value);
+  txn_.remove(node);
+  if (index != no_member) mark_departed(index, reason);
+  refresh();
+}
+
+void group_store::release(member_index owner, capnp::List<api::Grant>::Reader grants) {
+  for (const auto grant : grants) {
+    auto& partition = partitions_.at(grant.getPartition());
+    if (partition.owner != owner || partition.token != grant.getToken()) continue;
+    partition.owner = no_member;
+    dirty_ = true;
+  }
+  save();
+}
+
+void group_store::configure(std::size_t partitions, std::int64_t settle_ms) {
+  require_slot();
+  if (!exists_ || partitions > partitions_.size()) txn_.require_room();
+  txn_.ensure(root_);
+  mark_departures();
+  for (auto number = partitions; number < partitions_.size(); ++number) {
+    if (partitions_[number].owner == no_member) continue;
+    sdk::txn::refuse(troupe::error_code::bad_arguments,
+                     "the partition " + std::to_string(number) + " of the group " + name_ +
+                         " has an owner; stop the members before you lower the number");
+  }
+  const bool resized = partitions != partitions_.size();
+  partitions_.resize(partitions);
+  settle_ms_ = settle_ms;
+  cancel_timer();
+  if (resized || needs_view()) publish_view();
+  dirty_ = true;
+  save();
+}
+
+void group_store::refresh() {
+  if (!exists_ && txn_.child_count(group_headers(txn_)) >= options_.max_groups) return;
+  mark_departures();
+  if (timer_.empty() && needs_view()) {
+    if (settle_ms_ == 0)
+      publish_view();
+    else
+      timer_ = txn_.set_timer(settle_timer, name_, {txn_.now().ms + settle_ms_});
+    dirty_ = true;
+  }
+  save();
+}
+
+void group_store::end_settle_period() {
+  timer_.clear();
+  mark_departures();
+  if (needs_view()) publish_view();
+  dirty_ = true;
+  save();
+}
+
+void group_store::erase() {
+  cancel_timer();
+  for (const auto& number : txn_.children(views_, txn_.child_count(views_)))
+    txn_.remove(views_ / number);
+  txn_.remove(views_);
+  txn_.remove(header_);
+  txn_.remove(root_);
+}
+
+// ---------------------------------------------------------------- views and owners
+
+bool group_store::needs_view() const {
+  return alive_count() < members_.size() || !newcomers().empty();
+}
+
+void group_store::mark_departures() {
+  const auto is_absent = [&](const group_member& member) {
+    return !znode_of(member.name, member.incarnation);
+  };
+  if (std::erase_if(joins_, is_absent) != 0) dirty_ = true;
+  for (std::size_t i = 0; i < members_.size(); ++i) {
+    if (!is_alive(members_[i]) || !is_absent(members_[i])) continue;
+    mark_departed(static_cast<member_index>(i),
+                  members_[i].native ? api::State::FAILED : api::State::GONE);
+  }
+}
+
+void group_store::mark_departed(member_index member, api::State reason) {
+  members_.at(static_cast<std::size_t>(member)).state = reason;
+  for (auto& partition : partitions_)
+    if (partition.owner == member) partition.owner = no_member;
+  dirty_ = true;
+}
+
+void group_store::publish_view() {
+  const auto joined = newcomers();
+  auto next = joined;
+  std::ranges::copy_if(members_, std::back_inserter(next), is_alive);
+  std::ranges::sort(next, {}, &group_member::name);
+  TROUPE_CHECK(std::ranges::adjacent_find(next, {}, &group_member::name) == next.end(),
+               "the names in a view are distinct");
+  reassign(next);
+  store_view(next, joined);
+  members_ = std::move(next);
+  joins_.clear();
+}
+
+/// Members are matched by name, so a member that restarts within a view keeps its partitions.
+void group_store::reassign(const std::vector<group_member>& next) {
+  const auto in_next = [&](member_index member) {
+    if (member == no_member) return no_member;
+    return position_in(next, members_.at(static_cast<std::size_t>(member)).name);
+  };
+  std::vector<member_index> previous;
+  for (auto& partition : partitions_) {
+    partition.owner = in_next(partition.owner);
+    previous.push_back(partition.owner != no_member ? partition.owner
+                                                    : in_next(partition.assignee));
+  }
+  std::vector<std::uint32_t> weights;
+  std::ranges::transform(next, std::back_inserter(weights), &group_member::weight);
+  const auto assignees = assign(previous, weights);
+  for (std::size_t i = 0; i < partitions_.size(); ++i)
+    partitions_[i].assignee = assignees[i];
+}
+
+void group_store::store_view(const std::vector<group_member>& next,
+                             const std::vector<group_member>& joined) {
+  const auto node = views_ / sdk::sortable_name(static_cast<std::uint64_t>(++view_));
+  sdk::write_record<api::View>(txn_, node, [&](api::View::Builder view) {
+    view.setNumber(view_);
+    view.setTimeMs(txn_.now().ms);
+    view.setPartitions(static_cast<std::uint32_t>(partitions_.size()));
+    auto members = view.initMembers(static_cast<unsigned>(next.size()));
+    for (unsigned i = 0; i < members.size(); ++i)
+      write_member(next[i], members[i]);
+    auto names = view.initJoined(static_cast<unsigned>(joined.size()));
+    for (unsigned i = 0; i < names.size(); ++i)
+      names.set(i, joined[i].name);
+    auto departed = view.initDeparted(static_cast<unsigned>(members_.size() - alive_count()));
+    unsigned count = 0;
+    for (const auto& member : members_) {
+      if (is_alive(member)) continue;
+      departed[count].setMember(member.name);
+      departed[count++].setReason(member.state);
+      txn_.count(options_.departed.at(member.state));
+    }
+  });
+  txn_.count(options_.views);
+  txn_.count(options_.joined, joined.size());
+  while (txn_.child_count(views_) > options_.max_views)
+    txn_.remove(views_ / txn_.children(views_, 1).front());
+}
+
+void group_store::grant_unowned() {
+  std::uint64_t granted = 0;
+  for (auto& partition : partitions_) {
+    if (partition.owner != no_member || partition.assignee == no_member) continue;
+    if (!is_alive(members_.at(static_cast<std::size_t>(partition.assignee)))) continue;
+    partition.owner = partition.assignee;
+    partition.token = txn_.id().value;
+    ++granted;
+  }
+  txn_.count(options_.granted, granted);
+}
+
+void group_store::cancel_timer() {
+  if (!timer_.empty()) txn_.cancel_timer(std::exchange(timer_, {}));
+}
+
+void group_store::save() {
+  if (!std::exchange(dirty_, false)) return;
+  grant_unowned();
+  sdk::write_record<api::StoredGroup>(txn_, header_, [&](api::StoredGroup::Builder record) {
+    record.setView(view_);
+    record.setSettleMs(settle_ms_);
+    record.setTimer(timer_);
+    write_members(members_, record.initMembers(static_cast<unsigned>(members_.size())));
+    write_members(joins_, record.initJoins(static_cast<unsigned>(joins_.size())));
+    auto partitions = record.initPartitions(static_cast<unsigned>(partitions_.size()));
+    for (unsigned i = 0; i < partitions.size(); ++i) {
+      partitions[i].setAssignee(partitions_[i].assignee);
+      partitions[i].setOwner(partitions_[i].owner);
+      partitions[i].setToken(partitions_[i].token);
+    }
+  });
+  exists_ = true;
+}
+
+}  // namespace groups

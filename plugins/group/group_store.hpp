@@ -1,0 +1,130 @@
+/// The znodes of one group: its members, its views, and the owners of its partitions.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include <troupe/sdk/typed_recipe.hpp>
+
+#include "core/assignment.hpp"
+#include "schemas/group.capnp.h"
+
+namespace groups {
+
+namespace sdk = troupe::sdk;
+namespace api = troupe::api::groups;
+
+/// Its key is the group's name.
+inline constexpr const char* settle_timer = "settle";
+
+/// The options and counters of one mount, which all its handlers share.
+struct settings {
+  std::uint64_t max_groups = 0, max_members = 0, max_partitions = 0, max_views = 0;
+  sdk::counter views, joined, granted;
+  std::map<api::State, sdk::counter> departed;
+};
+using shared_settings = std::shared_ptr<const settings>;
+
+struct group_member {
+  std::string name;
+  std::uint64_t incarnation = 0;  ///< The czxid of the member's znode.
+  std::uint32_t weight = 0;       ///< Zero unless `native`.
+  bool native = false;            ///< It came through `join`, and not as a ZooKeeper client.
+  api::State state = api::State::ALIVE;
+};
+
+/// The owner changes only through `no_member`: after a release, or after the owner's departure.
+struct group_partition {
+  member_index assignee = no_member;  ///< The member that the current view gives the partition to.
+  member_index owner = no_member;     ///< Always an alive member.
+  std::uint64_t token = 0;            ///< The zxid of the last grant.
+
+  [[nodiscard]] bool is_revoked() const noexcept { return owner != no_member && owner != assignee; }
+};
+
+/// Valid for one transaction. The members' znodes decide who is in the group, and the store follows
+/// them. Each method that changes the group also saves it.
+class group_store {
+public:
+  /// Refuses the call if the name is invalid.
+  group_store(sdk::txn& txn, const settings& options, std::string_view name);
+
+  [[nodiscard]] const std::string& name() const noexcept { return name_; }
+  /// The parent of the members' znodes. It carries the ACL.
+  [[nodiscard]] const sdk::znode& root() const noexcept { return root_; }
+  /// Changes with the members and with the owners of partitions.
+  [[nodiscard]] const sdk::znode& header() const noexcept { return header_; }
+  /// Has a child for each view that is kept.
+  [[nodiscard]] const sdk::znode& views() const noexcept { return views_; }
+  [[nodiscard]] bool exists() const noexcept { return exists_; }
+  [[nodiscard]] std::int64_t view() const noexcept { return view_; }
+  [[nodiscard]] std::int64_t settle_ms() const noexcept { return settle_ms_; }
+  /// The members of the current view by name, including those that have departed since.
+  [[nodiscard]] const std::vector<group_member>& members() const noexcept { return members_; }
+  [[nodiscard]] const std::vector<group_partition>& partitions() const noexcept {
+    return partitions_;
+  }
+  /// Returns the members that the next view will add.
+  [[nodiscard]] std::vector<group_member> newcomers() const;
+  /// Returns the number of member znodes that are neither in the view nor newcomers.
+  [[nodiscard]] std::size_t excluded() const;
+  /// Returns `no_member` if the current view lacks this incarnation.
+  [[nodiscard]] member_index index_of(std::string_view member, std::uint64_t incarnation) const;
+  /// Returns the member's znode, if it is that of this incarnation.
+  [[nodiscard]] std::optional<troupe::tree_view::node_facts>
+  znode_of(std::string_view member, std::uint64_t incarnation) const;
+
+  /// Refuses the call if the group is missing and the mount has no room for it.
+  void require_slot() const;
+  /// Creates the member's znode in the caller's session. Its incarnation is `txn.id()`.
+  void join(std::string_view member, std::string_view data, std::uint32_t weight);
+  /// Deletes the member's znode, which must exist.
+  void depart(std::string_view member, api::State reason);
+  void release(member_index owner, capnp::List<api::Grant>::Reader grants);
+  /// Also ends a settle period.
+  void configure(std::size_t partitions, std::int64_t settle_ms);
+  /// Catches up with the members' znodes. A new view follows at once, or after the settle period.
+  void refresh();
+  void end_settle_period();
+  void erase();
+
+private:
+  [[nodiscard]] std::size_t alive_count() const;
+  [[nodiscard]] bool needs_view() const;
+  void mark_departures();
+  void mark_departed(member_index member, api::State reason);
+  void publish_view();
+  void reassign(const std::vector<group_member>& next);
+  void store_view(const std::vector<group_member>& next, const std::vector<group_member>& joined);
+  void grant_unowned();
+  void cancel_timer();
+  void save();
+
+  sdk::txn& txn_;
+  const settings& options_;
+  const std::string name_;
+  const sdk::znode root_, header_, views_;
+  bool exists_ = false;
+  bool dirty_ = false;  ///< The fields below differ from the header.
+  std::int64_t view_ = 0, settle_ms_ = 0;
+  std::string timer_;  ///< Set during a settle period.
+  std::vector<group_member> members_;
+  std::vector<group_member> joins_;  ///< Native members that no view has yet.
+  std::vector<group_partition> partitions_;
+};
+
+/// Has a child for each group that has a header.
+[[nodiscard]] sdk::znode group_headers(sdk::txn& txn);
+/// ZooKeeper clients can create znodes with names that `sdk::znode` refuses.
+[[nodiscard]] bool is_usable_name(std::string_view name);
+/// Returns the names behind `after` in order, of groups that have a header or a public znode.
+[[nodiscard]] std::vector<std::string> group_names(sdk::txn& txn, std::size_t limit,
+                                                   std::string_view after);
+void write_member(const group_member& member, api::Member::Builder out);
+
+}  // namespace groups

@@ -1,0 +1,284 @@
+#include "methods.hpp"
+
+#include <algorithm>
+#include <vector>
+
+namespace groups {
+namespace {
+
+using api::Groups;
+using sdk::view_of;
+using troupe::error_code;
+
+constexpr std::size_t max_data_bytes = 1024;
+constexpr std::uint32_t max_weight = 1000;
+constexpr std::int64_t max_settle_ms = 600'000;
+constexpr std::size_t page_views = 100, page_bytes = std::size_t{512} << 10U;
+constexpr std::size_t page_groups = 20;
+
+group_store open_group(sdk::txn& txn, const settings& options, capnp::Text::Reader name,
+                       troupe::permission wanted) {
+  group_store group{txn, options, view_of(name)};
+  txn.require(group.root(), wanted);
+  return group;
+}
+
+void require_exists(sdk::txn& txn, const group_store& group) {
+  if (!group.exists() && !txn.find(group.root()))
+    sdk::txn::refuse(error_code::no_node, "there is no group " + group.name());
+}
+
+// ---------------------------------------------------------------- members
+
+void require_own(sdk::txn& txn, const troupe::stat& znode, std::string_view member) {
+  if (txn.session() && znode.ephemeral_owner == txn.session()) return;
+  sdk::txn::refuse(error_code::no_auth, "the member " + std::string{member} +
+                                            " belongs to another session; call this method in the "
+                                            "session that has joined");
+}
+
+template <class Params>
+troupe::stat require_member(const group_store& group, Params params) {
+  const auto member = view_of(params.getMember());
+  if (const auto znode = group.znode_of(member, params.getIncarnation())) return znode->stat;
+  sdk::txn::refuse(error_code::fenced, "this incarnation of " + std::string{member} +
+                                           " is not a member of the group " + group.name() +
+                                           "; stop the work on its partitions, and join again");
+}
+
+void join(sdk::txn& txn, const settings& options, Groups::JoinParams::Reader params,
+          Groups::JoinResults::Builder results) {
+  auto group = open_group(txn, options, params.getGroup(), troupe::permission_create);
+  const auto node = group.root() / params.getMember();
+  sdk::txn::check_limit("the size of a member's data", params.getData().size(), max_data_bytes,
+                        node);
+  sdk::txn::check_limit("the highest weight", params.getWeight(), max_weight, node);
+  if (txn.find(node)) return txn.wait_for(node);
+  group.join(view_of(params.getMember()), view_of(params.getData()), params.getWeight());
+  results.setJoined(true);
+  results.setIncarnation(txn.id().value);
+}
+
+void leave(sdk::txn& txn, const settings& options, Groups::LeaveParams::Reader params,
+           Groups::LeaveResults::Builder /*results*/) {
+  group_store group{txn, options, view_of(params.getGroup())};
+  const auto member = view_of(params.getMember());
+  const auto znode = group.znode_of(member, params.getIncarnation());
+  if (!znode) return;
+  require_own(txn, znode->stat, member);
+  group.depart(member, api::State::LEFT);
+}
+
+void remove_member(sdk::txn& txn, const settings& options, Groups::RemoveParams::Reader params,
+                   Groups::RemoveResults::Builder /*results*/) {
+  auto group = open_group(txn, options, params.getGroup(), troupe::permission_delete);
+  const std::string member{view_of(params.getMember())};
+  if (!txn.find(group.root() / member))
+    sdk::txn::refuse(error_code::no_node, "the group " + group.name() + " has no member " + member);
+  group.depart(member, api::State::REMOVED);
+}
+
+void read_views(sdk::txn& txn, const settings& options, Groups::ViewsParams::Reader params,
+                Groups::ViewsResults::Builder results) {
+  const auto group = open_group(txn, options, params.getGroup(), troupe::permission_read);
+  group.require_slot();
+  const auto after =
+      params.getAfter() == -1 ? std::max<std::int64_t>(group.view() - 1, 0) : params.getAfter();
+  if (after < 0 || after > group.view()) {
+    sdk::txn::refuse(error_code::bad_arguments,
+                     "the group " + group.name() + " has no view " + std::to_string(after) +
+                         "; its current view is " + std::to_string(group.view()) +
+                         ". If it was deleted, start again without after");
+  }
+  std::vector<sdk::record<api::View>> found;
+  std::size_t bytes = 0;
+  const auto last = sdk::sortable_name(static_cast<std::uint64_t>(after));
+  for (const auto& number : txn.children(group.views(), page_views, last)) {
+    found.push_back(sdk::read_record<api::View>(txn, group.views() / number).value());
+    bytes += found.back()->totalSize().wordCount * sizeof(capnp::word);
+    if (bytes > page_bytes) break;
+  }
+  if (found.empty()) return txn.wait_for(group.views());
+  results.setMissed(found.front()->getNumber() - after - 1);
+  auto views = results.initViews(static_cast<unsigned>(found.size()));
+  for (unsigned i = 0; i < views.size(); ++i)
+    views.setWithCaveats(i, *found[i]);
+}
+
+// ---------------------------------------------------------------- partitions
+
+/// Returns a text that differs for different assignments.
+std::string write_assignment(const group_store& group, member_index member,
+                             api::Assignment::Builder out) {
+  const auto& partitions = group.partitions();
+  std::string text;
+  for (const bool revoked : {false, true}) {
+    std::vector<std::uint32_t> numbers;
+    for (std::uint32_t i = 0; member != no_member && i < partitions.size(); ++i)
+      if (partitions[i].owner == member && partitions[i].is_revoked() == revoked)
+        numbers.push_back(i);
+    const auto count = static_cast<unsigned>(numbers.size());
+    auto grants = revoked ? out.initRevoked(count) : out.initOwned(count);
+    for (unsigned i = 0; i < count; ++i) {
+      grants[i].setPartition(numbers[i]);
+      grants[i].setToken(partitions[numbers[i]].token);
+      text += std::to_string(numbers[i]) + ":" + std::to_string(grants[i].getToken()) + " ";
+    }
+    text += "/";
+  }
+  return text;
+}
+
+void read_assignment(sdk::txn& txn, const settings& options,
+                     Groups::AssignmentParams::Reader params,
+                     Groups::AssignmentResults::Builder results) {
+  const auto group = open_group(txn, options, params.getGroup(), troupe::permission_read);
+  require_member(group, params);
+  const auto member = group.index_of(view_of(params.getMember()), params.getIncarnation());
+  const auto etag = sdk::hashed_name(write_assignment(group, member, results.initAssignment()));
+  results.setEtag(etag);
+  if (etag == view_of(params.getEtag())) txn.wait_for(group.header());
+}
+
+void check_partition(const group_store& group, std::uint32_t number) {
+  if (number < group.partitions().size()) return;
+  sdk::txn::refuse(error_code::bad_arguments, "the group " + group.name() + " has no partition " +
+                                                  std::to_string(number) + "; it has " +
+                                                  std::to_string(group.partitions().size()) +
+                                                  " partitions, numbered from 0");
+}
+
+void release(sdk::txn& txn, const settings& options, Groups::ReleaseParams::Reader params,
+             Groups::ReleaseResults::Builder /*results*/) {
+  group_store group{txn, options, view_of(params.getGroup())};
+  const auto name = view_of(params.getMember());
+  require_own(txn, require_member(group, params), name);
+  for (const auto grant : params.getGrants())
+    check_partition(group, grant.getPartition());
+  const auto member = group.index_of(name, params.getIncarnation());
+  if (member != no_member) group.release(member, params.getGrants());
+}
+
+void verify(sdk::txn& txn, const settings& options, Groups::VerifyParams::Reader params,
+            Groups::VerifyResults::Builder /*results*/) {
+  const auto group = open_group(txn, options, params.getGroup(), troupe::permission_read);
+  require_exists(txn, group);
+  check_partition(group, params.getPartition());
+  const auto& partition = group.partitions()[params.getPartition()];
+  if (partition.owner != no_member && partition.token == params.getToken()) {
+    // The header may not have followed the end of the owner's session yet.
+    const auto& owner = group.members().at(static_cast<std::size_t>(partition.owner));
+    if (group.znode_of(owner.name, owner.incarnation)) return;
+  }
+  sdk::txn::refuse(error_code::fenced,
+                   "the token " + std::to_string(params.getToken()) +
+                       " does not own the partition " + std::to_string(params.getPartition()) +
+                       " of the group " + group.name() + "; stop the work on it");
+}
+
+// ---------------------------------------------------------------- administration
+
+void configure(sdk::txn& txn, const settings& options, Groups::ConfigureParams::Reader params,
+               Groups::ConfigureResults::Builder /*results*/) {
+  auto group = open_group(txn, options, params.getGroup(), troupe::permission_admin);
+  if (!txn.find(group.root())) txn.require(group.root(), troupe::permission_create);
+  const auto chosen = [&](const char* limit_name, std::int64_t given, std::uint64_t limit,
+                          std::uint64_t current) {
+    if (given == -1) return current;
+    if (given < 0)
+      sdk::txn::refuse(error_code::bad_arguments, "partitions and settle_ms cannot be negative");
+    sdk::txn::check_limit(limit_name, static_cast<std::uint64_t>(given), limit, group.root());
+    return static_cast<std::uint64_t>(given);
+  };
+  const auto partitions = chosen("max_partitions", params.getPartitions(), options.max_partitions,
+                                 group.partitions().size());
+  const auto settle_ms = chosen("the highest settle_ms", params.getSettleMs(), max_settle_ms,
+                                static_cast<std::uint64_t>(group.settle_ms()));
+  group.configure(partitions, static_cast<std::int64_t>(settle_ms));
+}
+
+void write_summary(const group_store& group, api::Summary::Builder summary) {
+  const auto& partitions = group.partitions();
+  summary.setGroup(group.name());
+  summary.setView(group.view());
+  summary.setSize(static_cast<std::uint32_t>(group.members().size()));
+  summary.setExcluded(static_cast<std::uint32_t>(group.excluded()));
+  summary.setPartitions(static_cast<std::uint32_t>(partitions.size()));
+  summary.setRevoked(
+      static_cast<std::uint32_t>(std::ranges::count_if(partitions, &group_partition::is_revoked)));
+  summary.setUnowned(static_cast<std::uint32_t>(
+      std::ranges::count(partitions, no_member, &group_partition::owner)));
+  summary.setSettleMs(group.settle_ms());
+}
+
+void describe(sdk::txn& txn, const settings& options, Groups::DescribeParams::Reader params,
+              Groups::DescribeResults::Builder results) {
+  const auto group = open_group(txn, options, params.getGroup(), troupe::permission_read);
+  require_exists(txn, group);
+  group.require_slot();
+  write_summary(group, results.initSummary());
+  auto members = group.members();
+  for (const auto& newcomer : group.newcomers())
+    members.emplace_back(newcomer).state = api::State::JOINING;
+  auto all = results.initMembers(static_cast<unsigned>(members.size()));
+  for (unsigned i = 0; i < all.size(); ++i) {
+    const auto& member = members[i];
+    write_member(member, all[i].initMember());
+    all[i].setState(member.state);
+    write_assignment(group, static_cast<member_index>(i), all[i].initAssignment());
+    const auto znode = group.znode_of(member.name, member.incarnation);
+    if (!znode) continue;
+    all[i].setDataBytes(static_cast<std::uint32_t>(znode->data.size()));
+    if (znode->data.size() <= max_data_bytes &&
+        txn.allows(group.root() / member.name, troupe::permission_read, txn.caller()))
+      all[i].setData(sdk::data_of(znode->data.view()));
+  }
+}
+
+void list(sdk::txn& txn, const settings& options, Groups::ListParams::Reader params,
+          Groups::ListResults::Builder results) {
+  txn.require(txn.mount(), troupe::permission_read);
+  std::vector<std::string> names;
+  for (std::string last{view_of(params.getAfter())}; names.empty();) {
+    names = group_names(txn, page_groups, last);
+    if (names.empty()) break;
+    last = names.back();
+    std::erase_if(names, [&](const std::string& name) {
+      return !is_usable_name(name) ||
+             !txn.allows(txn.mount() / name, troupe::permission_read, txn.caller());
+    });
+  }
+  auto all = results.initGroups(static_cast<unsigned>(names.size()));
+  for (unsigned i = 0; i < all.size(); ++i)
+    write_summary(group_store{txn, options, names[i]}, all[i]);
+}
+
+void erase(sdk::txn& txn, const settings& options, Groups::DeleteParams::Reader params,
+           Groups::DeleteResults::Builder /*results*/) {
+  auto group = open_group(txn, options, params.getGroup(), troupe::permission_delete);
+  txn.require(txn.mount(), troupe::permission_delete);
+  require_exists(txn, group);
+  if (txn.child_count(group.root()) != 0)
+    sdk::txn::refuse(error_code::not_empty,
+                     "the group " + group.name() + " has members; stop or remove them first");
+  group.erase();
+}
+
+}  // namespace
+
+void serve_methods(sdk::recipe& recipe, const shared_settings& options) {
+  using methods = Groups::Client;
+  recipe.serve(&methods::joinRequest, options, join);
+  recipe.serve(&methods::leaveRequest, options, leave);
+  recipe.serve(&methods::viewsRequest, options, read_views);
+  recipe.serve(&methods::assignmentRequest, options, read_assignment);
+  recipe.serve(&methods::releaseRequest, options, release);
+  recipe.serve(&methods::verifyRequest, options, verify);
+  recipe.serve(&methods::configureRequest, options, configure);
+  recipe.serve(&methods::describeRequest, options, describe);
+  recipe.serve(&methods::listRequest, options, list);
+  recipe.serve(&methods::removeRequest, options, remove_member);
+  recipe.serve(&methods::deleteRequest, options, erase);
+}
+
+}  // namespace groups
