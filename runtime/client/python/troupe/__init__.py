@@ -8,6 +8,7 @@
 from ._client import Client, Recipe, connect
 from ._errors import (BadVersion, Closed, Error, Fenced, LockLost, LockTimeout, NoAuth, NodeExists,
                       NoNode, OutcomeUnknown, SessionExpired, Unavailable)
+from ._groups import Assignment, Group, Membership, MemberStatus, View
 from ._locks import HeldLock
 from ._queues import Message, Queue, QueueStats
 from ._session import Session
@@ -23,4 +24,5 @@ __all__ = [
     "NoNode", "NodeExists", "OutcomeUnknown", "Page", "Queue", "QueueStats", "Recipe", "Record",
     "Session", "SessionExpired", "Stat", "Task", "Topic", "TopicStats", "Trigger", "Triggers",
     "Unavailable", "Watch", "Worker", "Znode", "connect",
+    "Assignment", "Group", "MemberStatus", "Membership", "View",
 ]

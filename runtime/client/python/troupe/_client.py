@@ -6,6 +6,7 @@ from contextlib import AbstractContextManager
 from typing import Any, Literal
 
 from ._errors import Error, NoNode
+from ._groups import Group
 from ._locks import HeldLock, hold
 from ._queues import Queue
 from ._session import Session
@@ -205,6 +206,10 @@ class Client:
     def topic(self, name: str, *, recipe: str = "topics") -> Topic:
         """Returns a topic of the component `recipe`. The first publish creates it."""
         return Topic(lambda: self.session, self._open_session, recipe, name)
+
+    def group(self, name: str, *, recipe: str = "groups") -> Group:
+        """Returns a group of the component `recipe`. The first member creates it."""
+        return Group(lambda: self.session, self._open_session, recipe, name)
 
     @property
     def triggers(self) -> Triggers:
