@@ -8,6 +8,7 @@
 from ._client import Client, Recipe, connect
 from ._errors import (BadVersion, Closed, Error, Fenced, LockLost, LockTimeout, NoAuth, NodeExists,
                       NoNode, OutcomeUnknown, SessionExpired, Unavailable)
+from ._groups import Assignment, Group, Membership, MemberStatus, View
 from ._locks import HeldLock
 from ._queues import Message, Queue, QueueStats
 from ._session import Session
@@ -19,10 +20,11 @@ from ._watch import Watch
 from ._worker import Task, Worker
 
 __all__ = [
-    "BadVersion", "Client", "Closed", "Consumer", "DeadLetter", "Error", "Event", "Fenced",
-    "GroupStats", "HeldLock", "LockLost", "LockTimeout", "Message", "MessagesMissed", "NoAuth",
-    "NoNode", "NodeExists", "OutcomeUnknown", "Page", "Queue", "QueueStats", "Recipe", "Record",
-    "Session", "SessionExpired", "Stat", "Task", "Topic", "TopicStats", "Trigger", "Triggers",
-    "Unavailable", "Watch", "Worker", "Znode", "connect",
-    "Barrier", "BarrierBroken", "Counter", "DoubleBarrier", "Latch", "RateLimit", "Sync",
+    "Assignment", "BadVersion", "Barrier", "BarrierBroken", "Client", "Closed", "Consumer",
+    "Counter", "DeadLetter", "DoubleBarrier", "Error", "Event", "Fenced", "Group", "GroupStats",
+    "HeldLock", "Latch", "LockLost", "LockTimeout", "MemberStatus", "Membership", "Message",
+    "MessagesMissed", "NoAuth", "NoNode", "NodeExists", "OutcomeUnknown", "Page", "Queue",
+    "QueueStats", "RateLimit", "Recipe", "Record", "Session", "SessionExpired", "Stat", "Sync",
+    "Task", "Topic", "TopicStats", "Trigger", "Triggers", "Unavailable", "View", "Watch", "Worker",
+    "Znode", "connect",
 ]
