@@ -1,0 +1,348 @@
+/// The subcommands of `troupe config` (docs/configuration.md).
+#include <memory>
+#include <ostream>
+
+#include <troupe/commands/recipe_commands.hpp>
+#include <troupe/commands/times.hpp>
+
+#include "../core/line_diff.hpp"
+#include "value_files.hpp"
+
+namespace configuration {
+namespace {
+
+namespace cli = troupe::cli;
+using cli::json_value;
+using cli::recipe_client;
+
+struct arguments {
+  std::string mount, key, message, label, subscriber, prefix, path;
+  std::optional<std::string> data;
+  std::vector<std::string> assignments, labels;
+  std::int64_t revision = 0, to = 0, expected = -1;
+  std::uint32_t percent = 0;
+  bool purge = false, remove = false;
+};
+
+json_value change_of(const std::string& key, const std::optional<std::string>& data,
+                     const cli::workplace& at) {
+  auto change = cli::data_field(data, at);
+  change["key"] = key;
+  return change;
+}
+
+int print_revision(recipe_client& client, const json_value& results) {
+  if (!results.value("changed", true))
+    client.at.err << "troupe: the key has this value already; no revision was added\n";
+  return client.print(results, results.at("revision").dump() + "\n");
+}
+
+int set_value(recipe_client& client, const arguments& given) {
+  auto params = change_of(given.key, given.data, client.at);
+  params.update({{"message", given.message}, {"expected_revision", given.expected}});
+  return print_revision(client, client.call("set", params));
+}
+
+int get_value(recipe_client& client, const arguments& given) {
+  return client.print_data(client.call("get", {{"key", given.key},
+                                               {"revision", given.revision},
+                                               {"subscriber", given.subscriber},
+                                               {"labels", given.labels}}));
+}
+
+int show_history(recipe_client& client, const arguments& given) {
+  const json_value params{{"key", given.key}};
+  auto revisions = client.call_for_all("history", params, "revisions", "revision");
+  if (const auto hidden = client.call("history", params).at("hidden"); hidden != 0)
+    client.at.err << "troupe: " << hidden
+                  << " revisions up to a deletion need ADMIN at the mount\n";
+  for (auto& revision : revisions)
+    revision["time"] = cli::utc_text(revision.at("time_ms").get<std::int64_t>());
+  return client.print_table("revisions", revisions,
+                            {"revision", "kind", "time", "author", "message"});
+}
+
+int show_diff(recipe_client& client, const arguments& given) {
+  const auto after = client.call("get", {{"key", given.key}, {"revision", given.to}});
+  const auto to = after.at("revision").get<std::int64_t>();
+  if (given.revision == 0 && to == 1)
+    throw cli::usage_error{given.key + " has no revision before 1 to compare with"};
+  const auto from = given.revision != 0 ? given.revision : to - 1;
+  const auto before = client.call("get", {{"key", given.key}, {"revision", from}});
+  auto text =
+      "--- revision " + std::to_string(from) + "\n+++ revision " + std::to_string(to) + "\n";
+  auto lines = json_value::array();
+  for (const auto& line : line_diff(cli::data_in(before), cli::data_in(after))) {
+    lines.push_back(cli::harmless(line));
+    text += cli::harmless(line) + "\n";
+  }
+  return client.print({{"from", from}, {"to", to}, {"lines", lines}}, text);
+}
+
+int roll_back(recipe_client& client, const arguments& given) {
+  return print_revision(client, client.call("rollback", {{"key", given.key},
+                                                         {"revision", given.revision},
+                                                         {"expected_revision", given.expected},
+                                                         {"message", given.message}}));
+}
+
+int release_changes(recipe_client& client, const json_value& changes, const std::string& message) {
+  const auto results = client.call("release", {{"changes", changes}, {"message", message}});
+  return client.print_table("outcomes", results.at("outcomes"), {"key", "revision", "changed"});
+}
+
+int release_values(recipe_client& client, const arguments& given) {
+  auto changes = json_value::array();
+  for (const auto& word : given.assignments) {
+    const auto equals = word.find('=');
+    if (equals == std::string::npos) throw cli::usage_error{word, "write KEY=VALUE"};
+    changes.push_back(change_of(word.substr(0, equals), word.substr(equals + 1), client.at));
+  }
+  return release_changes(client, changes, given.message);
+}
+
+std::string with_slash(const std::string& prefix) {
+  return prefix.empty() || prefix.ends_with('/') ? prefix : prefix + "/";
+}
+
+int import_files(recipe_client& client, const arguments& given) {
+  auto changes = json_value::array();
+  std::size_t skipped = 0;
+  for (const auto& [name, data] : read_value_files(given.path, skipped))
+    changes.push_back(change_of(with_slash(given.prefix) + name, data, client.at));
+  if (skipped > 0)
+    client.at.err << "troupe: skipped " << skipped << " names that start with a dot\n";
+  return release_changes(client, changes, given.message);
+}
+
+json_value all_keys(recipe_client& client, const std::string& prefix, bool with_data) {
+  auto all = json_value::array();
+  json_value params{{"prefix", prefix}, {"with_data", with_data}};
+  do {
+    const auto page = client.call("list", params);
+    all.insert(all.end(), page.at("keys").begin(), page.at("keys").end());
+    params["after"] = page.at("next");
+  } while (!params.at("after").get<std::string>().empty());
+  return all;
+}
+
+int export_files(recipe_client& client, const arguments& given) {
+  value_files files;
+  for (const auto& entry : all_keys(client, given.prefix, true))
+    if (entry.at("revision") != 0)
+      files[entry.at("key").get<std::string>().substr(with_slash(given.prefix).size())] =
+          cli::data_in(entry);
+  write_value_files(given.path, files);
+  return client.print_fields({{"files", files.size()}});
+}
+
+int list_keys(recipe_client& client, const arguments& given) {
+  auto keys = all_keys(client, given.prefix, false);
+  for (auto& entry : keys)
+    entry.erase("data");
+  return client.print_table("keys", keys, {"key", "revision", "staged_revision"});
+}
+
+int delete_key(recipe_client& client, const arguments& given) {
+  return client.print(client.call("delete", {{"key", given.key},
+                                             {"expected_revision", given.expected},
+                                             {"message", given.message},
+                                             {"purge", given.purge}}),
+                      "");
+}
+
+int manage_schema(recipe_client& client, const arguments& given) {
+  if (given.path.empty() && !given.remove) {
+    const auto schema = client.call("status", {{"key", given.key}}).at("schema");
+    return client.print_data({{"data", schema}});
+  }
+  const auto schema = given.remove ? "" : read_value_file(given.path);
+  if (schema.empty() && !given.remove)
+    throw cli::usage_error{given.path, "the file is empty; --remove removes a schema"};
+  return client.print(client.call("set_schema", {{"key", given.key}, {"schema", schema}}), "");
+}
+
+int stage_value(recipe_client& client, const arguments& given) {
+  auto params = change_of(given.key, given.data, client.at);
+  params.update({{"message", given.message},
+                 {"expected_revision", given.expected},
+                 {"percent", given.percent},
+                 {"label", given.label}});
+  return print_revision(client, client.call("stage", params));
+}
+
+int retarget_rollout(recipe_client& client, const arguments& given) {
+  return client.print(client.call("retarget", {{"key", given.key},
+                                               {"revision", given.revision},
+                                               {"percent", given.percent},
+                                               {"label", given.label}}),
+                      "");
+}
+
+int promote_rollout(recipe_client& client, const arguments& given) {
+  return print_revision(client,
+                        client.call("promote", {{"key", given.key}, {"revision", given.revision}}));
+}
+
+int abort_rollout(recipe_client& client, const arguments& given) {
+  return print_revision(client,
+                        client.call("abort", {{"key", given.key}, {"revision", given.revision}}));
+}
+
+int show_status(recipe_client& client, const arguments& given) {
+  if (given.key.empty()) return list_keys(client, given);
+  const auto results = client.call("status", {{"key", given.key}});
+  const auto& subscribers = results.at("subscribers");
+  auto fields = results;
+  fields["subscribers"] = subscribers.size();
+  fields["schema"] = results.at("schema").get<std::string>().empty() ? "no" : "yes";
+  if (results.at("reverted_write").get<std::string>().empty()) fields.erase("reverted_write");
+  if (results.at("staged_revision") == 0)
+    for (const auto* name : {"staged_revision", "percent", "label"})
+      fields.erase(name);
+  auto text = cli::fields_text(fields);
+  if (!subscribers.empty())
+    text += "\n" + cli::table_text(subscribers, {"subscriber", "applied", "wanted"});
+  return client.print(results, text);
+}
+
+// ---------------------------------------------------------------- declarations
+
+using handler = int (*)(recipe_client&, const arguments&);
+
+std::string config_mount(cli::session& with, const std::string& wanted) {
+  const auto all = with.mounts();
+  for (const auto& mount : all)
+    if (mount.type == "recipe.config" && (wanted == mount.component || wanted == mount.path))
+      return mount.path;
+  const auto paths = cli::mounts_of_type(all, "recipe.config");
+  if (paths.empty())
+    throw cli::recipe_refusal{troupe::error_code::unimplemented,
+                              "the server has no recipe.config; add one to its deployment file"};
+  if (wanted.empty() && paths.size() == 1) return paths.front();
+  std::string choices;
+  for (const auto& path : paths)
+    choices += " " + path;
+  throw cli::usage_error{"choose a mount with --mount:" + choices};
+}
+
+int run_at_mount(cli::workplace& at, handler run, const arguments& given) {
+  try {
+    recipe_client client{at, config_mount(at.with, given.mount)};
+    return run(client, given);
+  } catch (const cli::recipe_refusal& refusal) {
+    at.err << "troupe: " << cli::harmless(refusal.what()) << " (" << to_string(refusal.error)
+           << ")\n";
+    return cli::exit_refused;
+  } catch (const cli::usage_error& mistake) {
+    at.err << "troupe: " << cli::harmless(mistake.what()) << '\n';
+    return cli::exit_usage;
+  }
+}
+
+/// Declares a subcommand of the built-in command `config`, with the arguments that several share.
+class subcommand {
+public:
+  subcommand(cli::command_host& host, const char* name, const char* summary, handler run)
+      : spec(*host.root.find_subcommand("config")->add_subcommand(name, summary)) {
+    spec.add_option("--mount", given->mount, "The component or its mount, if there are several");
+    spec.callback(
+        [parent = host.root.find_subcommand("config"), take = host.take, run, values = given] {
+          // The parser would run the built-in command next. Each command line has its own parser.
+          parent->callback([] {});
+          take([run, values](cli::workplace& at) { return run_at_mount(at, run, *values); });
+        });
+  }
+
+  subcommand& key() {
+    spec.add_option("KEY", given->key, "Such as app/db_url")->required();
+    return *this;
+  }
+  subcommand& value() { return option("VALUE", &arguments::data, "Without it, stdin"); }
+  subcommand& message() { return option("-m,--message", &arguments::message, "For the history"); }
+  subcommand& expect() {
+    return option("--expect", &arguments::expected,
+                  "Fail unless this is the current revision; 0: the key has no value");
+  }
+  subcommand& staged() {
+    return option("--revision", &arguments::revision, "Fail unless this is the staged revision");
+  }
+  subcommand& target() {
+    return option("--percent", &arguments::percent, "This share of the subscribers gets the value")
+        .option("--label", &arguments::label, "The subscribers with this label get the value");
+  }
+  subcommand& directory() {
+    spec.add_option("DIR", given->path, "It has one file for each key")->required();
+    return option("--prefix", &arguments::prefix, "The parent of the keys, such as app");
+  }
+  template <class T>
+  subcommand& option(const char* names, T arguments::*field, const char* help) {
+    spec.add_option(names, (*given).*field, help);
+    return *this;
+  }
+
+  cli::command_spec& spec;
+  const std::shared_ptr<arguments> given = std::make_shared<arguments>();
+};
+
+void add_value_commands(cli::command_host& host) {
+  subcommand{host, "set", "Set a value, and print its revision", set_value}
+      .key()
+      .value()
+      .message()
+      .expect();
+  subcommand{host, "get", "Print a value", get_value}
+      .key()
+      .option("--revision", &arguments::revision, "This revision instead of the current one")
+      .option("--subscriber", &arguments::subscriber, "What this subscriber gets in a rollout")
+      .option("--label", &arguments::labels, "A label of the subscriber; may be repeated");
+  subcommand{host, "list", "List the keys", list_keys}.option("PREFIX", &arguments::prefix,
+                                                              "Only the keys below this one");
+  subcommand{host, "history", "List a key's revisions", show_history}.key();
+  subcommand{host, "diff", "Compare two revisions line by line", show_diff}
+      .key()
+      .option("FROM", &arguments::revision, "Default: the revision before TO")
+      .option("TO", &arguments::to, "Default: the current revision");
+  subcommand rollback{host, "rollback", "Set the value of an earlier revision", roll_back};
+  rollback.key().message().expect();
+  rollback.spec.add_option("REVISION", rollback.given->revision, "From the history")->required();
+  subcommand release{host, "release", "Set several values atomically", release_values};
+  release.message()
+      .spec.add_option("--set", release.given->assignments, "Repeat it for each key")
+      ->type_name("KEY=VALUE")
+      ->required();
+  subcommand erase{host, "delete", "Delete a value, and keep its history", delete_key};
+  erase.key().message().expect();
+  erase.spec.add_flag("--purge", erase.given->purge, "Also delete the history and the schema");
+  subcommand schema{host, "schema", "Print or set a key's JSON Schema", manage_schema};
+  schema.key().option("FILE", &arguments::path, "The new schema");
+  schema.spec.add_flag("--remove", schema.given->remove, "Accept any value again")
+      ->excludes(schema.spec.get_option("FILE"));
+  subcommand{host, "import", "Release the files of a directory", import_files}
+      .directory()
+      .message();
+  subcommand{host, "export", "Write the values to a new directory", export_files}.directory();
+}
+
+void add_config_commands(cli::command_host& host) {
+  add_value_commands(host);
+  subcommand{host, "stage", "Give a value to some subscribers only", stage_value}
+      .key()
+      .value()
+      .target()
+      .message()
+      .expect();
+  subcommand{host, "retarget", "Change which subscribers get the staged value", retarget_rollout}
+      .key()
+      .target()
+      .staged();
+  subcommand{host, "promote", "Make the staged value current", promote_rollout}.key().staged();
+  subcommand{host, "abort", "Withdraw the staged value", abort_rollout}.key().staged();
+  subcommand{host, "status", "Show a rollout, and what each subscriber has applied", show_status}
+      .option("KEY", &arguments::key, "Without it, the revisions of all keys");
+}
+
+}  // namespace
+}  // namespace configuration
+
+TROUPE_COMMANDS(configuration::add_config_commands)

@@ -1,0 +1,85 @@
+#include "component.hpp"
+
+#include <chrono>
+#include <memory>
+
+#include <troupe/sdk/plugin.hpp>
+
+#include "methods.hpp"
+
+namespace configuration {
+namespace {
+
+std::vector<sdk::option_spec> option_specs() {
+  using sdk::option_spec;
+  return {option_spec::integer("max_keys", "Keys of this mount, including deleted ones.")
+              .by_default(10'000)
+              .between(1, 1'000'000),
+          option_spec::bytes("max_value_bytes", "The size of one value.")
+              .by_default(std::int64_t{256} << 10U)
+              .between(1, std::int64_t{512} << 10U),
+          option_spec::integer("max_revisions", "Each key keeps at most so many revisions.")
+              .by_default(100)
+              .between(2, revisions_limit),
+          option_spec::integer("max_subscribers", "Subscribers of one key.")
+              .by_default(1000)
+              .between(1, subscribers_limit)};
+}
+
+shared_settings settings_of(sdk::recipe& recipe) {
+  const auto& given = recipe.options();
+  const auto events = [&](const char* event) {
+    return recipe.metrics().counter("config_events_total", "What has happened to keys.",
+                                    {{"event", event}});
+  };
+  return std::make_shared<const settings>(
+      settings{.max_keys = static_cast<std::uint64_t>(given.integer("max_keys")),
+               .max_value_bytes = given.bytes("max_value_bytes"),
+               .max_revisions = static_cast<std::uint64_t>(given.integer("max_revisions")),
+               .max_subscribers = static_cast<std::uint64_t>(given.integer("max_subscribers")),
+               .revised = events("revised"),
+               .trimmed = events("trimmed"),
+               .promoted = events("promoted"),
+               .aborted = events("aborted"),
+               .adopted = events("adopted"),
+               .reverted = events("reverted")});
+}
+
+/// Reconciles a page of keys. It ends at the first change, to stay within a transaction's budget.
+std::string reconcile_page(sdk::txn& txn, const settings& options, const std::string& after) {
+  std::string last;
+  for (const auto& key : keys_after(txn, after, 100)) {
+    key_store{txn, options, key}.reconcile();
+    last = key;
+    if (txn.has_changes()) break;
+  }
+  return last;
+}
+
+void define(sdk::recipe& recipe) {
+  const auto options = settings_of(recipe);
+  serve_methods(recipe, options);
+  recipe.on_change(
+      [options](sdk::txn& txn, const sdk::change& change) {
+        if (const auto key = key_at(txn, change.path)) key_store{txn, *options, *key}.reconcile();
+      },
+      [options](sdk::txn& txn) { reconcile_page(txn, *options, {}); });
+  // Finds the remaining direct writes that were missed during a leader change.
+  recipe.patrol(std::chrono::seconds{30}, [options](sdk::txn& txn, const std::string& after) {
+    return reconcile_page(txn, *options, after);
+  });
+}
+
+}  // namespace
+
+void register_types(sdk::catalog& types) {
+  types.add(sdk::recipe_type({.name = "recipe.config",
+                              .summary = "Configuration values with history and staged rollouts.",
+                              .options = option_specs(),
+                              .define = define}));
+}
+
+}  // namespace configuration
+
+TROUPE_PLUGIN(TROUPE_PLUGIN_NAME, TROUPE_PLUGIN_VERSION, "Configuration",
+              configuration::register_types)

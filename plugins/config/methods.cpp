@@ -1,0 +1,359 @@
+#include "methods.hpp"
+
+#include <algorithm>
+#include <set>
+#include <vector>
+
+#include <troupe/base/znode_path.hpp>
+#include <troupe/sdk/typed_recipe.hpp>
+
+#include "schemas/config.capnp.h"
+
+namespace configuration {
+namespace {
+
+using api::Config;
+using sdk::view_of;
+using troupe::error_code;
+
+// A page of `list` is as large as a release, so that it can return one whole.
+constexpr std::size_t max_batch_keys = 200;
+constexpr std::size_t max_batch_bytes = std::size_t{1} << 20U;
+constexpr std::size_t max_message_bytes = 1024;
+constexpr std::size_t max_labels = 16, max_label_bytes = 64;
+
+key_store open_key(sdk::txn& txn, const settings& options, capnp::Text::Reader name,
+                   troupe::permission wanted) {
+  key_store key{txn, options, view_of(name)};
+  const bool creates = wanted == troupe::permission_write && !txn.find(key.node());
+  txn.require(key.node(), creates ? troupe::permission_create : wanted);
+  key.reconcile();
+  return key;
+}
+
+void require_value(const key_store& key) {
+  if (key.state().current != 0) return;
+  sdk::txn::refuse(error_code::no_node, "the key " + key.key() + " has no value; set one first");
+}
+
+void require_known(sdk::txn& txn, const key_store& key) {
+  if (!txn.find(key.record()))
+    sdk::txn::refuse(error_code::no_node, "there is no key " + key.key());
+}
+
+void require_current(const key_store& key, std::int64_t expected) {
+  if (expected == -1 || expected == key.state().current) return;
+  sdk::txn::refuse(error_code::bad_version, key.key() + " is at revision " +
+                                                std::to_string(key.state().current) + ", not " +
+                                                std::to_string(expected) + "; read it again");
+}
+
+std::string_view checked_message(const sdk::txn& txn, capnp::Text::Reader message) {
+  sdk::txn::check_limit("the length of a message", message.size(), max_message_bytes, txn.mount());
+  return view_of(message);
+}
+
+/// Checks what `set`, `release` and `stage` have in common.
+key_store open_for_change(sdk::txn& txn, const settings& options, api::Change::Reader change) {
+  auto key = open_key(txn, options, change.getKey(), troupe::permission_write);
+  if (!change.hasData())
+    sdk::txn::refuse(error_code::bad_arguments, "the change of " + key.key() + " needs data");
+  require_current(key, change.getExpectedRevision());
+  return key;
+}
+
+/// A client that deletes a znode and creates it again must not gain access to its old values.
+bool may_read_revision(sdk::txn& txn, const key_store& key, std::int64_t revision) {
+  return revision > key.state().last_deletion ||
+         txn.allows(txn.mount(), troupe::permission_admin, txn.caller());
+}
+
+troupe::blob past_value(sdk::txn& txn, const key_store& key, std::int64_t revision) {
+  const auto info = key.info(revision);
+  if (!may_read_revision(txn, key, revision))
+    sdk::txn::refuse(error_code::no_auth, "a revision from before the deletion of " + key.key() +
+                                              " needs ADMIN at " + txn.mount().path());
+  if (info->getKind() == api::Kind::DELETED)
+    sdk::txn::refuse(error_code::no_node, "revision " + std::to_string(revision) + " of " +
+                                              key.key() + " is a deletion; choose another one");
+  return key.value(revision);
+}
+
+// ---------------------------------------------------------------- changes
+
+void write_outcome(const key_store& key, bool changed, api::Outcome::Builder outcome) {
+  outcome.setKey(key.key());
+  outcome.setRevision(key.state().current);
+  outcome.setChanged(changed);
+}
+
+void set_value(sdk::txn& txn, const settings& options, Config::SetParams::Reader params,
+               Config::SetResults::Builder results) {
+  auto key = open_for_change(txn, options, params.getChange());
+  work_budget budget;
+  const bool changed = key.set(view_of(params.getChange().getData()), api::Kind::SET,
+                               checked_message(txn, params.getMessage()), budget);
+  write_outcome(key, changed, results.initOutcome());
+}
+
+void release(sdk::txn& txn, const settings& options, Config::ReleaseParams::Reader params,
+             Config::ReleaseResults::Builder results) {
+  const auto changes = params.getChanges();
+  if (changes.size() == 0) sdk::txn::refuse(error_code::bad_arguments, "a release needs changes");
+  sdk::txn::check_limit("the keys of a release", changes.size(), max_batch_keys, txn.mount());
+  std::set<std::string_view> seen;
+  std::size_t bytes = 0;
+  work_budget budget;
+  auto outcomes = results.initOutcomes(changes.size());
+  for (unsigned i = 0; i < changes.size(); ++i) {
+    auto key = open_for_change(txn, options, changes[i]);
+    if (!seen.insert(view_of(changes[i].getKey())).second)
+      sdk::txn::refuse(error_code::bad_arguments, "the release names " + key.key() + " twice");
+    const auto data = view_of(changes[i].getData());
+    bytes += data.size();
+    sdk::txn::check_limit("the bytes of a release", bytes, max_batch_bytes, txn.mount());
+    const bool changed =
+        key.set(data, api::Kind::SET, checked_message(txn, params.getMessage()), budget);
+    write_outcome(key, changed, outcomes[i]);
+  }
+}
+
+void rollback(sdk::txn& txn, const settings& options, Config::RollbackParams::Reader params,
+              Config::RollbackResults::Builder results) {
+  auto key = open_key(txn, options, params.getKey(), troupe::permission_write);
+  require_current(key, params.getExpectedRevision());
+  const auto data = past_value(txn, key, params.getRevision());
+  std::string message{checked_message(txn, params.getMessage())};
+  if (message.empty()) message = "back to revision " + std::to_string(params.getRevision());
+  work_budget budget;
+  const bool changed = key.set(data.view(), api::Kind::ROLLBACK, message, budget);
+  write_outcome(key, changed, results.initOutcome());
+}
+
+void delete_key(sdk::txn& txn, const settings& options, Config::DeleteParams::Reader params,
+                Config::DeleteResults::Builder /*results*/) {
+  auto key = open_key(txn, options, params.getKey(),
+                      params.getPurge() ? troupe::permission_admin : troupe::permission_write);
+  txn.require(sdk::znode{std::string{troupe::parent_path(key.node().path())}},
+              troupe::permission_delete);
+  require_known(txn, key);
+  require_current(key, params.getExpectedRevision());
+  if (!params.getPurge()) require_value(key);
+  if (key.state().current != 0) key.erase(checked_message(txn, params.getMessage()));
+  if (params.getPurge()) key.purge();
+}
+
+void set_schema(sdk::txn& txn, const settings& options, Config::SetSchemaParams::Reader params,
+                Config::SetSchemaResults::Builder /*results*/) {
+  open_key(txn, options, params.getKey(), troupe::permission_admin)
+      .set_schema(view_of(params.getSchema()));
+}
+
+// ---------------------------------------------------------------- reading
+
+void get_value(sdk::txn& txn, const settings& options, Config::GetParams::Reader params,
+               Config::GetResults::Builder results) {
+  const auto key = open_key(txn, options, params.getKey(), troupe::permission_read);
+  auto revision = params.getRevision();
+  if (revision == 0) {
+    require_value(key);
+    revision = key.revision_for(view_of(params.getSubscriber()), params.getLabels());
+  }
+  const auto data = past_value(txn, key, revision);
+  const auto info = key.info(revision);
+  results.setInfo(*info);
+  if (params.getRevision() == 0 && revision == params.getKnownRevision())
+    txn.wait_for(key.record());
+  else
+    results.setData(sdk::data_of(data.view()));
+}
+
+void history(sdk::txn& txn, const settings& options, Config::HistoryParams::Reader params,
+             Config::HistoryResults::Builder results) {
+  const auto key = open_key(txn, options, params.getKey(), troupe::permission_read);
+  require_known(txn, key);
+  auto numbers = key.revisions_after(params.getAfter(), 2 * revisions_limit);
+  if (!may_read_revision(txn, key, key.state().last_deletion))
+    results.setHidden(static_cast<std::uint32_t>(std::erase_if(
+        numbers, [&](std::int64_t number) { return number <= key.state().last_deletion; })));
+  auto revisions =
+      results.initRevisions(static_cast<unsigned>(std::min<std::size_t>(numbers.size(), 100)));
+  for (unsigned i = 0; i < revisions.size(); ++i) {
+    const auto info = key.info(numbers[i]);
+    revisions.setWithCaveats(i, *info);
+  }
+}
+
+void list_keys(sdk::txn& txn, const settings& options, Config::ListParams::Reader params,
+               Config::ListResults::Builder results) {
+  std::string prefix{view_of(params.getPrefix())};
+  if (prefix.ends_with('/')) prefix.pop_back();
+  txn.require(prefix.empty() ? txn.mount() : key_store{txn, options, prefix}.node(),
+              troupe::permission_read);
+  if (!prefix.empty()) prefix += '/';
+  const auto after = view_of(params.getAfter());
+  struct listed {
+    std::string key;
+    std::int64_t revision, staged;
+    troupe::blob data;
+  };
+  std::vector<listed> page;
+  std::size_t visited = 0, bytes = 0;
+  std::string last;
+  for (const auto& name : keys_after(txn, after.empty() ? prefix : after, max_batch_keys + 1)) {
+    if (!name.starts_with(prefix)) break;
+    const key_store key{txn, options, name};
+    const bool readable = txn.allows(key.node(), troupe::permission_read, txn.caller());
+    const auto revision = key.has_znode() ? key.state().current : 0;
+    const auto data =
+        readable && revision != 0 && params.getWithData() ? key.value(revision) : troupe::blob{};
+    bytes += data.size();
+    if (++visited > max_batch_keys || bytes > max_batch_bytes) {
+      results.setNext(last);
+      break;
+    }
+    last = name;
+    if (readable) page.push_back({name, revision, key.state().staged, data});
+  }
+  auto entries = results.initKeys(static_cast<unsigned>(page.size()));
+  for (unsigned i = 0; i < entries.size(); ++i) {
+    entries[i].setKey(page[i].key);
+    entries[i].setRevision(page[i].revision);
+    entries[i].setStagedRevision(page[i].staged);
+    entries[i].setData(sdk::data_of(page[i].data.view()));
+  }
+}
+
+// ---------------------------------------------------------------- rollouts
+
+api::Target::Reader checked_target(const key_store& key, api::Target::Reader target) {
+  if (target.getPercent() > 100 || (target.getPercent() == 0 && target.getLabel().size() == 0))
+    sdk::txn::refuse(error_code::bad_arguments,
+                     "a rollout needs a percent from 1 to 100, a label, or both");
+  sdk::txn::check_limit("the length of a label", target.getLabel().size(), max_label_bytes,
+                        key.node());
+  return target;
+}
+
+template <class Params>
+key_store open_rollout(sdk::txn& txn, const settings& options, Params params) {
+  key_store key = open_key(txn, options, params.getKey(), troupe::permission_write);
+  const auto staged = key.state().staged;
+  if (staged == 0)
+    sdk::txn::refuse(error_code::no_node, key.key() + " has no rollout; stage a value first");
+  if (params.getRevision() != 0 && params.getRevision() != staged)
+    sdk::txn::refuse(error_code::bad_version, "the staged revision of " + key.key() + " is " +
+                                                  std::to_string(staged) + ", not " +
+                                                  std::to_string(params.getRevision()));
+  return key;
+}
+
+void stage(sdk::txn& txn, const settings& options, Config::StageParams::Reader params,
+           Config::StageResults::Builder results) {
+  auto key = open_for_change(txn, options, params.getChange());
+  require_value(key);
+  key.stage(view_of(params.getChange().getData()), checked_message(txn, params.getMessage()));
+  key.retarget(checked_target(key, params.getTarget()));
+  results.setRevision(key.state().staged);
+}
+
+void retarget(sdk::txn& txn, const settings& options, Config::RetargetParams::Reader params,
+              Config::RetargetResults::Builder /*results*/) {
+  auto key = open_rollout(txn, options, params);
+  key.retarget(checked_target(key, params.getTarget()));
+}
+
+void promote(sdk::txn& txn, const settings& options, Config::PromoteParams::Reader params,
+             Config::PromoteResults::Builder results) {
+  auto key = open_rollout(txn, options, params);
+  key.promote();
+  results.setRevision(key.state().current);
+}
+
+void abort_rollout(sdk::txn& txn, const settings& options, Config::AbortParams::Reader params,
+                   Config::AbortResults::Builder results) {
+  auto key = open_rollout(txn, options, params);
+  key.abort();
+  results.setRevision(key.state().current);
+}
+
+// ---------------------------------------------------------------- subscribers
+
+void acknowledge(sdk::txn& txn, const settings& options, Config::AcknowledgeParams::Reader params,
+                 Config::AcknowledgeResults::Builder /*results*/) {
+  const auto key = open_key(txn, options, params.getKey(), troupe::permission_read);
+  require_known(txn, key);
+  if (params.getRevision() < 0 || params.getRevision() > key.state().latest)
+    sdk::txn::refuse(error_code::bad_arguments, "the revisions of " + key.key() + " end at " +
+                                                    std::to_string(key.state().latest));
+  const auto node = key.subscribers() / params.getSubscriber();
+  sdk::txn::check_limit("the number of labels", params.getLabels().size(), max_labels, key.node());
+  for (const auto label : params.getLabels())
+    sdk::txn::check_limit("the length of a label", label.size(), max_label_bytes, key.node());
+  const auto data = sdk::write_params<api::StoredSubscriber>([&](auto stored) {
+    stored.setApplied(params.getRevision());
+    stored.setLabels(params.getLabels());
+  });
+  if (const auto found = txn.find(node); found && found->stat.ephemeral_owner == txn.session()) {
+    if (found->data.view() != data.view()) txn.put(node, data.view());
+    return;
+  }
+  txn.remove(node);  // A restarted subscriber replaces the entry of its previous session.
+  sdk::txn::check_limit("max_subscribers", txn.child_count(key.subscribers()) + 1,
+                        options.max_subscribers, key.node());
+  txn.ensure(key.subscribers());
+  txn.create_ephemeral(node, data.view());
+}
+
+void unsubscribe(sdk::txn& txn, const settings& options, Config::UnsubscribeParams::Reader params,
+                 Config::UnsubscribeResults::Builder /*results*/) {
+  const key_store key{txn, options, view_of(params.getKey())};
+  const auto node = key.subscribers() / params.getSubscriber();
+  if (const auto found = txn.find(node); found && found->stat.ephemeral_owner == txn.session())
+    txn.remove(node);
+}
+
+void status(sdk::txn& txn, const settings& options, Config::StatusParams::Reader params,
+            Config::StatusResults::Builder results) {
+  const auto key = open_key(txn, options, params.getKey(), troupe::permission_read);
+  require_known(txn, key);
+  results.setRevision(key.state().current);
+  results.setStagedRevision(key.state().staged);
+  results.getTarget().setPercent(key.state().percent);
+  results.getTarget().setLabel(key.state().label);
+  results.setRevertedWrite(key.state().reverted_write);
+  results.setSchema(key.schema());
+  const auto parent = key.subscribers();
+  const auto names = txn.children(parent, subscribers_limit);
+  auto all = results.initSubscribers(static_cast<unsigned>(names.size()));
+  for (unsigned i = 0; i < all.size(); ++i) {
+    const auto stored = sdk::read_record<api::StoredSubscriber>(txn, parent / names[i]).value();
+    all[i].setSubscriber(names[i]);
+    all[i].setApplied(stored->getApplied());
+    all[i].setWanted(key.revision_for(names[i], stored->getLabels()));
+    if (all[i].getApplied() != all[i].getWanted()) results.setLagging(results.getLagging() + 1);
+  }
+}
+
+}  // namespace
+
+void serve_methods(sdk::recipe& recipe, const shared_settings& options) {
+  using methods = Config::Client;
+  recipe.serve(&methods::setRequest, options, set_value);
+  recipe.serve(&methods::releaseRequest, options, release);
+  recipe.serve(&methods::getRequest, options, get_value);
+  recipe.serve(&methods::historyRequest, options, history);
+  recipe.serve(&methods::rollbackRequest, options, rollback);
+  recipe.serve(&methods::listRequest, options, list_keys);
+  recipe.serve(&methods::deleteRequest, options, delete_key);
+  recipe.serve(&methods::setSchemaRequest, options, set_schema);
+  recipe.serve(&methods::stageRequest, options, stage);
+  recipe.serve(&methods::retargetRequest, options, retarget);
+  recipe.serve(&methods::promoteRequest, options, promote);
+  recipe.serve(&methods::abortRequest, options, abort_rollout);
+  recipe.serve(&methods::acknowledgeRequest, options, acknowledge);
+  recipe.serve(&methods::unsubscribeRequest, options, unsubscribe);
+  recipe.serve(&methods::statusRequest, options, status);
+}
+
+}  // namespace configuration

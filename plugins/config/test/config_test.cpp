@@ -1,0 +1,256 @@
+/// Configuration on three simulated servers, and the validation of values.
+#include <catch2/catch.hpp>
+
+#include <string>
+#include <vector>
+
+#include <troupe/testing/recipe_fixture.hpp>
+
+#include "component.hpp"
+#include "core/json_schema.hpp"
+#include "schemas/config.capnp.h"
+
+namespace {
+
+using namespace std::chrono_literals;
+using troupe::error_code;
+using troupe::api::configuration::Kind;
+using troupe::sdk::data_of;
+using troupe::sdk::view_of;
+using methods = troupe::api::configuration::Config::Client;
+using numbers = std::vector<std::int64_t>;
+
+struct world : troupe::testing::recipe_fixture {
+  explicit world(const std::string& options = {}, std::uint64_t seed = 1)
+      : recipe_fixture(seed, configuration::register_types, "/config",
+                       "type: recipe.config" + options) {}
+
+  auto set(const std::string& data, std::int64_t expected = -1, const std::string& key = "app/a") {
+    return call(&methods::setRequest, {}, [&](auto params) {
+      params.getChange().setKey(key);
+      params.getChange().setData(data_of(data));
+      params.getChange().setExpectedRevision(expected);
+    });
+  }
+  auto begin_release(const std::string& data, std::int64_t expected_of_b = -1) {
+    return begin(&methods::releaseRequest, {}, [&](auto params) {
+      auto changes = params.initChanges(2);
+      changes[0].setKey("app/a");
+      changes[1].setKey("app/b");
+      changes[1].setExpectedRevision(expected_of_b);
+      for (auto change : changes)
+        change.setData(data_of(data));
+    });
+  }
+  auto stage(const std::string& data, std::uint32_t percent) {
+    return call(&methods::stageRequest, {}, [&](auto params) {
+      params.getChange().setKey("app/a");
+      params.getChange().setData(data_of(data));
+      params.getTarget().setPercent(percent);
+    });
+  }
+  template <class Method, class Fill>
+  auto on_key(Method method, Fill fill, const troupe::testing::call_settings& how = {}) {
+    return call(method, how, [&](auto params) {
+      params.setKey("app/a");
+      fill(params);
+    });
+  }
+  template <class Method>
+  auto on_key(Method method) {
+    return on_key(method, [](auto) {});
+  }
+  template <class Method>
+  auto on_revision(Method method, std::int64_t revision) {
+    return on_key(method, [&](auto params) { params.setRevision(revision); });
+  }
+  std::string value(std::int64_t revision = 0) {
+    return std::string{view_of(on_revision(&methods::getRequest, revision)->getData())};
+  }
+  numbers history() {
+    numbers all;
+    const auto reply = on_key(&methods::historyRequest);
+    for (const auto revision : reply->getRevisions())
+      all.push_back(revision.getRevision());
+    return all;
+  }
+  std::string znode(const std::string& key = "app/a") {
+    run_for(200ms);
+    return ensemble().client(1).get("/config/" + key).value_or("missing");
+  }
+};
+
+/// Returns why a value is refused, or "valid".
+std::string verdict(const std::string& schema, const std::string& value) {
+  try {
+    configuration::work_budget budget;
+    configuration::validate(schema, value, budget);
+    return "valid";
+  } catch (const configuration::validation_error& error) {
+    return error.what();
+  }
+}
+
+std::string repeated(const std::string& text, int count) {
+  std::string all;
+  for (int i = 0; i < count; ++i)
+    all += text;
+  return all;
+}
+
+}  // namespace
+
+TEST_CASE("a stale revision fails a set, and a whole release", "[simulation]") {
+  world test;
+  CHECK(test.set("one", 0)->getOutcome().getRevision() == 1);
+  CHECK(test.set("two", 0).error == error_code::bad_version);
+  CHECK_FALSE(test.set("one", 1)->getOutcome().getChanged());
+  CHECK(test.finish(test.begin_release("two", 7)).error == error_code::bad_version);
+  CHECK(test.znode() == "one");
+  CHECK(test.znode("app/b") == "missing");
+  CHECK(test.history() == numbers{1});
+}
+
+TEST_CASE("keys and values have limits", "[simulation]") {
+  world test{", max_keys: 1, max_value_bytes: 3B"};
+  test.set("one");
+  CHECK(test.set("four").error == error_code::limit_exceeded);
+  CHECK(test.set("x", -1, "other").error == error_code::limit_exceeded);
+  CHECK(test.set("x", -1, "app").error == error_code::not_empty);
+  CHECK(test.set("x", -1, "app/a/b").error == error_code::node_exists);
+  for (const auto* key : {"", "/a", "a/", "a//b", "a/../b", "a|b", ".sdk/data"})
+    CHECK(test.set("x", -1, key).error == error_code::bad_arguments);
+  test.on_key(&methods::deleteRequest, [](auto params) { params.setPurge(true); });
+  CHECK(test.set("x", -1, "other").error == error_code::ok);
+}
+
+TEST_CASE("the retention keeps the current revision", "[simulation]") {
+  world test{", max_revisions: 2"};
+  test.set("one");
+  test.set("two");
+  for (const auto* data : {"three", "four"}) {
+    test.stage(data, 50);
+    test.on_key(&methods::abortRequest);
+  }
+  CHECK(test.history() == numbers{2, 4});
+  CHECK(test.value() == "two");
+  CHECK(test.on_revision(&methods::rollbackRequest, 1).error == error_code::no_node);
+}
+
+TEST_CASE("a direct write becomes a revision, or is undone", "[simulation]") {
+  world test;
+  auto& client = test.ensemble().client(1);
+  REQUIRE(client.create("/config") == error_code::ok);
+  REQUIRE(client.create("/config/app") == error_code::ok);
+  REQUIRE(client.create("/config/app/a", "1") == error_code::ok);
+  CHECK(test.set("2", 0)->getOutcome().getRevision() == 2);
+  test.on_key(&methods::setSchemaRequest,
+              [](auto params) { params.setSchema(R"({"maximum":5})"); });
+  client.set("/config/app/a", "3");
+  CHECK(test.set("4", 2).error == error_code::bad_version);
+  CHECK(test.on_key(&methods::getRequest)->getInfo().getKind() == Kind::DIRECT);
+  client.set("/config/app/a", "6");
+  CHECK(test.znode() == "3");
+  CHECK(test.on_key(&methods::statusRequest)->getRevertedWrite().size() > 0);
+  client.remove("/config/app/a");
+  CHECK(test.on_key(&methods::getRequest).error == error_code::no_node);
+  CHECK(test.on_revision(&methods::rollbackRequest, 1)->getOutcome().getRevision() == 5);
+  CHECK(test.znode() == "1");
+  CHECK(test.value(2) + test.value(3) == "23");
+}
+
+TEST_CASE("a wider rollout keeps its canaries, and promote wakes the rest", "[simulation]") {
+  world test{", max_subscribers: 100"};
+  test.set("old");
+  const auto acknowledge = [&](int number) {
+    const auto fill = [&](auto params) {
+      params.setSubscriber("s" + std::to_string(number));
+      params.setRevision(1);
+    };
+    return test.on_key(&methods::acknowledgeRequest, fill, {test.session(1)}).error;
+  };
+  for (int number = 0; number < 100; ++number)
+    REQUIRE(acknowledge(number) == error_code::ok);
+  CHECK(acknowledge(100) == error_code::limit_exceeded);
+  const auto waiting = test.begin(&methods::getRequest, {.wait_ms = -1}, [](auto params) {
+    params.setKey("app/a");
+    params.setKnownRevision(1);
+  });
+  CHECK(test.stage("new", 101).error == error_code::bad_arguments);
+  test.stage("new", 20);
+  CHECK(test.set("other").error == error_code::bad_version);
+  const auto narrow = test.on_key(&methods::statusRequest);
+  test.on_key(&methods::retargetRequest, [](auto params) { params.getTarget().setPercent(60); });
+  const auto wide = test.on_key(&methods::statusRequest);
+  CHECK(narrow->getLagging() == Approx(20).margin(10));
+  CHECK(wide->getLagging() == Approx(60).margin(12));
+  const auto before = narrow->getSubscribers(), after = wide->getSubscribers();
+  for (unsigned i = 0; i < 100; ++i)
+    CHECK(after[i].getWanted() >= before[i].getWanted());
+  CHECK(test.znode() == "old");
+  CHECK_FALSE(test.is_answered(waiting));
+  CHECK(test.on_revision(&methods::promoteRequest, 1).error == error_code::bad_version);
+  test.on_revision(&methods::promoteRequest, 2);
+  CHECK(view_of(test.finish(waiting)->getData()) == "new");
+  CHECK(test.znode() == "new");
+  REQUIRE(test.ensemble().client(1).close());
+  CHECK(test.on_key(&methods::statusRequest)->getSubscribers().size() == 0);
+}
+
+TEST_CASE("releases are atomic and a rollback restores the bytes, whatever fails", "[simulation]") {
+  for (std::uint64_t seed = 1; seed <= troupe::testing::seed_count(10); ++seed) {
+    INFO("seed " << seed);
+    world test{{}, seed};
+    const auto data_for = [](std::int64_t revision) { return '\0' + std::to_string(revision); };
+    constexpr std::int64_t releases = 12;
+    test.finish(test.begin_release(data_for(1)));
+    test.ensemble().disturb(3s);
+    for (std::int64_t revision = 2; revision <= releases; ++revision) {
+      const auto pending = test.begin_release(data_for(revision), revision - 1);
+      const auto seen =
+          test.call(&methods::listRequest, {}, [](auto params) { params.setWithData(true); });
+      REQUIRE(seen->getKeys().size() == 2);
+      REQUIRE(view_of(seen->getKeys()[0].getData()) == view_of(seen->getKeys()[1].getData()));
+      REQUIRE(test.finish(pending)->getOutcomes()[0].getRevision() == revision);
+      test.run_for(150ms);
+    }
+    const auto target = static_cast<std::int64_t>(seed % (releases - 1)) + 1;
+    const auto rolled_back = test.on_revision(&methods::rollbackRequest, target);
+    CHECK(rolled_back->getOutcome().getChanged());
+    REQUIRE(test.ensemble().heal());
+    CHECK(test.history().size() == releases + 1);
+    CHECK(test.value() == data_for(target));
+    CHECK(test.znode() == data_for(target));
+    CHECK(test.znode("app/b") == data_for(releases));
+  }
+}
+
+TEST_CASE("a schema accepts matching values, and names the mismatch") {
+  using Catch::Contains;
+  const std::string schema = R"({"definitions": {"port": {"type": "integer", "maximum": 65535}},
+      "properties": {"pattern": {"$ref": "#/definitions/port"}}, "required": ["pattern"]})";
+  CHECK(verdict(schema, R"({"pattern": 80})") == "valid");
+  CHECK_THAT(verdict(schema, R"({"pattern": 70000})"), Contains("[pattern]"));
+  CHECK_THAT(verdict(schema, "{}"), Contains("required"));
+  CHECK_THAT(verdict(schema, "{"), Contains("not JSON"));
+}
+
+TEST_CASE("a schema or value that could stall or crash the server is refused") {
+  using Catch::Contains;
+  CHECK_THAT(verdict(R"({"items": {"pattern": "(a+)+$"}})", "1"), Contains("not supported"));
+  CHECK_THAT(verdict(R"({"requierd": []})", "1"), Contains("requierd"));
+  CHECK_THAT(verdict(R"({"$ref": "other.json"})", "1"), Contains("must start with #"));
+  CHECK_THAT(verdict(R"({"$ref": "#/missing"})", "1"), Contains("not valid"));
+  CHECK_THAT(verdict(R"({"not": {"$ref": "#"}})", "1"), Contains("recursive"));
+  CHECK_THAT(verdict(R"({"multipleOf": 0})", "1"), Contains("multipleOf"));
+  CHECK_THAT(verdict("{}", repeated("[", 50'000) + repeated("]", 50'000)), Contains("levels"));
+  CHECK_THAT(verdict(R"({"uniqueItems": true})", "[" + repeated("1,", 5000) + "1]"),
+             Contains("steps"));
+  CHECK(verdict(R"({"format": "date"})", '"' + repeated("1", 200'000) + '"') == "valid");
+  std::string doubling = R"({"$ref": "#/$defs/0", "$defs": [)";
+  for (int level = 1; level <= 14; ++level) {
+    const auto next = R"({"$ref": "#/$defs/)" + std::to_string(level) + "\"}";
+    doubling += R"({"allOf": [)" + next + "," + next + "]},";
+  }
+  CHECK_THAT(verdict(doubling + "{}]}", "1"), Contains("5000 elements"));
+}

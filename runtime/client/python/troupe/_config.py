@@ -1,0 +1,175 @@
+"""Values, history and rollouts of the config recipe."""
+
+import contextlib
+import dataclasses
+import threading
+from collections.abc import Callable, Generator, Mapping, Sequence
+
+from ._errors import Error
+from ._queues import INTERRUPTIONS, POLL_S, Calls, milliseconds
+from ._session import Session
+from ._transport import log
+from ._values import Json, bytes_in, to_bytes
+
+
+@dataclasses.dataclass(frozen=True)
+class Revision:
+    """An entry of a key's history."""
+
+    revision: int
+    kind: str  #: set, rollback, direct, staged, promoted, aborted or deleted.
+    author: str
+    time_ms: int
+    message: str
+    zxid: int  #: The same for all revisions of one release.
+
+
+@dataclasses.dataclass(frozen=True)
+class ConfigValue(Revision):
+    """A revision with its data."""
+
+    data: bytes
+
+
+@dataclasses.dataclass(frozen=True)
+class ConfigStatus:
+    """A key's rollout, and the progress of its subscribers."""
+
+    revision: int
+    staged_revision: int  #: Zero without a rollout.
+    percent: int
+    label: str
+    applied: dict[str, int]  #: The revision of each subscriber.
+    lagging: list[str]  #: The subscribers that have not applied the revision meant for them.
+    reverted_write: str  #: Why a direct write was undone since the last revision.
+
+
+def _revision_from(fields: Json) -> Revision:
+    return Revision(fields["revision"], fields["kind"], fields["author"], fields["time_ms"],
+                    fields["message"], int(fields["zxid"]))
+
+
+def _value_from(fields: Json) -> ConfigValue:
+    return ConfigValue(**vars(_revision_from(fields)), data=bytes_in(fields, "data"))
+
+
+class Config:
+    """Made by `Client.config`. A change raises BadVersion unless `expect` is the current revision.
+
+    `expect=0` requires that the key has no value.
+    """
+
+    def __init__(self, session: Callable[[], Session], component: str) -> None:
+        self._call = Calls(session, component)
+
+    def set(self, key: str, data: bytes | str, *, message: str = "",
+            expect: int | None = None) -> int:
+        """Sets a value, and returns its revision. An unchanged value adds no revision."""
+        return int(self._call("set", key=key, data=to_bytes(data), message=message,
+                              expected_revision=expect)["revision"])
+
+    def release(self, values: Mapping[str, bytes | str], *, message: str = "",
+                expect: Mapping[str, int] | None = None) -> dict[str, int]:
+        """Sets all values or none, and returns their revisions."""
+        expect = expect or {}
+        if unknown := expect.keys() - values.keys():
+            raise ValueError(f"expect names keys that are not in the release: {sorted(unknown)}")
+        changes = [{"key": key, "data": to_bytes(data), "expected_revision": expect.get(key)}
+                   for key, data in values.items()]
+        outcomes = self._call("release", changes=changes, message=message)["outcomes"]
+        return {outcome["key"]: outcome["revision"] for outcome in outcomes}
+
+    def get(self, key: str, revision: int | None = None) -> ConfigValue:
+        """Returns the current value, or that of a revision."""
+        return _value_from(self._call("get", key=key, revision=revision))
+
+    def values(self, prefix: str = "") -> dict[str, bytes]:
+        """Returns the readable values below a prefix. Up to 200 keys and 1 MiB are one snapshot."""
+        found: dict[str, bytes] = {}
+        after = ""
+        while True:
+            page = self._call("list", prefix=prefix, after=after, with_data=True)
+            found.update((entry["key"], bytes_in(entry, "data"))
+                         for entry in page["keys"] if entry["revision"])
+            if not (after := page["next"]):
+                return found
+
+    def history(self, key: str) -> list[Revision]:
+        """Returns the retained revisions that the caller may read, oldest first."""
+        found: list[Revision] = []
+        while page := self._call("history", key=key,
+                                 after=found[-1].revision if found else 0)["revisions"]:
+            found += map(_revision_from, page)
+        return found
+
+    def rollback(self, key: str, revision: int, *, message: str = "",
+                 expect: int | None = None) -> int:
+        """Adds a revision with the value of an earlier one, and returns its number."""
+        return int(self._call("rollback", key=key, revision=revision, message=message,
+                              expected_revision=expect)["revision"])
+
+    def delete(self, key: str, *, purge: bool = False, message: str = "",
+               expect: int | None = None) -> None:
+        """Deletes a value. `purge` also deletes its history and its schema."""
+        self._call("delete", key=key, purge=purge, message=message, expected_revision=expect)
+
+    def set_schema(self, key: str, schema: str | None) -> None:
+        """Requires the key's values to match a JSON Schema, given as text. None removes it."""
+        self._call("set_schema", key=key, schema=schema)
+
+    def stage(self, key: str, data: bytes | str, *, percent: int = 0, label: str = "",
+              message: str = "", expect: int | None = None) -> int:
+        """Gives a value to the subscribers within `percent` or with `label`."""
+        return int(self._call("stage", key=key, data=to_bytes(data), percent=percent, label=label,
+                              message=message, expected_revision=expect)["revision"])
+
+    def retarget(self, key: str, *, percent: int = 0, label: str = "",
+                 revision: int | None = None) -> None:
+        """Replaces the rollout's target. `revision`, if given, must be the staged one."""
+        self._call("retarget", key=key, percent=percent, label=label, revision=revision)
+
+    def promote(self, key: str, revision: int | None = None) -> None:
+        """Makes the staged revision current. `revision`, if given, must be the staged one."""
+        self._call("promote", key=key, revision=revision)
+
+    def abort(self, key: str, revision: int | None = None) -> None:
+        """Withdraws the staged revision. `revision`, if given, must be the staged one."""
+        self._call("abort", key=key, revision=revision)
+
+    def status(self, key: str) -> ConfigStatus:
+        """Returns the key's rollout, and what each subscriber has applied."""
+        results = self._call("status", key=key)
+        subscribers = results["subscribers"]
+        return ConfigStatus(
+            results["revision"], results["staged_revision"], results["percent"], results["label"],
+            {one["subscriber"]: one["applied"] for one in subscribers},
+            [one["subscriber"] for one in subscribers if one["applied"] != one["wanted"]],
+            results["reverted_write"])
+
+    def subscribe(self, key: str, name: str, *, labels: Sequence[str] = (),
+                  stop: threading.Event | None = None) -> Generator[ConfigValue, None, None]:
+        """Yields the value for the subscriber `name`, and then each change, until `stop` is set.
+
+        Asking for the next value reports the previous one as applied. Quick changes may be
+        skipped. Raises NoNode if the key has no value.
+        """
+        if isinstance(labels, str):
+            raise TypeError("expected a list of labels, not a single label")
+        subscriber = {"key": key, "subscriber": name, "labels": list(labels)}
+        applied = 0
+        try:
+            while stop is None or not stop.is_set():
+                try:
+                    # Each round acknowledges, because a new session starts without the entry.
+                    self._call("acknowledge", revision=applied, **subscriber)
+                    found = self._call("get", known_revision=applied,
+                                       wait_ms=milliseconds(POLL_S), **subscriber)
+                except INTERRUPTIONS as error:
+                    log.info("the subscriber %s of %s tries again: %s", name, key, error)
+                    continue
+                if found["revision"] != applied:
+                    yield _value_from(found)
+                    applied = found["revision"]
+        finally:
+            with contextlib.suppress(Error):  # The end of the session has the same effect.
+                self._call("unsubscribe", key=key, subscriber=name)

@@ -1,0 +1,154 @@
+#!/usr/bin/python3
+"""The config recipe on one server, through the shell, Python and kazoo."""
+
+import queue
+
+import kazoo.exceptions
+
+from support.case import Worker, main
+from support.messaging import BINARY, OWNER, OWNER_ONLY, MessagingCase, anyone_may, first
+from support.python_package import DEADLINE_S, troupe
+from support.servers import wait_until
+
+
+class Configuration(MessagingCase):
+
+    def setUp(self):
+        super().setUp()
+        self.config = self.client.config()
+        self.key = f"{self.name}/key"
+        self.path = f"/troupe/config/{self.key}"
+
+    def run_config(self, command, *words, **options):
+        return self.troupe("config", command, self.key, *words, **options)
+
+    def kinds(self):
+        return [revision.kind for revision in self.config.history(self.key)]
+
+    def test_the_built_in_command_keeps_its_meaning(self):
+        built_in = self.troupe("config", "--stat").stdout
+        self.assertIn("version", built_in.lower())
+        self.assertEqual(self.troupe("config").stdout, "\n")  # One server lists no members.
+        self.assertEqual(self.troupe("config", "set", "app/db_url", "postgres://a", "--message",
+                                     "first").stdout, "1\n")
+        self.assertEqual(self.troupe("config", "get", "app/db_url").stdout, "postgres://a\n")
+        self.assertEqual(self.troupe("shell", stdin="config get app/db_url\nconfig -s\n").stdout,
+                         "postgres://a\n" + built_in)
+        self.troupe("config", "get", "app/db_url", "--mount", "other", code=2)
+
+    def test_history_diff_rollback_and_delete(self):
+        self.run_config("set", "-m", "first", "--auth", "digest:ann:secret", stdin="a\nb\nc\nd\n")
+        self.run_config("set", "x", "--expect", "0", code=3)
+        self.run_config("set", "--expect", "1", stdin="a\nc\nx\nd\n")
+        self.assertEqual(self.run_config("diff").stdout,
+                         "--- revision 1\n+++ revision 2\n a\n-b\n c\n+x\n d\n")
+        self.assertEqual(self.run_config("rollback", "1").stdout, "3\n")
+        self.assertEqual(self.json("config", "diff", self.key, "1", "3")["lines"],
+                         [" a", " b", " c", " d"])
+        self.assertRegex(self.run_config("history").stdout, r"\n1 +set +\S+Z +digest:ann +first\n")
+        self.run_config("delete")
+        self.assertIn("no value", self.run_config("get", code=3).stderr)
+        self.assertEqual(self.kinds(), ["set", "set", "rollback", "deleted"])
+        self.run_config("delete", "--purge")
+        self.run_config("history", code=3)
+
+    def test_release_import_and_export(self):
+        self.troupe("config", "release", "--set", f"{self.name}/a=1", "--set",
+                    f"{self.name}/b=x=y")
+        self.troupe("config", "release", "--set", "no-value", code=2)
+        self.config.set(f"{self.name}/deep/binary", BINARY)
+        self.config.set(f"{self.name}x/outside", "")
+        self.troupe("config", "export", "out", "--prefix", self.name)
+        self.troupe("config", "export", "out", "--prefix", self.name, code=2)
+        (self.home / "out" / ".hidden").write_text("")
+        self.assertIn("skipped 1", self.troupe("config", "import", "out", "--prefix", "in").stderr)
+        self.assertEqual(self.config.values("in"),
+                         {"in/a": b"1", "in/b": b"x=y", "in/deep/binary": BINARY})
+        self.assertEqual(self.config.get("in/a").zxid, self.config.get("in/b").zxid)
+        self.troupe("config", "import", "missing", code=2)
+
+    def test_the_largest_release_and_paging(self):
+        values = {f"{self.name}/{number}": bytes(5242) for number in range(200)}
+        self.config.release(values, message="m" * 1024)
+        values[self.key] = b"last"
+        with self.refused("limit_exceeded", "keys of a release"):
+            self.config.release(values)
+        self.config.set(self.key, "last")
+        self.assertEqual(self.config.values(self.name), values)
+        self.assertEqual(len(self.json("config", "list", self.name)["keys"]), 201)
+
+    def test_kazoo_reads_watches_and_writes(self):
+        client, events = self.kazoo(), queue.Queue()
+        (self.home / "schema.json").write_text('{"type": "integer"}')
+        self.run_config("schema", "schema.json")
+        self.assertIn("does not match", self.run_config("set", "true", code=3).stderr)
+        self.config.set(self.key, "1")
+        self.assertEqual(client.get(self.path, watch=events.put)[0], b"1")
+        self.config.set(self.key, "2")
+        self.assertEqual(events.get(timeout=DEADLINE_S).type, "CHANGED")
+        client.set(self.path, b"3")
+        wait_until(lambda: self.metric("config_events_total", event="adopted") == 1, "a revision")
+        client.set(self.path, b"broken")
+        wait_until(lambda: client.get(self.path)[0] == b"3", "the write to be undone")
+        self.assertIn("not JSON", self.run_config("status").stdout)
+        self.assertEqual(self.kinds(), ["set", "set", "direct"])
+        self.assertRaises(kazoo.exceptions.NoAuthError, client.get_children, "/troupe/config/.sdk")
+        self.run_config("schema", "--remove")
+        self.run_config("set", "true")
+
+    def test_a_rollout_with_subscribers(self):
+        self.config.set(self.key, "old")
+        canary = self.config.subscribe(self.key, "a", labels=["canary"])
+        other = self.config.subscribe(self.key, "b")
+        self.assertEqual([first(one, 1)[0].data for one in (canary, other)], [b"old", b"old"])
+        waiting = Worker(lambda: next(other))
+        self.run_config("stage", "bad", "--label", "canary")
+        self.assertEqual(first(canary, 1)[0].data, b"bad")
+        wait_until(lambda: self.config.status(self.key).lagging == ["a"], "b to acknowledge")
+        self.assertRegex(self.run_config("status").stdout, r"\na +1 +2\nb +1 +1\n")
+        self.run_config("abort")
+        self.assertEqual(first(canary, 1)[0].data, b"old")
+        staged = self.config.stage(self.key, "new", label="unused")
+        self.run_config("retarget", "--percent", "100")
+        self.assertEqual(waiting.finish(DEADLINE_S).data, b"new")
+        self.run_config("promote", "--revision", str(staged))
+        self.assertEqual(self.kinds(), ["set", "aborted", "promoted"])
+        canary.close()
+        other.close()
+        self.assertEqual(self.config.status(self.key).applied, {})
+
+    def test_acls(self):
+        owner, config, key = self.connect(auth=OWNER), self.config, self.key
+        owner.config().set(key, "secret")
+        owner.set_acl(self.path, OWNER_ONLY)
+        changes = (lambda: config.set(key, "x"), lambda: config.release({key: "x"}),
+                   lambda: config.rollback(key, 1), lambda: config.delete(key),
+                   lambda: config.set_schema(key, "{}"), lambda: config.stage(key, "x", percent=1),
+                   lambda: config.retarget(key, percent=1), lambda: config.promote(key),
+                   lambda: config.abort(key))
+        for call in (lambda: config.get(key), lambda: config.history(key),
+                     lambda: config.status(key), lambda: next(config.subscribe(key, "a")),
+                     *changes):
+            self.assertRaises(troupe.NoAuth, call)
+        self.assertEqual(config.values(self.name), {})
+        owner.set_acl(self.path, anyone_may("r"))
+        self.assertEqual(config.get(key).data, b"secret")
+        for call in changes:
+            self.assertRaises(troupe.NoAuth, call)
+
+    def test_a_new_znode_does_not_reveal_the_old_history(self):
+        owner = self.connect(auth=OWNER)
+        owner.config().set(self.key, "secret")
+        owner.set_acl(self.path, OWNER_ONLY)
+        owner.set_acl("/troupe/config", anyone_may("cdrw"))
+        self.addCleanup(owner.set_acl, "/troupe/config", anyone_may("cdrwa")[-1:])
+        self.client.delete(self.path)
+        self.client.create(self.path, b"mine")
+        self.assertRaises(troupe.NoAuth, self.config.get, self.key, 1)
+        self.assertRaises(troupe.NoAuth, self.config.rollback, self.key, 1)
+        self.assertNotIn("set", self.kinds())
+        self.assertEqual(owner.config().get(self.key, 1).data, b"secret")
+
+
+if __name__ == "__main__":
+    main()
