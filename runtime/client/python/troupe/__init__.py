@@ -6,6 +6,7 @@
 """
 
 from ._client import Client, Recipe, connect
+from ._config import Config, ConfigStatus, ConfigValue, Revision
 from ._errors import (BadVersion, Closed, Error, Fenced, LockLost, LockTimeout, NoAuth, NodeExists,
                       NoNode, OutcomeUnknown, SessionExpired, Unavailable)
 from ._locks import HeldLock
@@ -23,4 +24,5 @@ __all__ = [
     "NoNode", "NodeExists", "OutcomeUnknown", "Page", "Queue", "QueueStats", "Recipe", "Record",
     "Session", "SessionExpired", "Stat", "Task", "Topic", "TopicStats", "Trigger", "Triggers",
     "Unavailable", "Watch", "Worker", "Znode", "connect",
+    "Config", "ConfigStatus", "ConfigValue", "Revision",
 ]

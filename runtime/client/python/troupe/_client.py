@@ -5,6 +5,7 @@ from collections.abc import Callable, Sequence
 from contextlib import AbstractContextManager
 from typing import Any, Literal
 
+from ._config import Config
 from ._errors import Error, NoNode
 from ._locks import HeldLock, hold
 from ._queues import Queue
@@ -205,6 +206,10 @@ class Client:
     def topic(self, name: str, *, recipe: str = "topics") -> Topic:
         """Returns a topic of the component `recipe`. The first publish creates it."""
         return Topic(lambda: self.session, self._open_session, recipe, name)
+
+    def config(self, *, recipe: str = "config") -> Config:
+        """Returns the configuration values of the component `recipe`."""
+        return Config(lambda: self.session, recipe)
 
     @property
     def triggers(self) -> Triggers:
