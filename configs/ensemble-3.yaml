@@ -15,7 +15,7 @@ node:
 
 runtime: { scheduling: batch }
 
-plugins: [ lock, scheduler, queue, topic, trigger, group, sync ]
+plugins: [ lock, scheduler, queue, topic, trigger, config, group, sync ]
 
 components:
   peers:     { type: peer.tcp, members: { 1: "127.0.0.1:2881", 2: "127.0.0.1:2882", 3: "127.0.0.1:2883" } }
@@ -37,3 +37,4 @@ components:
   triggers:  { type: recipe.trigger, mount: /troupe/triggers, webhook_hosts: [] }
   sync:      { type: recipe.sync, mount: /troupe/sync }
   groups:    { type: recipe.group, mount: /troupe/groups }
+  config:    { type: recipe.config, mount: /troupe/config }

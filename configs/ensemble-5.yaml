@@ -9,7 +9,7 @@ node:
   id: 1
   data_dir: "./data/ensemble-5/${node.id}"
 
-plugins: [ lock, scheduler, queue, topic, trigger, group, sync ]
+plugins: [ lock, scheduler, queue, topic, trigger, config, group, sync ]
 
 components:
   peers:
@@ -38,3 +38,4 @@ components:
   triggers:  { type: recipe.trigger, mount: /troupe/triggers, webhook_hosts: [] }
   sync:      { type: recipe.sync, mount: /troupe/sync }
   groups:    { type: recipe.group, mount: /troupe/groups }
+  config:    { type: recipe.config, mount: /troupe/config }

@@ -10,7 +10,7 @@ node:
   id: 1
   data_dir: "./data/three-sites/${node.id}"
 
-plugins: [ lock, scheduler, queue, topic, trigger, group, sync ]
+plugins: [ lock, scheduler, queue, topic, trigger, config, group, sync ]
 
 components:
   peers:
@@ -44,3 +44,4 @@ components:
   triggers:  { type: recipe.trigger, mount: /troupe/triggers, webhook_hosts: [] }
   sync:      { type: recipe.sync, mount: /troupe/sync }
   groups:    { type: recipe.group, mount: /troupe/groups }
+  config:    { type: recipe.config, mount: /troupe/config }

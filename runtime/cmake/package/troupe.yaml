@@ -8,7 +8,7 @@ node:
   id: 1
   data_dir: /var/lib/troupe
 
-plugins: [ lock, scheduler, queue, topic, trigger, group, sync ]
+plugins: [ lock, scheduler, queue, topic, trigger, config, group, sync ]
 
 components:
   log:       { type: storage.wal }
@@ -35,3 +35,4 @@ components:
   triggers:  { type: recipe.trigger, mount: /troupe/triggers, webhook_hosts: [] }
   sync:      { type: recipe.sync, mount: /troupe/sync }
   groups:    { type: recipe.group, mount: /troupe/groups }
+  config:    { type: recipe.config, mount: /troupe/config }

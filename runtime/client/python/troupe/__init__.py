@@ -6,6 +6,7 @@
 """
 
 from ._client import Client, Recipe, connect
+from ._config import Config, ConfigStatus, ConfigValue, Revision
 from ._errors import (BadVersion, Closed, Error, Fenced, LockLost, LockTimeout, NoAuth, NodeExists,
                       NoNode, OutcomeUnknown, SessionExpired, Unavailable)
 from ._groups import Assignment, Group, Membership, MemberStatus, View
@@ -20,11 +21,11 @@ from ._watch import Watch
 from ._worker import Task, Worker
 
 __all__ = [
-    "Assignment", "BadVersion", "Barrier", "BarrierBroken", "Client", "Closed", "Consumer",
-    "Counter", "DeadLetter", "DoubleBarrier", "Error", "Event", "Fenced", "Group", "GroupStats",
-    "HeldLock", "Latch", "LockLost", "LockTimeout", "MemberStatus", "Membership", "Message",
-    "MessagesMissed", "NoAuth", "NoNode", "NodeExists", "OutcomeUnknown", "Page", "Queue",
-    "QueueStats", "RateLimit", "Recipe", "Record", "Session", "SessionExpired", "Stat", "Sync",
-    "Task", "Topic", "TopicStats", "Trigger", "Triggers", "Unavailable", "View", "Watch", "Worker",
-    "Znode", "connect",
+    "Assignment", "BadVersion", "Barrier", "BarrierBroken", "Client", "Closed", "Config",
+    "ConfigStatus", "ConfigValue", "Consumer", "Counter", "DeadLetter", "DoubleBarrier", "Error",
+    "Event", "Fenced", "Group", "GroupStats", "HeldLock", "Latch", "LockLost", "LockTimeout",
+    "MemberStatus", "Membership", "Message", "MessagesMissed", "NoAuth", "NoNode", "NodeExists",
+    "OutcomeUnknown", "Page", "Queue", "QueueStats", "RateLimit", "Recipe", "Record", "Revision",
+    "Session", "SessionExpired", "Stat", "Sync", "Task", "Topic", "TopicStats", "Trigger",
+    "Triggers", "Unavailable", "View", "Watch", "Worker", "Znode", "connect",
 ]

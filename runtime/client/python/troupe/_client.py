@@ -5,6 +5,7 @@ from collections.abc import Callable, Sequence
 from contextlib import AbstractContextManager
 from typing import Any, Literal
 
+from ._config import Config
 from ._errors import Error, NoNode
 from ._groups import Group
 from ._locks import HeldLock, hold
@@ -211,6 +212,9 @@ class Client:
     def group(self, name: str, *, recipe: str = "groups") -> Group:
         """Returns a group of the component `recipe`. The first member creates it."""
         return Group(lambda: self.session, self._open_session, recipe, name)
+    def config(self, *, recipe: str = "config") -> Config:
+        """Returns the configuration values of the component `recipe`."""
+        return Config(lambda: self.session, recipe)
 
     @property
     def triggers(self) -> Triggers:
