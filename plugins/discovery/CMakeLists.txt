@@ -1,0 +1,29 @@
+cmake_minimum_required(VERSION 3.25)
+project(discovery VERSION 0.1.0 LANGUAGES CXX)
+
+if(NOT COMMAND troupe_add_plugin) # otherwise this is Troupe's own tree
+  find_package(Troupe 0.1 REQUIRED)
+  find_package(nlohmann_json REQUIRED)
+  enable_testing()
+endif()
+
+troupe_publish_schema(discovery.capnp schema)
+troupe_add_plugin(
+  discovery
+  SOURCES component.cpp health_checker.cpp instance.cpp methods.cpp service_cache.cpp
+          service_store.cpp upkeep.cpp
+  SCHEMAS "${TROUPE_SCHEMA_DIR}/recipe.capnp" "${schema}"
+  LIBRARIES nlohmann_json::nlohmann_json
+  COMMANDS commands/service_commands.cpp
+  TESTS test/discovery_test.cpp)
+
+install(FILES core/picker.hpp DESTINATION "${CMAKE_INSTALL_INCLUDEDIR}/troupe/discovery"
+        COMPONENT development)
+
+if(TROUPE_FUZZ)
+  add_executable(fuzz_instance test/fuzz/instance_fuzz.cpp instance.cpp)
+  target_include_directories(fuzz_instance PRIVATE "${CMAKE_CURRENT_SOURCE_DIR}")
+  target_link_libraries(fuzz_instance PRIVATE Troupe::client nlohmann_json::nlohmann_json)
+  target_link_options(fuzz_instance PRIVATE -fsanitize=fuzzer)
+  add_dependencies(fuzz_programs fuzz_instance)
+endif()

@@ -1,0 +1,248 @@
+/// `troupe service` (docs/discovery.md).
+#include <poll.h>
+#include <unistd.h>
+
+#include <array>
+#include <ostream>
+
+#include <troupe/commands/process_tree.hpp>
+#include <troupe/commands/recipe_commands.hpp>
+
+namespace services {
+namespace {
+
+namespace cli = troupe::cli;
+using cli::json_value;
+using cli::recipe_client;
+
+constexpr int grace_ms = 5000, session_check_ms = 1000;
+
+struct arguments {
+  std::string service, id, endpoint, zone, check, strategy = "weighted", key, tag, canary_tag;
+  std::vector<std::string> tags, exclude, command;
+  std::optional<std::int64_t> weight, load, canary_percent;
+  std::uint64_t count = 0;
+  double ttl_s = 0, interval_s = 5;
+  bool undo = false;
+};
+
+json_value subject_of(const arguments& given) {
+  return {{"service", given.service}, {"id", given.id}};
+}
+
+json_value registration_of(const arguments& given) {
+  const auto colon = given.endpoint.rfind(':');
+  auto address = given.endpoint.substr(0, colon);
+  const bool bracketed = address.starts_with('[') && address.ends_with(']');
+  if (colon == std::string::npos || (!bracketed && address.find(':') != std::string::npos))
+    throw cli::usage_error{"write the instance as HOST:PORT, such as 10.0.0.5:80 or [::1]:80"};
+  if (bracketed) address = address.substr(1, address.size() - 2);
+  auto params = subject_of(given);
+  params.update({{"address", address},
+                 {"port", given.endpoint.substr(colon + 1)},
+                 {"weight", given.weight.value_or(1)},
+                 {"zone", given.zone},
+                 {"tags", given.tags},
+                 {"ttl_ms", cli::to_milliseconds(given.ttl_s)},
+                 {"check", given.check},
+                 {"interval_ms", cli::to_milliseconds(given.interval_s)}});
+  return params;
+}
+
+/// Returns false if the session has ended. Other errors do not justify stopping a service.
+bool session_lives(recipe_client& client, const json_value& subject, bool& warned) {
+  try {
+    client.call("get", subject);
+  } catch (const cli::recipe_refusal& refusal) {
+    if (refusal.error == troupe::error_code::session_expired) return false;
+    if (refusal.error == troupe::error_code::no_node && !std::exchange(warned, true))
+      client.at.err << "troupe: the instance has been deregistered; the command keeps running\n";
+  } catch (const cli::not_connected&) {
+    return false;
+  }
+  return true;
+}
+
+void withdraw(recipe_client& client, json_value subject, const json_value& token) {
+  subject["token"] = token;
+  try {
+    client.call("deregister", subject);
+  } catch (const std::runtime_error& error) {
+    client.at.err << "troupe: the instance stays until its session ends: " << error.what() << '\n';
+  }
+}
+
+int run_registered(recipe_client& client, const arguments& given, const json_value& registered) {
+  const json_value subject{{"service", given.service}, {"id", registered.at("id")}};
+  const cli::ending_signals signals;
+  cli::process_tree command{
+      {given.command,
+       {{"TROUPE_SERVICE", given.service}, {"TROUPE_INSTANCE_ID", registered.at("id")}},
+       {STDIN_FILENO, STDOUT_FILENO, STDERR_FILENO},
+       grace_ms},
+      signals};
+  // A signal stays pending, and ends this process after the command.
+  std::array watched{pollfd{command.ended(), POLLIN, 0}, pollfd{signals.told(), POLLIN, 0}};
+  for (bool warned = false; ::poll(watched.data(), watched.size(), session_check_ms) <= 0;) {
+    if (session_lives(client, subject, warned)) continue;
+    client.at.err << "troupe: the session and its registration are lost; stopping the command\n";
+    command.terminate();
+    command.wait();
+    return cli::exit_unreachable;
+  }
+  withdraw(client, subject, registered.at("token"));
+  if (watched[0].revents == 0) command.terminate();
+  return command.wait();
+}
+
+int register_command(recipe_client& client, const arguments& given) {
+  if (given.command.empty() == (given.ttl_s == 0))
+    throw cli::usage_error{"give either a command after --, or --ttl"};
+  const auto registered = client.call("register", registration_of(given));
+  if (!given.command.empty()) return run_registered(client, given, registered);
+  return client.print(registered, cli::harmless(registered.at("id").get<std::string>()) + "\n");
+}
+
+int deregister_command(recipe_client& client, const arguments& given) {
+  const auto results = client.call("deregister", subject_of(given));
+  if (results.at("removed") == false)
+    throw cli::recipe_refusal{troupe::error_code::no_node,
+                              "the service " + given.service + " has no instance " + given.id};
+  return client.print(results, "");
+}
+
+int heartbeat_command(recipe_client& client, const arguments& given) {
+  return client.print(client.call("heartbeat", subject_of(given)), "");
+}
+
+int update_command(recipe_client& client, const arguments& given) {
+  auto params = subject_of(given);
+  if (given.weight) params["weight"] = *given.weight;
+  if (given.load) params["load"] = *given.load;
+  return client.print(client.call("update", params), "");
+}
+
+int drain_command(recipe_client& client, const arguments& given) {
+  auto params = subject_of(given);
+  params["draining"] = !given.undo;
+  return client.print(client.call("drain", params), "");
+}
+
+int report_command(recipe_client& client, const arguments& given) {
+  return client.print_fields(client.call("report_failure", subject_of(given)));
+}
+
+int pick_command(recipe_client& client, const arguments& given) {
+  const auto chosen = client.call("pick", {{"service", given.service},
+                                           {"strategy", given.strategy},
+                                           {"key", given.key},
+                                           {"zone", given.zone},
+                                           {"tag", given.tag},
+                                           {"canary_tag", given.canary_tag},
+                                           {"canary_percent", given.canary_percent.value_or(0)},
+                                           {"exclude", given.exclude}});
+  auto host = cli::harmless(chosen.at("address").get<std::string>());
+  if (host.find(':') != std::string::npos) host = "[" + host + "]";
+  return client.print(chosen, host + ":" + chosen.at("port").dump() + "\n");
+}
+
+int list_command(recipe_client& client, const arguments& given) {
+  if (given.service.empty())
+    return client.print_table("services",
+                              client.call_for_all("services", {}, "services", "service"),
+                              {"service", "instances", "unavailable"});
+  return client.print_table("instances",
+                            client.call("list", {{"service", given.service}}).at("instances"),
+                            {"id", "address", "port", "state", "weight", "load", "zone", "tags"});
+}
+
+int watch_command(recipe_client& client, const arguments& given) {
+  json_value params{{"service", given.service}};
+  for (std::uint64_t printed = 0; given.count == 0 || printed < given.count; ++printed) {
+    const auto results = client.call("list", params);
+    std::string text = results.at("complete") == true ? "all instances:\n" : "";
+    for (const auto& listed : results.at("instances"))
+      text.append(listed.at("state").get<std::string>() + " ")
+          .append(cli::harmless(listed.at("id").get<std::string>()) + "\n");
+    for (const auto& id : results.at("removed"))
+      text.append("removed " + cli::harmless(id.get<std::string>()) + "\n");
+    client.print(results, text);
+    if (client.at.show.failed()) return cli::exit_failure;
+    params.update({{"version", results.at("version")}, {"wait_ms", -1}});
+  }
+  return cli::exit_ok;
+}
+
+int delete_command(recipe_client& client, const arguments& given) {
+  return client.print(client.call("delete", {{"service", given.service}}), "");
+}
+
+using declared = cli::declared_command<arguments>;
+
+void declare_register(declared added) {
+  auto& [command, given] = added;
+  command.add_option("ENDPOINT", given.endpoint, "HOST:PORT")->required();
+  command.add_option("--id", given.id, "The instance's id (default: HOST:PORT)");
+  command.add_option("--weight", given.weight, "Its share of the traffic (default: 1)");
+  command.add_option("--zone", given.zone, "Its zone");
+  command.add_option("--tag", given.tags, "A tag; may be repeated");
+  command.add_option("--check", given.check, "The health check: tcp, http:/PATH or ttl");
+  cli::add_duration(command, "--interval", given.interval_s, "Between two checks (default: 5s)");
+  cli::add_duration(command, "--ttl", given.ttl_s,
+                    "Without a command: stay registered so long after each heartbeat");
+  command.add_program("COMMAND", given.command, "Stay registered while this command runs");
+}
+
+void declare_pick(declared added) {
+  auto& [command, given] = added;
+  command.add_option("--strategy", given.strategy, "How to choose")
+      ->one_of({"weighted", "random", "round_robin", "least_loaded", "hash"})
+      ->show_default();
+  command.add_option("--key", given.key, "What the strategy hash maps to an instance");
+  command.add_option("--zone", given.zone, "Prefer this zone");
+  command.add_option("--tag", given.tag, "Only instances with this tag");
+  command.add_option("--canary-tag", given.canary_tag, "The tag of the canaries");
+  command.add_option("--canary-percent", given.canary_percent, "The canaries' share of the picks");
+  command.add_option("--exclude", given.exclude, "An id that was already tried; may be repeated");
+}
+
+void add_service_commands(cli::command_host& host) {
+  const cli::recipe_commands commands{host, "service", "recipe.discovery",
+                                      "Register the instances of services, and pick one"};
+  const auto for_service = [&](const char* name, const char* summary, auto run) {
+    const declared added = commands.add(name, summary, run);
+    added.command.add_option("SERVICE", added.given.service, "The service's name")->required();
+    return added;
+  };
+  const auto for_instance = [&](const char* name, const char* summary, auto run) {
+    const declared added = for_service(name, summary, run);
+    added.command.add_option("ID", added.given.id, "The instance's id")->required();
+    return added;
+  };
+  declare_register(for_service("register", "Add an instance", register_command));
+  declare_pick(for_service("pick", "Print HOST:PORT of an available instance", pick_command));
+  for_instance("deregister", "Remove an instance", deregister_command);
+  for_instance("heartbeat", "Renew an instance's TTL, and pass its ttl check", heartbeat_command);
+  for_instance("report-failure", "Count a failed request to an instance", report_command);
+  for_service("delete", "Delete a service that has no instances", delete_command);
+  {
+    auto [command, given] = for_instance("update", "Set a weight or a load", update_command);
+    command.add_option("--weight", given.weight, "The instance's share of the traffic");
+    command.add_option("--load", given.load, "Its load, such as the requests in flight");
+  }
+  {
+    auto [command, given] = for_instance("drain", "Stop an instance's traffic", drain_command);
+    command.add_flag("--undo", given.undo, "Let it get traffic again");
+  }
+  {
+    auto [command, given] = for_service("watch", "Print the instances and changes", watch_command);
+    command.add_option("-n,--count", given.count, "End after so many versions");
+  }
+  auto [command, given] = commands.add("list", "List services or instances", list_command);
+  command.add_option("SERVICE", given.service, "List the instances of this service");
+}
+
+}  // namespace
+}  // namespace services
+
+TROUPE_COMMANDS(services::add_service_commands)

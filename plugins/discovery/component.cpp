@@ -1,0 +1,137 @@
+#include "component.hpp"
+
+#include <algorithm>
+#include <chrono>
+#include <memory>
+
+#include <troupe/sdk/plugin.hpp>
+
+#include "methods.hpp"
+#include "upkeep.hpp"
+
+namespace services {
+namespace {
+
+using namespace std::chrono_literals;
+
+std::vector<sdk::option_spec> option_specs() {
+  using sdk::option_spec;
+  return {
+      option_spec::integer("max_services", "Services of this mount.")
+          .by_default(1000)
+          .between(1, 1000),
+      option_spec::integer("max_instances", "Instances of one service.")
+          .by_default(10'000)
+          .between(1, 10'000),
+      option_spec::list("check_ranges",
+                        "The only addresses that TCP and HTTP checks reach, each as ADDRESS/BITS.")
+          .by_default(std::vector<std::string>{"127.0.0.0/8", "::1/128"}),
+      option_spec::duration("check_timeout", "A check without an answer fails after this time.")
+          .by_default(2s)
+          .between(10ms, 1min),
+      option_spec::integer("check_fall", "Failed checks in a row that take an instance out.")
+          .by_default(3)
+          .between(1, 100),
+      option_spec::integer("check_rise", "Passed checks in a row that bring an instance back.")
+          .by_default(2)
+          .between(1, 100),
+      option_spec::integer("eject_after",
+                           "Failure reports within eject_time that eject an instance.")
+          .by_default(3)
+          .between(1, 1000),
+      option_spec::duration("eject_time", "The first ejection of an instance lasts so long.")
+          .by_default(30s)
+          .between(100ms, 1h)};
+}
+
+std::vector<sdk::option_problem> check_options(const sdk::option_values& options) {
+  auto problems = sdk::check_recipe_options(options);
+  const auto& ranges = options.list("check_ranges");
+  for (std::size_t i = 0; i < ranges.size(); ++i) {
+    if (!address_range::parse(ranges[i]))
+      problems.push_back({"check_ranges[" + std::to_string(i) + "]", "this is not an address range",
+                          "write one such as 10.0.0.0/8, 10.0.0.5/32 or fd00::/8"});
+  }
+  return problems;
+}
+
+shared_settings settings_of(sdk::recipe& recipe) {
+  const auto& given = recipe.options();
+  const auto count = [&](const char* name) {
+    return static_cast<std::uint32_t>(given.integer(name));
+  };
+  const auto events = [&](const char* event) {
+    return recipe.metrics().counter("service_events_total", "What has happened to instances.",
+                                    {{"event", event}});
+  };
+  std::vector<address_range> ranges;
+  for (const auto& text : given.list("check_ranges"))
+    if (const auto range = address_range::parse(text)) ranges.push_back(*range);
+  return std::make_shared<const settings>(
+      settings{.max_services = count("max_services"),
+               .max_instances = count("max_instances"),
+               .check_ranges = std::move(ranges),
+               .check_timeout = given.milliseconds("check_timeout"),
+               .check_fall = count("check_fall"),
+               .check_rise = count("check_rise"),
+               .eject_after = count("eject_after"),
+               .eject_time = given.milliseconds("eject_time"),
+               .registered = events("registered"),
+               .expired = events("expired"),
+               .failed = events("failed"),
+               .recovered = events("recovered"),
+               .ejected = events("ejected"),
+               .picked = events("picked")});
+}
+
+void define_gauges(sdk::recipe& recipe, const shared_registry& shared) {
+  auto& metrics = recipe.metrics();
+  recipe.measure(
+      {metrics.gauge("service_instances", "Instances of all services."),
+       metrics.gauge("service_unavailable_instances", "Instances that get no traffic."),
+       metrics.gauge("service_outages", "Services that have instances, but no available one.")},
+      [shared](sdk::txn& txn, const std::string& name, std::span<double> values) {
+        const auto* view = shared->cache->peek(existing_child(txn.mount(), name));
+        if (view == nullptr || view->entries().empty()) return;
+        const auto all = std::ssize(view->entries());
+        const auto unavailable = std::ranges::count_if(view->entries(), [](const auto& entry) {
+          return entry.second.decoded.current_state() != state::available;
+        });
+        values[0] += static_cast<double>(all);
+        values[1] += static_cast<double>(unavailable);
+        values[2] += unavailable == all ? 1 : 0;
+      });
+}
+
+void define(sdk::recipe& recipe) {
+  const auto shared = std::make_shared<const registry>(registry{settings_of(recipe)});
+  serve_methods(recipe, shared);
+  for (const auto* timer : {expiry_timer, silence_timer, readmit_timer}) {
+    recipe.on_timer(timer, [shared, timer](sdk::txn& txn, const std::string& key) {
+      const auto slash = key.find('/');
+      service_store{txn, *shared, existing_child(txn.mount(), key.substr(0, slash))}.fire(
+          timer, key.substr(slash + 1));
+    });
+  }
+  recipe.while_leading(
+      [shared, mount = recipe.options().text("mount")](sdk::leader_context& context) {
+        return start_upkeep(context, shared, mount);
+      });
+  define_gauges(recipe, shared);
+}
+
+}  // namespace
+
+void register_types(sdk::catalog& types) {
+  auto type = sdk::recipe_type({.name = "recipe.discovery",
+                                .summary = "Service instances, health checks and load balancing.",
+                                .options = option_specs(),
+                                .define = define});
+  type.check = check_options;
+  types.add(std::move(type));
+}
+
+}  // namespace services
+
+TROUPE_PLUGIN(TROUPE_PLUGIN_NAME, TROUPE_PLUGIN_VERSION, "Service discovery",
+              services::register_types)

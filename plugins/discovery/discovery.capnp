@@ -1,0 +1,97 @@
+@0xe560ca7972a36a80;
+# Service discovery (docs/discovery.md). Add methods and fields at the end, and never change a number.
+
+using Cxx = import "/capnp/c++.capnp";
+$Cxx.namespace("troupe::api::discovery");
+using Recipe = import "/recipe.capnp";
+
+enum State {
+  available @0;
+  # The only state that gets traffic.
+  starting @1;
+  # The TCP or HTTP check has not passed yet.
+  failing @2;
+  ejected @3;
+  draining @4;
+  # Drained, or the weight is zero.
+  disabled @5;
+  # A ZooKeeper client has set `enabled` to false.
+  invalid @6;
+  # The znode holds no JSON object with an address and a port.
+}
+
+enum Strategy {
+  weighted @0;
+  random @1;
+  roundRobin @2;
+  leastLoaded @3;
+  hash @4;
+}
+
+struct Instance {
+  id @0 :Text;
+  address @1 :Text;
+  port @2 :UInt16;
+  weight @3 :UInt32;
+  zone @4 :Text;
+  tags @5 :List(Text);
+  load @6 :UInt32;
+  state @7 :State;
+}
+
+struct Service {
+  service @0 :Text;
+  instances @1 :UInt32;
+  unavailable @2 :UInt32;
+}
+
+interface Services {
+  # A registry of service instances, with health checks and load balancing.
+
+  register @0 (call :Recipe.CallOptions, service :Text, address :Text, port :UInt16, id :Text,
+               weight :UInt32 = 1, zone :Text, tags :List(Text), ttlMs :Int64, check :Text,
+               intervalMs :Int64 = 5000) -> (id :Text, token :UInt64) $Recipe.sessionless;
+  # Adds an instance until the session ends or, with `ttl_ms`, until heartbeats stop for so long.
+  # It replaces an instance with the same `id`, which defaults to ADDRESS:PORT. `check` is `tcp`,
+  # `http:/PATH` or `ttl`.
+
+  deregister @1 (call :Recipe.CallOptions, service :Text, id :Text, token :UInt64)
+             -> (removed :Bool) $Recipe.sessionless;
+  # Removes an instance. With `token`, it leaves a later registration of the same id alone.
+
+  heartbeat @2 (service :Text, id :Text) -> () $Recipe.sessionless;
+  # Renews an instance's TTL, and passes its `ttl` check. Fails with `no_node` after the expiry.
+
+  update @3 (service :Text, id :Text, weight :Int32 = -1, load :Int32 = -1) -> ()
+         $Recipe.sessionless;
+  # Sets the weight, the reported load, or both.
+
+  drain @4 (service :Text, id :Text, draining :Bool = true) -> () $Recipe.sessionless;
+  # Takes an instance out of the traffic, or with `draining` false puts it back.
+
+  reportFailure @5 (call :Recipe.CallOptions, service :Text, id :Text) -> (ejected :Bool)
+                $Recipe.sessionless;
+  # Counts a failed request. Repeated failures eject the instance for a while, unless more than
+  # half of the healthy instances would then be ejected.
+
+  pick @6 (service :Text, strategy :Strategy, key :Text, zone :Text, tag :Text, canaryTag :Text,
+           canaryPercent :UInt8, exclude :List(Text))
+       -> (instance :Instance $Recipe.jsonInline) $Recipe.sessionless;
+  # Chooses an available instance that has `tag` and whose id is not in `exclude`, preferably in
+  # `zone`. The strategy `hash` needs a `key`. Fails with `no_node` if there is no such instance.
+
+  list @7 (call :Recipe.CallOptions, service :Text, version :UInt64)
+       -> (version :UInt64, complete :Bool, instances :List(Instance), removed :List(Text))
+       $Recipe.sessionless;
+  # Returns a service's instances. With the `version` of an earlier answer, it waits for a change.
+  # If `complete` is false, the answer holds only the changes since that version.
+
+  get @8 (service :Text, id :Text) -> (instance :Instance $Recipe.jsonInline) $Recipe.sessionless;
+  # Returns one instance.
+
+  services @9 (after :Text) -> (services :List(Service)) $Recipe.sessionless;
+  # Returns up to 100 services that the caller may read, behind the name `after`.
+
+  delete @10 (call :Recipe.CallOptions, service :Text) -> () $Recipe.sessionless;
+  # Deletes a service that has no instances.
+}

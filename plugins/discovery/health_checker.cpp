@@ -1,0 +1,139 @@
+#include "health_checker.hpp"
+
+#include <algorithm>
+#include <vector>
+
+#include <kj/async-io.h>
+
+#include <troupe/sdk/sockets.hpp>
+
+namespace services {
+namespace {
+
+constexpr std::size_t max_probes_at_once = 64, max_check_bytes = 1024;
+constexpr std::int64_t max_starting_interval_ms = 1000;
+constexpr std::string_view http_prefix = "http:";
+
+kj::Promise<std::string> get_status(const kj::HttpHeaderTable& table,
+                                    kj::Own<kj::AsyncIoStream> stream, const instance& target) {
+  auto client = kj::newHttpClient(table, *stream).attach(kj::mv(stream));
+  kj::HttpHeaders headers{table};
+  headers.set(kj::HttpHeaderId::HOST, kj::str(host_and_port(target.endpoint).c_str()));
+  auto request =
+      client->request(kj::HttpMethod::GET, target.check.c_str() + http_prefix.size(), headers);
+  return request.response
+      .then([](kj::HttpClient::Response&& response) {
+        return response.statusCode / 100 == 2
+                   ? std::string{}
+                   : "the instance has answered with status " + std::to_string(response.statusCode);
+      })
+      .attach(kj::mv(client));
+}
+
+}  // namespace
+
+std::optional<std::string> check_objection(const settings& options, const instance& checked) {
+  const auto& check = checked.check;
+  const auto is_visible = [](char character) { return character > ' ' && character <= '~'; };
+  if (check != "tcp" &&
+      !(check.starts_with("http:/") && !check.starts_with("http://") &&
+        check.size() <= max_check_bytes && std::ranges::all_of(check, is_visible)))
+    return "a check is tcp, ttl, or http: and a path without spaces, such as http:/health";
+  const auto address = parse_ip(checked.endpoint.address);
+  if (!address) return "a tcp or http check needs an IP address; register one, or use a ttl check";
+  if (std::ranges::any_of(options.check_ranges,
+                          [&](const auto& range) { return range.contains(*address); }))
+    return std::nullopt;
+  return "checks of " + checked.endpoint.address +
+         " are not allowed; add its range to check_ranges in the deployment file";
+}
+
+void health_checker::track(const std::string& service, const instance& current) {
+  const key name{service, current.endpoint.id};
+  const auto known = probes_.find(name);
+  if (known != probes_.end() && current.is_probed() &&
+      known->second.target.token == current.token) {
+    known->second.target = current;
+    return;
+  }
+  forget(service, current.endpoint.id);
+  if (!current.is_probed()) return;
+  probes_[name].target = current;
+  schedule(name, troupe::milliseconds{0});
+}
+
+void health_checker::forget(const std::string& service, const std::string& id) {
+  probes_.erase({service, id});
+  if (running_.erase({service, id}) > 0) start_due_probes();
+}
+
+void health_checker::forget_all_except(const std::string& service,
+                                       const std::set<std::string>& ids) {
+  std::vector<std::string> gone;
+  for (auto known = probes_.lower_bound({service, ""});
+       known != probes_.end() && known->first.first == service; ++known)
+    if (!ids.contains(known->first.second)) gone.push_back(known->first.second);
+  for (const auto& id : gone)
+    forget(service, id);
+}
+
+void health_checker::schedule(const key& name, troupe::milliseconds delay) {
+  probes_.at(name).pause = context_.start_timer(delay, [this, name] {
+    probes_.at(name).queued = true;
+    due_.push_back(name);
+    start_due_probes();
+  });
+}
+
+void health_checker::start_due_probes() {
+  for (; !due_.empty() && running_.size() < max_probes_at_once; due_.pop_front()) {
+    const auto due = probes_.find(due_.front());
+    if (due == probes_.end() || !std::exchange(due->second.queued, false)) continue;
+    running_.insert(due->first);
+    due->second.attempt =
+        context_.ports()
+            .kj_timer
+            .timeoutAfter(options_.check_timeout.count() * kj::MILLISECONDS,
+                          kj::evalNow([&] { return connect(due->second.target); }))
+            .catch_([](kj::Exception&& error) { return "no answer: " + sdk::reason_of(error); })
+            .then(
+                [this, name = due->first](const std::string& failure) { finished(name, failure); })
+            .eagerlyEvaluate(nullptr);
+  }
+}
+
+kj::Promise<std::string> health_checker::connect(const instance& target) {
+  // A ZooKeeper client can write any check, and the deployment file may have changed.
+  if (auto objection = check_objection(options_, target)) return *std::move(objection);
+  return context_.ports()
+      .network.parseAddress(host_and_port(target.endpoint).c_str())
+      .then([](kj::Own<kj::NetworkAddress>&& address) {
+        auto connected = address->connect();
+        return connected.attach(kj::mv(address));
+      })
+      .then([this, target](kj::Own<kj::AsyncIoStream>&& stream) -> kj::Promise<std::string> {
+        if (target.check == "tcp") return std::string{};
+        return get_status(header_table_, kj::mv(stream), target);
+      });
+}
+
+void health_checker::finished(const key& name, const std::string& failure) {
+  auto& done = probes_.at(name);
+  done.passes = failure.empty() ? done.passes + 1 : 0;
+  done.failures = failure.empty() ? 0 : done.failures + 1;
+  const auto stored = done.target.health;
+  const bool starting = stored == state::starting;
+  const auto interval_ms = done.target.interval_ms;
+  const auto pause_ms =
+      starting && !failure.empty() ? std::min(interval_ms, max_starting_interval_ms) : interval_ms;
+  // An instance gets as long to start as a running one gets to fail.
+  if (stored != state::failing && done.failures * pause_ms >= options_.check_fall * interval_ms)
+    on_verdict_(name.first, done.target, state::failing, failure);
+  else if (stored != state::available && done.passes >= (starting ? 1 : options_.check_rise))
+    on_verdict_(name.first, done.target, state::available, {});
+  schedule(name, troupe::milliseconds{pause_ms});
+  running_.erase(name);
+  start_due_probes();
+}
+
+}  // namespace services

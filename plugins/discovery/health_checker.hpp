@@ -1,0 +1,66 @@
+/// TCP and HTTP checks, to the address ranges that the deployment file allows.
+#pragma once
+
+#include <deque>
+#include <functional>
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <utility>
+
+#include <kj/async.h>
+#include <kj/compat/http.h>
+
+#include <troupe/sdk/leader_task.hpp>
+
+#include "instance.hpp"
+#include "settings.hpp"
+
+namespace services {
+
+/// Returns why the leader must not run the instance's TCP or HTTP check, or nothing.
+[[nodiscard]] std::optional<std::string> check_objection(const settings& options,
+                                                         const instance& checked);
+
+/// Probes instances for one term as leader. The counts of consecutive results are not stored.
+class health_checker {
+public:
+  /// Called after each probe while the stored health of an instance differs from the results.
+  using verdict = std::function<void(const std::string& service, const instance& checked,
+                                     state health, const std::string& reason)>;
+
+  health_checker(sdk::leader_context& context, const settings& options, verdict on_verdict)
+      : context_(context), options_(options), on_verdict_(std::move(on_verdict)) {}
+
+  /// Starts, continues or ends the probes of an instance, as its `check` says.
+  void track(const std::string& service, const instance& current);
+  void forget(const std::string& service, const std::string& id);
+  void forget_all_except(const std::string& service, const std::set<std::string>& ids);
+
+private:
+  using key = std::pair<std::string, std::string>;  ///< The service and the id.
+  struct probe {
+    instance target;
+    std::uint32_t passes = 0, failures = 0;  ///< In a row; one of them is zero.
+    bool queued = false;                     ///< The probe is in `due_`.
+    sdk::timer pause;
+    kj::Promise<void> attempt = nullptr;
+  };
+
+  void schedule(const key& name, troupe::milliseconds delay);
+  void start_due_probes();
+  /// The promise gives the reason of a failure, or an empty text.
+  kj::Promise<std::string> connect(const instance& target);
+  void finished(const key& name, const std::string& failure);
+
+  sdk::leader_context& context_;
+  const settings& options_;
+  const verdict on_verdict_;
+  const kj::HttpHeaderTable header_table_;
+  std::map<key, probe> probes_;
+  std::deque<key> due_;
+  std::set<key> running_;
+};
+
+}  // namespace services

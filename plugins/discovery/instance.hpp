@@ -1,0 +1,67 @@
+/// The JSON in the znodes of instances and services (docs/discovery.md).
+#pragma once
+
+#include <cstdint>
+#include <set>
+#include <string>
+#include <string_view>
+
+#include "core/picker.hpp"
+
+namespace services {
+
+inline constexpr std::uint32_t max_weight = 65'535;
+inline constexpr std::int64_t min_interval_ms = 100, max_interval_ms = 86'400'000;
+
+/// In the order of `State` in discovery.capnp.
+enum class state : std::uint8_t {
+  available,
+  starting,
+  failing,
+  ejected,
+  draining,
+  disabled,
+  invalid
+};
+
+struct instance {
+  troupe::discovery::endpoint endpoint;
+  std::uint64_t token = 0;  ///< The czxid of the znode.
+  bool valid = false;       ///< The znode holds an address and a port.
+  bool enabled = true;      ///< As the owner has written it.
+  bool draining = false;
+  std::int64_t ttl_ms = 0;  ///< Zero if the registration does not expire.
+
+  std::string check;  ///< Empty, `tcp`, `http:/PATH` or `ttl`.
+  std::int64_t interval_ms = 0;
+  state health = state::available;  ///< Or `starting` or `failing`.
+  std::uint32_t passes = 0;         ///< Heartbeats since the `ttl` check has failed.
+
+  bool ejected = false;
+  std::uint32_t failures = 0;  ///< Reports since `first_failure_ms`.
+  std::int64_t first_failure_ms = 0;
+  std::uint32_t ejections = 0;        ///< Recent ones; each lasts longer than the one before.
+  std::int64_t ejected_until_ms = 0;  ///< The end of the last ejection.
+
+  [[nodiscard]] state current_state() const;
+  /// Whether the leader connects to the instance.
+  [[nodiscard]] bool is_probed() const { return valid && !check.empty() && check != "ttl"; }
+  /// Whether the service's znode lists the instance under `unavailable`.
+  [[nodiscard]] bool is_withheld() const { return valid && current_state() != state::available; }
+};
+
+/// Accepts any bytes. A field of the wrong type has its default.
+[[nodiscard]] instance decode_instance(std::string id, std::string_view data);
+/// Returns Curator's document for a new instance, without Troupe's fields.
+[[nodiscard]] std::string curator_document(std::string_view service, const instance& added,
+                                           std::int64_t now_ms);
+/// Replaces Troupe's fields at the end of a valid document, and keeps the owner's bytes.
+[[nodiscard]] std::string encode_instance(std::string_view document, const instance& changed);
+
+[[nodiscard]] std::set<std::string> decode_unavailable(std::string_view service_data);
+[[nodiscard]] std::string encode_unavailable(const std::set<std::string>& ids);
+
+/// Returns HOST:PORT, with an IPv6 address in brackets.
+[[nodiscard]] std::string host_and_port(const troupe::discovery::endpoint& of);
+
+}  // namespace services

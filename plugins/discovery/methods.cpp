@@ -1,0 +1,312 @@
+#include "methods.hpp"
+
+#include <algorithm>
+#include <cctype>
+#include <vector>
+
+#include <nlohmann/json.hpp>
+
+#include <troupe/base/znode_path.hpp>
+#include <troupe/sdk/typed_recipe.hpp>
+
+#include "health_checker.hpp"
+#include "schemas/discovery.capnp.h"
+
+namespace services {
+namespace {
+
+namespace api = troupe::api::discovery;
+using api::Services;
+using sdk::view_of;
+using troupe::error_code;
+
+/// The ids of 10,000 unavailable instances must fit into the service's znode.
+constexpr std::size_t max_id_bytes = 100;
+constexpr std::size_t max_label_bytes = 64, max_tags = 16, max_excluded = 100;
+
+void expect(bool holds, const char* advice) {
+  if (!holds) sdk::txn::refuse(error_code::bad_arguments, advice);
+}
+
+bool consists_of(std::string_view text, std::string_view punctuation) {
+  return std::ranges::all_of(text, [&](char character) {
+    return std::isalnum(static_cast<unsigned char>(character)) != 0 ||
+           punctuation.find(character) != std::string_view::npos;
+  });
+}
+
+std::string label_of(capnp::Text::Reader given, const sdk::znode& service) {
+  sdk::txn::check_limit("the length of a zone or tag", given.size(), max_label_bytes, service);
+  expect(consists_of(view_of(given), "._-:=/"),
+         "a zone or tag may contain only letters, digits and . _ - : = /");
+  return given;
+}
+
+void write_instance(const instance& from, api::Instance::Builder to) {
+  to.setId(from.endpoint.id);
+  to.setAddress(from.endpoint.address);
+  to.setPort(from.endpoint.port);
+  to.setWeight(from.endpoint.weight);
+  to.setZone(from.endpoint.zone);
+  auto tags = to.initTags(static_cast<unsigned>(from.endpoint.tags.size()));
+  for (unsigned i = 0; i < tags.size(); ++i)
+    tags.set(i, from.endpoint.tags[i]);
+  to.setLoad(from.endpoint.load);
+  to.setState(static_cast<api::State>(from.current_state()));
+}
+
+// ---------------------------------------------------------------- instances
+
+instance instance_of(Services::RegisterParams::Reader params, const sdk::znode& service) {
+  instance made;
+  made.valid = true;
+  auto& endpoint = made.endpoint;
+  endpoint.address = view_of(params.getAddress());
+  endpoint.port = params.getPort();
+  expect(parse_ip(endpoint.address) ||
+             (!endpoint.address.empty() && endpoint.address.size() < 254 &&
+              consists_of(endpoint.address, "._-")),
+         "address must be an IP address or a host name, without a port");
+  expect(endpoint.port != 0, "port must be from 1 to 65535");
+  endpoint.id =
+      params.getId().size() == 0 ? host_and_port(endpoint) : std::string{view_of(params.getId())};
+  sdk::txn::check_limit("the length of an id", endpoint.id.size(), max_id_bytes, service);
+  endpoint.weight = params.getWeight();
+  sdk::txn::check_limit("the highest weight", endpoint.weight, max_weight, service);
+  endpoint.zone = label_of(params.getZone(), service);
+  sdk::txn::check_limit("the tags of an instance", params.getTags().size(), max_tags, service);
+  for (const auto tag : params.getTags())
+    expect(!endpoint.tags.emplace_back(label_of(tag, service)).empty(), "a tag must not be empty");
+  const auto in_range = [](std::int64_t ms) {
+    return ms >= min_interval_ms && ms <= max_interval_ms;
+  };
+  made.ttl_ms = params.getTtlMs();
+  expect(made.ttl_ms == 0 || in_range(made.ttl_ms), "a TTL must be from 100ms to 24h");
+  made.check = view_of(params.getCheck());
+  made.interval_ms = params.getIntervalMs();
+  expect(in_range(made.interval_ms), "the interval of a check must be from 100ms to 24h");
+  if (made.is_probed()) made.health = state::starting;
+  return made;
+}
+
+void register_instance(sdk::txn& txn, const registry& shared,
+                       Services::RegisterParams::Reader params,
+                       Services::RegisterResults::Builder results) {
+  service_store service{txn, shared, txn.mount() / params.getService()};
+  txn.require(service.root(), troupe::permission_create);
+  txn.require_room();
+  const auto added = instance_of(params, service.root());
+  if (const auto objection =
+          added.is_probed() ? check_objection(*shared.options, added) : std::nullopt)
+    sdk::txn::refuse(error_code::bad_arguments, *objection);
+  expect(added.ttl_ms != 0 || txn.session(), "register in a session, or pass ttl_ms");
+  if (txn.find(service.root() / added.endpoint.id))
+    txn.require(service.root(), troupe::permission_delete);
+  service.add(added);
+  results.setId(added.endpoint.id);
+  results.setToken(txn.id().value);
+}
+
+void deregister(sdk::txn& txn, const registry& shared, Services::DeregisterParams::Reader params,
+                Services::DeregisterResults::Builder results) {
+  service_store service{txn, shared, txn.mount() / params.getService()};
+  txn.require(service.root(), troupe::permission_delete);
+  const auto found = service.find((service.root() / params.getId()).name());
+  if (!found || (params.getToken() != 0 && params.getToken() != found->token)) return;
+  service.remove(found->endpoint.id);
+  results.setRemoved(true);
+}
+
+void heartbeat(sdk::txn& txn, const registry& shared, Services::HeartbeatParams::Reader params,
+               Services::HeartbeatResults::Builder /*results*/) {
+  service_store service{txn, shared, txn.mount() / params.getService()};
+  service.heartbeat(service.open(view_of(params.getId()), troupe::permission_write));
+}
+
+void update(sdk::txn& txn, const registry& shared, Services::UpdateParams::Reader params,
+            Services::UpdateResults::Builder /*results*/) {
+  service_store service{txn, shared, txn.mount() / params.getService()};
+  auto changed = service.open(view_of(params.getId()), troupe::permission_write);
+  const auto weight = params.getWeight(), load = params.getLoad();
+  expect(std::min(weight, load) >= -1 && std::max(weight, load) >= 0,
+         "pass a weight or a load, and no negative number");
+  if (weight >= 0) changed.endpoint.weight = static_cast<std::uint32_t>(weight);
+  if (load >= 0) changed.endpoint.load = static_cast<std::uint32_t>(load);
+  sdk::txn::check_limit("the highest weight", changed.endpoint.weight, max_weight, service.root());
+  service.save(changed);
+}
+
+void drain(sdk::txn& txn, const registry& shared, Services::DrainParams::Reader params,
+           Services::DrainResults::Builder /*results*/) {
+  service_store service{txn, shared, txn.mount() / params.getService()};
+  auto changed = service.open(view_of(params.getId()), troupe::permission_write);
+  changed.draining = params.getDraining();
+  service.save(changed);
+}
+
+void report_failure(sdk::txn& txn, const registry& shared,
+                    Services::ReportFailureParams::Reader params,
+                    Services::ReportFailureResults::Builder results) {
+  service_store service{txn, shared, txn.mount() / params.getService()};
+  auto failed = service.open(view_of(params.getId()), troupe::permission_write);
+  if (const auto* view = shared.cache->load_for_call(txn, service.root()))
+    results.setEjected(service.report_failure(std::move(failed), *view));
+}
+
+void get_instance(sdk::txn& txn, const registry& shared, Services::GetParams::Reader params,
+                  Services::GetResults::Builder results) {
+  service_store service{txn, shared, txn.mount() / params.getService()};
+  write_instance(service.open(view_of(params.getId()), troupe::permission_read),
+                 results.initInstance());
+}
+
+// ---------------------------------------------------------------- services
+
+troupe::discovery::pick_options options_of(Services::PickParams::Reader params,
+                                           const sdk::znode& service) {
+  expect(params.getStrategy() <= api::Strategy::HASH, "this server does not know the strategy");
+  expect(params.getStrategy() != api::Strategy::HASH || params.getKey().size() > 0,
+         "the strategy hash needs a key");
+  expect(params.getCanaryPercent() <= 100, "canary_percent must be from 0 to 100");
+  expect(params.getCanaryPercent() == 0 || params.getCanaryTag().size() > 0,
+         "canary_percent needs a canary_tag");
+  sdk::txn::check_limit("the excluded ids", params.getExclude().size(), max_excluded, service);
+  troupe::discovery::pick_options options{
+      .by = static_cast<troupe::discovery::strategy>(params.getStrategy()),
+      .key = view_of(params.getKey()),
+      .zone = view_of(params.getZone()),
+      .tag = view_of(params.getTag()),
+      .canary_tag = view_of(params.getCanaryTag()),
+      .canary_percent = params.getCanaryPercent()};
+  for (const auto id : params.getExclude())
+    options.exclude.push_back(view_of(id));
+  return options;
+}
+
+void pick(sdk::txn& txn, const registry& shared, Services::PickParams::Reader params,
+          Services::PickResults::Builder results) {
+  const auto service = txn.mount() / params.getService();
+  txn.require(service, troupe::permission_read);
+  const auto options = options_of(params, service);
+  auto* view = shared.cache->load_for_call(txn, service);
+  if (view == nullptr) return;
+  const auto* chosen = view->picker().pick(options);
+  if (chosen == nullptr) {
+    sdk::txn::refuse(error_code::no_node,
+                     "the service " + service.name() + " has no available instance that matches (" +
+                         std::to_string(view->entries().size()) +
+                         " registered); list the instances to see their states");
+  }
+  write_instance(view->entries().at(chosen->id).decoded, results.initInstance());
+  txn.count(shared.options->picked);
+}
+
+void list_instances(sdk::txn& txn, const registry& shared, Services::ListParams::Reader params,
+                    Services::ListResults::Builder results) {
+  const auto service = txn.mount() / params.getService();
+  txn.require(service, troupe::permission_read);
+  const auto* view = shared.cache->load_for_call(txn, service);
+  if (view == nullptr) return;
+  const auto changes = view->changes_since(params.getVersion());
+  results.setVersion(view->version());
+  results.setComplete(changes.complete);
+  auto instances = results.initInstances(static_cast<unsigned>(changes.instances.size()));
+  for (unsigned i = 0; i < instances.size(); ++i)
+    write_instance(*changes.instances[i], instances[i]);
+  auto removed = results.initRemoved(static_cast<unsigned>(changes.removed.size()));
+  for (unsigned i = 0; i < removed.size(); ++i)
+    removed.set(i, changes.removed[i]);
+  if (view->version() == params.getVersion()) txn.wait_for(service);
+}
+
+void list_services(sdk::txn& txn, Services::ServicesParams::Reader params,
+                   Services::ServicesResults::Builder results) {
+  const auto names = txn.readable_children(txn.mount(), 100, view_of(params.getAfter()));
+  auto all = results.initServices(static_cast<unsigned>(names.size()));
+  for (unsigned i = 0; i < all.size(); ++i) {
+    all[i].setService(names[i]);
+    const auto found = txn.find(txn.mount() / names[i]);
+    if (!found) continue;
+    all[i].setInstances(static_cast<std::uint32_t>(found->stat.num_children));
+    all[i].setUnavailable(
+        static_cast<std::uint32_t>(decode_unavailable(found->data.view()).size()));
+  }
+}
+
+void delete_service(sdk::txn& txn, Services::DeleteParams::Reader params,
+                    Services::DeleteResults::Builder /*results*/) {
+  const auto service = txn.mount() / params.getService();
+  txn.require(service, troupe::permission_delete);
+  txn.require(txn.mount(), troupe::permission_delete);
+  if (txn.child_count(service) > 0)
+    sdk::txn::refuse(error_code::not_empty, service.path() + " has instances; deregister them");
+  if (!txn.remove(service))
+    sdk::txn::refuse(error_code::no_node, "there is no service " + service.name());
+}
+
+// ---------------------------------------------------------------- Prometheus
+
+void append_targets(std::string& page, const std::string& service, const service_view& view) {
+  for (const auto& [id, cached] : view.entries()) {
+    if (cached.decoded.current_state() != state::available) continue;
+    const auto& endpoint = cached.decoded.endpoint;
+    std::string tags = endpoint.tags.empty() ? "" : ",";
+    for (const auto& tag : endpoint.tags)
+      tags.append(tag).append(",");
+    nlohmann::json group;
+    group["targets"].push_back(host_and_port(endpoint));
+    group["labels"] = {{"__meta_troupe_service", service},
+                       {"__meta_troupe_zone", endpoint.zone},
+                       {"__meta_troupe_tags", tags}};
+    page.append(page.empty() ? "" : ",")
+        .append(group.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace));
+  }
+}
+
+/// A missing service has no targets, because Prometheus keeps its old targets after an error.
+std::string http_sd_page(sdk::txn& txn, const registry& shared, std::string_view path) {
+  std::vector<std::string> names;
+  if (path == txn.mount().path()) {
+    sdk::txn::check_limit("the services of one page", txn.child_count(txn.mount()),
+                          max_listed_services, txn.mount());
+    names = txn.readable_children(txn.mount(), max_listed_services);
+  } else if (troupe::parent_path(path) == txn.mount().path()) {
+    names.emplace_back(troupe::base_name(path));
+    txn.require(txn.mount() / names.front(), troupe::permission_read);
+  } else {
+    sdk::txn::refuse(error_code::no_node, "get " + txn.mount().path() + ", or a service below it");
+  }
+  std::vector<const service_view*> views;
+  auto budget = cache_budget;
+  for (const auto& name : names) {
+    if (views.emplace_back(shared.cache->load(txn, txn.mount() / name, budget)) != nullptr)
+      continue;
+    txn.run_again();
+    return {};
+  }
+  std::string page;
+  for (std::size_t i = 0; i < names.size(); ++i)
+    append_targets(page, names[i], *views[i]);
+  return "[" + page + "]";
+}
+
+}  // namespace
+
+void serve_methods(sdk::recipe& recipe, const shared_registry& shared) {
+  using methods = Services::Client;
+  recipe.serve(&methods::registerRequest, shared, register_instance);
+  recipe.serve(&methods::deregisterRequest, shared, deregister);
+  recipe.serve(&methods::heartbeatRequest, shared, heartbeat);
+  recipe.serve(&methods::updateRequest, shared, update);
+  recipe.serve(&methods::drainRequest, shared, drain);
+  recipe.serve(&methods::reportFailureRequest, shared, report_failure);
+  recipe.serve(&methods::pickRequest, shared, pick);
+  recipe.serve(&methods::listRequest, shared, list_instances);
+  recipe.serve(&methods::getRequest, shared, get_instance);
+  recipe.serve(&methods::servicesRequest, list_services);
+  recipe.serve(&methods::deleteRequest, delete_service);
+  recipe.serve_page(
+      [shared](sdk::txn& txn, std::string_view path) { return http_sd_page(txn, *shared, path); });
+}
+
+}  // namespace services

@@ -1,0 +1,121 @@
+#include "service_cache.hpp"
+
+#include <algorithm>
+#include <stdexcept>
+
+namespace services {
+namespace {
+
+constexpr std::size_t max_log_entries = 1000;
+
+}  // namespace
+
+service_view::changes service_view::changes_since(std::uint64_t known) const {
+  changes found;
+  found.complete = known == 0 || known < log_start_ || known > version_;
+  if (found.complete) {
+    for (const auto& [id, cached] : entries_)
+      found.instances.push_back(&cached.decoded);
+    return found;
+  }
+  std::set<std::string> ids;
+  for (auto change = log_.rbegin(); change != log_.rend() && change->first > known; ++change)
+    ids.insert(change->second);
+  for (const auto& id : ids) {
+    if (const auto cached = entries_.find(id); cached != entries_.end())
+      found.instances.push_back(&cached->second.decoded);
+    else
+      found.removed.push_back(id);
+  }
+  return found;
+}
+
+bool service_view::refresh(sdk::txn& txn, const sdk::znode& service, const troupe::stat& stat,
+                           std::size_t& budget) {
+  if (stat.pzxid != listed_) {
+    const auto count = static_cast<std::size_t>(stat.num_children);
+    sdk::txn::check_limit("the instances of a service", count, max_cached_instances, service);
+    if (count > budget) return false;
+    budget -= count;
+    compare_names(txn.children(service, count + 1));
+    listed_ = stat.pzxid;
+  }
+  const auto current = std::max(stat.mzxid, stat.pzxid);
+  for (; !stale_.empty(); --budget) {
+    if (budget == 0) return false;
+    if (reread(txn, service, *stale_.begin()) && version_ != 0) {
+      // Watchers may already have `version_`, so the change belongs to a later one.
+      newest_change_ = std::max(current.value, version_ + 1);
+      log_.emplace_back(newest_change_, *stale_.begin());
+    }
+    stale_.erase(stale_.begin());
+  }
+  for (; log_.size() > max_log_entries; log_.pop_front())
+    log_start_ = log_.front().first;
+  // The previous leader may have missed a ZooKeeper client's last change of an instance.
+  if (version_ == 0)
+    log_start_ = newest_change_ = current.value + (current.epoch() == txn.id().epoch() ? 0 : 1);
+  version_ = current.value;
+  return true;
+}
+
+void service_view::compare_names(const std::vector<std::string>& names) {
+  auto cached = entries_.begin();
+  for (const auto& name : names) {
+    for (; cached != entries_.end() && cached->first < name; ++cached)
+      stale_.insert(cached->first);
+    if (cached != entries_.end() && cached->first == name)
+      ++cached;
+    else
+      stale_.insert(name);
+  }
+  for (; cached != entries_.end(); ++cached)
+    stale_.insert(cached->first);
+}
+
+bool service_view::reread(sdk::txn& txn, const sdk::znode& service, const std::string& id) {
+  const auto found = txn.find(existing_child(service, id));
+  if (!found) {
+    picker_.erase(id);
+    return entries_.erase(id) > 0;
+  }
+  auto& cached = entries_[id];
+  if (cached.modified == found->stat.mzxid) return false;
+  cached = {decode_instance(id, found->data.view()), found->stat.mzxid};
+  cached.decoded.token = found->stat.czxid.value;
+  if (cached.decoded.current_state() == state::available)
+    picker_.set(cached.decoded.endpoint);
+  else
+    picker_.erase(id);
+  return true;
+}
+
+service_view* service_cache::load(sdk::txn& txn, const sdk::znode& service, std::size_t& budget) {
+  if (txn.has_changes()) throw std::logic_error{"the cache must not see uncommitted changes"};
+  if (std::exchange(epoch_, txn.id().epoch()) != txn.id().epoch()) views_.clear();
+  const auto found = txn.find(service);
+  if (const auto* known = peek(service); known && (!found || found->stat.czxid != known->created()))
+    views_.erase(service.path());
+  if (!found) return &missing_;
+  auto& view = views_.try_emplace(service.path(), found->stat.czxid, txn.id().value).first->second;
+  return view.refresh(txn, service, found->stat, budget) ? &view : nullptr;
+}
+
+service_view* service_cache::load_for_call(sdk::txn& txn, const sdk::znode& service) {
+  auto budget = cache_budget;
+  auto* view = load(txn, service, budget);
+  if (view == nullptr) txn.run_again();
+  return view;
+}
+
+void service_cache::invalidate(const sdk::znode& service, const std::string& id) {
+  if (const auto found = views_.find(service.path()); found != views_.end())
+    found->second.invalidate(id);
+}
+
+const service_view* service_cache::peek(const sdk::znode& service) const {
+  const auto found = views_.find(service.path());
+  return found == views_.end() ? nullptr : &found->second;
+}
+
+}  // namespace services

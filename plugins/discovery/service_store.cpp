@@ -1,0 +1,206 @@
+#include "service_store.hpp"
+
+#include <algorithm>
+#include <vector>
+
+#include <troupe/sdk/log.hpp>
+
+namespace services {
+namespace {
+
+constexpr std::uint32_t max_ejection_factor = 10;
+constexpr std::size_t max_readmissions_at_once = 2;
+
+struct ejection_census {
+  std::size_t healthy = 0;  ///< Available or ejected.
+  std::vector<const instance*> ejected;
+};
+
+ejection_census census_of(const service_view& view) {
+  ejection_census counted;
+  for (const auto& [id, cached] : view.entries()) {
+    const auto current = cached.decoded.current_state();
+    if (current == state::ejected) counted.ejected.push_back(&cached.decoded);
+    if (current == state::ejected || current == state::available) ++counted.healthy;
+  }
+  return counted;
+}
+
+}  // namespace
+
+std::optional<instance> service_store::find(const std::string& id) {
+  const auto found = txn_.find(existing_child(root_, id));
+  if (!found) return std::nullopt;
+  auto decoded = decode_instance(id, found->data.view());
+  decoded.token = found->stat.czxid.value;
+  return decoded;
+}
+
+instance service_store::open(std::string_view id, troupe::permission wanted) {
+  const auto node = root_ / id;
+  txn_.require(node, wanted);
+  auto found = find(node.name());
+  if (!found) {
+    sdk::txn::refuse(troupe::error_code::no_node, "the service " + root_.name() +
+                                                      " has no instance " + node.name() +
+                                                      "; list the instances, or register it");
+  }
+  if (!found->valid) {
+    sdk::txn::refuse(troupe::error_code::marshalling_error,
+                     node.path() + " holds no JSON with an address and a port; deregister it");
+  }
+  return *std::move(found);
+}
+
+void service_store::add(const instance& added) {
+  const auto node = root_ / added.endpoint.id;
+  if (!txn_.find(root_)) {
+    const bool has_private = txn_.find(txn_.private_root(false)).has_value();
+    sdk::txn::check_limit("max_services", txn_.child_count(txn_.mount()) + (has_private ? 0 : 1),
+                          options_.max_services, txn_.mount());
+    txn_.ensure(root_);
+  }
+  txn_.remove(node);
+  sdk::txn::check_limit("max_instances", txn_.child_count(root_) + 1, options_.max_instances,
+                        root_);
+  const auto data = encode_instance(curator_document(root_.name(), added, txn_.now().ms), added);
+  if (added.ttl_ms == 0)
+    txn_.create_ephemeral(node, data);
+  else
+    txn_.create(node, data);
+  publish(added.endpoint.id, added.is_withheld());
+  restart_timers(added);
+  txn_.count(options_.registered);
+}
+
+void service_store::save(const instance& changed) {
+  const auto node = existing_child(root_, changed.endpoint.id);
+  const auto found = txn_.find(node);
+  if (!found) return;
+  const auto data = encode_instance(found->data.view(), changed);
+  if (data == found->data.view()) return;
+  txn_.put(node, data);
+  publish(changed.endpoint.id, changed.is_withheld());
+}
+
+void service_store::remove(const std::string& id) {
+  if (txn_.remove(existing_child(root_, id))) publish(id, false);
+}
+
+void service_store::publish(const std::string& id, bool withheld) {
+  const auto found = txn_.find(root_);
+  auto ids = decode_unavailable(found ? found->data.view() : "");
+  if (withheld)
+    ids.insert(id);
+  else
+    ids.erase(id);
+  txn_.put(root_, encode_unavailable(ids));
+  cache_.invalidate(root_, id);
+}
+
+// ---------------------------------------------------------------- health
+
+void service_store::heartbeat(instance beating) {
+  restart_timers(beating);
+  if (beating.check != "ttl" || beating.health == state::available) return;
+  if (++beating.passes < options_.check_rise) return save(beating);
+  set_health(std::move(beating), state::available, {});
+}
+
+void service_store::set_health(instance checked, state health, const std::string& reason) {
+  const auto before = std::exchange(checked.health, health);
+  checked.passes = 0;
+  save(checked);
+  if (before == health) return;
+  if (before == state::failing) txn_.count(options_.recovered);
+  if (health != state::failing) return;
+  txn_.count(options_.failed);
+  txn_.after_commit([service = root_.name(), id = checked.endpoint.id, reason] {
+    sdk::log::warning("service_check_failed",
+                      {{"service", service}, {"instance", id}, {"reason", reason}});
+  });
+}
+
+bool service_store::report_failure(instance failed, const service_view& view) {
+  if (failed.current_state() != state::available) return failed.ejected;
+  const auto now = txn_.now().ms, period = options_.eject_time.count();
+  if (failed.failures == 0 || now - failed.first_failure_ms > period) {
+    failed.failures = 0;
+    failed.first_failure_ms = now;
+  }
+  failed.failures = std::min(failed.failures + 1, options_.eject_after);
+  const auto census = census_of(view);
+  if (failed.failures == options_.eject_after &&
+      2 * (census.ejected.size() + 1) <= census.healthy) {
+    if (now - failed.ejected_until_ms > max_ejection_factor * period) failed.ejections = 0;
+    failed.ejections = std::min(failed.ejections + 1, max_ejection_factor);
+    failed.ejected = true;
+    failed.ejected_until_ms = now + failed.ejections * period;
+    failed.failures = 0;
+    failed.first_failure_ms = 0;
+    txn_.set_timer(readmit_timer, timer_key(failed.endpoint.id), {failed.ejected_until_ms});
+    txn_.count(options_.ejected);
+  }
+  save(failed);
+  return failed.ejected;
+}
+
+void service_store::reconcile(const service_view& view) {
+  const auto found = txn_.find(root_);
+  if (!found) return;
+  std::set<std::string> withheld;
+  for (const auto& [id, cached] : view.entries())
+    if (cached.decoded.is_withheld()) withheld.insert(id);
+  if (view.needs_new_version() || withheld != decode_unavailable(found->data.view()))
+    txn_.put(root_, encode_unavailable(withheld));
+
+  // Other instances may have left or failed since an ejection. Each write can be 1 MiB, and it
+  // causes another run.
+  auto census = census_of(view);
+  const auto allowed = std::min(census.ejected.size(), census.healthy / 2);
+  std::ranges::stable_sort(census.ejected, {}, &instance::ejected_until_ms);
+  census.ejected.resize(std::min(census.ejected.size() - allowed, max_readmissions_at_once));
+  for (const auto* ejected : census.ejected) {
+    auto readmitted = *ejected;
+    readmitted.ejected = false;
+    save(readmitted);
+  }
+}
+
+// ---------------------------------------------------------------- timers
+
+std::string service_store::timer_key(const std::string& id) const {
+  return root_.name() + "/" + id;
+}
+
+sdk::znode service_store::timer_znode(std::string_view timer, const std::string& id) const {
+  return txn_.private_data() / timer / sdk::hashed_name(timer_key(id));
+}
+
+void service_store::restart_timers(const instance& of) {
+  const auto restart = [&](const char* timer, std::int64_t delay_ms) {
+    const auto node = timer_znode(timer, of.endpoint.id);
+    if (const auto pending = txn_.find(node)) txn_.cancel_timer(pending->data.view());
+    txn_.put(node, txn_.set_timer(timer, timer_key(of.endpoint.id), {txn_.now().ms + delay_ms}));
+  };
+  if (of.ttl_ms != 0) restart(expiry_timer, std::min(of.ttl_ms, max_interval_ms));
+  if (of.check == "ttl") restart(silence_timer, of.interval_ms * options_.check_fall);
+}
+
+/// The timer may stem from an earlier registration with the same id.
+void service_store::fire(std::string_view timer, const std::string& id) {
+  txn_.remove(timer_znode(timer, id));
+  auto found = find(id);
+  if (!found || !found->valid) return;
+  if (timer == expiry_timer && found->ttl_ms != 0) {
+    remove(id);
+    txn_.count(options_.expired);
+  } else if (timer == silence_timer && found->check == "ttl") {
+    set_health(*found, state::failing, "the instance has stopped sending heartbeats");
+  } else if (timer == readmit_timer && found->ejected && found->ejected_until_ms <= txn_.now().ms) {
+    found->ejected = false;
+    save(*found);
+  }
+}
+
+}  // namespace services

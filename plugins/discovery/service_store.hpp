@@ -1,0 +1,69 @@
+/// The znodes of one service, within one transaction.
+#pragma once
+
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include <troupe/sdk/txn.hpp>
+
+#include "instance.hpp"
+#include "service_cache.hpp"
+#include "settings.hpp"
+
+namespace services {
+
+/// The timers. Their key is SERVICE/ID.
+inline constexpr const char* expiry_timer = "expire";
+inline constexpr const char* silence_timer = "silence";
+inline constexpr const char* readmit_timer = "readmit";
+
+/// What all handlers of a mount share.
+struct registry {
+  shared_settings options;
+  std::shared_ptr<service_cache> cache = std::make_shared<service_cache>();
+};
+using shared_registry = std::shared_ptr<const registry>;
+
+/// Each change of an instance also writes the service's znode, and so gives a new version.
+class service_store {
+public:
+  service_store(sdk::txn& txn, const registry& mount, sdk::znode root)
+      : txn_(txn), options_(*mount.options), cache_(*mount.cache), root_(std::move(root)) {}
+
+  [[nodiscard]] const sdk::znode& root() const noexcept { return root_; }
+  [[nodiscard]] std::optional<instance> find(const std::string& id);
+  /// Refuses the call unless the instance exists and is valid, and the caller has the permission.
+  [[nodiscard]] instance open(std::string_view id, troupe::permission wanted);
+
+  /// Replaces an instance with the same id.
+  void add(const instance& added);
+  void save(const instance& changed);
+  void remove(const std::string& id);
+
+  void heartbeat(instance beating);
+  /// `reason` is logged for a failure.
+  void set_health(instance checked, state health, const std::string& reason);
+  /// Returns whether the instance is ejected now. `view` must be current.
+  bool report_failure(instance failed, const service_view& view);
+  /// Handles one of the three timers.
+  void fire(std::string_view timer, const std::string& id);
+  /// Catches up with the ends of sessions and with ZooKeeper clients. `view` must be current.
+  void reconcile(const service_view& view);
+
+private:
+  void publish(const std::string& id, bool withheld);
+  void restart_timers(const instance& of);
+  [[nodiscard]] std::string timer_key(const std::string& id) const;
+  /// Holds the id of the pending timer.
+  [[nodiscard]] sdk::znode timer_znode(std::string_view timer, const std::string& id) const;
+
+  sdk::txn& txn_;
+  const settings& options_;
+  service_cache& cache_;
+  const sdk::znode root_;
+};
+
+}  // namespace services

@@ -1,0 +1,158 @@
+"""Services of the discovery recipe."""
+
+import threading
+from collections.abc import Callable, Collection
+
+from ._errors import Error, NoNode
+from ._picker import Instance, Picker, Strategy
+from ._queues import INTERRUPTIONS, POLL_S, Calls, milliseconds
+from ._session import Session
+from ._transport import log
+from ._values import Json
+
+
+def _instance_from(fields: Json) -> Instance:
+    return Instance(fields["id"], fields["address"], fields["port"], fields["weight"],
+                    fields["zone"], tuple(fields["tags"]), fields["load"], fields["state"])
+
+
+def _strings(given: Collection[str]) -> list[str]:
+    if isinstance(given, str):
+        raise TypeError("expected a list of strings, not a single string")
+    return list(given)
+
+
+class Balancer:
+    """Picks locally from a list that a thread keeps current. During an outage of the ensemble, it
+    uses the last list. Close it, or use it in a `with` block."""
+
+    def __init__(self, call: Calls, name: str) -> None:
+        self._call = call
+        self._name = name
+        self._mutex = threading.Lock()
+        self._instances: dict[str, Instance] = {}
+        self._picker = Picker()
+        self._version = "0"
+        self._failure: Error | None = None  # What has ended the thread.
+        self._closed = threading.Event()
+        self._update(wait=0)
+        self._thread = threading.Thread(target=self._follow, name="troupe-balancer", daemon=True)
+        self._thread.start()
+
+    def __enter__(self) -> "Balancer":
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.close()
+
+    def close(self) -> None:
+        """Stops following the service. The thread ends after its current call."""
+        self._closed.set()
+
+    def instances(self) -> list[Instance]:
+        """Returns all instances, whatever their state."""
+        with self._mutex:
+            self._raise_failure()
+            return sorted(self._instances.values(), key=lambda instance: instance.id)
+
+    def pick(self, strategy: Strategy = "weighted", *, key: str = "", zone: str = "", tag: str = "",
+             canary_tag: str = "", canary_percent: int = 0,
+             exclude: Collection[str] = ()) -> Instance:
+        """The same as `Service.pick`, without a request."""
+        with self._mutex:
+            self._raise_failure()
+            chosen = self._picker.pick(strategy, key, zone, tag, canary_tag, canary_percent,
+                                       _strings(exclude))
+        if chosen is None:
+            raise NoNode(f"the service {self._name} has no available instance that matches")
+        return chosen
+
+    def _raise_failure(self) -> None:
+        if self._failure is not None:
+            raise self._failure
+
+    def _update(self, wait: float) -> None:
+        results = self._call("list", version=self._version, wait_ms=milliseconds(wait))
+        listed = {fields["id"]: _instance_from(fields) for fields in results["instances"]}
+        with self._mutex:
+            gone = self._instances.keys() - listed if results["complete"] else results["removed"]
+            for instance_id in gone:
+                self._instances.pop(instance_id, None)
+                self._picker.erase(instance_id)
+            for instance in listed.values():
+                self._picker.set(instance)
+            self._instances.update(listed)
+            self._version = results["version"]
+
+    def _follow(self) -> None:
+        while not self._closed.is_set():
+            try:
+                self._update(POLL_S)
+            except INTERRUPTIONS as error:
+                if not self._closed.is_set():
+                    log.warning("the balancer of %s uses its last list: %s", self._name, error)
+                self._closed.wait(POLL_S)
+            except Error as error:
+                self._failure = error
+                return
+
+
+class Service:
+    """Made by `Client.service`. Durations are seconds."""
+
+    def __init__(self, session: Callable[[], Session], component: str, name: str) -> None:
+        self.name = name
+        self._call = Calls(session, component, service=name)
+
+    def register(self, address: str, port: int, *, instance_id: str = "", weight: int = 1,
+                 zone: str = "", tags: Collection[str] = (), ttl: float | None = None,
+                 check: str = "", interval: float = 5) -> str:
+        """Adds or replaces an instance, and returns its id.
+
+        It lasts as long as the client's current session or, with `ttl`, until heartbeats stop for
+        so long. `check` is "tcp", "http:/PATH" or "ttl".
+        """
+        return str(self._call("register", address=address, port=port, id=instance_id, weight=weight,
+                              zone=zone, tags=_strings(tags), ttl_ms=milliseconds(ttl), check=check,
+                              interval_ms=milliseconds(interval))["id"])
+
+    def deregister(self, instance_id: str) -> bool:
+        """Removes an instance. Returns False if there is none."""
+        return bool(self._call("deregister", id=instance_id)["removed"])
+
+    def heartbeat(self, instance_id: str) -> None:
+        """Renews the TTL, and passes a `ttl` check. Raises NoNode if the instance is gone."""
+        self._call("heartbeat", id=instance_id)
+
+    def update(self, instance_id: str, *, weight: int | None = None,
+               load: int | None = None) -> None:
+        """Sets the weight, the reported load, or both."""
+        self._call("update", id=instance_id, weight=weight, load=load)
+
+    def drain(self, instance_id: str, draining: bool = True) -> None:
+        """Takes an instance out of the traffic, or puts it back."""
+        self._call("drain", id=instance_id, draining=draining)
+
+    def report_failure(self, instance_id: str) -> bool:
+        """Counts a failed request. Returns whether the instance is ejected now."""
+        return bool(self._call("report_failure", id=instance_id)["ejected"])
+
+    def instances(self) -> list[Instance]:
+        """Returns all instances, whatever their state."""
+        return [_instance_from(fields) for fields in self._call("list")["instances"]]
+
+    def pick(self, strategy: Strategy = "weighted", *, key: str = "", zone: str = "", tag: str = "",
+             canary_tag: str = "", canary_percent: int = 0,
+             exclude: Collection[str] = ()) -> Instance:
+        """Lets the server choose an available instance. Raises NoNode if there is none."""
+        return _instance_from(self._call(
+            "pick", strategy=strategy, key=key, zone=zone, tag=tag, canary_tag=canary_tag,
+            canary_percent=canary_percent, exclude=_strings(exclude)))
+
+    def balancer(self) -> Balancer:
+        """Starts to follow the service, for local picks."""
+        return Balancer(self._call, self.name)
+
+    def delete(self) -> None:
+        """Deletes the service, which must have no instances."""
+        self._call("delete")
