@@ -15,7 +15,7 @@ node:
 
 runtime: { scheduling: batch }
 
-plugins: [ lock, scheduler, queue, topic, trigger ]
+plugins: [ lock, scheduler, queue, topic, trigger, discovery ]
 
 components:
   peers:     { type: peer.tcp, members: { 1: "127.0.0.1:2881", 2: "127.0.0.1:2882", 3: "127.0.0.1:2883" } }
@@ -35,3 +35,4 @@ components:
   queues:    { type: recipe.queue, mount: /troupe/queues }
   topics:    { type: recipe.topic, mount: /troupe/topics }
   triggers:  { type: recipe.trigger, mount: /troupe/triggers, webhook_hosts: [] }
+  services:  { type: recipe.discovery, mount: /troupe/services }

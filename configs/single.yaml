@@ -7,7 +7,7 @@ node:
   id: 1
   data_dir: ./data
 
-plugins: [ lock, scheduler, queue, topic, trigger ]
+plugins: [ lock, scheduler, queue, topic, trigger, discovery ]
 
 components:
   log:       { type: storage.wal }
@@ -25,3 +25,4 @@ components:
   queues:    { type: recipe.queue, mount: /troupe/queues }
   topics:    { type: recipe.topic, mount: /troupe/topics }
   triggers:  { type: recipe.trigger, mount: /troupe/triggers, webhook_hosts: [] }
+  services:  { type: recipe.discovery, mount: /troupe/services }

@@ -10,7 +10,7 @@ node:
   id: 1
   data_dir: "./data/three-sites/${node.id}"
 
-plugins: [ lock, scheduler, queue, topic, trigger ]
+plugins: [ lock, scheduler, queue, topic, trigger, discovery ]
 
 components:
   peers:
@@ -42,3 +42,4 @@ components:
   queues:    { type: recipe.queue, mount: /troupe/queues }
   topics:    { type: recipe.topic, mount: /troupe/topics }
   triggers:  { type: recipe.trigger, mount: /troupe/triggers, webhook_hosts: [] }
+  services:  { type: recipe.discovery, mount: /troupe/services }

@@ -8,7 +8,7 @@ node:
   id: 1
   data_dir: /var/lib/troupe
 
-plugins: [ lock, scheduler, queue, topic, trigger ]
+plugins: [ lock, scheduler, queue, topic, trigger, discovery ]
 
 components:
   log:       { type: storage.wal }
@@ -33,3 +33,4 @@ components:
   queues:    { type: recipe.queue, mount: /troupe/queues }
   topics:    { type: recipe.topic, mount: /troupe/topics }
   triggers:  { type: recipe.trigger, mount: /troupe/triggers, webhook_hosts: [] }
+  services:  { type: recipe.discovery, mount: /troupe/services }

@@ -9,7 +9,9 @@ from ._client import Client, Recipe, connect
 from ._errors import (BadVersion, Closed, Error, Fenced, LockLost, LockTimeout, NoAuth, NodeExists,
                       NoNode, OutcomeUnknown, SessionExpired, Unavailable)
 from ._locks import HeldLock
+from ._picker import Instance
 from ._queues import Message, Queue, QueueStats
+from ._services import Balancer, Service
 from ._session import Session
 from ._topics import Consumer, GroupStats, MessagesMissed, Page, Record, Topic, TopicStats
 from ._triggers import DeadLetter, Trigger, Triggers
@@ -23,4 +25,5 @@ __all__ = [
     "NoNode", "NodeExists", "OutcomeUnknown", "Page", "Queue", "QueueStats", "Recipe", "Record",
     "Session", "SessionExpired", "Stat", "Task", "Topic", "TopicStats", "Trigger", "Triggers",
     "Unavailable", "Watch", "Worker", "Znode", "connect",
+    "Balancer", "Instance", "Service",
 ]

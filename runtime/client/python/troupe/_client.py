@@ -8,6 +8,7 @@ from typing import Any, Literal
 from ._errors import Error, NoNode
 from ._locks import HeldLock, hold
 from ._queues import Queue
+from ._services import Service
 from ._session import Session
 from ._topics import Topic
 from ._transport import JSON_CONTENT, Request, Response, Transport
@@ -205,6 +206,10 @@ class Client:
     def topic(self, name: str, *, recipe: str = "topics") -> Topic:
         """Returns a topic of the component `recipe`. The first publish creates it."""
         return Topic(lambda: self.session, self._open_session, recipe, name)
+
+    def service(self, name: str, *, recipe: str = "services") -> Service:
+        """Returns a service of the component `recipe`. The first registration creates it."""
+        return Service(lambda: self.session, recipe, name)
 
     @property
     def triggers(self) -> Triggers:
