@@ -15,7 +15,7 @@ node:
 
 runtime: { scheduling: batch }
 
-plugins: [ lock, scheduler, queue, topic, trigger, config, group, sync ]
+plugins: [ lock, scheduler, queue, topic, trigger, discovery, config, group, sync ]
 
 components:
   peers:     { type: peer.tcp, members: { 1: "127.0.0.1:2881", 2: "127.0.0.1:2882", 3: "127.0.0.1:2883" } }
@@ -38,3 +38,4 @@ components:
   sync:      { type: recipe.sync, mount: /troupe/sync }
   groups:    { type: recipe.group, mount: /troupe/groups }
   config:    { type: recipe.config, mount: /troupe/config }
+  services:  { type: recipe.discovery, mount: /troupe/services }

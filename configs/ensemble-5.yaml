@@ -9,7 +9,7 @@ node:
   id: 1
   data_dir: "./data/ensemble-5/${node.id}"
 
-plugins: [ lock, scheduler, queue, topic, trigger, config, group, sync ]
+plugins: [ lock, scheduler, queue, topic, trigger, discovery, config, group, sync ]
 
 components:
   peers:
@@ -39,3 +39,4 @@ components:
   sync:      { type: recipe.sync, mount: /troupe/sync }
   groups:    { type: recipe.group, mount: /troupe/groups }
   config:    { type: recipe.config, mount: /troupe/config }
+  services:  { type: recipe.discovery, mount: /troupe/services }

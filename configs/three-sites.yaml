@@ -10,7 +10,7 @@ node:
   id: 1
   data_dir: "./data/three-sites/${node.id}"
 
-plugins: [ lock, scheduler, queue, topic, trigger, config, group, sync ]
+plugins: [ lock, scheduler, queue, topic, trigger, discovery, config, group, sync ]
 
 components:
   peers:
@@ -45,3 +45,4 @@ components:
   sync:      { type: recipe.sync, mount: /troupe/sync }
   groups:    { type: recipe.group, mount: /troupe/groups }
   config:    { type: recipe.config, mount: /troupe/config }
+  services:  { type: recipe.discovery, mount: /troupe/services }

@@ -8,7 +8,7 @@ node:
   id: 1
   data_dir: /var/lib/troupe
 
-plugins: [ lock, scheduler, queue, topic, trigger, config, group, sync ]
+plugins: [ lock, scheduler, queue, topic, trigger, discovery, config, group, sync ]
 
 components:
   log:       { type: storage.wal }
@@ -36,3 +36,4 @@ components:
   sync:      { type: recipe.sync, mount: /troupe/sync }
   groups:    { type: recipe.group, mount: /troupe/groups }
   config:    { type: recipe.config, mount: /troupe/config }
+  services:  { type: recipe.discovery, mount: /troupe/services }

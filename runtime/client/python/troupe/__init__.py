@@ -11,7 +11,9 @@ from ._errors import (BadVersion, Closed, Error, Fenced, LockLost, LockTimeout, 
                       NoNode, OutcomeUnknown, SessionExpired, Unavailable)
 from ._groups import Assignment, Group, Membership, MemberStatus, View
 from ._locks import HeldLock
+from ._picker import Instance
 from ._queues import Message, Queue, QueueStats
+from ._services import Balancer, Service
 from ._session import Session
 from ._sync import Barrier, BarrierBroken, Counter, DoubleBarrier, Latch, RateLimit, Sync
 from ._topics import Consumer, GroupStats, MessagesMissed, Page, Record, Topic, TopicStats
@@ -21,11 +23,12 @@ from ._watch import Watch
 from ._worker import Task, Worker
 
 __all__ = [
-    "Assignment", "BadVersion", "Barrier", "BarrierBroken", "Client", "Closed", "Config",
-    "ConfigStatus", "ConfigValue", "Consumer", "Counter", "DeadLetter", "DoubleBarrier", "Error",
-    "Event", "Fenced", "Group", "GroupStats", "HeldLock", "Latch", "LockLost", "LockTimeout",
-    "MemberStatus", "Membership", "Message", "MessagesMissed", "NoAuth", "NoNode", "NodeExists",
-    "OutcomeUnknown", "Page", "Queue", "QueueStats", "RateLimit", "Recipe", "Record", "Revision",
-    "Session", "SessionExpired", "Stat", "Sync", "Task", "Topic", "TopicStats", "Trigger",
-    "Triggers", "Unavailable", "View", "Watch", "Worker", "Znode", "connect",
+    "Assignment", "BadVersion", "Balancer", "Barrier", "BarrierBroken", "Client", "Closed",
+    "Config", "ConfigStatus", "ConfigValue", "Consumer", "Counter", "DeadLetter", "DoubleBarrier",
+    "Error", "Event", "Fenced", "Group", "GroupStats", "HeldLock", "Instance", "Latch", "LockLost",
+    "LockTimeout", "MemberStatus", "Membership", "Message", "MessagesMissed", "NoAuth", "NoNode",
+    "NodeExists", "OutcomeUnknown", "Page", "Queue", "QueueStats", "RateLimit", "Recipe", "Record",
+    "Revision", "Service", "Session", "SessionExpired", "Stat", "Sync", "Task", "Topic",
+    "TopicStats", "Trigger", "Triggers", "Unavailable", "View", "Watch", "Worker", "Znode",
+    "connect",
 ]

@@ -10,6 +10,7 @@ from ._errors import Error, NoNode
 from ._groups import Group
 from ._locks import HeldLock, hold
 from ._queues import Queue
+from ._services import Service
 from ._session import Session
 from ._sync import Sync
 from ._topics import Topic
@@ -215,6 +216,9 @@ class Client:
     def config(self, *, recipe: str = "config") -> Config:
         """Returns the configuration values of the component `recipe`."""
         return Config(lambda: self.session, recipe)
+    def service(self, name: str, *, recipe: str = "services") -> Service:
+        """Returns a service of the component `recipe`. The first registration creates it."""
+        return Service(lambda: self.session, recipe, name)
 
     @property
     def triggers(self) -> Triggers:
