@@ -15,7 +15,7 @@ troupe_add_plugin(
   SCHEMAS "${TROUPE_SCHEMA_DIR}/recipe.capnp" "${schema}"
   LIBRARIES nlohmann_json::nlohmann_json
   COMMANDS commands/service_commands.cpp
-  TESTS test/discovery_test.cpp)
+  TESTS test/discovery_test.cpp test/fuzz/instance_fuzz.cpp)
 
 install(FILES core/picker.hpp DESTINATION "${CMAKE_INSTALL_INCLUDEDIR}/troupe/discovery"
         COMPONENT development)

@@ -14,7 +14,8 @@ troupe_add_plugin(
   SCHEMAS "${TROUPE_SCHEMA_DIR}/recipe.capnp" "${schema}"
   COMMANDS commands/consumer.cpp commands/queue_commands.cpp
   COMMAND_LIBRARIES nlohmann_json::nlohmann_json
-  TESTS test/queue_test.cpp test/queue_faults_test.cpp test/curator_frame_test.cpp)
+  TESTS test/queue_test.cpp test/queue_faults_test.cpp test/curator_frame_test.cpp
+        test/fuzz/curator_frame_fuzz.cpp)
 
 if(TROUPE_FUZZ)
   add_executable(fuzz_curator_frame test/fuzz/curator_frame_fuzz.cpp core/curator_frame.cpp)

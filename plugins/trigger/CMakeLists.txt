@@ -15,7 +15,7 @@ troupe_add_plugin(
   SCHEMAS "${TROUPE_SCHEMA_DIR}/recipe.capnp" "${schema}"
   LIBRARIES nlohmann_json::nlohmann_json
   COMMANDS commands/trigger_commands.cpp
-  TESTS test/path_pattern_test.cpp)
+  TESTS test/path_pattern_test.cpp test/fuzz/path_pattern_fuzz.cpp)
 
 # The simulated servers load the recipes that actions use.
 if(TARGET plugin_trigger_tests AND TARGET plugin_queue AND TARGET plugin_topic)
