@@ -273,6 +273,7 @@ TEST_CASE("zab: a member that differs says nothing of what is about to be replac
   it.hears(one, entries{{txn(1, 2)}});
   CHECK(it.locates(zxid::of(1, 1), 78) == "alarm, differs to 1");
   CHECK(it.persists(zxid::of(1, 2)) == "truncate");
+  it.core.truncated();
   CHECK(it.core.log().last() == zxid{});
   CHECK(it.hears(one, entries{{txn(1, 3)}}).empty());
   it.hears(one, snapshot_begin{zxid::of(1, 2), 1, 77});
