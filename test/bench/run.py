@@ -11,6 +11,7 @@ import sys
 
 from runner import paired, tables
 from runner.catching_up import CATCHING_UP
+from runner.discovery import DISCOVERY
 from runner.http_api import HTTP_API
 from runner.native import NATIVE
 from runner.queues import QUEUES
@@ -19,7 +20,7 @@ from runner.single import SINGLE as ALONE
 from runner.workloads import COMPARABLE, ENSEMBLE, PAIRED, disk_folder
 
 RESULTS = ROOT / "build" / "bench"
-SINGLE = {**ALONE, **NATIVE, **CATCHING_UP, **HTTP_API, **QUEUES}
+SINGLE = {**ALONE, **NATIVE, **CATCHING_UP, **HTTP_API, **QUEUES, **DISCOVERY}
 MOST_STOLEN = 0.02
 
 
@@ -35,7 +36,8 @@ def arguments():
                f"({', '.join(PAIRED)}); `all`: these and those of Troupe alone; `recipes`: the "
                "native protocol, locks and the scheduler; `ensemble`: three members of each; "
                "`http` compares the HTTP API with etcd's JSON gateway; `queue` compares work "
-               "queues with ZooKeeper's queue recipe and Redis Streams.")
+               "queues with ZooKeeper's queue recipe and Redis Streams; `pick` and "
+               "`service-watchers` measure service discovery.")
     parser.add_argument("workloads", nargs="*", metavar="WORKLOAD")
     parser.add_argument("--rounds", type=int, help="paired rounds (default 5; quick: 2)")
     parser.add_argument("--quick", action="store_true", help="short rounds, for a first look")

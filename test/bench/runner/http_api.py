@@ -173,8 +173,14 @@ class SessionConnection:
         self._headers += f"Troupe-Session: {token}\r\n"
 
     def send(self, method: str, path: str, body: str) -> bytes:
+        self.start(method, path, body)
+        return self.response()
+
+    def start(self, method: str, path: str, body: str) -> None:
         self._link.sendall(f"{method} {path} HTTP/1.1\r\n{self._headers}"
                            f"Content-Length: {len(body)}\r\n\r\n{body}".encode())
+
+    def response(self) -> bytes:
         received = b""
         while chunk := self._link.recv(65536):
             received += chunk
@@ -184,7 +190,7 @@ class SessionConnection:
                 if head.startswith(b"HTTP/1.1 2"):
                     return content
                 break
-        raise BenchError(f"{method} {path} failed: {received!r}")
+        raise BenchError(f"a request failed: {received!r}")
 
     def write(self) -> None:
         self.send(*HttpTroupe.request("write", KEYS[0]))
