@@ -91,7 +91,7 @@ interface Config {
 
   list @5 (prefix :Text, after :Text, withData :Bool) -> (keys :List(Entry), next :Text)
        $Recipe.sessionless;
-  # Returns the readable ones among the next 200 keys below `prefix`, with up to 1 MiB of data, from
+  # Returns the next 200 readable keys below `prefix`, with up to 1 MiB of data, from
   # one state of the tree. Unless `next` is empty, pass it as `after` to continue.
 
   delete @6 (call :Recipe.CallOptions, key :Text, expectedRevision :Int64 = -1, message :Text,

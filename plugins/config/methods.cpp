@@ -184,6 +184,9 @@ void history(sdk::txn& txn, const settings& options, Config::HistoryParams::Read
   }
 }
 
+/// Bounds the tree accesses of one page.
+constexpr std::size_t max_hidden_keys = 2000;
+
 void list_keys(sdk::txn& txn, const settings& options, Config::ListParams::Reader params,
                Config::ListResults::Builder results) {
   std::string prefix{view_of(params.getPrefix())};
@@ -198,22 +201,26 @@ void list_keys(sdk::txn& txn, const settings& options, Config::ListParams::Reade
     troupe::blob data;
   };
   std::vector<listed> page;
-  std::size_t visited = 0, bytes = 0;
-  std::string last;
-  for (const auto& name : keys_after(txn, after.empty() ? prefix : after, max_batch_keys + 1)) {
+  std::size_t hidden = 0, bytes = 0;
+  for (const auto& name :
+       keys_after(txn, after.empty() ? prefix : after, max_batch_keys + max_hidden_keys + 1)) {
     if (!name.starts_with(prefix)) break;
     const key_store key{txn, options, name};
     const bool readable = txn.allows(key.node(), troupe::permission_read, txn.caller());
+    if (!readable && ++hidden <= max_hidden_keys) continue;
+    // The cursor is always a listed key, so that it reveals no other name.
+    if (page.empty())
+      sdk::txn::check_limit("the unreadable keys that a list skips", hidden, max_hidden_keys,
+                            txn.mount());
     const auto revision = key.has_znode() ? key.state().current : 0;
     const auto data =
         readable && revision != 0 && params.getWithData() ? key.value(revision) : troupe::blob{};
     bytes += data.size();
-    if (++visited > max_batch_keys || bytes > max_batch_bytes) {
-      results.setNext(last);
+    if (!readable || page.size() == max_batch_keys || bytes > max_batch_bytes) {
+      results.setNext(page.back().key);
       break;
     }
-    last = name;
-    if (readable) page.push_back({name, revision, key.state().staged, data});
+    page.push_back({name, revision, key.state().staged, data});
   }
   auto entries = results.initKeys(static_cast<unsigned>(page.size()));
   for (unsigned i = 0; i < entries.size(); ++i) {

@@ -136,6 +136,15 @@ class Configuration(MessagingCase):
         for call in changes:
             self.assertRaises(troupe.NoAuth, call)
 
+    def test_the_cursor_of_a_list_reveals_no_closed_key(self):
+        owner = self.connect(auth=OWNER)
+        owner.create(f"{self.path.rpartition('/')[0]}/closed", parents=True, acl=OWNER_ONLY)
+        owner.config().release({f"{self.name}/closed/{number}": "x" for number in range(200)})
+        self.config.set(f"{self.name}/open", "x")
+        page = self.connect().recipe("config").list(prefix=self.name)
+        self.assertEqual([one["key"] for one in page["keys"]], [f"{self.name}/open"])
+        self.assertEqual(page["next"], "")
+
     def test_a_new_znode_does_not_reveal_the_old_history(self):
         owner = self.connect(auth=OWNER)
         owner.config().set(self.key, "secret")
