@@ -117,6 +117,15 @@ class Configuration(MessagingCase):
         other.close()
         self.assertEqual(self.config.status(self.key).applied, {})
 
+    def test_a_subscriber_notices_a_reused_revision_number(self):
+        self.config.set(self.key, "old")
+        values = self.config.subscribe(self.key, "a")
+        self.assertEqual(first(values, 1)[0].data, b"old")
+        self.config.delete(self.key, purge=True)
+        self.assertEqual(self.config.set(self.key, "new"), 1)
+        self.assertEqual(first(values, 1)[0].data, b"new")
+        values.close()
+
     def test_acls(self):
         owner, config, key = self.connect(auth=OWNER), self.config, self.key
         owner.config().set(key, "secret")

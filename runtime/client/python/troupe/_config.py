@@ -156,7 +156,7 @@ class Config:
         if isinstance(labels, str):
             raise TypeError("expected a list of labels, not a single label")
         subscriber = {"key": key, "subscriber": name, "labels": list(labels)}
-        applied = 0
+        applied, zxid = 0, None
         try:
             while stop is None or not stop.is_set():
                 try:
@@ -169,7 +169,9 @@ class Config:
                     continue
                 if found["revision"] != applied:
                     yield _value_from(found)
-                    applied = found["revision"]
+                    applied, zxid = found["revision"], found["zxid"]
+                elif found["zxid"] != zxid:
+                    applied = 0  # The key was purged, and its new history has reused the number.
         finally:
             with contextlib.suppress(Error):  # The end of the session has the same effect.
                 self._call("unsubscribe", key=key, subscriber=name)
