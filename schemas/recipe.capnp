@@ -27,6 +27,9 @@ annotation jsonError @0xc81d5e2f7a4b9304 (struct) :Void;
 annotation jsonHidden @0xc81d5e2f7a4b9305 (field, param, method) :Void;
 # Not available in JSON.
 
+annotation jsonRequired @0xc81d5e2f7a4b9308 (field, param) :Void;
+# A call in JSON must give this field. Use it for a number whose default would do harm.
+
 annotation needsSession @0xc81d5e2f7a4b9306 (method) :Void;
 # The method is useful only in a session that outlives the call. Results with capabilities imply it.
 

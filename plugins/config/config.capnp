@@ -89,10 +89,11 @@ interface Config {
                message :Text) -> (outcome :Outcome $Recipe.jsonInline) $Recipe.sessionless;
   # Adds a revision with the value of an earlier one.
 
-  list @5 (prefix :Text, after :Text, withData :Bool) -> (keys :List(Entry), next :Text)
-       $Recipe.sessionless;
+  list @5 (prefix :Text, after :Text, withData :Bool)
+       -> (keys :List(Entry), next :Text, omitted :Bool) $Recipe.sessionless;
   # Returns the next 200 readable keys below `prefix`, with up to 1 MiB of data, from
-  # one state of the tree. Unless `next` is empty, pass it as `after` to continue.
+  # one state of the tree. Unless `next` is empty, pass it as `after` to continue. `omitted`
+  # reports that there are keys which the caller may not read.
 
   delete @6 (call :Recipe.CallOptions, key :Text, expectedRevision :Int64 = -1, message :Text,
              purge :Bool) -> () $Recipe.sessionless;
@@ -144,6 +145,7 @@ struct StoredKey {
   czxid @4 :UInt64;
   lastDeletion @5 :Int64;
   revertedWrite @6 :Text;
+  wasClosed @7 :Bool;
 }
 
 struct StoredSubscriber {

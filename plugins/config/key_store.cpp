@@ -95,7 +95,8 @@ key_store::key_store(sdk::txn& txn, const settings& options, std::string_view ke
             .label = stored.getTarget().getLabel().cStr(),
             .czxid = stored.getCzxid(),
             .last_deletion = stored.getLastDeletion(),
-            .reverted_write = stored.getRevertedWrite().cStr()};
+            .reverted_write = stored.getRevertedWrite().cStr(),
+            .was_closed = stored.getWasClosed()};
 }
 
 void key_store::save() {
@@ -112,6 +113,7 @@ void key_store::save() {
     stored.setCzxid(state_.czxid);
     stored.setLastDeletion(state_.last_deletion);
     stored.setRevertedWrite(state_.reverted_write);
+    stored.setWasClosed(state_.was_closed);
   });
 }
 
@@ -193,6 +195,10 @@ void key_store::adopt(const troupe::tree_view::node_facts& found) {
 void key_store::reconcile() {
   if (state_.current == 0) return;
   const auto found = txn_.find(node_);
+  if (found && !state_.was_closed && !txn_.allows(node_, troupe::permission_read, nullptr)) {
+    state_.was_closed = true;
+    save();
+  }
   if (!has_znode())
     record_deletion({}, "a client deleted the znode");
   else if (found.value().data.view() == value(state_.current).view())
@@ -253,7 +259,11 @@ bool key_store::set(std::string_view data, api::Kind kind, std::string_view mess
   txn_.require_room();
   if (state_.current == 0) {
     require_leaf();
-    if (const auto found = txn_.find(node_); found && !found->data.view().empty()) adopt(*found);
+    const auto found = txn_.find(node_);
+    if (found && found->kind == troupe::node_kind::ephemeral)
+      sdk::txn::refuse(error_code::node_exists,
+                       key_ + " is an ephemeral znode, and would vanish; choose another key");
+    if (found && !found->data.view().empty()) adopt(*found);
   }
   txn_.put(node_, data);
   state_.czxid = static_cast<std::uint64_t>(txn_.find(node_).value().stat.czxid.value);

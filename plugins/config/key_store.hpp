@@ -42,6 +42,7 @@ struct key_state {
   /// The revisions up to this one belong to a deleted znode, whose ACL is no longer known.
   std::int64_t last_deletion = 0;
   std::string reverted_write;  ///< Why a direct write was undone since the last revision.
+  bool was_closed = false;     ///< An ACL has kept anonymous clients from reading the key.
 };
 
 /// Each change is written to the transaction at once. Permissions are the caller's concern.

@@ -64,15 +64,17 @@ key_store open_for_change(sdk::txn& txn, const settings& options, api::Change::R
 
 /// A client that deletes a znode and creates it again must not gain access to its old values.
 bool may_read_revision(sdk::txn& txn, const key_store& key, std::int64_t revision) {
-  return revision > key.state().last_deletion ||
-         txn.allows(txn.mount(), troupe::permission_admin, txn.caller());
+  if (revision > key.state().last_deletion) return true;
+  return txn.allows(txn.mount(), troupe::permission_admin, txn.caller()) &&
+         !(key.state().was_closed && txn.allows(txn.mount(), troupe::permission_admin, nullptr));
 }
 
 troupe::blob past_value(sdk::txn& txn, const key_store& key, std::int64_t revision) {
   const auto info = key.info(revision);
   if (!may_read_revision(txn, key, revision))
     sdk::txn::refuse(error_code::no_auth, "a revision from before the deletion of " + key.key() +
-                                              " needs ADMIN at " + txn.mount().path());
+                                              " needs ADMIN at " + txn.mount().path() +
+                                              "; if the key was closed, close that ACL first");
   if (info->getKind() == api::Kind::DELETED)
     sdk::txn::refuse(error_code::no_node, "revision " + std::to_string(revision) + " of " +
                                               key.key() + " is a deletion; choose another one");
@@ -222,6 +224,7 @@ void list_keys(sdk::txn& txn, const settings& options, Config::ListParams::Reade
     }
     page.push_back({name, revision, key.state().staged, data});
   }
+  results.setOmitted(hidden > 0);
   auto entries = results.initKeys(static_cast<unsigned>(page.size()));
   for (unsigned i = 0; i < entries.size(); ++i) {
     entries[i].setKey(page[i].key);

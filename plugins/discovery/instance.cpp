@@ -1,6 +1,7 @@
 #include "instance.hpp"
 
 #include <algorithm>
+#include <cctype>
 #include <limits>
 #include <utility>
 
@@ -84,6 +85,17 @@ state instance::current_state() const {
   return ejected ? state::ejected : state::available;
 }
 
+bool is_host(std::string_view address) {
+  constexpr std::size_t max_name_bytes = 253;
+  constexpr std::string_view punctuation = "._-:%[]";  // Java writes IPv6 addresses with a scope.
+  return !address.empty() && address.size() <= max_name_bytes && !address.starts_with('.') &&
+         address.find("..") == std::string_view::npos &&
+         std::ranges::all_of(address, [&](unsigned char byte) {
+           return std::isalnum(byte) != 0 ||
+                  punctuation.find(static_cast<char>(byte)) != std::string_view::npos;
+         });
+}
+
 instance decode_instance(std::string id, std::string_view data) {
   instance found;
   found.endpoint.id = std::move(id);
@@ -95,7 +107,7 @@ instance decode_instance(std::string id, std::string_view data) {
   const auto owner = parse_object(owned);
   const auto port = number_at(owner, "port", number_at<std::uint32_t>(owner, "sslPort"));
   found.endpoint.address = text_at(owner, "address");
-  found.valid = owned.size() <= max_document_bytes && !found.endpoint.address.empty() && port > 0 &&
+  found.valid = owned.size() <= max_document_bytes && is_host(found.endpoint.address) && port > 0 &&
                 port <= std::numeric_limits<std::uint16_t>::max();
   found.endpoint.port = found.valid ? static_cast<std::uint16_t>(port) : 0;
   found.enabled = member(owner, "enabled") != false;

@@ -50,6 +50,9 @@ struct instance {
   [[nodiscard]] bool is_withheld() const { return valid && current_state() != state::available; }
 };
 
+/// Whether the text can be an IP address or a host name.
+[[nodiscard]] bool is_host(std::string_view address);
+
 /// Accepts any bytes. A field of the wrong type has its default.
 [[nodiscard]] instance decode_instance(std::string id, std::string_view data);
 /// Returns Curator's document for a new instance, without Troupe's fields.

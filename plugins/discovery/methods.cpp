@@ -64,8 +64,7 @@ instance instance_of(Services::RegisterParams::Reader params, const sdk::znode& 
   endpoint.address = view_of(params.getAddress());
   endpoint.port = params.getPort();
   expect(parse_ip(endpoint.address) ||
-             (!endpoint.address.empty() && endpoint.address.size() < 254 &&
-              consists_of(endpoint.address, "._-")),
+             (is_host(endpoint.address) && consists_of(endpoint.address, "._-")),
          "address must be an IP address or a host name, without a port");
   expect(endpoint.port != 0, "port must be from 1 to 65535");
   endpoint.id =

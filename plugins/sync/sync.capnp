@@ -92,12 +92,14 @@ interface Sync {
   # Adds `delta` atomically. `overflow` decides about a sum outside `min`, `max` or the encoding's
   # range: fail with `limit_exceeded`, stop at the bound, or continue at the other bound.
 
-  setCounter @14 (call :Recipe.CallOptions, name :Text, encoding :Encoding, value :Int64)
+  setCounter @14 (call :Recipe.CallOptions, name :Text, encoding :Encoding,
+                  value :Int64 $Recipe.jsonRequired)
              -> (previous :Int64) $Recipe.sessionless;
   # Replaces a counter's value.
 
-  compareAndSet @15 (call :Recipe.CallOptions, name :Text, encoding :Encoding, expected :Int64,
-                     value :Int64) -> (swapped :Bool, previous :Int64) $Recipe.sessionless;
+  compareAndSet @15 (call :Recipe.CallOptions, name :Text, encoding :Encoding,
+                     expected :Int64 $Recipe.jsonRequired, value :Int64 $Recipe.jsonRequired)
+                -> (swapped :Bool, previous :Int64) $Recipe.sessionless;
   # Replaces a counter's value only if it is `expected`.
 
   reserve @16 (call :Recipe.CallOptions, name :Text, encoding :Encoding, count :Int64 = 1)

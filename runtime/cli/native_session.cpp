@@ -69,7 +69,8 @@ std::string all_of(const std::vector<std::string>& servers) {
 class native_session final : public session {
 public:
   explicit native_session(const client::settings& wish)
-      : client_(wish, {.on_state = [this](client::session_state now) { state_changed(now); },
+      : settings_(wish),
+        client_(wish, {.on_state = [this](client::session_state now) { state_changed(now); },
                        .on_event = [this](const client::event& one) { changes_.put(one); }}) {
     std::string why;
     if (client_.wait_until_connected(wish.session_timeout, &why)) return;
@@ -129,6 +130,7 @@ public:
     return client_.call([](client::session& one) { return one.mounts(); });
   }
   client::blocking_session& native() override { return client_; }
+  std::unique_ptr<session> reopen() override { return std::make_unique<native_session>(settings_); }
   std::string call(const std::string& mount, const std::string& method,
                    const std::string& params) override {
     throw_if_interrupted();
@@ -171,6 +173,7 @@ private:
     return why.what == client::fault::none ? error_code::ok : client::to_error_code(why.what);
   }
 
+  const client::settings settings_;
   std::string why_refused_;
   change_queue changes_;  // before the client, which tells it
   json_caller recipes_;

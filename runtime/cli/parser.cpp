@@ -1,6 +1,7 @@
 #include "runtime/cli/parser.hpp"
 
 #include <algorithm>
+#include <cerrno>
 #include <cmath>
 #include <cstdlib>
 #include <list>
@@ -41,6 +42,14 @@ std::string without_leading_zeros(std::string word) {
   if (word.size() > sign && word.find_first_not_of("0123456789", sign) == std::string::npos)
     word.erase(sign, std::min(word.find_first_not_of('0', sign), word.size() - 1) - sign);
   return word;
+}
+
+/// CLI11 would read an empty word as 0, and clamp a number that has more than 64 bits.
+std::string check_number(const std::string& word) {
+  if (word.empty()) return "the value is empty; write a number";
+  errno = 0;
+  static_cast<void>(std::strtoll(word.c_str(), nullptr, 10));
+  return errno == ERANGE ? word + " is out of range" : "";
 }
 
 class argument_node final : public argument_spec {
@@ -242,6 +251,9 @@ private:
     else if (!std::holds_alternative<std::string*>(into) &&
              !std::holds_alternative<std::optional<std::string>*>(into))
       option->transform(without_leading_zeros);
+    if (std::holds_alternative<std::int64_t*>(into) ||
+        std::holds_alternative<std::optional<std::int64_t>*>(into))
+      option->check(CLI::Validator{check_number, ""});
     auto* const added = &arguments_.emplace_back(option);
     if (names == "PATH")
       option->transform([added](const std::string& path) {

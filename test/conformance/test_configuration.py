@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 """The config recipe on one server, through the shell, Python and kazoo."""
 
+import pathlib
 import queue
 
 import kazoo.exceptions
@@ -153,6 +154,31 @@ class Configuration(MessagingCase):
         page = self.connect().recipe("config").list(prefix=self.name)
         self.assertEqual([one["key"] for one in page["keys"]], [f"{self.name}/open"])
         self.assertEqual(page["next"], "")
+
+    def test_a_deleted_closed_key_stays_closed_below_an_open_mount(self):
+        owner = self.connect(auth=OWNER)
+        owner.config().set(self.key, "secret")
+        owner.set_acl(self.path, OWNER_ONLY)
+        self.assertIn("left out", self.troupe("config", "list", self.name).stderr)
+        owner.config().delete(self.key)
+        self.assertRaises(troupe.NoAuth, self.config.get, self.key, 1)
+        self.assertRaises(troupe.NoAuth, self.config.rollback, self.key, 1)
+
+    def test_mistakes_change_nothing(self):
+        self.troupe("config", "set", f"{self.key}=value", stdin="", code=2)
+        self.troupe("config", "export", "out", "--prefix", self.name, code=3)
+        self.client.create(self.path, parents=True, ephemeral=True)
+        self.assertIn("ephemeral", self.run_config("set", "x", code=3).stderr)
+
+    def test_a_config_map_is_imported_exactly(self):
+        folder = pathlib.Path(self.home, self.name)
+        (folder / "..data").mkdir(parents=True)
+        (folder / "..data" / "key").write_text("no line break")
+        (folder / "key").symlink_to("..data/key")
+        self.troupe("config", "import", self.name, "--prefix", self.name)
+        self.assertEqual(self.run_config("get", "--raw").stdout, "no line break")
+        (folder / "a|b").write_text("x")
+        self.assertIn("a|b", self.troupe("config", "import", self.name, code=2).stderr)
 
     def test_a_new_znode_does_not_reveal_the_old_history(self):
         owner = self.connect(auth=OWNER)

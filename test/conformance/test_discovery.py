@@ -67,14 +67,33 @@ class Discovery(MessagingCase):
         self.assertEqual(self.states(), {})
         self.assertEqual((self.line_of(watcher), watcher.wait(20)), ("removed 127.0.0.1:8081\n", 0))
 
-    def test_the_end_of_the_session_stops_the_command(self):
+    def test_the_instance_returns_after_the_end_of_its_session(self):
         holder = self.background("--timeout", "1s", "service", "register", self.name, "h:1", "--",
                                  "sh", "-c", FOREVER)
         self.assertEqual(self.line_of(holder), "h:1\n")
         holder.send_signal(signal.SIGSTOP)
         self.expect_states()
         holder.send_signal(signal.SIGCONT)
-        self.assertEqual((holder.wait(20), self.line_of(holder)), (4, ""))
+        self.expect_states(**{"h:1": "available"})
+        holder.terminate()
+        self.assertEqual((holder.wait(20), self.states()), (-signal.SIGTERM, {}))
+
+    def test_a_signal_reaches_the_command_while_no_server_answers(self):
+        script = "trap 'echo stopped; exit' TERM; echo started; sleep 600 & wait"
+        holders = [self.background("--timeout", "40s", *words, "--", "sh", "-c", script)
+                   for words in (("service", "register", self.name, "h:1"),
+                                 ("group", "join", self.name, "ann"))]
+        self.assertEqual([self.line_of(holder) for holder in holders], ["started\n"] * 2)
+        self.server.pause()
+        self.addCleanup(self.server.unpause)
+        for holder in holders:
+            holder.terminate()
+        self.assertEqual([self.line_of(holder) for holder in holders], ["stopped\n"] * 2)
+
+    def test_an_address_that_is_no_host_is_invalid(self):
+        self.troupe("service", "register", self.name, "a..b:80", "--ttl", "1h", code=3)
+        self.kazoo().create(f"{self.path}/junk", b'{"address":"a b","port":80}', makepath=True)
+        self.expect_states(junk="invalid")
 
     def test_commands_for_an_instance_with_a_ttl(self):
         self.troupe("service", "register", self.name, "[::1]:80", code=2)

@@ -133,6 +133,14 @@ class Native(SyncCase):
         self.typed("counter", "delete")
         self.assertEqual(self.json("counter", "get", self.name), {"value": 0, "encoding": "ascii"})
 
+    def test_a_missing_or_huge_value_leaves_a_counter_alone(self):
+        counter = self.client.sync.counter(self.name)
+        counter.set(7)
+        for word in ("", "9" * 20):
+            self.troupe("counter", "set", self.name, word, code=2)
+        self.assertRaisesRegex(troupe.Error, "value: this field is required", counter.set, None)
+        self.assertEqual(self.troupe("counter", "get", self.name).stdout, "7\n")
+
     def test_rate_limit(self):
         limit = self.sync.rate_limit(self.name)
         self.assertRaises(troupe.NoNode, limit.acquire)

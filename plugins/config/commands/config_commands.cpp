@@ -2,6 +2,7 @@
 #include <memory>
 #include <ostream>
 
+#include <troupe/base/znode_path.hpp>
 #include <troupe/commands/recipe_commands.hpp>
 #include <troupe/commands/times.hpp>
 
@@ -21,7 +22,7 @@ struct arguments {
   std::vector<std::string> assignments, labels;
   std::int64_t revision = 0, to = 0, expected = -1;
   std::uint32_t percent = 0;
-  bool purge = false, remove = false;
+  bool purge = false, remove = false, raw = false;
 };
 
 json_value change_of(const std::string& key, const std::optional<std::string>& data,
@@ -38,16 +39,19 @@ int print_revision(recipe_client& client, const json_value& results) {
 }
 
 int set_value(recipe_client& client, const arguments& given) {
+  if (!given.data && given.key.find('=') != std::string::npos)
+    throw cli::usage_error{"write the key and the value as two arguments: config set KEY VALUE"};
   auto params = change_of(given.key, given.data, client.at);
   params.update({{"message", given.message}, {"expected_revision", given.expected}});
   return print_revision(client, client.call("set", params));
 }
 
 int get_value(recipe_client& client, const arguments& given) {
-  return client.print_data(client.call("get", {{"key", given.key},
-                                               {"revision", given.revision},
-                                               {"subscriber", given.subscriber},
-                                               {"labels", given.labels}}));
+  const auto results = client.call("get", {{"key", given.key},
+                                           {"revision", given.revision},
+                                           {"subscriber", given.subscriber},
+                                           {"labels", given.labels}});
+  return given.raw ? client.print(results, cli::data_in(results)) : client.print_data(results);
 }
 
 int show_history(recipe_client& client, const arguments& given) {
@@ -108,8 +112,11 @@ std::string with_slash(const std::string& prefix) {
 int import_files(recipe_client& client, const arguments& given) {
   auto changes = json_value::array();
   std::size_t skipped = 0;
-  for (const auto& [name, data] : read_value_files(given.path, skipped))
+  for (const auto& [name, data] : read_value_files(given.path, skipped)) {
+    if (name.find('|') != std::string::npos || !troupe::is_valid_path("/" + name))
+      throw cli::usage_error{name, "this name cannot be a key; rename the file"};
     changes.push_back(change_of(with_slash(given.prefix) + name, data, client.at));
+  }
   if (skipped > 0)
     client.at.err << "troupe: skipped " << skipped << " names that start with a dot\n";
   return release_changes(client, changes, given.message);
@@ -118,11 +125,14 @@ int import_files(recipe_client& client, const arguments& given) {
 json_value all_keys(recipe_client& client, const std::string& prefix, bool with_data) {
   auto all = json_value::array();
   json_value params{{"prefix", prefix}, {"with_data", with_data}};
+  bool omitted = false;
   do {
     const auto page = client.call("list", params);
     all.insert(all.end(), page.at("keys").begin(), page.at("keys").end());
     params["after"] = page.at("next");
+    omitted = omitted || page.at("omitted") == true;
   } while (!params.at("after").get<std::string>().empty());
+  if (omitted) client.at.err << "troupe: keys that you may not read are left out; pass --auth\n";
   return all;
 }
 
@@ -132,6 +142,9 @@ int export_files(recipe_client& client, const arguments& given) {
     if (entry.at("revision") != 0)
       files[entry.at("key").get<std::string>().substr(with_slash(given.prefix).size())] =
           cli::data_in(entry);
+  if (files.empty())
+    throw cli::recipe_refusal{troupe::error_code::no_node,
+                              "there is no readable key below '" + given.prefix + "' to export"};
   write_value_files(given.path, files);
   return client.print_fields({{"files", files.size()}});
 }
@@ -291,8 +304,9 @@ void add_value_commands(cli::command_host& host) {
       .value()
       .message()
       .expect();
-  subcommand{host, "get", "Print a value", get_value}
-      .key()
+  subcommand get{host, "get", "Print a value", get_value};
+  get.spec.add_flag("--raw", get.given->raw, "Print the exact bytes, without a line break");
+  get.key()
       .option("--revision", &arguments::revision, "This revision instead of the current one")
       .option("--subscriber", &arguments::subscriber, "What this subscriber gets in a rollout")
       .option("--label", &arguments::labels, "A label of the subscriber; may be repeated");

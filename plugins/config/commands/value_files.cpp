@@ -15,6 +15,12 @@ using troupe::cli::usage_error;
 /// The size of a release.
 constexpr std::size_t max_read_bytes = std::size_t{1} << 20U;
 
+/// A Kubernetes ConfigMap consists of such links.
+bool links_to_own_file(const fs::path& link, const fs::path& directory) {
+  return fs::is_regular_file(link) &&
+         *fs::canonical(link).lexically_relative(fs::canonical(directory)).begin() != "..";
+}
+
 }  // namespace
 
 std::string read_value_file(const std::string& path) {
@@ -34,7 +40,7 @@ value_files read_value_files(const std::string& directory, std::size_t& skipped)
     if (path.filename().string().starts_with('.')) {
       entry.disable_recursion_pending();
       ++skipped;
-    } else if (fs::is_regular_file(entry->symlink_status())) {
+    } else if (fs::is_regular_file(entry->symlink_status()) || links_to_own_file(path, directory)) {
       bytes += (files[path.lexically_relative(directory)] = read_value_file(path)).size();
     } else if (!fs::is_directory(entry->symlink_status())) {
       throw usage_error{path, "this is a link or a special file; replace it with a copy"};

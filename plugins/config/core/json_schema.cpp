@@ -1,6 +1,7 @@
 #include "json_schema.hpp"
 
 #include <algorithm>
+#include <cmath>
 #include <initializer_list>
 
 #include <nlohmann/json.hpp>
@@ -44,11 +45,27 @@ std::uint64_t weight_of(const json& value, std::size_t depth = 0) {
   return weight;
 }
 
+/// valijson reads integers as signed 64-bit numbers, and does not take 1.0 for an integer.
+void normalize_numbers(json& value) {
+  constexpr double exact_integers = 9007199254740992.0;
+  if (value.is_structured()) {
+    for (auto& item : value)
+      normalize_numbers(item);
+  } else if (value.is_number_unsigned()) {
+    if (value.get<std::uint64_t>() > std::uint64_t{INT64_MAX}) value = value.get<double>();
+  } else if (value.is_number_float()) {
+    const auto number = value.get<double>();
+    if (std::abs(number) <= exact_integers && number == std::trunc(number))
+      value = static_cast<std::int64_t>(number);
+  }
+}
+
 /// The result is shallow enough for recursive functions.
 json parse_bounded(std::string_view text, const std::string& subject) {
   try {
     auto parsed = json::parse(text);
     weight_of(parsed);
+    normalize_numbers(parsed);
     return parsed;
   } catch (const json::exception& error) {
     throw validation_error{subject + " is not JSON: " + excerpt(error.what())};

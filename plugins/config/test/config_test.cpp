@@ -231,6 +231,8 @@ TEST_CASE("a schema accepts matching values, and names the mismatch") {
       "properties": {"pattern": {"$ref": "#/definitions/port"}}, "required": ["pattern"]})";
   CHECK(verdict(schema, R"({"pattern": 80})") == "valid");
   CHECK_THAT(verdict(schema, R"({"pattern": 70000})"), Contains("[pattern]"));
+  CHECK(verdict(schema, R"({"pattern": 80.0})") == "valid");
+  CHECK(verdict(R"({"maximum": 65535})", "9223372036854775808") != "valid");
   CHECK_THAT(verdict(schema, "{}"), Contains("required"));
   CHECK_THAT(verdict(schema, "{"), Contains("not JSON"));
 }

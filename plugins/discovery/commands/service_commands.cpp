@@ -16,6 +16,8 @@ using cli::json_value;
 using cli::recipe_client;
 
 constexpr int grace_ms = 5000, session_check_ms = 1000;
+/// After a signal, the command is stopped even if its deregistration takes longer than this.
+constexpr int deregistration_ms = 1000;
 
 struct arguments {
   std::string service, id, endpoint, zone, check, strategy = "weighted", key, tag, canary_tag;
@@ -49,57 +51,100 @@ json_value registration_of(const arguments& given) {
   return params;
 }
 
-/// Returns false if the session has ended. Other errors do not justify stopping a service.
-bool session_lives(recipe_client& client, const json_value& subject, bool& warned) {
-  try {
-    client.call("get", subject);
-  } catch (const cli::recipe_refusal& refusal) {
-    if (refusal.error == troupe::error_code::session_expired) return false;
-    if (refusal.error == troupe::error_code::no_node && !std::exchange(warned, true))
-      client.at.err << "troupe: the instance has been deregistered; the command keeps running\n";
-  } catch (const cli::not_connected&) {
-    return false;
-  }
-  return true;
-}
+/// An instance that stays registered, in a new session if the first one is lost.
+class registration {
+public:
+  registration(recipe_client& client, const arguments& given)
+      : client_(client), request_(registration_of(given)),
+        registered_(client.call("register", request_)) {}
 
-void withdraw(recipe_client& client, json_value subject, const json_value& token) {
-  subject["token"] = token;
-  try {
-    client.call("deregister", subject);
-  } catch (const std::runtime_error& error) {
-    client.at.err << "troupe: the instance stays until its session ends: " << error.what() << '\n';
-  }
-}
+  [[nodiscard]] std::string id() const { return registered_.at("id"); }
 
-int run_registered(recipe_client& client, const arguments& given, const json_value& registered) {
-  const json_value subject{{"service", given.service}, {"id", registered.at("id")}};
+  /// No error justifies stopping a service, so this only reports them.
+  void maintain() {
+    if (state_ == state::removed) return;
+    try {
+      if (state_ == state::registered) {
+        call("get", subject());
+        return;
+      }
+      // The old session's znode may still exist. The registration replaces it.
+      later_session_ = client_.at.with.reopen();
+      registered_ = call("register", request_);
+      enter(state::registered, "the instance is registered again");
+    } catch (const cli::recipe_refusal& refusal) {
+      if (refusal.error == troupe::error_code::session_expired)
+        lose_session();
+      else if (state_ == state::lost)
+        client_.at.err << "troupe: cannot register: " << cli::harmless(refusal.what()) << '\n';
+      else if (refusal.error == troupe::error_code::no_node)
+        enter(state::removed, "the instance has been deregistered; the command keeps running");
+    } catch (const cli::not_connected&) {
+      lose_session();
+    }
+  }
+
+  void withdraw() {
+    if (state_ != state::registered) return;
+    auto params = subject();
+    params["token"] = registered_.at("token");
+    try {
+      call("deregister", params);
+    } catch (const std::runtime_error& error) {
+      client_.at.err << "troupe: the instance stays until its session ends: " << error.what()
+                     << '\n';
+    }
+  }
+
+private:
+  enum class state { registered, lost, removed };
+
+  [[nodiscard]] json_value subject() const {
+    return {{"service", request_.at("service")}, {"id", id()}};
+  }
+  json_value call(const std::string& method, const json_value& params) {
+    auto& session = later_session_ ? *later_session_ : client_.at.with;
+    return json_value::parse(session.call(client_.mount(), method, params.dump()));
+  }
+  void enter(state next, const char* message) {
+    if (std::exchange(state_, next) != next) client_.at.err << "troupe: " << message << '\n';
+  }
+  void lose_session() {
+    enter(state::lost, "the session is lost; the command keeps running, and is registered again "
+                       "when a server answers");
+  }
+
+  recipe_client& client_;
+  const json_value request_;
+  json_value registered_;
+  state state_ = state::registered;
+  std::unique_ptr<cli::session> later_session_;  ///< Null until the first session is lost.
+};
+
+int run_registered(recipe_client& client, const arguments& given) {
+  registration instance{client, given};
   const cli::ending_signals signals;
   cli::process_tree command{
       {given.command,
-       {{"TROUPE_SERVICE", given.service}, {"TROUPE_INSTANCE_ID", registered.at("id")}},
+       {{"TROUPE_SERVICE", given.service}, {"TROUPE_INSTANCE_ID", instance.id()}},
        {STDIN_FILENO, STDOUT_FILENO, STDERR_FILENO},
        grace_ms},
       signals};
+  cli::signal_relay relay{command, signals, deregistration_ms};
   // A signal stays pending, and ends this process after the command.
   std::array watched{pollfd{command.ended(), POLLIN, 0}, pollfd{signals.told(), POLLIN, 0}};
-  for (bool warned = false; ::poll(watched.data(), watched.size(), session_check_ms) <= 0;) {
-    if (session_lives(client, subject, warned)) continue;
-    client.at.err << "troupe: the session and its registration are lost; stopping the command\n";
-    command.terminate();
-    command.wait();
-    return cli::exit_unreachable;
-  }
-  withdraw(client, subject, registered.at("token"));
-  if (watched[0].revents == 0) command.terminate();
+  while (::poll(watched.data(), watched.size(), session_check_ms) <= 0)
+    instance.maintain();
+  instance.withdraw();
+  if (watched[0].revents == 0) relay.terminate();
   return command.wait();
 }
 
 int register_command(recipe_client& client, const arguments& given) {
   if (given.command.empty() == (given.ttl_s == 0))
     throw cli::usage_error{"give either a command after --, or --ttl"};
+  if (!given.command.empty()) return run_registered(client, given);
   const auto registered = client.call("register", registration_of(given));
-  if (!given.command.empty()) return run_registered(client, given, registered);
   return client.print(registered, cli::harmless(registered.at("id").get<std::string>()) + "\n");
 }
 
@@ -116,6 +161,8 @@ int heartbeat_command(recipe_client& client, const arguments& given) {
 }
 
 int update_command(recipe_client& client, const arguments& given) {
+  if (given.weight.value_or(0) < 0 || given.load.value_or(0) < 0)
+    throw cli::usage_error{"a weight or load cannot be negative"};
   auto params = subject_of(given);
   if (given.weight) params["weight"] = *given.weight;
   if (given.load) params["load"] = *given.load;
@@ -133,6 +180,8 @@ int report_command(recipe_client& client, const arguments& given) {
 }
 
 int pick_command(recipe_client& client, const arguments& given) {
+  if (!given.key.empty() && given.strategy != "hash" && given.canary_tag.empty())
+    throw cli::usage_error{"--key needs --strategy hash or --canary-tag"};
   const auto chosen = client.call("pick", {{"service", given.service},
                                            {"strategy", given.strategy},
                                            {"key", given.key},

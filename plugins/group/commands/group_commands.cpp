@@ -56,13 +56,14 @@ std::optional<int> run_with_assignment(recipe_client& client, const arguments& g
                              {STDIN_FILENO, STDOUT_FILENO, STDERR_FILENO},
                              grace_ms},
                             signals};
+  cli::signal_relay relay{command, signals, 0};
   std::array watched{pollfd{command.ended(), POLLIN, 0}, pollfd{signals.told(), POLLIN, 0}};
   do {
     ::poll(watched.data(), watched.size(), poll_ms);
-    if (watched[0].revents != 0) return command.wait();
-  } while (watched[1].revents == 0 &&
+    if (watched[0].revents != 0 && !signals.any_waits()) return command.wait();
+  } while (!signals.any_waits() &&
            client.call("assignment", member).at("etag") == assignment.at("etag"));
-  command.terminate();
+  relay.terminate();
   command.wait();
   return std::nullopt;
 }

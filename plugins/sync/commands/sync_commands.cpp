@@ -56,7 +56,10 @@ int barrier_set(recipe_client& client, const arguments& given) {
 }
 
 int barrier_remove(recipe_client& client, const arguments& given) {
-  return client.print(client.call("remove_barrier", named(given)), "");
+  const auto results = client.call("remove_barrier", named(given));
+  if (results.at("removed") == false)
+    client.at.err << "troupe: the barrier " << cli::harmless(given.name) << " was not closed\n";
+  return client.print(results, "");
 }
 
 int barrier_wait(recipe_client& client, const arguments& given) {
@@ -81,7 +84,9 @@ int barrier_enter(recipe_client& client, const arguments& given) {
 }
 
 int barrier_status(recipe_client& client, const arguments& given) {
-  return client.print_fields(client.call("get_double_barrier", named(given)));
+  auto results = client.call("get_double_barrier", named(given));
+  results["closed"] = client.call("wait_barrier", named(given)).at("open") == false;
+  return client.print_fields(results);
 }
 
 int barrier_delete(recipe_client& client, const arguments& given) {
@@ -202,7 +207,7 @@ void add_barrier_commands(cli::command_host& host) {
   const auto enter = declare(
       barrier, "enter", "Enter a double barrier and leave it, with all parties", barrier_enter);
   with_wait(with_amount(enter, "--parties", "The number of members to wait for"));
-  declare(barrier, "status", "Show a double barrier's generation and members", barrier_status);
+  declare(barrier, "status", "Show a barrier, and the double barrier of that name", barrier_status);
   declare(barrier, "delete", "Delete a double barrier", barrier_delete);
 
   const cli::recipe_commands latch{host, "latch", "recipe.sync", "Wait for a number of events"};

@@ -125,6 +125,8 @@ private:
       properties[one.name + std::string{base64_suffix}] = std::move(schema);
     }
     document schema{{"type", "object"}, {"properties", std::move(properties)}};
+    for (const auto& one : shape.properties)
+      if (one.is_required) schema["required"].push_back(one.name);
     if (!shape.doc.empty()) schema["description"] = shape.doc;
     return schema;
   }

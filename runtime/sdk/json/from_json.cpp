@@ -159,6 +159,11 @@ public:
       put({owner_of(into, *found), found->path.back()}, found->type(), *found, *entry, is_base64);
       where_ = outer;
     }
+    for (const auto& one : shape.properties) {
+      if (!one.is_required || std::find(given.begin(), given.end(), &one) != given.end()) continue;
+      where_ += (outer.empty() ? "" : ".") + one.name;
+      invalid("this field is required");
+    }
   }
 
 private:

@@ -20,6 +20,7 @@ constexpr std::uint64_t error_id = 0xc81d5e2f7a4b9304;
 constexpr std::uint64_t hidden_id = 0xc81d5e2f7a4b9305;
 constexpr std::uint64_t needs_session_id = 0xc81d5e2f7a4b9306;
 constexpr std::uint64_t sessionless_id = 0xc81d5e2f7a4b9307;
+constexpr std::uint64_t required_id = 0xc81d5e2f7a4b9308;
 
 /// A struct that inlines itself, or a generic struct that nests itself, would never end.
 constexpr std::size_t max_inline_depth = 8;
@@ -246,6 +247,7 @@ property schema_shapes::property_of(std::vector<schema_field> path) {
                 std::move(path),
                 {}};
   made.is_data = element.isData();
+  if (annotation(field.getProto(), required_id)) made.is_required = true;
   if (element.isStruct()) made.object = &shape_of(element.asStruct());
   if (element.isEnum()) {
     for (const auto value : element.asEnum().getEnumerants())

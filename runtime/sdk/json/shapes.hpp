@@ -34,6 +34,7 @@ struct property : public_name {
   std::vector<public_name> values;       ///< The names of an enum or `$jsonEnum`, by number.
   const object_shape* object = nullptr;  ///< Set for a struct or group.
   bool is_data = false;
+  bool is_required = false;
 
   [[nodiscard]] capnp::Type type() const { return path.back().getType(); }
 };

@@ -48,6 +48,8 @@ public:
   /// Prints the field `data` and a line break. Only a terminal gets control characters escaped.
   int print_data(const json_value& message);
 
+  [[nodiscard]] const std::string& mount() const { return mount_; }
+
   workplace& at;
 
 private:

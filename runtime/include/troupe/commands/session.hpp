@@ -102,6 +102,11 @@ public:
   virtual client::blocking_session& native() {
     throw not_connected("this command needs the native protocol");
   }
+  /// Opens another session with the same settings, for use after this one is lost.
+  /// @throws not_connected
+  virtual std::unique_ptr<session> reopen() {
+    throw not_connected("this command needs the native protocol");
+  }
   /// Calls a method of the recipe at `mount` in JSON (docs/json-calls.md), and returns the results.
   /// @throws recipe_refusal
   virtual std::string call(const std::string& /*mount*/, const std::string& /*method*/,
