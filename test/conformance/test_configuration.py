@@ -148,9 +148,9 @@ class Configuration(MessagingCase):
 
     def test_the_cursor_of_a_list_reveals_no_closed_key(self):
         owner = self.connect(auth=OWNER)
-        owner.create(f"{self.path.rpartition('/')[0]}/closed", parents=True, acl=OWNER_ONLY)
-        owner.config().release({f"{self.name}/closed/{number}": "x" for number in range(200)})
         self.config.set(f"{self.name}/open", "x")
+        owner.create(f"/troupe/config/{self.name}/closed", acl=OWNER_ONLY)
+        owner.config().release({f"{self.name}/closed/{number}": "x" for number in range(200)})
         page = self.connect().recipe("config").list(prefix=self.name)
         self.assertEqual([one["key"] for one in page["keys"]], [f"{self.name}/open"])
         self.assertEqual(page["next"], "")
