@@ -55,7 +55,7 @@ class RollingUpgrade(AccidentCase):
         ensemble = Ensemble()
         self.addCleanup(ensemble.remove)
         file = ensemble.files[1]
-        file.write_text(re.sub(r"(?m)^(plugins:|.*recipe\.).*\n", "", file.read_text()))
+        file.write_text(re.sub(r"(?m)^(plugins:|.*recipe\.).*\n|, api: true", "", file.read_text()))
         new_program = ensemble.programs[1]
         ensemble.programs = dict.fromkeys(ensemble.ports, OLD_PROGRAM)
         leader = ensemble.start_all()
