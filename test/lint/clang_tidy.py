@@ -1,12 +1,13 @@
 """Runs clang-tidy with flags derived from the compile_commands.json of a GCC build.
 
-Most of clang-tidy's time goes into the library headers. Sources that the build compiles in one
-group are therefore checked in one run, through a temporary file that includes them.
+Most of clang-tidy's time goes into the library headers. Sources with the same flags and no clashing
+names are therefore checked in one run, through a temporary file that includes them.
 """
 
 import json
 import os
 import re
+import runpy
 import shlex
 import subprocess
 import tempfile
@@ -21,8 +22,9 @@ FLAGS_WITH_VALUE = {"-D", "-U", "-I", "-isystem", "-iquote", "-idirafter", "-inc
 # The flags that change what the parser sees. All others are dropped.
 PARSER_FLAG = re.compile(r"-[DUI].+|-std=.+|-O\w?|-pthread|-fPI[CE]|-f(no-)?(exceptions|rtti)")
 INCLUDE = re.compile(r'^\s*#\s*include\s*["<]([^">]+)[">]', re.MULTILINE)
-# misc-unused-using-decls reads only the main file, so a source with one of these is checked alone.
-USING_DECLARATION = re.compile(r"^\s*using\s+[\w:]+::\w+\s*;", re.MULTILINE)
+# The build's rules for sources that can share a translation unit.
+UNITY = runpy.run_path(str(Path(__file__).resolve().parents[2] / "runtime/cmake/unity_groups.py"))
+MAX_GROUP_SIZE = 30
 # A line of the include trace that -H prints.
 TRACED_INCLUDE = re.compile(r"^\.+ (.+)\n", re.MULTILINE)
 
@@ -119,22 +121,29 @@ def _run(root: Path, reported: list[Path], unit: Unit, files: list[Path]) -> Out
                    f"{done.returncode} on {', '.join(map(str, files))}\n", covered)
 
 
+def _groups(root: Path, files: list[Path]) -> list[list[Path]]:
+    sources = {UNITY["Source"](file.relative_to(root), file.read_text("utf-8", "replace")): file
+               for file in files}
+    return [sorted(sources[source] for source in members)
+            for members in UNITY["group"](list(sources), MAX_GROUP_SIZE)]
+
+
 def check(root: Path, build: Path, paths: list[str], jobs: int) -> str:
     """Checks the sources and headers in `paths` and returns the findings as text."""
     units = read_units(build)
     files = [root / path for path in paths]
     findings: list[str] = []
-    groups: dict[tuple[Unit, Path | None], list[Path]] = defaultdict(list)
+    by_flags: dict[tuple[str, ...], list[Path]] = defaultdict(list)
     for file in files:
         if file in units:
-            alone = USING_DECLARATION.search(file.read_text("utf-8", "replace"))
-            groups[units[file], file if alone else None].append(file)
+            by_flags[units[file].flags].append(file)
         elif file.suffix == ".cpp":
             findings.append(f"{file}: no entry in {build / 'compile_commands.json'}; "
                             "add the file to a target and build again\n")
 
+    groups = [group for alike in by_flags.values() for group in _groups(root, alike)]
     with ThreadPoolExecutor(jobs) as pool:
-        outcomes = list(pool.map(lambda key: _run(root, files, key[0], groups[key]), groups))
+        outcomes = list(pool.map(lambda group: _run(root, files, units[group[0]], group), groups))
         # A header that none of the checked sources includes needs a run of its own.
         covered = {name for outcome in outcomes for name in outcome.covered}
         headers: dict[Unit, list[Path]] = defaultdict(list)

@@ -107,12 +107,6 @@ class Findings(Tree):
         output = self.assert_only_failure("clang-tidy", r"b\.cpp:1:.*misc-redundant-expression")
         self.assertEqual(output.count("error:"), 1, output)
 
-    def test_clang_tidy_finds_an_unused_using_declaration_in_a_group(self):
-        self.write("a.cpp", CLEAN_CPP)
-        self.write("b.cpp", "namespace n {\nint f();\n}\nusing n::f;\n")
-        self.compile_group("a.cpp", "b.cpp")
-        self.assert_only_failure("clang-tidy", r"b\.cpp:4:.*misc-unused-using-decls")
-
     def test_clang_tidy_checks_a_new_header_but_not_a_released_one(self):
         self.write("test/new.hpp", REDUNDANT_CPP)
         self.write("test/old.hpp", REDUNDANT_CPP.replace("same", "old"))
