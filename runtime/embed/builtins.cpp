@@ -1,5 +1,6 @@
 #include "runtime/embed/builtins.hpp"
 
+#include "actors/audit/component.hpp"
 #include "actors/broadcast/component.hpp"
 #include "actors/election/component.hpp"
 #include "actors/gateway/http/component.hpp"
@@ -28,6 +29,7 @@ void register_builtin_types(sdk::catalog& types) {
   types.add(rpc::gateway_type());
   types.add(local::gateway_type());
   types.add(http::gateway_type());
+  types.add(audit::file_type());
 }
 
 std::vector<std::string> preferred_builtin_types() { return {"storage.wal"}; }

@@ -4,7 +4,7 @@
 
 set(fuzz_targets connection deployment election_notification frames http_api journal jute native
                  peer_greeting peer_link recipe_message server_files shell_line snapshot transaction
-                 zab_message)
+                 tokens_file zab_message)
 file(GLOB target_sources CONFIGURE_DEPENDS "${CMAKE_CURRENT_SOURCE_DIR}/targets/*.cpp")
 set(support_sources client_world.cpp native_world.cpp wire_requests.cpp
                     "${PROJECT_SOURCE_DIR}/runtime/cli/shell/words.cpp")
@@ -38,6 +38,7 @@ if(TROUPE_FUZZ)
     ${subjects} ${target_sources} ${support_sources}
     "${PROJECT_SOURCE_DIR}/runtime/compose/catalog.cpp"
     "${PROJECT_SOURCE_DIR}/runtime/compose/declaration.cpp"
+    "${PROJECT_SOURCE_DIR}/actors/gateway/http/access/token_table.cpp"
     "${PROJECT_SOURCE_DIR}/actors/gateway/http/api/errors.cpp"
     "${PROJECT_SOURCE_DIR}/actors/gateway/http/api/headers.cpp"
     "${PROJECT_SOURCE_DIR}/actors/gateway/http/api/json.cpp"

@@ -179,6 +179,12 @@ def peer_greeting():
     write("peer_greeting", "unknown_refusal", peer_refusal(99))
 
 
+def tokens_file():
+    write("tokens_file", "valid", b"\xef\xbb\xbf# ci\r\n0123456789abcdef sasl:ci\r\nsha256:" + b"ab" * 32
+          + b" x509:CN=A B")
+    write("tokens_file", "password", b"0123456789abcdef digest:user:password\n")
+
+
 def peer_link():
     """Bit 0: the end that dialed hears it, else the other one. Bit 1: they have greeted before."""
     magic = b"\xf2troupe\x01"
@@ -364,5 +370,5 @@ def deployment():
 if __name__ == "__main__":
     for make in (jute, frames, connection, journal, snapshot, transaction, server_files,
                  peer_greeting, peer_link, zab_message, election_notification, recipe_message,
-                 native, deployment):
+                 native, deployment, tokens_file):
         make()

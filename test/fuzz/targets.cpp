@@ -18,6 +18,7 @@ std::span<const target> targets() noexcept {
       {"server_files", server_files},
       {"shell_line", shell_line},
       {"snapshot", snapshot},
+      {"tokens_file", tokens_file},
       {"transaction", transaction},
       {"zab_message", zab_message},
   };

@@ -31,6 +31,8 @@ void deployment(std::string_view input);
 void shell_line(std::string_view input);
 /// A request to the HTTP API: lines with the method, the target and eight header values; the body.
 void http_api(std::string_view input);
+/// The bearer tokens of `gateway.http`.
+void tokens_file(std::string_view input);
 
 /// What one end of a connection between servers is sent: while they greet, by somebody who does not
 /// know the secret, or after it. Two bytes choose the end, which of the two, and how it is cut.

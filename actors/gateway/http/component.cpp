@@ -6,6 +6,7 @@
 #include <troupe/roles/broadcast.hpp>
 #include <troupe/roles/recipe.hpp>
 #include <troupe/sdk/component_context.hpp>
+#include <troupe/sdk/gateway_auditor.hpp>
 
 #include "actors/gateway/http/http_actor.hpp"
 
@@ -19,10 +20,9 @@ namespace {
 std::vector<option_spec> options() {
   return {
       option_spec::address("listen",
-                           "Address and port; port 0 takes any free port. Whoever reaches it can "
-                           "read the names of all ephemeral and watched znodes, and what "
-                           "recipes show, and reset statistics, so keep it on loopback or behind "
-                           "something that asks who is there.")
+                           "Address and port; port 0 takes any free port. Unless `admins` is set, "
+                           "every client can read the names of ephemeral and watched znodes and "
+                           "the pages of recipes, and can reset statistics.")
           .by_default("127.0.0.1:2180"),
       option_spec::integer("max_connections",
                            "Connections at a time. One more closes the one that has been silent "
@@ -69,7 +69,11 @@ sdk::component_type gateway_type() {
   type.needs = {{"broadcast", {role::broadcast::name, role::broadcast::version}, true},
                 {"admin", {role::admin::name, role::admin::version}, true},
                 {"recipes", {role::recipe::host_name, role::recipe::host_version}, true}};
+  type.needs.push_back(sdk::gateway_auditor::wire());
   type.options = options();
+  for (auto& option : access_options())
+    type.options.push_back(std::move(option));
+  type.check = check_access_options;
   type.on_failure = sdk::failure_policy::dispensable;
   type.factory = [](sdk::component_context& context) {
     return sdk::component_instance{sdk::spawn_pinned<http_actor>(context.unit, context)};

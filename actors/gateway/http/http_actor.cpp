@@ -4,6 +4,7 @@
 #include <chrono>
 #include <utility>
 
+#include <troupe/sdk/gateway_auditor.hpp>
 #include <troupe/sdk/log.hpp>
 #include <troupe/sdk/sockets.hpp>
 
@@ -46,6 +47,7 @@ http_actor::http_actor(caf::actor_config& config, sdk::reactor_unit& home,
       idle_timeout_(context.options.duration("idle_timeout")),
       most_entries_(static_cast<std::size_t>(context.options.integer("max_list_entries"))),
       file_limit_(sdk::file_limit()), api_settings_(api_settings_of(context.options)),
+      access_(context.options, sdk::gateway_auditor::create(context)),
       allow_(header_builder_.add("Allow")), header_table_(header_builder_.build()),
       metrics_(context.metrics) {
   health_.has_broadcast = static_cast<bool>(broadcast_);
@@ -111,6 +113,10 @@ void http_actor::make_server() {
 }
 
 void http_actor::start() {
+  // First, so that the native port is guarded even if this gateway cannot start.
+  if (!access_.admins().empty())
+    role::api::host{recipes_.pointer()}.send(role::api::set_admins{access_.admins()});
+  if (auto error = access_.load_tokens(ports_.disk)) return fail(std::move(error->message));
   make_server();
   if (api_settings_) {
     // Requests are slower than one a nanosecond, so a restarted gateway reuses no number.
@@ -118,7 +124,8 @@ void http_actor::start() {
     api_.emplace(api_context{
         *api_settings_,
         ports_,
-        {role::api::host{recipes_.pointer()}, self<role::api::client>(), {number_, first}}});
+        {role::api::host{recipes_.pointer()}, self<role::api::client>(), {number_, first}},
+        access_.bearer_challenge()});
   }
   if (broadcast_) {
     broadcast_.send(role::broadcast::attach{self<role::broadcast::listener>()});

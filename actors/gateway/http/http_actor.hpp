@@ -93,6 +93,7 @@ private:
 
   void end_with_answer(bool ends) override { answer_is_last_ = ends; }
   api_context* api() override { return api_ ? &*api_ : nullptr; }
+  [[nodiscard]] const access_control& access() const override { return access_; }
   bool shouldClose() override { return answer_is_last_; }
 
   const role::broadcast::actor broadcast_;
@@ -110,6 +111,7 @@ private:
   /// Exists from the start to the exit, if the API is switched on. It outlives `clients_`.
   std::optional<api_context> api_;
 
+  access_control access_;
   health_facts health_;
   bool stopping_ = false;
   bool answer_is_last_ = false;

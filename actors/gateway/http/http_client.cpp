@@ -44,6 +44,11 @@ kj::Promise<void> send_page(page what, bool head, client_owner& owner,
   auto headers = owner.new_headers();
   headers.set(kj::HttpHeaderId::CONTENT_TYPE, kj::str(what.media_type.c_str()));
   if (what.status == 405) headers.set(owner.allow_header(), kj::str("GET, HEAD"));
+  if (what.status == 401) {
+    headers.add("WWW-Authenticate", R"(Basic realm="troupe", charset="UTF-8")");
+    if (const auto* bearer = owner.access().bearer_challenge())
+      headers.add("WWW-Authenticate", bearer);
+  }
   auto body = std::make_unique<std::string>(std::move(what.body));
   auto stream = response.send(what.status, reason_phrase(what.status), headers, body->size());
   if (head) return kj::READY_NOW;
@@ -71,7 +76,7 @@ kj::Promise<void> http_client::request(kj::HttpMethod method, kj::StringPtr url,
   const bool for_api = requested && is_api_path(requested->path);
   receiving_ = for_api;
   auto answer = for_api ? serve_api(*api, *this, method, *std::move(requested), headers, body)
-                        : serve_page(method, url);
+                        : serve_page(method, url, headers);
   return answer.attach(kj::defer([this] {
     in_request_ = false;
     silent_since_ = owner_.now();
@@ -79,8 +84,16 @@ kj::Promise<void> http_client::request(kj::HttpMethod method, kj::StringPtr url,
   }));
 }
 
-kj::Promise<void> http_client::serve_page(kj::HttpMethod method, kj::StringPtr url) {
+kj::Promise<void> http_client::serve_page(kj::HttpMethod method, kj::StringPtr url,
+                                          const kj::HttpHeaders& headers) {
   const bool head = method == kj::HttpMethod::HEAD;
+  // `ask` rejects a target that does not parse.
+  if (auto requested = parse_target({url.cStr(), url.size()})) {
+    const api_request request{
+        kj::str(method).cStr(), *std::move(requested), read_api_headers(headers), {}};
+    if (const auto error = owner_.access().guard_page(identity_, request))
+      return send(error_page(error->status, error->detail), head, *response_);
+  }
   return owner_.timer()
       .timeoutAfter(answer_timeout, owner_.ask(method, url))
       .catch_([](kj::Exception&&) {

@@ -10,6 +10,7 @@
 
 #include <troupe/base/time.hpp>
 
+#include "actors/gateway/http/access/access_control.hpp"
 #include "actors/gateway/http/api/exchange.hpp"
 #include "actors/gateway/http/client_socket.hpp"
 #include "actors/gateway/http/pages.hpp"
@@ -35,6 +36,7 @@ public:
   virtual void end_with_answer(bool ends) = 0;
   /// Null unless the API is switched on.
   virtual api_context* api() = 0;
+  [[nodiscard]] virtual const access_control& access() const = 0;
 };
 
 /// Answers the requests of one connection, one after another.
@@ -42,7 +44,7 @@ class http_client final : public kj::HttpService, public api_connection {
 public:
   http_client(std::uint64_t number, client_owner& owner, nanoseconds send_timeout,
               std::string address)
-      : number_(number), owner_(owner), send_timeout_(send_timeout), address_(std::move(address)),
+      : number_(number), owner_(owner), send_timeout_(send_timeout), identity_{std::move(address)},
         silent_since_(owner.now()) {}
   ~http_client() noexcept {}
 
@@ -61,10 +63,14 @@ public:
   void serve(kj::Promise<void> serving) { serving_ = kj::mv(serving); }
 
 private:
-  kj::Promise<void> serve_page(kj::HttpMethod method, kj::StringPtr url);
+  kj::Promise<void> serve_page(kj::HttpMethod method, kj::StringPtr url,
+                               const kj::HttpHeaders& headers);
   kj::Promise<void> send(page what, bool head, Response& response);
 
-  [[nodiscard]] const std::string& peer_address() const override { return address_; }
+  [[nodiscard]] const std::string& peer_address() const override { return identity_.address; }
+  api_caller identify(const api_headers& headers) override {
+    return owner_.access().identify(identity_, headers);
+  }
   [[nodiscard]] bool is_http_1_0() const override { return is_http_1_0_; }
   kj::HttpHeaders new_headers() override { return owner_.new_headers(); }
   kj::Promise<void> send_continue() override;
@@ -78,7 +84,7 @@ private:
   const std::uint64_t number_;
   client_owner& owner_;
   const nanoseconds send_timeout_;
-  const std::string address_;
+  client_identity identity_;
   monotonic_time silent_since_;
   client_socket* socket_ = nullptr;  ///< Owned by `serving_`.
   Response* response_ = nullptr;     ///< Valid while `in_request_` is set.

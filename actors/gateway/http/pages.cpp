@@ -118,6 +118,8 @@ const char* reason_phrase(unsigned status) noexcept {
     return "OK";
   case 400:
     return "Bad Request";
+  case 401:
+    return "Unauthorized";
   case 403:
     return "Forbidden";
   case 404:

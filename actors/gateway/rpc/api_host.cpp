@@ -10,13 +10,13 @@
 #include <troupe/base/check.hpp>
 #include <troupe/base/identity_set.hpp>
 
+#include "actors/gateway/rpc/recipe_audit.hpp"
+
 namespace troupe::rpc {
 namespace {
 
 using role::api::reply;
 
-/// The desk sees all requests as one connection. Real connections are numbered from 1.
-constexpr std::uint64_t api_link = 0;
 /// Another member can take a session between its resume and its write. The write is then repeated.
 constexpr int max_resumes = 16;
 /// Requests outlast an ordinary election. After this time their clients try another member.
@@ -174,6 +174,8 @@ void api_host::on(role::api::request& message) {
                               {{}, limits_.held_bytes / 2, bytes_ + message.bytes}));
   }
   identity_set caller{message.address};
+  for (const auto& subject : message.verified)
+    caller.add(subject);
   if (message.digest && caller.authenticate("digest", message.digest, limits_.super_digest) !=
                             identity_set::outcome::accepted) {
     return refuse(error_reply(error_code::auth_failed, "the user name is too long"));
@@ -293,17 +295,18 @@ void api_host::start_call(pending& request, const role::api::call& call, session
   }
   request.call_session = session;
   if (session) calls_by_session_.emplace(session, key);
-  const auto number = recipes_.call(std::string{call.mount}, {},
-                                    {{},
-                                     0,
-                                     0,
-                                     call.interface_id,
-                                     call.method,
-                                     call.params,
-                                     session,
-                                     request.caller,
-                                     call.request_id},
-                                    std::make_unique<on_answer>(*this, key));
+  role::recipe::call made{{},
+                          0,
+                          0,
+                          call.interface_id,
+                          call.method,
+                          call.params,
+                          session,
+                          request.caller,
+                          call.request_id};
+  auto sink = audited(limits_.audit, audit_protocol::http, call.mount, made,
+                      std::make_unique<on_answer>(*this, key));
+  const auto number = recipes_.call(std::string{call.mount}, {}, std::move(made), std::move(sink));
   if (auto* const unanswered = find(key)) unanswered->call = number;
 }
 

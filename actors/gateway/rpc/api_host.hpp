@@ -16,6 +16,9 @@
 
 namespace troupe::rpc {
 
+/// The desk sees all requests as one connection. Real connections are numbered from 1.
+inline constexpr std::uint64_t api_link = 0;
+
 /// Owns the requests in progress, and keeps nothing between requests. A request with a token first
 /// resumes its session, as a native client does after it reconnects, so a token works on every
 /// member. The class does no I/O and reads no clock.

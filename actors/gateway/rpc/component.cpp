@@ -8,6 +8,7 @@
 #include <troupe/roles/session.hpp>
 #include <troupe/roles/tree.hpp>
 #include <troupe/sdk/component_context.hpp>
+#include <troupe/sdk/gateway_auditor.hpp>
 #include <troupe/sdk/leader_wait.hpp>
 
 #include "actors/gateway/rpc/gateway_actor.hpp"
@@ -163,6 +164,7 @@ sdk::component_type gateway_type() {
                 {"tree", {role::tree::name, role::tree::version}},
                 {"session", {role::session::name, role::session::version}},
                 {"peer", {role::peer::name, role::peer::version}, true}};
+  type.needs.push_back(sdk::gateway_auditor::wire());
   type.options = options();
   type.on_failure = sdk::failure_policy::restart;
   type.factory = [](sdk::component_context& context) {

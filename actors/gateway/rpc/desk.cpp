@@ -135,6 +135,14 @@ void desk::start(member& from, slot&& expected, operation& op) {
     return settle(from, expected, {applied_, std::move(*known)});
   if (auto* const writes = std::get_if<write_op>(&op.what))
     return write(from, std::move(expected), std::move(*writes), op.request_id);
+  if (const auto* const listing = std::get_if<read_op>(&op.what);
+      listing && std::holds_alternative<list_sessions_op>(*listing) && !may_list_sessions(from)) {
+    return settle(
+        from, expected,
+        {applied_,
+         problem{problem::kind::of_tree, error_code::no_auth, 0, 0,
+                 "listing sessions needs an identity from the option admins of gateway.http"}});
+  }
   expected.barrier = barrier_for(op.how_new);
   if (op.how_new.what == freshness::kind::at_least) expected.wanted = op.how_new.wanted;
   if (auto* const reads = std::get_if<read_op>(&op.what)) {
@@ -143,6 +151,22 @@ void desk::start(member& from, slot&& expected, operation& op) {
   }
   expected.listed = std::make_unique<list_op>(std::get<list_op>(std::move(op.what)));
   start_page(from, std::move(expected));
+}
+
+bool desk::may_list_sessions(const member& caller) const {
+  const bool permitted =
+      admins_.empty() ||
+      (caller.who && std::ranges::find_first_of(*caller.who, admins_) != caller.who->end());
+  if (auto* const audit = settings_.audit)
+    audit->admin(audit_protocol::native, caller.who, caller.session, "list_sessions", "",
+                 permitted);
+  return permitted;
+}
+
+std::optional<std::uint64_t> desk::link_of(std::uint64_t number) const {
+  for (const auto* table : {&by_number_, &routes_})
+    if (const auto found = table->find(number); found != table->end()) return found->second->link;
+  return std::nullopt;
 }
 
 void desk::write(member& from, slot&& expected, write_op&& op, std::uint64_t request_id) {

@@ -21,6 +21,7 @@
 #include <troupe/roles/broadcast.hpp>
 #include <troupe/roles/session.hpp>
 #include <troupe/roles/tree.hpp>
+#include <troupe/sdk/auditor.hpp>
 
 #include "actors/gateway/rpc/clients.hpp"
 #include "actors/gateway/rpc/core/barriers.hpp"
@@ -69,6 +70,7 @@ public:
     std::size_t most_stream_bytes = 1 << 20;  ///< that the client of a stream has not taken
     /// Bounds the initial contents of a stream, which take several messages.
     std::size_t max_contents_bytes = 16 << 20;
+    sdk::auditor* audit = nullptr;  ///< Outlives the desk. Null without an audit log.
   };
   /// What the sessions of a connection come to.
   struct link_sums {
@@ -108,6 +110,8 @@ public:
   void stream_taken(std::uint64_t stream, std::size_t bytes);
   /// The client dropped it.
   void close_stream(std::uint64_t stream);
+  /// From now on, only a caller with one of these identities may list the sessions.
+  void set_admins(std::vector<identity> admins) { admins_ = std::move(admins); }
   /// Called now and then. `modest`: all clients together hold too much.
   void tick(bool modest);
 
@@ -133,6 +137,8 @@ public:
   client(std::uint64_t session) const;
   /// How it ended here, as long as the client has its capability; nothing if it has not.
   [[nodiscard]] std::optional<session_end> end_of(std::uint64_t session) const;
+  /// Returns the connection of a member's number, or of the sequence number of an unanswered write.
+  [[nodiscard]] std::optional<std::uint64_t> link_of(std::uint64_t number) const;
   /// That were told to the session's watcher.
   [[nodiscard]] std::uint64_t events_told(std::uint64_t session) const;
   /// Of a connection. They stay where they are until `release_link`.
@@ -209,6 +215,8 @@ private:
   /// Gives the place for what is to be read.
   [[nodiscard]] read_op& read(member& from, slot&& expected);
   std::uint64_t barrier_for(const freshness& how_new);
+  /// Also records the attempt in the audit log.
+  [[nodiscard]] bool may_list_sessions(const member& caller) const;
   // desk_listings.cpp
   /// Asks the tree for what the page of `expected.listed` needs.
   void start_page(member& from, slot&& expected);
@@ -254,6 +262,7 @@ private:
   absl::node_hash_map<std::uint64_t, link_sums> connections_;       ///< by their numbers
   std::vector<std::uint64_t> with_events_;                          ///< members
 
+  std::vector<identity> admins_;  ///< Empty if every caller may list the sessions.
   streams streams_;
   listing_cache listings_;
   barriers barriers_;

@@ -23,8 +23,9 @@ constexpr std::size_t most_read_bytes = 64 * 1024;
 /// Cap'n Proto readers accept messages of 64 MiB. The rest is for errors and the results of writes.
 constexpr std::uint64_t max_readable_reply_bytes = 60 << 20;
 
-link_limits limits_of(const sdk::option_values& options) {
+link_limits limits_of(const sdk::option_values& options, std::shared_ptr<sdk::auditor> audit) {
   link_limits limits;
+  limits.audit = std::move(audit);
   limits.message_bytes = options.bytes("max_message_bytes");
   limits.batch_operations = static_cast<std::uint32_t>(options.integer("max_batch_operations"));
   limits.data_bytes = options.bytes("max_data_bytes");
@@ -60,11 +61,11 @@ gateway_actor::gateway_actor(caf::actor_config& config, sdk::reactor_unit& home,
       max_connections_(static_cast<std::size_t>(context.options.integer("max_connections"))),
       max_connections_per_address_(
           static_cast<std::size_t>(context.options.integer("max_connections_per_address"))),
-      limits_(limits_of(context.options)),
+      audit_(sdk::gateway_auditor::create(context)), limits_(limits_of(context.options, audit_)),
       // Requests are slower than one a nanosecond, so a restarted gateway, which has the same lane,
       // never takes an outcome of its predecessor for one of its own.
       desk_({context.number, limits_.reply_bytes, limits_.stream_bytes,
-             context.options.bytes("max_reply_bytes")},
+             context.options.bytes("max_reply_bytes"), audit_.get()},
             static_cast<std::uint64_t>(ports_.clock.now().since_start.count()) + 1,
             [this] { schedule_turn(); }),
       metrics_(context.metrics),
@@ -76,6 +77,7 @@ caf::behavior gateway_actor::make_behavior() {
                   role::recipe::local_host, handle<role::tree::changes>, role::broadcast::asker,
                   role::peer::client, role::api::host, role::failures::listener>(
       [this](role::tree::output& m) {
+        if (audit_) audit_->on(m);
         api_.on(m);
         take(m);
         recipes_->applied_is(desk_.applied());
@@ -104,6 +106,7 @@ caf::behavior gateway_actor::make_behavior() {
         api_.on(m);
         start_ticking();
       },
+      [this](role::api::set_admins& m) { desk_.set_admins(std::move(m.admins)); },
       [this](const role::api::cancel& m) { api_.on(m); },
       [this](const role::api::changes_sent& m) { api_.on(m); },
       [this](const recipes_again&) { recipes_->retry(); },
@@ -122,6 +125,7 @@ void gateway_actor::on_exit() {
   links_.clear();
   api_.abort_all("the gateway has stopped");
   recipes_->close();
+  if (audit_) audit_->abandon_writes();
   receiver_ = nullptr;
 }
 
@@ -153,6 +157,7 @@ void gateway_actor::stop() {
 void gateway_actor::serving_changed(const role::broadcast::serving_changed& message) {
   if (desk_.server().serving) first_unserved_link_ = next_link_;
   leader_wait_.update(message.serving);
+  if (audit_ && message.replaced) audit_->abandon_writes();
   take(message);
   if (message.serving && message.replaced) api_.abort_all("this member has loaded a snapshot");
   recipes_->applied_is(desk_.applied());
@@ -238,6 +243,11 @@ void gateway_actor::write_together(const std::vector<link*>& those) {
 
 void gateway_actor::tell_others() {
   auto turn = desk_.take_turn();
+  if (audit_) {
+    audit_->on_sending(turn.reads, turn.writes, turn.gone, [this](std::uint64_t number) {
+      return desk_.link_of(number) == api_link ? audit_protocol::http : audit_protocol::native;
+    });
+  }
   // Reads first: a write that comes after them in a session must not be applied before them.
   if (!turn.reads.requests.empty()) tree_.send(std::move(turn.reads));
   for (auto& one : turn.questions) {

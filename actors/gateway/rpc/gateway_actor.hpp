@@ -18,6 +18,7 @@
 #include <troupe/roles/session.hpp>
 #include <troupe/roles/tree.hpp>
 #include <troupe/sdk/component_context.hpp>
+#include <troupe/sdk/gateway_auditor.hpp>
 #include <troupe/sdk/leader_wait.hpp>
 #include <troupe/sdk/log_budget.hpp>
 
@@ -118,6 +119,7 @@ private:
   const std::uint64_t file_limit_;
   const std::size_t max_connections_;
   const std::size_t max_connections_per_address_;
+  const std::shared_ptr<sdk::gateway_auditor> audit_;  ///< Null without an audit log.
   const link_limits limits_;
 
   desk desk_;

@@ -40,6 +40,7 @@ void gateway_actor::attach_to_peers() {
 
 void gateway_actor::mounted(const role::recipe::mounted& message) {
   const auto era = recipes_->era();
+  if (audit_) audit_->on(message);
   recipes_->on(message);
   if (recipes_->era() != era) all_links_changed();
   // Another gateway of this server may have come later, and has no recipes.

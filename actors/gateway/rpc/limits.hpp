@@ -4,9 +4,11 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <memory>
 #include <string>
 
 #include <troupe/base/time.hpp>
+#include <troupe/sdk/auditor.hpp>
 
 namespace troupe::rpc {
 
@@ -31,6 +33,7 @@ struct link_limits {
   /// What all connections together may hold. From half of it on, each has a sixteenth of the limits
   /// above; over it, the one that holds most is closed.
   std::size_t held_bytes = 512 << 20;
+  std::shared_ptr<sdk::auditor> audit = {};  ///< Null without an audit log.
   nanoseconds handshake_timeout = std::chrono::seconds{10};
   std::string super_digest;
 

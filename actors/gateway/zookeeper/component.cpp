@@ -8,6 +8,7 @@
 #include <troupe/roles/session.hpp>
 #include <troupe/roles/tree.hpp>
 #include <troupe/sdk/component_context.hpp>
+#include <troupe/sdk/gateway_auditor.hpp>
 #include <troupe/sdk/leader_wait.hpp>
 
 #include "actors/gateway/zookeeper/gateway_actor.hpp"
@@ -132,6 +133,7 @@ sdk::component_type gateway_type() {
   type.needs = {{"broadcast", {role::broadcast::name, role::broadcast::version}},
                 {"tree", {role::tree::name, role::tree::version}},
                 {"session", {role::session::name, role::session::version}}};
+  type.needs.push_back(sdk::gateway_auditor::wire());
   type.options = options();
   type.on_failure = sdk::failure_policy::restart;
   type.factory = [](sdk::component_context& context) {

@@ -37,8 +37,8 @@ gateway_actor::gateway_actor(caf::actor_config& config, sdk::reactor_unit& home,
       sessions_(context.wire<role::session::actor>("session")), ports_(context.ports),
       address_(context.options.address("listen")),
       keepalive_(context.options.boolean("tcp_keepalive")), component_(context.name),
-      data_dir_(context.deployment.data_dir), server_(context.deployment.server.value),
-      file_limit_(sdk::file_limit()),
+      audit_(sdk::gateway_auditor::create(context)), data_dir_(context.deployment.data_dir),
+      server_(context.deployment.server.value), file_limit_(sdk::file_limit()),
       // Requests are slower than one a nanosecond, so a restarted gateway, which has the same lane,
       // never takes an outcome of its predecessor for one of its own.
       board_(settings_of(context),
@@ -51,6 +51,7 @@ gateway_settings gateway_actor::settings_of(sdk::component_context& context) {
   const auto& options = context.options;
   gateway_settings settings;
   settings.lane = context.number;
+  settings.limits.audit = audit_.get();
   settings.limits.packet_bytes = options.bytes("max_packet_bytes");
   settings.limits.outstanding_requests =
       static_cast<std::size_t>(options.integer("max_outstanding_requests"));
@@ -94,12 +95,14 @@ caf::behavior gateway_actor::make_behavior() {
                   role::broadcast::listener, role::broadcast::asker, role::admin::actor>(
       [this](const turn_due&) { take_turn(); },
       [this](role::tree::output& m) {
+        if (audit_) audit_->on(m);
         // What clients of other gateways write concerns nobody here, and needs no turn.
         m.items.empty() ? board_.on(m) : take(m);
       },
       [this](role::session::resumed& m) { take(m); }, [this](role::session::moved& m) { take(m); },
       [this](role::broadcast::serving_changed& m) {
         leader_wait_.update(m.serving);
+        if (audit_ && m.replaced) audit_->abandon_writes();
         take(m);
       },
       [this](role::tree::inspection& m) { take(m); },
@@ -114,6 +117,7 @@ caf::behavior gateway_actor::make_behavior() {
 
 void gateway_actor::on_exit() {
   *alive_ = nullptr;
+  if (audit_) audit_->abandon_writes();
   timer_.reset();
   leader_wait_.stop();
   listening_ = nullptr;
@@ -186,6 +190,10 @@ void gateway_actor::write_together(const std::vector<connection*>& those) {
 
 void gateway_actor::tell_others() {
   auto turn = board_.take_turn();
+  if (audit_) {
+    audit_->on_sending(turn.reads, turn.writes, turn.gone,
+                       [](std::uint64_t) { return audit_protocol::zookeeper; });
+  }
   // Reads first: a write that comes after them in a connection must not be applied before them.
   if (!turn.reads.requests.empty()) tree_.send(std::move(turn.reads));
   for (auto& one : turn.identities)

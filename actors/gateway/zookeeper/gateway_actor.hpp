@@ -17,6 +17,7 @@
 #include <troupe/roles/session.hpp>
 #include <troupe/roles/tree.hpp>
 #include <troupe/sdk/component_context.hpp>
+#include <troupe/sdk/gateway_auditor.hpp>
 #include <troupe/sdk/leader_wait.hpp>
 #include <troupe/sdk/log_budget.hpp>
 
@@ -96,6 +97,7 @@ private:
   const sdk::address address_;
   const bool keepalive_;
   const std::string component_;
+  const std::shared_ptr<sdk::gateway_auditor> audit_;  ///< Null without an audit log.
   const std::string data_dir_;
   const std::uint32_t server_;
   const std::uint64_t file_limit_;

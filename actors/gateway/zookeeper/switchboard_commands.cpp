@@ -69,6 +69,10 @@ std::string watch_summary(const role::tree::inspection& tree) {
 }  // namespace
 
 void switchboard::command(connection& from, std::string_view word, std::string_view argument) {
+  if (auto* const audit = settings_.limits.audit;
+      audit && std::ranges::count(default_four_letter_words, word) == 0)
+    audit->admin(audit_protocol::zookeeper, from.who(), {}, std::string{word}, "",
+                 words_.allows(word));
   if (!words_.allows(word)) {
     return from.report(std::string{word} +
                        " is not executed because it is not in the whitelist.\n");

@@ -76,19 +76,12 @@ private:
   kj::Timer& timer() { return context_.ports.kj_timer; }
   kj::Duration io_timeout() const { return context_.settings.io_timeout.count() * kj::NANOSECONDS; }
 
-  /// Returns whether the client waits for status 100. A repeated header becomes a list, which no
-  /// check accepts.
+  /// Returns whether the client waits for status 100.
   bool read_headers(const kj::HttpHeaders& headers) {
     bool expects_continue = false;
-    headers.forEach([&](kj::StringPtr name, kj::StringPtr value) {
+    request_.headers = read_api_headers(headers);
+    headers.forEach([&](kj::StringPtr name, kj::StringPtr) {
       if (strcasecmp(name.cStr(), "Expect") == 0) expects_continue = !connection_.is_http_1_0();
-      std::string_view text{value.cStr(), value.size()};
-      text = text.substr(0, text.find_last_not_of(" \t") + 1);
-      for (const auto& [known, member] : header_fields) {
-        if (strcasecmp(name.cStr(), known) != 0) continue;
-        auto& field = request_.headers.*member;
-        field = (field ? *field + ", " : "") + std::string{text};
-      }
     });
     return expects_continue;
   }
@@ -136,7 +129,10 @@ private:
   }
 
   kj::Promise<void> fail(api_error error) {
-    return respond(problem_response(std::move(error), request_.headers.authorization.has_value()));
+    auto response = problem_response(std::move(error), request_.caller.has_credentials());
+    if (response.status == 401 && context_.bearer_challenge)
+      response.headers.emplace_back("WWW-Authenticate", context_.bearer_challenge);
+    return respond(std::move(response));
   }
 
   kj::Promise<void> dispatch() {
@@ -148,6 +144,7 @@ private:
     }
     return guarded([this] {
       check_origin(request_, context_.settings.allowed_hosts);
+      request_.caller = connection_.identify(request_.headers);
       if (!context_.host.has_host()) {
         throw api_error{501, "unimplemented",
                         "the API needs a gateway.rpc component; add one to the deployment"};
@@ -191,10 +188,11 @@ private:
     auto done = call_host({{},
                            {},
                            connection_.peer_address(),
-                           basic_credentials(request_.headers),
+                           request_.caller.digest,
                            session_of(request_.headers),
                            std::move(plan_.action),
-                           request_.body.size() + request_.target.path.size()})
+                           request_.body.size() + request_.target.path.size(),
+                           request_.caller.verified})
                     .then([this] { return guarded([this] { return finish(); }); });
     if (!is_waiting_) return done;
     return done.exclusiveJoin(connection_.when_closed().then([]() -> kj::Promise<void> {
@@ -294,6 +292,20 @@ private:
 
 bool is_api_path(std::string_view path) noexcept {
   return is_at_or_below(path, "/v1") || is_at_or_below(path, "/ui");
+}
+
+api_headers read_api_headers(const kj::HttpHeaders& headers) {
+  api_headers values;
+  headers.forEach([&](kj::StringPtr name, kj::StringPtr value) {
+    std::string_view text{value.cStr(), value.size()};
+    text = text.substr(0, text.find_last_not_of(" \t") + 1);
+    for (const auto& [known, member] : header_fields) {
+      if (strcasecmp(name.cStr(), known) != 0) continue;
+      auto& field = values.*member;
+      field = (field ? *field + ", " : "") + std::string{text};
+    }
+  });
+  return values;
 }
 
 kj::Promise<void> serve_api(api_context& context, api_connection& connection, kj::HttpMethod method,

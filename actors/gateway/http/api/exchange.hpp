@@ -28,6 +28,7 @@ struct api_context {
   api_settings settings;
   sdk::ports& ports;
   host_calls host;
+  const char* bearer_challenge = nullptr;  ///< For status 401; null if there are no tokens.
   recipe_catalog recipes = {};
   std::size_t waiting = 0;     ///< The watches and blocking calls in progress.
   std::size_t body_bytes = 0;  ///< The size of the bodies of the requests in progress.
@@ -37,6 +38,8 @@ struct api_context {
 class api_connection {
 public:
   [[nodiscard]] virtual const std::string& peer_address() const = 0;
+  /// Throws `api_error` for invalid credentials.
+  virtual api_caller identify(const api_headers& headers) = 0;
   [[nodiscard]] virtual bool is_http_1_0() const = 0;
   virtual kj::HttpHeaders new_headers() = 0;
   /// Sends the interim response 100.
@@ -57,6 +60,9 @@ protected:
 };
 
 [[nodiscard]] bool is_api_path(std::string_view path) noexcept;
+
+/// A repeated header becomes a list, which no check accepts.
+api_headers read_api_headers(const kj::HttpHeaders& headers);
 
 /// The references outlive the promise. Dropping the promise cancels the request.
 kj::Promise<void> serve_api(api_context& context, api_connection& connection, kj::HttpMethod method,

@@ -68,7 +68,8 @@ std::optional<std::string> basic_credentials(const api_headers& headers) {
       !absl::Base64Unescape(absl_view(value.substr(scheme.size())), &credentials) ||
       credentials.find(':') == credentials.npos) {
     throw api_error{401, "auth_failed",
-                    "the header Authorization must be 'Basic' and the base64 of user:password"};
+                    "the header Authorization must be 'Basic' and the base64 of user:password, "
+                    "or 'Bearer' and a token"};
   }
   return credentials;
 }

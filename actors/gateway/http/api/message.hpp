@@ -35,11 +35,21 @@ struct api_headers {
       if_match, if_none_match, last_event_id;
 };
 
+/// The identities of a request, from `access_control::identify`.
+struct api_caller {
+  identities all;                     ///< The first is the client's address.
+  std::vector<identity> verified;     ///< Those of a client certificate and of a bearer token.
+  std::optional<std::string> digest;  ///< `user:password` of HTTP Basic.
+
+  [[nodiscard]] bool has_credentials() const noexcept { return digest || !verified.empty(); }
+};
+
 struct api_request {
   std::string method;  ///< HEAD counts as GET.
   http::target target;
   api_headers headers;
   std::string body;
+  api_caller caller = {};
 };
 
 struct api_response {

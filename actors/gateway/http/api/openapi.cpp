@@ -175,6 +175,7 @@ json openapi_components() {
       "create", "set",   "set_acl",      "delete", "delete_tree",
       "add",    "check", "check_absent", "guard",  "choose"};
   components["securitySchemes"]["digest"] = {{"type", "http"}, {"scheme", "basic"}};
+  components["securitySchemes"]["token"] = {{"type", "http"}, {"scheme", "bearer"}};
   return components;
 }
 
@@ -182,7 +183,7 @@ json openapi_components() {
 
 json builtin_openapi() {
   auto document = json::parse(R"({"openapi": "3.0.3", "info": {"title": "Troupe"},
-                                  "security": [{}, {"digest": []}]})");
+                                  "security": [{}, {"digest": []}, {"token": []}]})");
   auto& paths = document["paths"] = json::parse(openapi_paths);
   for (auto& path : paths)
     for (auto& operation : path)

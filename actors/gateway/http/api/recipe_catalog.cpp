@@ -53,7 +53,12 @@ std::uint64_t request_id_for_key(const api_request& request, const std::string& 
     throw api_error{std::move(error)};
   }
   auto text = key + '\n' + method + '\n';
-  if (!request.headers.session) text += basic_credentials(request.headers).value_or("");
+  if (!request.headers.session) {
+    text += request.caller.digest.value_or("");
+    // A key cannot imitate this prefix, because a header has no newline.
+    for (const auto& [scheme, name] : request.caller.verified)
+      text = "\n" + scheme + ':' + std::to_string(name.size()) + ':' + name + text;
+  }
   std::array<unsigned char, SHA256_DIGEST_LENGTH> digest{};
   SHA256(reinterpret_cast<const unsigned char*>(text.data()), text.size(), digest.data());
   std::uint64_t id = 0;

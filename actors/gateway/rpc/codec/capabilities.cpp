@@ -183,8 +183,13 @@ private:
       why.text = "max_sessions_per_connection is the limit of one connection";
       return why;
     }
-    for (const auto credential : asked.getCredentials())
-      if (auto why = take_credential(who, credential, link_->limits->super_digest)) return why;
+    for (const auto credential : asked.getCredentials()) {
+      auto refused = take_credential(who, credential, link_->limits->super_digest);
+      if (const auto& audit = link_->limits->audit)
+        audit->credential(audit_protocol::native, who.current(), {},
+                          text_of(credential.getScheme()), !refused);
+      if (refused) return refused;
+    }
     return std::nullopt;
   }
 

@@ -10,6 +10,7 @@
 
 #include "actors/gateway/rpc/codec/detached_calls.hpp"
 #include "actors/gateway/rpc/codec/values.hpp"
+#include "actors/gateway/rpc/recipe_audit.hpp"
 
 namespace troupe::rpc::codec {
 
@@ -265,9 +266,10 @@ kj::Promise<recipe_outcome> recipe_server::call(std::uint64_t interface_id, std:
                          "max_outstanding_bytes of parameters",
                          {mount_, most, link_->recipe_bytes + bytes}));
   auto promise = kj::newPromiseAndFulfiller<recipe_outcome>();
-  const auto number = link_->recipes->call(
-      mount_, capability_, std::move(made),
-      std::make_unique<call_sink>(link_, session_, mount_, kj::mv(promise.fulfiller)));
+  auto sink =
+      audited(link_->limits->audit, audit_protocol::native, mount_, made,
+              std::make_unique<call_sink>(link_, session_, mount_, kj::mv(promise.fulfiller)));
+  const auto number = link_->recipes->call(mount_, capability_, std::move(made), std::move(sink));
   return promise.promise.attach(kj::heap<open_call>(link_, number, bytes))
       .then([](recipe_outcome&& with) {
         if (!with.what.capabilities.empty() && with.era != with.link->recipes->era()) {

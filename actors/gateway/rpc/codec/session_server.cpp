@@ -115,6 +115,11 @@ kj::Promise<void> session_server::authenticate(AuthenticateContext context) {
   context.getResults().setZxid(board.told().value);
   const auto refused =
       take_credential(who_, context.getParams().getCredential(), link_->limits->super_digest);
+  if (const auto& audit = link_->limits->audit) {
+    const auto client = board.client(number_);
+    audit->credential(audit_protocol::native, who_.current(), client ? client->first : session_id{},
+                      text_of(context.getParams().getCredential().getScheme()), !refused);
+  }
   if (refused)
     put(context.getResults().initRefused(), *refused, {});
   else

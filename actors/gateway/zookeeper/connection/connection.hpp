@@ -9,6 +9,7 @@
 
 #include <troupe/base/fifo.hpp>
 #include <troupe/base/identity_set.hpp>
+#include <troupe/sdk/auditor.hpp>
 
 #include "actors/gateway/zookeeper/codec/replies.hpp"
 #include "actors/gateway/zookeeper/connection/connection_host.hpp"
@@ -37,6 +38,7 @@ struct connection_limits {
   /// What all connections of the gateway may hold together. From half of it on, each has a
   /// sixteenth of the limits above; over it, the one that holds most is closed.
   std::size_t held_bytes = 512 << 20;
+  sdk::auditor* audit = nullptr;  ///< Outlives the connections. Null without an audit log.
   nanoseconds handshake_timeout = std::chrono::seconds{10};
   std::string super_digest;
 };

@@ -114,6 +114,10 @@ void connection::authenticate(slot&& reply, jute_reader& in) {
   if (!request) return close("an auth packet that does not decode");
   const auto outcome =
       identities_.authenticate(request->scheme, request->data, limits_.super_digest);
+  if (auto* const audit = limits_.audit) {
+    audit->credential(audit_protocol::zookeeper, who(), session_, request->scheme.value_or(""),
+                      outcome == identity_set::outcome::accepted);
+  }
   if (outcome == identity_set::outcome::accepted) {
     host_.identities_changed(*this);
   } else {

@@ -120,6 +120,12 @@ struct request {
   std::optional<session_token> session;
   api::action action;
   std::size_t bytes = 0;  ///< The approximate size of the action.
+  /// The identities of a client certificate and of a bearer token, which the sender has verified.
+  std::vector<identity> verified = {};
+};
+/// From now on, the host lists sessions only for callers with one of these identities.
+struct set_admins {
+  std::vector<identity> admins;
 };
 /// The client no longer wants a reply. A recipe call stops waiting; a write may still commit.
 struct cancel {
@@ -131,12 +137,13 @@ struct changes_sent {
   std::size_t bytes = 0;
 };
 
-using host = handle<request, cancel, changes_sent>;
+using host = handle<request, cancel, changes_sent, set_admins>;
 
 }  // namespace troupe::role::api
 
 TROUPE_MESSAGE(troupe::role::api::reply)
 TROUPE_MESSAGE(troupe::role::api::changes)
 TROUPE_MESSAGE(troupe::role::api::request)
+TROUPE_MESSAGE(troupe::role::api::set_admins)
 TROUPE_MESSAGE(troupe::role::api::cancel)
 TROUPE_MESSAGE(troupe::role::api::changes_sent)

@@ -1,0 +1,53 @@
+#include "actors/audit/component.hpp"
+
+#include <cstdint>
+#include <vector>
+
+#include "actors/audit/file_actor.hpp"
+
+namespace troupe::audit {
+namespace {
+
+std::vector<sdk::option_spec> options() {
+  using sdk::option_spec;
+  return {option_spec::text("path", "The file. A relative path starts at node.data_dir.")
+              .by_default("audit.log"),
+          option_spec::boolean("writes", "Also record every write and every recipe call.")
+              .by_default(false),
+          option_spec::bytes("max_file_bytes",
+                             "Size at which the file is rotated; 0B leaves that to logrotate.")
+              .by_default(64 << 20)
+              .between(0, std::int64_t{1} << 40),
+          option_spec::integer("max_old_files", "Number of rotated files to keep.")
+              .counted_in("files")
+              .by_default(9)
+              .between(1, 1000),
+          option_spec::bytes("max_queued_bytes",
+                             "Size of the queue of events that wait for the disk. Events that do "
+                             "not fit are lost and counted.")
+              .by_default(16 << 20)
+              .between(4 << 10, 1 << 30)};
+}
+
+std::vector<sdk::option_problem> check(const sdk::option_values& values) {
+  const auto& path = values.text("path");
+  if (!path.empty() && !path.ends_with('/')) return {};
+  return {{"path", "the path names no file", "write a path such as /var/log/troupe/audit.log"}};
+}
+
+}  // namespace
+
+sdk::component_type file_type() {
+  sdk::component_type type;
+  type.name = "audit.file";
+  type.summary = "An audit log of logins, refusals, ACL changes and administrative actions.";
+  type.gives = {role::audit::name, role::audit::version};
+  type.options = options();
+  type.check = check;
+  type.factory = [](sdk::component_context& context) {
+    return sdk::component_instance{sdk::spawn_pinned<file_actor>(context.unit, context)};
+  };
+  return type;
+}
+
+}  // namespace troupe::audit

@@ -1,0 +1,172 @@
+#include "actors/gateway/http/access/access_control.hpp"
+
+#include <strings.h>
+
+#include <algorithm>
+#include <span>
+#include <utility>
+
+#include <troupe/base/identity_set.hpp>
+#include <troupe/sdk/file_option.hpp>
+
+#include "actors/gateway/http/api/headers.hpp"
+
+namespace troupe::http {
+namespace {
+
+constexpr const char* tokens_hint =
+    "write one `TOKEN SCHEME:ID` or `sha256:HEX SCHEME:ID` on each line; `openssl rand -hex 32` "
+    "makes a token; a relative path starts at node.data_dir";
+
+bool is_open_page(std::string_view path) {
+  return path == "/health" || path == "/health/live" || path == "/health/ready" ||
+         path == "/metrics" || path == "/metrics/zookeeper";
+}
+
+/// Returns the text after `scheme` and its spaces, or nothing if the header has another scheme.
+std::optional<std::string_view> credentials_of(const api_headers& headers,
+                                               std::string_view scheme) {
+  if (!headers.authorization) return std::nullopt;
+  const std::string_view value = *headers.authorization;
+  const auto word = value.substr(0, value.find(' '));
+  if (word.size() != scheme.size() || strncasecmp(word.data(), scheme.data(), word.size()) != 0)
+    return std::nullopt;
+  return value.substr(std::min(value.find_first_not_of(' ', word.size()), value.size()));
+}
+
+const char* login_method(const api_headers& headers) {
+  if (!headers.authorization) return "certificate";
+  if (credentials_of(headers, "Bearer")) return "token";
+  return credentials_of(headers, "Basic") ? "digest" : "unknown";
+}
+
+/// Returns the identities that hold without the Authorization header.
+api_caller connection_caller(const client_identity& client) {
+  api_caller caller;
+  identity_set all{client.address};
+  if (!client.certificate_subject.empty()) {
+    const identity subject{"x509", client.certificate_subject};
+    if (all.add(subject)) caller.verified.push_back(subject);
+  }
+  caller.all = all.current();
+  return caller;
+}
+
+}  // namespace
+
+std::vector<sdk::option_spec> access_options() {
+  using sdk::option_spec;
+  return {option_spec::text("tokens_file",
+                            "File of bearer tokens. Each line has a token, or sha256: and its "
+                            "hash, and then the SCHEME:ID that the token stands for. A relative "
+                            "path starts at node.data_dir.")
+              .not_required()
+              .for_example("/etc/troupe/tokens"),
+          option_spec::list("admins",
+                            "Identities, as SCHEME:ID, that may use /status, /commands and the "
+                            "pages of recipes, and list sessions on the native port. If the list "
+                            "is empty, every client may.")
+              .by_default(std::vector<std::string>{})
+              .secret()};
+}
+
+std::vector<sdk::option_problem> check_access_options(const sdk::option_values& values) {
+  std::vector<sdk::option_problem> problems;
+  const auto& admins = values.list("admins");
+  for (std::size_t i = 0; i < admins.size(); ++i) {
+    if (const auto admin = parse_identity(admins[i]); !admin) {
+      problems.push_back({"admins[" + std::to_string(i) + "]", admin.error().message,
+                          "write identities such as \"sasl:ops\" or \"x509:CN=admin\""});
+    }
+  }
+  if (const auto contents = sdk::examined_file(values, "tokens_file")) {
+    const auto table = contents->ok() ? token_table::parse(contents->value())
+                                      : result<token_table>{contents->error()};
+    if (!table)
+      problems.push_back({"tokens_file", "tokens_file: " + table.error().message, tokens_hint});
+  }
+  return problems;
+}
+
+access_control::access_control(const sdk::option_values& options,
+                               std::shared_ptr<sdk::auditor> audit)
+    : tokens_file_(options.has("tokens_file") ? options.text("tokens_file") : ""),
+      audit_(std::move(audit)) {
+  for (const auto& text : options.list("admins"))
+    admins_.push_back(parse_identity(text).value());
+}
+
+std::optional<failure> access_control::load_tokens(sdk::disk& disk) {
+  if (tokens_file_.empty()) return std::nullopt;
+  const auto unusable = [&](const std::string& reason) {
+    return failure{"tokens_file " + disk.full_path(tokens_file_) + ": " + reason + "; " +
+                   tokens_hint};
+  };
+  auto file = disk.open(tokens_file_, sdk::disk::mode::read);
+  if (!file) return unusable(file.error().message);
+  std::string text(token_table::max_file_bytes, '\0');
+  const auto size = (*file)->read_at(0, std::as_writable_bytes(std::span{text}));
+  if (!size) return unusable(size.error().message);
+  auto table = token_table::parse(std::string_view{text}.substr(0, *size));
+  if (!table) return unusable(table.error().message);
+  tokens_ = *std::move(table);
+  return std::nullopt;
+}
+
+api_caller access_control::identify(client_identity& client, const api_headers& headers) const {
+  auto caller = connection_caller(client);
+  try {
+    if (const auto token = credentials_of(headers, "Bearer")) {
+      const auto* const subject = tokens_.find(*token);
+      if (!subject) throw api_error{401, "auth_failed", "the bearer token is unknown"};
+      caller.verified.push_back(*subject);
+    } else {
+      caller.digest = basic_credentials(headers);
+    }
+    identity_set all{client.address};
+    const bool fits =
+        std::ranges::all_of(caller.verified, [&](const auto& subject) { return all.add(subject); });
+    if (!fits || (caller.digest &&
+                  all.authenticate("digest", caller.digest, "") != identity_set::outcome::accepted))
+      throw api_error{401, "auth_failed", "the user name is too long"};
+    caller.all = all.current();
+  } catch (const api_error&) {
+    if (audit_) audit_->login(audit_protocol::http, caller.all, {}, login_method(headers), false);
+    throw;
+  }
+  if (audit_ && caller.has_credentials()) record_login(client, caller, login_method(headers));
+  return caller;
+}
+
+void access_control::record_login(client_identity& client, const api_caller& caller,
+                                  const char* method) const {
+  if (client.audited && *client.audited == *caller.all) return;
+  client.audited = caller.all;
+  audit_->login(audit_protocol::http, caller.all, {}, method, true);
+}
+
+std::optional<api_error> access_control::guard_page(client_identity& client,
+                                                    const api_request& request) const {
+  if (is_open_page(request.target.path)) return std::nullopt;
+  std::optional<api_error> error;
+  auto caller = connection_caller(client);
+  try {
+    caller = identify(client, request.headers);
+  } catch (api_error& invalid) {
+    // Without these options, the header may be meant for a proxy in front of the gateway.
+    if (!admins_.empty() || !tokens_file_.empty()) error = std::move(invalid);
+  }
+  if (!error && !admins_.empty() &&
+      std::ranges::find_first_of(*caller.all, admins_) == caller.all->end()) {
+    error = {caller.has_credentials() ? 403U : 401U, "no_auth",
+             "this route needs an identity from the option admins of gateway.http; send a bearer "
+             "token, a user and password, or a client certificate"};
+  }
+  if (audit_) {
+    audit_->admin(audit_protocol::http, caller.all, {}, request.method, request.target.path,
+                  !error);
+  }
+  return error;
+}
+
+}  // namespace troupe::http

@@ -1,0 +1,64 @@
+/// Finds the identities of HTTP requests, and guards the administrative routes.
+#pragma once
+
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include <troupe/sdk/auditor.hpp>
+#include <troupe/sdk/disk.hpp>
+#include <troupe/sdk/options.hpp>
+
+#include "actors/gateway/http/access/token_table.hpp"
+#include "actors/gateway/http/api/message.hpp"
+
+namespace troupe::http {
+
+/// What a connection contributes to the identities of its requests.
+struct client_identity {
+  std::string address;
+  /// The subject of the client's verified certificate; empty without one.
+  std::string certificate_subject = {};
+  /// The identities of the connection's last recorded login, which is not recorded again.
+  identities audited = {};
+};
+
+/// The options `tokens_file` and `admins`, and their check.
+std::vector<sdk::option_spec> access_options();
+std::vector<sdk::option_problem> check_access_options(const sdk::option_values& values);
+
+class access_control {
+public:
+  /// `options` have passed `check_access_options`. `audit` may be null.
+  access_control(const sdk::option_values& options, std::shared_ptr<sdk::auditor> audit);
+
+  /// Reads `tokens_file`, if it is set. Blocks.
+  [[nodiscard]] std::optional<failure> load_tokens(sdk::disk& disk);
+
+  /// Collects all identities of a request, and records the login.
+  /// @throws api_error with status 401 for a malformed header or an unknown token.
+  api_caller identify(client_identity& client, const api_headers& headers) const;
+
+  /// Returns the reason why the caller may not use a page outside the API, if there is one. Every
+  /// page but health and metrics is administrative.
+  [[nodiscard]] std::optional<api_error> guard_page(client_identity& client,
+                                                    const api_request& request) const;
+
+  /// The value of WWW-Authenticate for bearer tokens; null if there are no tokens.
+  [[nodiscard]] const char* bearer_challenge() const noexcept {
+    return tokens_.empty() ? nullptr : R"(Bearer realm="troupe")";
+  }
+  [[nodiscard]] const std::vector<identity>& admins() const noexcept { return admins_; }
+
+private:
+  void record_login(client_identity& client, const api_caller& caller, const char* method) const;
+
+  const std::string tokens_file_;  ///< Empty if the option is not set.
+  const std::shared_ptr<sdk::auditor> audit_;
+  std::vector<identity> admins_;  ///< Empty if the administrative routes are open.
+  token_table tokens_;
+};
+
+}  // namespace troupe::http

@@ -1,0 +1,255 @@
+#!/usr/bin/python3
+"""HTTP identities, administrative routes and the audit log, with kazoo, the shell and curl."""
+
+import base64
+import hashlib
+import json
+import pathlib
+import secrets
+import subprocess
+import tempfile
+
+from kazoo.client import KazooClient
+from kazoo.exceptions import NoAuthError
+from kazoo.security import make_acl, make_digest_acl
+
+from support import servers, wire
+from support.case import main
+from support.commands import CommandCase
+from support.http import Http
+from support.ports import free_port
+
+
+def digest_hash(credentials):
+    return base64.b64encode(hashlib.sha1(credentials.encode()).digest()).decode()
+
+
+PASSWORD, WRONG_PASSWORD, DATA, ANN_TOKEN, CI_TOKEN, OPS_TOKEN, WRONG_TOKEN = (
+    secrets.token_hex(12) for _ in range(7))
+ANN = f"ann:{PASSWORD}"
+ANN_ID = f"ann:{digest_hash(ANN)}"
+OPS_TOKEN_HASH = hashlib.sha256(OPS_TOKEN.encode()).hexdigest()
+ADMIN_ROUTES = ("/", "/status", "/commands", "/commands/dump", "/commands/cons", "/troupe/locks",
+                "/troupe/tasks", "/troupe/queues", "/%73tatus")
+OPEN_ROUTES = ("/health", "/health/live", "/health/ready", "/metrics", "/metrics/zookeeper",
+               "/v1/recipes", "/v1/openapi.json")
+
+
+def bearer(token):
+    return "-H", f"Authorization: Bearer {token}"
+
+
+class Audited(CommandCase):
+    """After each test, no secret and no data may be in the audit log or the server's log."""
+
+    @classmethod
+    def setUpClass(cls):
+        cls.folder = pathlib.Path(cls.enterClassContext(tempfile.TemporaryDirectory()))
+        cls.log = cls.folder / "new" / "audit.log"
+        (cls.folder / "tokens").write_bytes(
+            f"\ufeff# tokens\r\n{CI_TOKEN} sasl:ci\r\n  {ANN_TOKEN}\tdigest:{ANN_ID} \r\n"
+            f"sha256:{OPS_TOKEN_HASH} x509:CN=Ops Team".encode())
+        cls.config = cls.folder / "audited.yaml"
+        cls.config.write_text(
+            pathlib.Path(servers.troupe_config("single.yaml")).read_text("utf-8").replace(
+                "api: true", f"api: true, tokens_file: {cls.folder}/tokens, "
+                             f"admins: ['x509:CN=Ops Team', 'digest:{ANN_ID}']")
+            + f"  audit: {{ type: audit.file, path: {cls.log}, writes: true }}\n")
+        cls.native, cls.http = f"127.0.0.1:{free_port()}", Http(free_port())
+        cls.server = servers.Troupe(config=str(cls.config), options={
+            "native.listen": cls.native, "http.listen": f"127.0.0.1:{cls.http.port}",
+            "clients.four_letter_words": "srvr,srst,dump,cons"})
+        cls.addClassCleanup(cls.server.remove)
+        cls.addClassCleanup(cls.server.stop)
+        cls.server.start()
+        servers.wait_until(lambda: cls.http.answers("/health"), "the HTTP gateway")
+
+    def setUp(self):
+        super().setUp()
+        self.secrets = [PASSWORD, WRONG_PASSWORD, DATA, ANN_TOKEN, CI_TOKEN, OPS_TOKEN, WRONG_TOKEN,
+                        OPS_TOKEN_HASH, digest_hash(ANN), digest_hash(f"ann:{WRONG_PASSWORD}"),
+                        base64.b64encode(ANN.encode()).decode()]
+        self.first_line = len(self.lines())
+
+    def tearDown(self):
+        marker = f"/end-{secrets.token_hex(4)}"
+        self.curl(marker)
+        self.expect(path=marker)
+        texts = self.log.read_text("ascii"), self.server.log_tail(10_000)
+        for text in (*texts, self.curl("/status", *bearer(OPS_TOKEN))[1]):
+            for secret in self.secrets:
+                self.assertNotIn(secret, text)
+
+    def curl(self, path, *arguments):
+        """Returns the status and the body."""
+        output = subprocess.run(
+            ["curl", "-sS", "--noproxy", "*", "-w", "%{http_code}", *arguments,
+             f"http://127.0.0.1:{self.http.port}{path}"],
+            capture_output=True, text=True, timeout=30, check=True).stdout
+        return int(output[-3:]), output[:-3]
+
+    def kazoo(self, credentials=None):
+        client = KazooClient(self.server.hosts)
+        client.start()
+        self.addCleanup(client.close)
+        self.addCleanup(client.stop)
+        if credentials:
+            client.add_auth("digest", credentials)
+        password = client.client_id[1]
+        self.secrets += [password.hex(), base64.b64encode(password).decode()]
+        return client
+
+    def lines(self):
+        text = self.log.read_text("ascii") if self.log.exists() else ""
+        return [json.loads(line) for line in text.split("\n")[:-1]]
+
+    def matching(self, **fields):
+        return [line for line in self.lines()[self.first_line:]
+                if all(line.get(name) == value for name, value in fields.items())]
+
+    def expect(self, **fields):
+        return servers.wait_until(lambda: self.matching(**fields), f"a line with {fields}", 5)[0]
+
+    def test_administrative_routes_need_an_admin(self):
+        for route in ADMIN_ROUTES:
+            with self.subTest(route):
+                statuses = [self.curl(route, *arguments)[0] for arguments in (
+                    (), bearer(WRONG_TOKEN), bearer(OPS_TOKEN_HASH), bearer(CI_TOKEN),
+                    ("-u", f"ann:{WRONG_PASSWORD}"), bearer(OPS_TOKEN), ("-u", ANN))]
+                self.assertEqual(statuses, [401, 401, 401, 403, 403, 200, 200])
+        self.assertIn('WWW-Authenticate: Bearer realm="troupe"', self.curl("/status", "-I")[1])
+        for route in OPEN_ROUTES:
+            self.assertEqual(self.curl(route)[0], 200, route)
+        self.expect(event="admin", outcome="denied", path="/commands/dump", identities=["sasl:ci"])
+        self.expect(event="admin", outcome="ok", protocol="http", address="127.0.0.1",
+                    operation="GET", path="/status", identities=["x509:CN=Ops Team"])
+        self.expect(event="login", outcome="denied", operation="token", identities=[])
+
+    def test_a_denied_command_does_nothing(self):
+        servers.four_letter(self.server.address, "srst")
+        self.kazoo().exists("/")
+        self.assertEqual(self.curl("/commands/stat_reset", *bearer(CI_TOKEN))[0], 403)
+        self.assertNotIn("Sent: 0\n", servers.four_letter(self.server.address, "srvr"))
+        servers.four_letter(self.server.address, "wchp")
+        self.expect(event="admin", outcome="ok", protocol="zookeeper", operation="srst")
+        self.expect(event="admin", outcome="denied", operation="wchp")
+        self.assertEqual(self.matching(operation="srvr"), [])
+
+    def test_the_native_list_of_sessions_needs_an_admin(self):
+        self.assertIn("admins", self.troupe("sessions", code=3).stderr)
+        self.troupe("--auth", f"digest:{ANN}", "sessions")
+        self.expect(event="admin", outcome="denied", protocol="native", operation="list_sessions")
+        self.expect(outcome="ok", operation="list_sessions", identities=["digest:ann"])
+
+    def test_one_acl_holds_for_every_port_and_credential(self):
+        ann, stranger = self.kazoo(ANN), self.kazoo(f"ann:{WRONG_PASSWORD}")
+        ann.create("/closed", DATA.encode(), acl=[make_digest_acl("ann", PASSWORD, all=True)])
+        self.assertRaises(NoAuthError, stranger.get, "/closed")
+        self.assertRaises(NoAuthError, stranger.set, "/closed", DATA.encode())
+        self.troupe("get", "/closed", code=3)
+        self.troupe("set", "/closed", DATA, code=3)
+        self.troupe("--auth", f"digest:{ANN}", "set", "/closed", DATA)
+        for arguments in (("-u", ANN), bearer(ANN_TOKEN)):
+            self.assertEqual(self.curl("/v1/tree/closed", *arguments), (200, DATA))
+        for arguments, status in (((), 401), (bearer(WRONG_TOKEN), 401), (bearer(CI_TOKEN), 403)):
+            self.assertEqual(self.curl("/v1/tree/closed", *arguments)[0], status)
+        self.assertEqual(self.curl("/v1/tree/closed", "-X", "PUT", "-d", DATA)[0], 401)
+
+        for protocol in ("zookeeper", "native", "http"):
+            self.expect(event="login", outcome="ok", protocol=protocol, operation="digest",
+                        address="127.0.0.1", identities=["digest:ann"])
+            for event in ("read", "write"):
+                self.expect(event=event, outcome="denied", protocol=protocol, path="/closed",
+                            error="NOAUTH", address="127.0.0.1")
+        stat = ann.exists("/closed")
+        self.expect(outcome="ok", operation="create", path="/closed", zxid=hex(stat.czxid),
+                    session=hex(ann.client_id[0]), identities=["digest:ann"])
+        self.expect(outcome="ok", protocol="native", operation="set_data", zxid=hex(stat.mzxid))
+
+    def test_acl_changes_and_quotas(self):
+        ann = self.kazoo(ANN)
+        ann.create("/acl")
+        ann.set_acls("/acl", [make_acl("auth", ANN, all=True), make_acl("world", "anyone", read=True)])
+        self.troupe("--auth", f"digest:{ANN}", "setacl", "/acl", f"digest:{ANN_ID}:ra")
+        self.troupe("setacl", "/acl", "world:anyone:r", code=3)
+        ann.create("/zookeeper/quota/acl")
+        self.expect(event="acl_change", outcome="ok", acl=["auth::cdrwa", "world:anyone:r"])
+        self.expect(event="acl_change", outcome="ok", protocol="native", acl=["digest:ann:ra"])
+        self.expect(event="acl_change", outcome="denied", path="/acl")
+        self.expect(event="admin", operation="create", path="/zookeeper/quota/acl")
+
+    def test_multi(self):
+        client = self.kazoo()
+        client.create("/read-only", acl=[make_acl("world", "anyone", read=True)])
+        for paths in (("/undone", "/read-only/child", "/not-reached"), ("/m", "/m/child")):
+            transaction = client.transaction()
+            for path in paths:
+                transaction.create(path, DATA.encode())
+            transaction.commit()
+        self.assertEqual(self.expect(path="/m")["zxid"], self.expect(path="/m/child")["zxid"])
+        self.expect(outcome="denied", path="/read-only/child")
+        self.assertEqual(self.matching(path="/undone") + self.matching(path="/not-reached"), [])
+
+    def test_recipe_calls(self):
+        self.troupe("lock", "audited", "--", "true")
+        self.troupe("setacl", "/troupe/locks", f"digest:{ANN_ID}:cdrwa")
+        self.troupe("lock", "closed", "--", "true", code=3)
+        session = json.loads(self.curl("/v1/sessions", "-X", "POST")[1])["token"]
+        self.secrets.append(session.rsplit(".", 1)[1])
+        call = ("/v1/recipes/locks/acquire", "-H", f"Troupe-Session: {session}", "--json",
+                json.dumps({"locks": [{"path": "/troupe/locks/closed"}], "data": DATA}))
+        self.assertEqual(self.curl(*call, *bearer(CI_TOKEN))[0], 403)
+        self.assertEqual(self.curl(*call, *bearer(ANN_TOKEN))[0], 200)
+        for protocol in ("native", "http"):
+            for outcome in ("ok", "denied"):
+                line = self.expect(event="recipe_call", outcome=outcome, protocol=protocol)
+                self.assertRegex(f"{line['operation']} {line['path']}", "^acquire /troupe/locks")
+
+    def test_an_idempotency_key_belongs_to_the_identity_of_its_token(self):
+        call = ("/v1/recipes/sync/add", "-H", "Idempotency-Key: 1", "--json",
+                '{"name": "visits", "amount": 1}')
+        values = [json.loads(self.curl(*call, *bearer(token))[1])["value"]
+                  for token in (CI_TOKEN, CI_TOKEN, OPS_TOKEN)]
+        self.assertEqual([int(value) for value in values], [1, 1, 2])
+
+    def test_failed_logins_and_misplaced_passwords(self):
+        session = wire.Wire.open(self.server.address)
+        self.assertNotEqual(session.call(wire.auth(PASSWORD, b"digest")).err, 0)
+        self.troupe("--auth", f"{PASSWORD}:ann", "ls", "/", code=3)
+        self.curl("/v1/tree", "-H", f"Authorization: {CI_TOKEN}")
+        self.kazoo(PASSWORD)
+        for protocol in ("zookeeper", "native", "http"):
+            self.expect(event="login", outcome="denied", protocol=protocol, operation="unknown")
+        self.expect(event="login", outcome="ok", identities=["digest:"])
+
+    def test_a_client_cannot_forge_a_line(self):
+        name = 'é"}\n{"event"=1\x1b[2J'
+        self.kazoo(f"{name}:{PASSWORD}")
+        self.expect(event="login", identities=[f"digest:{name}"])
+
+    def test_logrotate_may_rename_the_file(self):
+        self.log.rename(self.folder / "rotated")
+        self.first_line = 0
+        self.kazoo().create("/after-rotation")
+        self.expect(path="/after-rotation")
+
+    def test_check_reports_bad_tokens_and_admins(self):
+        (self.home / "tokens").write_text(f"{CI_TOKEN} sasl:ci\n{ANN_TOKEN} digest:{ANN}\n")
+        for setting, expected in ((f"http.tokens_file={self.home}/tokens", "line 2: "),
+                                  (f"http.tokens_file={self.home}/missing", "cannot read"),
+                                  ("http.admins=ops", "sasl:NAME")):
+            error = self.troupe("check", str(self.config), "--set", setting, code=2).stderr
+            self.assertIn(expected, error)
+            self.assertNotRegex(error, f"{ANN_TOKEN}|{PASSWORD}")
+
+    def test_only_a_reachable_port_causes_a_warning(self):
+        self.assertNotIn("no_authentication", self.server.log_tail(10_000))
+        port = free_port()
+        with servers.Troupe(port=port, options={"clients.listen": f"0.0.0.0:{port}"}) as server:
+            warnings = [line for line in server.log_tail().splitlines() if " warning " in line]
+        self.assertEqual(len(warnings), 1)
+        self.assertRegex(warnings[0], rf'no_authentication ports="clients \(0.0.0.0:{port}\)" .* do=')
+
+
+if __name__ == "__main__":
+    main()
