@@ -22,6 +22,22 @@ plugins: []               # shared libraries with more component types
 
 components:
 
+  # An audit log of logins, refusals, ACL changes and administrative actions.
+  # Gives audit; needs nothing.
+  audit:
+    type: audit.file
+    # The file. A relative path starts at node.data_dir. (text)
+    path: audit.log
+    # Also record every write and every recipe call. (true or false)
+    writes: false
+    # Size at which the file is rotated; 0B leaves that to logrotate. (size, from 0B to 1TiB)
+    max_file_bytes: 64MiB
+    # Number of rotated files to keep. (number of files, from 1 to 1000)
+    max_old_files: 9
+    # Size of the queue of events that wait for the disk. Events that do not fit are lost and
+    # counted. (size, from 4KiB to 1GiB)
+    max_queued_bytes: 16MiB
+
 #  # Keeps nothing: for tests and for data that may be lost.
 #  # Gives storage; needs nothing.
 #  # Only one component can give it; this is another choice.
@@ -219,7 +235,7 @@ components:
     tick: 500ms
 
   # ZooKeeper's client protocol, for every existing ZooKeeper client.
-  # Gives admin; needs broadcast, tree, session.
+  # Gives admin; needs broadcast, tree, session, audit.
   gateway_zookeeper:
     type: gateway.zookeeper
     # Address and port for clients; port 0 takes any free port. (host:port)
@@ -268,7 +284,7 @@ components:
     tcp_keepalive: true
 
   # Troupe's own protocol for clients, on Cap'n Proto RPC.
-  # Gives recipe_host; needs broadcast, tree, session, peer.
+  # Gives recipe_host; needs broadcast, tree, session, peer, audit.
   gateway_rpc:
     type: gateway.rpc
     # Address and port for clients; port 0 takes any free port. (host:port)
@@ -331,12 +347,12 @@ components:
     accept_connections: true
 
   # Metrics, health, status, ZooKeeper's admin commands and the JSON API over HTTP.
-  # Gives monitor; needs broadcast, admin, recipe_host.
+  # Gives monitor; needs broadcast, admin, recipe_host, audit.
   gateway_http:
     type: gateway.http
-    # Address and port; port 0 takes any free port. Whoever reaches it can read the names of all
-    # ephemeral and watched znodes, and what recipes show, and reset statistics, so keep it on
-    # loopback or behind something that asks who is there. (host:port)
+    # Address and port; port 0 takes any free port. Unless `admins` is set, every client can read
+    # the names of ephemeral and watched znodes and the pages of recipes, and can reset
+    # statistics. (host:port)
     listen: "127.0.0.1:2180"
     # Connections at a time. One more closes the one that has been silent for longest. Watches and
     # waiting calls may use three quarters. (number of connections, from 1 to 10000)
@@ -359,6 +375,12 @@ components:
     max_body_bytes: 2MiB
     # Largest data of one znode that the API writes. (size, from 1KiB to 32MiB)
     max_data_bytes: 1048575B
+    # File of bearer tokens. Each line has a token, or sha256: and its hash, and then the
+    # SCHEME:ID that the token stands for. A relative path starts at node.data_dir. (text)
+    # tokens_file: /etc/troupe/tokens
+    # Identities, as SCHEME:ID, that may use /status, /commands and the pages of recipes, and list
+    # sessions on the native port. If the list is empty, every client may. (list of texts)
+    admins: []
 
   # Sessions, operations and watches for actors in the same process.
   # Gives coordinator; needs broadcast, session, tree.

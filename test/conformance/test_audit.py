@@ -30,9 +30,27 @@ ANN = f"ann:{PASSWORD}"
 ANN_ID = f"ann:{digest_hash(ANN)}"
 OPS_TOKEN_HASH = hashlib.sha256(OPS_TOKEN.encode()).hexdigest()
 ADMIN_ROUTES = ("/", "/status", "/commands", "/commands/dump", "/commands/cons", "/troupe/locks",
-                "/troupe/tasks", "/troupe/queues", "/%73tatus")
+                "/%73tatus")
 OPEN_ROUTES = ("/health", "/health/live", "/health/ready", "/metrics", "/metrics/zookeeper",
                "/v1/recipes", "/v1/openapi.json")
+DEPLOYMENT = f"""
+troupe: 1
+node: {{ id: 1, data_dir: ./data }}
+plugins: [ lock, sync ]
+components:
+  log:       {{ type: storage.wal }}
+  tree:      {{ type: tree.znode }}
+  broadcast: {{ type: broadcast.local }}
+  sessions:  {{ type: session.replicated }}
+  clients:   {{ type: gateway.zookeeper }}
+  native:    {{ type: gateway.rpc }}
+  http:      {{ type: gateway.http, api: true, tokens_file: FOLDER/tokens,
+                admins: [ "x509:CN=Ops Team", "digest:{ANN_ID}" ] }}
+  local:     {{ type: gateway.local }}
+  locks:     {{ type: recipe.lock, mount: /troupe/locks, inherit_acl: true }}
+  sync:      {{ type: recipe.sync, mount: /troupe/sync }}
+  audit:     {{ type: audit.file, path: FOLDER/new/audit.log, writes: true }}
+"""
 
 
 def bearer(token):
@@ -50,11 +68,7 @@ class Audited(CommandCase):
             f"\ufeff# tokens\r\n{CI_TOKEN} sasl:ci\r\n  {ANN_TOKEN}\tdigest:{ANN_ID} \r\n"
             f"sha256:{OPS_TOKEN_HASH} x509:CN=Ops Team".encode())
         cls.config = cls.folder / "audited.yaml"
-        cls.config.write_text(
-            pathlib.Path(servers.troupe_config("single.yaml")).read_text("utf-8").replace(
-                "api: true", f"api: true, tokens_file: {cls.folder}/tokens, "
-                             f"admins: ['x509:CN=Ops Team', 'digest:{ANN_ID}']")
-            + f"  audit: {{ type: audit.file, path: {cls.log}, writes: true }}\n")
+        cls.config.write_text(DEPLOYMENT.replace("FOLDER", str(cls.folder)))
         cls.native, cls.http = f"127.0.0.1:{free_port()}", Http(free_port())
         cls.server = servers.Troupe(config=str(cls.config), options={
             "native.listen": cls.native, "http.listen": f"127.0.0.1:{cls.http.port}",
@@ -207,7 +221,7 @@ class Audited(CommandCase):
 
     def test_an_idempotency_key_belongs_to_the_identity_of_its_token(self):
         call = ("/v1/recipes/sync/add", "-H", "Idempotency-Key: 1", "--json",
-                '{"name": "visits", "amount": 1}')
+                '{"name": "visits"}')
         values = [json.loads(self.curl(*call, *bearer(token))[1])["value"]
                   for token in (CI_TOKEN, CI_TOKEN, OPS_TOKEN)]
         self.assertEqual([int(value) for value in values], [1, 1, 2])
