@@ -205,13 +205,13 @@ class Audited(CommandCase):
         self.assertEqual(self.matching(path="/undone") + self.matching(path="/not-reached"), [])
 
     def test_recipe_calls(self):
-        self.troupe("lock", "audited", "--", "true")
+        locks = json.dumps({"locks": [{"path": "/troupe/locks/a"}], "data": DATA})
         self.troupe("setacl", "/troupe/locks", f"digest:{ANN_ID}:cdrwa")
-        self.troupe("lock", "closed", "--", "true", code=3)
+        self.troupe("call", "/troupe/locks", "acquire", locks, code=3)
+        self.troupe("--auth", f"digest:{ANN}", "call", "/troupe/locks", "acquire", locks)
         session = json.loads(self.curl("/v1/sessions", "-X", "POST")[1])["token"]
         self.secrets.append(session.rsplit(".", 1)[1])
-        call = ("/v1/recipes/locks/acquire", "-H", f"Troupe-Session: {session}", "--json",
-                json.dumps({"locks": [{"path": "/troupe/locks/closed"}], "data": DATA}))
+        call = ("/v1/recipes/locks/acquire", "-H", f"Troupe-Session: {session}", "--json", locks)
         self.assertEqual(self.curl(*call, *bearer(CI_TOKEN))[0], 403)
         self.assertEqual(self.curl(*call, *bearer(ANN_TOKEN))[0], 200)
         for protocol in ("native", "http"):
