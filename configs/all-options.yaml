@@ -76,7 +76,7 @@ components:
     enforce_quota: false
     # Schemes that access control lists may use beside world and auth: digest, ip, x509, sasl.
     # (list of texts)
-    acl_schemes: [ digest, ip ]
+    acl_schemes: [ digest, ip, x509, sasl ]
     # How often unused containers and aged nodes are looked for. (duration, from 1ms to 24h)
     reap_interval: 1m
     # How many of them are removed in a minute at most. (number of nodes, from 1 to 100000000)

@@ -33,7 +33,7 @@ std::vector<sdk::option_spec> options() {
       sdk::option_spec::list("acl_schemes",
                              "Schemes that access control lists may use beside world and auth: "
                              "digest, ip, x509, sasl.")
-          .by_default(std::vector<std::string>{"digest", "ip"}),
+          .by_default(std::vector<std::string>{"digest", "ip", "x509", "sasl"}),
       sdk::option_spec::duration("reap_interval",
                                  "How often unused containers and aged nodes are looked for.")
           .by_default(60s)

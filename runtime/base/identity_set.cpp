@@ -40,6 +40,9 @@ identity_set::outcome identity_set::authenticate(const std::optional<std::string
                                                  const std::optional<std::string>& data,
                                                  std::string_view super_digest) {
   if (scheme == "ip") return outcome::accepted;  // the address is an identity from the start
+  // As in ZooKeeper, this only confirms the identity of the client's certificate.
+  if (scheme == "x509" && std::ranges::count(*current_, "x509", &identity::scheme) != 0)
+    return outcome::accepted;
   if (scheme != "digest" || !data) return outcome::refused;
   auto id = digest_id(*data);
   const bool super = !super_digest.empty() && id == super_digest;

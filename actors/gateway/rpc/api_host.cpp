@@ -178,6 +178,11 @@ void api_host::on(role::api::request& message) {
                             identity_set::outcome::accepted) {
     return refuse(error_reply(error_code::auth_failed, "the user name is too long"));
   }
+  limits_.logins.grant_super(caller);
+  // The HTTP gateway lists the mounts for itself. The native port shows them to any client too.
+  if (!limits_.logins.admits(caller) &&
+      !std::holds_alternative<role::api::list_mounts>(message.action))
+    return refuse(error_reply(error_code::auth_failed, authentication_required));
 
   unavailable_since_.reset();
   const auto [entry, is_new] = requests_.try_emplace(message.key);

@@ -9,6 +9,7 @@
 #include <troupe/roles/tree.hpp>
 #include <troupe/sdk/component_context.hpp>
 #include <troupe/sdk/leader_wait.hpp>
+#include <troupe/sdk/login_options.hpp>
 
 #include "actors/gateway/rpc/gateway_actor.hpp"
 
@@ -125,6 +126,7 @@ std::vector<option_spec> options() {
                     .not_required()
                     .secret()
                     .for_example("super:D/InIHSb7yEEbrWz8b9l71RjZJU="));
+  sdk::add_login_options(all);
   all.push_back(
       option_spec::boolean("tcp_keepalive", "Let the kernel probe silent connections as well.")
           .by_default(true));
@@ -145,6 +147,7 @@ std::vector<sdk::option_problem> check(const sdk::option_values& values) {
     problems.push_back({"max_data_bytes", "it is not smaller than max_reply_bytes",
                         "the data of a znode must fit into a reply"});
   }
+  sdk::check_login_options(values, problems);
   if (values.has("super_digest") && !values.text("super_digest").starts_with("super:")) {
     problems.push_back({"super_digest", "a super user's digest begins with \"super:\"",
                         "it is super:BASE64(SHA1(\"super:password\"))"});

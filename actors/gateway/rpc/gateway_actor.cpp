@@ -6,6 +6,7 @@
 #include <utility>
 
 #include <troupe/sdk/log.hpp>
+#include <troupe/sdk/login_options.hpp>
 #include <troupe/sdk/sockets.hpp>
 
 namespace troupe::rpc {
@@ -41,6 +42,7 @@ link_limits limits_of(const sdk::option_values& options) {
   limits.held_bytes = options.bytes("max_held_bytes");
   limits.handshake_timeout = options.duration("handshake_timeout");
   if (options.has("super_digest")) limits.super_digest = options.text("super_digest");
+  limits.logins = sdk::login_policy_of(options);
   return limits;
 }
 

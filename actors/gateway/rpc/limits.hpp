@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <string>
 
+#include <troupe/base/login_policy.hpp>
 #include <troupe/base/time.hpp>
 
 namespace troupe::rpc {
@@ -33,6 +34,7 @@ struct link_limits {
   std::size_t held_bytes = 512 << 20;
   nanoseconds handshake_timeout = std::chrono::seconds{10};
   std::string super_digest;
+  login_policy logins = {};
 
   /// What the operations of a message may take in memory. Messages that do not point to the same
   /// bytes many times stay below it.

@@ -9,6 +9,7 @@
 #include <troupe/roles/tree.hpp>
 #include <troupe/sdk/component_context.hpp>
 #include <troupe/sdk/leader_wait.hpp>
+#include <troupe/sdk/login_options.hpp>
 
 #include "actors/gateway/zookeeper/gateway_actor.hpp"
 #include "actors/gateway/zookeeper/words/four_letter_word.hpp"
@@ -95,6 +96,7 @@ std::vector<option_spec> options() {
                     .not_required()
                     .secret()
                     .for_example("super:D/InIHSb7yEEbrWz8b9l71RjZJU="));
+  sdk::add_login_options(all);
   all.push_back(
       option_spec::boolean("tcp_keepalive", "Let the kernel probe silent connections as well.")
           .by_default(true));
@@ -115,6 +117,7 @@ std::vector<sdk::option_problem> check(const sdk::option_values& values) {
     problems.push_back({"max_unsent_event_bytes", "it is smaller than max_unsent_bytes",
                         "events must be allowed to wait longer than requests"});
   }
+  sdk::check_login_options(values, problems);
   if (values.has("super_digest") && !values.text("super_digest").starts_with("super:")) {
     problems.push_back({"super_digest", "a super user's digest begins with \"super:\"",
                         "it is super:BASE64(SHA1(\"super:password\"))"});

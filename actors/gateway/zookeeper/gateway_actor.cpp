@@ -4,6 +4,7 @@
 #include <utility>
 
 #include <troupe/sdk/log.hpp>
+#include <troupe/sdk/login_options.hpp>
 #include <troupe/sdk/sockets.hpp>
 
 #include "actors/gateway/zookeeper/machine_facts.hpp"
@@ -60,6 +61,7 @@ gateway_settings gateway_actor::settings_of(sdk::component_context& context) {
   settings.limits.held_bytes = options.bytes("max_held_bytes");
   settings.limits.handshake_timeout = options.duration("handshake_timeout");
   if (options.has("super_digest")) settings.limits.super_digest = options.text("super_digest");
+  settings.limits.logins = sdk::login_policy_of(options);
   settings.max_connections = static_cast<std::size_t>(options.integer("max_connections"));
   settings.max_connections_per_address =
       static_cast<std::size_t>(options.integer("max_connections_per_address"));

@@ -37,6 +37,21 @@ std::optional<acl_entry> read_entry(std::string_view word) {
       {std::string{word.substr(0, first)}, std::string{word.substr(first + 1, last - first - 1)}}};
 }
 
+/// Returns the position of the comma that ends the first entry. An x509 ID contains commas itself:
+/// escaped ones, and those before a `TYPE=`.
+std::size_t end_of_entry(std::string_view words) {
+  if (!words.starts_with("x509:")) return words.find(',');
+  for (std::size_t i = 0; i < words.size(); ++i) {
+    if (words[i] == '\\') {
+      ++i;
+    } else if (words[i] == ',') {
+      const auto sign = words.find_first_of(":=", i);
+      if (sign == std::string_view::npos || words[sign] == ':') return i;
+    }
+  }
+  return std::string_view::npos;
+}
+
 }  // namespace
 
 std::string permission_letters(std::int32_t permissions) {
@@ -49,7 +64,7 @@ std::string permission_letters(std::int32_t permissions) {
 std::optional<acl> read_acl(std::string_view words) {
   acl entries;
   while (!words.empty()) {
-    const auto comma = words.find(',');
+    const auto comma = end_of_entry(words);
     const auto entry = read_entry(words.substr(0, comma));
     if (!entry) return std::nullopt;
     entries.push_back(*entry);

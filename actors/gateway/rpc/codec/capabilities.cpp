@@ -185,7 +185,11 @@ private:
     }
     for (const auto credential : asked.getCredentials())
       if (auto why = take_credential(who, credential, link_->limits->super_digest)) return why;
-    return std::nullopt;
+    link_->limits->logins.grant_super(who);
+    if (link_->limits->logins.admits(who)) return std::nullopt;
+    auto anonymous = as_problem(error_code::auth_failed);
+    anonymous.text = authentication_required;
+    return anonymous;
   }
 
   const std::shared_ptr<link_context> link_;

@@ -115,6 +115,7 @@ kj::Promise<void> session_server::authenticate(AuthenticateContext context) {
   context.getResults().setZxid(board.told().value);
   const auto refused =
       take_credential(who_, context.getParams().getCredential(), link_->limits->super_digest);
+  link_->limits->logins.grant_super(who_);
   if (refused)
     put(context.getResults().initRefused(), *refused, {});
   else

@@ -139,6 +139,7 @@ void connection::connected(session_id session, milliseconds timeout, std::string
   phase_ = phase::serving;
   session_ = session;
   timeout_ = timeout;
+  apply_login_policy();
   // Zero would mean that it is not known.
   since_ = std::max(host_.applied(), zxid{1});
   last_heard_ = now;

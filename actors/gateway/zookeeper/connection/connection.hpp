@@ -9,6 +9,7 @@
 
 #include <troupe/base/fifo.hpp>
 #include <troupe/base/identity_set.hpp>
+#include <troupe/base/login_policy.hpp>
 
 #include "actors/gateway/zookeeper/codec/replies.hpp"
 #include "actors/gateway/zookeeper/connection/connection_host.hpp"
@@ -39,6 +40,7 @@ struct connection_limits {
   std::size_t held_bytes = 512 << 20;
   nanoseconds handshake_timeout = std::chrono::seconds{10};
   std::string super_digest;
+  login_policy logins = {};
 };
 
 /// Why the event order holds. The tree sends replies and events to this gateway in one stream, in
@@ -201,6 +203,9 @@ private:
   void process_request(std::string_view payload, monotonic_time now);
   void pong(monotonic_time now);
   void authenticate(slot&& reply, jute_reader& in);
+  void finish_login(slot&& reply, std::string_view error);
+  void apply_login_policy();
+  void reject_unauthenticated(slot&& reply, monotonic_time now);
   void send_to_tree(slot&& reply, operation&& asked);
   void read(slot&& reply, read_op&& op);
   void probe(slot&& reply);
@@ -226,6 +231,7 @@ private:
   bool knows_read_only_ = false;
   bool warns_ = false;
   bool said_goodbye_ = false;
+  bool admitted_ = false;  ///< The login policy admits the current identities.
 
   frame_splitter frames_;
   identity_set identities_;
@@ -242,7 +248,7 @@ private:
   std::uint64_t newest_write_ = 0;  ///< unfinished; zero if none
 
   outbox output_;
-  std::string_view last_words_;  ///< why the slot that closes does; a constant
+  std::string last_words_;  ///< why the slot that closes does
   std::string why_;
   history past_;
 };

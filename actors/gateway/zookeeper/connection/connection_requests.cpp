@@ -43,6 +43,8 @@ void connection::process_request(std::string_view payload, monotonic_time now) {
   reply.received = now;
   past_.last_op = reply.op;
   if (reply.xid >= 0) past_.last_cxid = reply.xid;
+  if (!admitted_ && reply.op != opcode::auth && reply.op != opcode::sasl)
+    return reject_unauthenticated(std::move(reply), now);
   if (!is_known(reply.op)) {
     reply.refusal = error_code::unimplemented;
     reply.zxid = no_zxid;
@@ -59,9 +61,7 @@ void connection::process_request(std::string_view payload, monotonic_time now) {
     authenticate(std::move(reply), in);
     return answer_own(now);
   case opcode::sasl:
-    ++counters_.auth_failures;
-    reply.closes = true;
-    expect(std::move(reply));
+    finish_login(std::move(reply), "the client asked for SASL, which is not supported");
     return answer_own(now);
   case opcode::reconfig:
     reply.refusal = error_code::reconfig_disabled;
@@ -114,16 +114,9 @@ void connection::authenticate(slot&& reply, jute_reader& in) {
   if (!request) return close("an auth packet that does not decode");
   const auto outcome =
       identities_.authenticate(request->scheme, request->data, limits_.super_digest);
-  if (outcome == identity_set::outcome::accepted) {
-    host_.identities_changed(*this);
-  } else {
-    ++counters_.auth_failures;
-    reply.refusal = error_code::auth_failed;
-    reply.closes = true;
-    last_words_ =
-        outcome == identity_set::outcome::too_many ? too_many_identities : not_authenticated;
-  }
-  expect(std::move(reply));
+  if (outcome == identity_set::outcome::accepted) return finish_login(std::move(reply), {});
+  finish_login(std::move(reply), outcome == identity_set::outcome::too_many ? too_many_identities
+                                                                            : not_authenticated);
 }
 
 void connection::send_to_tree(slot&& reply, operation&& asked) {
@@ -260,8 +253,9 @@ void connection::answer_own(monotonic_time now) {
       encode_bare(output_.end(), to, reply.refusal);
     }
     answered(reply, reply.zxid, now);
-    if (reply.op == opcode::sasl) close("the client asked for SASL, which is not supported", true);
-    if (reply.closes) close(last_words_);
+    const bool warn =
+        reply.op == opcode::sasl || reply.refusal == error_code::session_closed_require_auth;
+    if (reply.closes) close(last_words_, warn);
   }
   if (phase_ == phase::serving && !takes_input_ && slots_.empty()) close("the server stops");
 }

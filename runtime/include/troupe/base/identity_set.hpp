@@ -37,10 +37,10 @@ public:
 
   [[nodiscard]] const identities& current() const noexcept { return current_; }
 
-private:
   /// False if it is new and there is no room for it.
   bool add(identity one);
 
+private:
   identities current_;
   std::size_t bytes_;  ///< of all schemes and ids
 };
