@@ -19,6 +19,9 @@ find_program(CAPNPC_CXX_EXECUTABLE capnpc-c++ REQUIRED)
 pkg_check_modules(ISAL REQUIRED IMPORTED_TARGET libisal)
 pkg_check_modules(XXHASH REQUIRED IMPORTED_TARGET libxxhash)
 pkg_check_modules(URING REQUIRED IMPORTED_TARGET liburing)
+pkg_check_modules(SASL REQUIRED IMPORTED_TARGET libsasl2)
+# Only the headers: a server loads the library if it has a keytab.
+pkg_check_modules(GSSAPI REQUIRED krb5-gssapi)
 
 add_library(troupe_dependencies INTERFACE)
 target_link_libraries(

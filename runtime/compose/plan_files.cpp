@@ -46,6 +46,9 @@ void check_files(const plan& checked, const config::deployment_file& file, confi
     const std::filesystem::path base = type.plugin.empty() ? checked.data_dir : std::string{};
     auto values = component.options;
     for (const auto& spec : type.options) {
+      if (spec.kind == sdk::option_kind::text && spec.name.ends_with("_keytab") &&
+          values.has(spec.name))
+        values.set(spec.name + sdk::keytab_path_suffix, (base / values.text(spec.name)).string());
       if (spec.kind == sdk::option_kind::text && spec.name.ends_with("_file") &&
           values.has(spec.name))
         examine_file(spec.name, base / values.text(spec.name), values);

@@ -22,7 +22,7 @@ KNOWN = [
     Known(r"^opcodes .*(check: check|reap: still served|check: still served)", r"", "", "",
           UNIMPLEMENTED_THEN_CLOSE + "; a bare check is one of them"),
     Known(r"^opcodes .*sasl: (sasl with an empty token|still served)", r"", "", "",
-          "SASL fails and the connection ends; on ZooKeeper's null token kazoo retries forever"),
+          "unconfigured SASL fails and closes; on ZooKeeper's null token kazoo retries forever"),
     Known(r"^container-flag .*flags 4", r"", "0", "-8",
           "create with flags 4 is refused or makes a container, not a plain node"),
     Known(r"(setWatches2?) .*null", r"err", "MARSHALLINGERROR", "OK",

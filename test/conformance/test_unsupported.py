@@ -14,7 +14,7 @@ SASL = 102
 
 class Unsupported(HttpCase):
 
-    def test_sasl_fails_with_one_log_line(self):
+    def test_sasl_without_users_or_keytab_fails_with_one_log_line(self):
         session = self.wire()
         session.strict = False  # This error has a body: the null token.
         self.assertEqual(session.call(wire.raw(SASL, wire.pack_buffer(b""))).err, AUTH_FAILED)

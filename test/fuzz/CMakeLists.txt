@@ -4,7 +4,7 @@
 
 set(fuzz_targets connection deployment election_notification frames http_api journal jute native
                  peer_greeting peer_link recipe_message server_files shell_line snapshot transaction
-                 zab_message)
+                 zab_message sasl_config)
 file(GLOB target_sources CONFIGURE_DEPENDS "${CMAKE_CURRENT_SOURCE_DIR}/targets/*.cpp")
 set(support_sources client_world.cpp native_world.cpp wire_requests.cpp
                     "${PROJECT_SOURCE_DIR}/runtime/cli/shell/words.cpp")

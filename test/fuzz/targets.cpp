@@ -15,6 +15,7 @@ std::span<const target> targets() noexcept {
       {"peer_greeting", peer_greeting},
       {"peer_link", peer_link},
       {"recipe_message", recipe_message},
+      {"sasl_config", sasl_config},
       {"server_files", server_files},
       {"shell_line", shell_line},
       {"snapshot", snapshot},

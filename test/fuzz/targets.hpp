@@ -27,6 +27,8 @@ void transaction(std::string_view input);
 void server_files(std::string_view input);
 /// A deployment file, and behind zero bytes `--set` arguments.
 void deployment(std::string_view input);
+/// A SASL users file, auth_to_local rules, a Kerberos principal, or an entry of `super_users`.
+void sasl_config(std::string_view input);
 /// A line of `troupe shell`.
 void shell_line(std::string_view input);
 /// A request to the HTTP API: lines with the method, the target and eight header values; the body.

@@ -12,6 +12,7 @@
 #include <troupe/sdk/login_options.hpp>
 
 #include "actors/gateway/zookeeper/gateway_actor.hpp"
+#include "actors/gateway/zookeeper/sasl/sasl_options.hpp"
 #include "actors/gateway/zookeeper/words/four_letter_word.hpp"
 
 namespace troupe::zk {
@@ -97,6 +98,7 @@ std::vector<option_spec> options() {
                     .secret()
                     .for_example("super:D/InIHSb7yEEbrWz8b9l71RjZJU="));
   sdk::add_login_options(all);
+  add_sasl_options(all);
   all.push_back(
       option_spec::boolean("tcp_keepalive", "Let the kernel probe silent connections as well.")
           .by_default(true));
@@ -118,6 +120,7 @@ std::vector<sdk::option_problem> check(const sdk::option_values& values) {
                         "events must be allowed to wait longer than requests"});
   }
   sdk::check_login_options(values, problems);
+  check_sasl_options(values, problems);
   if (values.has("super_digest") && !values.text("super_digest").starts_with("super:")) {
     problems.push_back({"super_digest", "a super user's digest begins with \"super:\"",
                         "it is super:BASE64(SHA1(\"super:password\"))"});

@@ -39,7 +39,7 @@ gateway_actor::gateway_actor(caf::actor_config& config, sdk::reactor_unit& home,
       address_(context.options.address("listen")),
       keepalive_(context.options.boolean("tcp_keepalive")), component_(context.name),
       data_dir_(context.deployment.data_dir), server_(context.deployment.server.value),
-      file_limit_(sdk::file_limit()),
+      file_limit_(sdk::file_limit()), sasl_(sasl_service::create(context.options, ports_)),
       // Requests are slower than one a nanosecond, so a restarted gateway, which has the same lane,
       // never takes an outcome of its predecessor for one of its own.
       board_(settings_of(context),
@@ -62,6 +62,7 @@ gateway_settings gateway_actor::settings_of(sdk::component_context& context) {
   settings.limits.handshake_timeout = options.duration("handshake_timeout");
   if (options.has("super_digest")) settings.limits.super_digest = options.text("super_digest");
   settings.limits.logins = sdk::login_policy_of(options);
+  settings.limits.offers_sasl = sasl_ != nullptr;
   settings.max_connections = static_cast<std::size_t>(options.integer("max_connections"));
   settings.max_connections_per_address =
       static_cast<std::size_t>(options.integer("max_connections_per_address"));
@@ -116,6 +117,7 @@ caf::behavior gateway_actor::make_behavior() {
 
 void gateway_actor::on_exit() {
   *alive_ = nullptr;
+  sasl_.reset();
   timer_.reset();
   leader_wait_.stop();
   listening_ = nullptr;
@@ -129,7 +131,7 @@ void gateway_actor::start() {
   tree_.send(role::tree::attach_lane{number_, self<role::tree::lane>()});
   sessions_.send(role::session::attach_lane{number_, self<role::session::lane>()});
   broadcast_.send(role::broadcast::attach{self<role::broadcast::listener>()});
-  listen();
+  sasl_ ? verify_sasl_and_listen() : listen();
 }
 
 void gateway_actor::stop() {
@@ -207,6 +209,8 @@ void gateway_actor::tell_others() {
     broadcast_.send(role::broadcast::inspect{self<role::broadcast::asker>(), token});
   for (const auto token : turn.size_questions)
     measure_directory(token);
+  for (auto& [number, token] : turn.sasl_tokens)
+    start_sasl_step(number, std::move(token));
   for (auto& [to, what] : turn.admin_answers)
     to.send(std::move(what));
 }

@@ -21,6 +21,7 @@
 #include <troupe/sdk/log_budget.hpp>
 
 #include "actors/gateway/zookeeper/gateway_metrics.hpp"
+#include "actors/gateway/zookeeper/sasl/sasl_service.hpp"
 #include "actors/gateway/zookeeper/socket_stream.hpp"
 #include "actors/gateway/zookeeper/switchboard.hpp"
 
@@ -77,6 +78,8 @@ private:
   void advance(connection& one);
   void log_closing(const connection& one);
   void measure_directory(std::uint64_t token);
+  void verify_sasl_and_listen();
+  void start_sasl_step(std::uint64_t number, std::string token);
   void start_ticking();
   void tick();
   void report_status(std::uint64_t token);
@@ -100,6 +103,7 @@ private:
   const std::uint32_t server_;
   const std::uint64_t file_limit_;
 
+  std::unique_ptr<sasl_service> sasl_;  ///< Null if SASL is off.
   switchboard board_;
   gateway_metrics metrics_;
   sdk::leader_wait leader_wait_;

@@ -259,6 +259,18 @@ void switchboard::identities_changed(connection& from) {
   turn_pending_ = true;
 }
 
+void switchboard::sasl_step(connection& from, std::string_view token) {
+  turn_.sasl_tokens.emplace_back(from.number(), token);
+  turn_pending_ = true;
+}
+
+void switchboard::on_sasl(std::uint64_t number, const sasl_result& outcome) {
+  if (auto* const to = find(number)) {
+    to->sasl_done(outcome, now_);
+    mark(*to);
+  }
+}
+
 // ------------------------------------------------------------------ sessions
 
 void switchboard::connect(connection& from, connect_request request) {

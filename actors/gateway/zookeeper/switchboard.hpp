@@ -57,6 +57,7 @@ struct gateway_turn {
   std::vector<std::uint64_t> ensemble_questions;  ///< tokens
   std::vector<std::uint64_t> size_questions;      ///< tokens: how large is the data directory?
   std::vector<std::pair<role::admin::asker, role::admin::answer>> admin_answers;
+  std::vector<std::pair<std::uint64_t, std::string>> sasl_tokens;  ///< With their connections.
 };
 
 /// Why a connection is not taken.
@@ -107,6 +108,8 @@ public:
   void on(const role::broadcast::serving_changed& message);
   void on(role::admin::command& message);
   void on_size(std::uint64_t token, std::uint64_t bytes);
+  /// Answers an entry of `gateway_turn::sasl_tokens`.
+  void on_sasl(std::uint64_t number, const sasl_result& outcome);
 
   /// Looks at the deadlines of all connections.
   void tick();
@@ -156,6 +159,7 @@ private:
   std::uint64_t read(connection& from, std::uint64_t after, read_op&& op) override;
   void flush(connection& to) override;
   void identities_changed(connection& from) override;
+  void sasl_step(connection& from, std::string_view token) override;
   [[nodiscard]] zxid applied() const override { return applied_; }
   [[nodiscard]] bool takes_requests() const override { return serving_.serves_at(now_); }
   [[nodiscard]] gateway_counters& counters() override { return counters_; }

@@ -217,11 +217,12 @@ void encode_null_path(std::string& out, const reply_to& to) {
   writer.null_buffer();
 }
 
-void encode_no_sasl(std::string& out, const reply_to& to) {
+void encode_sasl(std::string& out, const reply_to& to, error_code error,
+                 const std::optional<std::string>& token) {
   frame_writer frame{out};
   jute_writer writer{out};
-  header(writer, to.xid, to.zxid, error_code::auth_failed);
-  writer.null_buffer();
+  header(writer, to.xid, to.zxid, error);
+  token ? writer.buffer(*token) : writer.null_buffer();
 }
 
 void encode_event(std::string& out, event_kind kind, std::string_view path, zxid cause) {

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -49,8 +50,9 @@ reply_parts encode_read_parts(const reply_to& to, const result_types& items,
                               const read_result& result);
 /// The identities of the connection, with the secret part of digests left out.
 void encode_who_am_i(std::string& out, const reply_to& to, const identities& who);
-/// Refuses a SASL request with AUTHFAILED and a null token, as ZooKeeper refuses a failed step.
-void encode_no_sasl(std::string& out, const reply_to& to);
+/// The reply to a SASL request. As in ZooKeeper, a token follows even an error.
+void encode_sasl(std::string& out, const reply_to& to, error_code error,
+                 const std::optional<std::string>& token);
 
 /// A watch event. A zero zxid (events made up by setWatches) becomes -1 on the wire.
 void encode_event(std::string& out, event_kind kind, std::string_view path, zxid cause);

@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -15,9 +16,11 @@
 #include "actors/gateway/zookeeper/connection/connection_host.hpp"
 #include "actors/gateway/zookeeper/core/frame_splitter.hpp"
 #include "actors/gateway/zookeeper/core/outbox.hpp"
+#include "actors/gateway/zookeeper/core/sasl_result.hpp"
 
 namespace troupe::zk {
 
+class sasl_login;
 class socket_stream;
 
 /// Bounds of one connection, shared by all of a gateway.
@@ -41,6 +44,7 @@ struct connection_limits {
   nanoseconds handshake_timeout = std::chrono::seconds{10};
   std::string super_digest;
   login_policy logins = {};
+  bool offers_sasl = false;
 };
 
 /// Why the event order holds. The tree sends replies and events to this gateway in one stream, in
@@ -90,6 +94,7 @@ public:
   void write_done(std::uint64_t sequence, zxid at, std::span<const write_result> results,
                   monotonic_time now);
   void read_done(std::uint64_t sequence, zxid at, const read_result& result, monotonic_time now);
+  void sasl_done(const sasl_result& outcome, monotonic_time now);
   /// More names for the oldest reply to a read that waits for some.
   void names_arrived(name_list names);
   /// A watch event, encoded: it is the same for all who hear of it.
@@ -175,12 +180,16 @@ public:
   std::uint64_t handshake = 0;      ///< request number of its first packet, while unanswered
   session_id resumes;               ///< the session that its first packet asked for, if any
   socket_stream* stream = nullptr;  ///< its bytes' way; the host's
+  /// The host's state of a SASL login.
+  std::shared_ptr<sasl_login> login;
 
 private:
   /// What a reply needs beyond its header; few requests have it.
   struct details {
     result_types items;  ///< of a multi
     identities who;      ///< of whoAmI
+    /// Of a SASL step.
+    std::optional<std::string> token;
   };
   /// A reply that is owed, in the order of the requests.
   struct slot {
@@ -203,6 +212,7 @@ private:
   void process_request(std::string_view payload, monotonic_time now);
   void pong(monotonic_time now);
   void authenticate(slot&& reply, jute_reader& in);
+  void start_sasl_step(slot&& reply, jute_reader& in);
   void finish_login(slot&& reply, std::string_view error);
   void apply_login_policy();
   void reject_unauthenticated(slot&& reply, monotonic_time now);
@@ -241,6 +251,8 @@ private:
   monotonic_time last_heard_;
 
   fifo<slot> slots_;
+  /// The reply to the SASL step in progress. Later requests wait, so that they get its identity.
+  std::unique_ptr<slot> sasl_step_;
   std::size_t outstanding_reads_ = 0;
   std::size_t outstanding_listings_ = 0;
   std::size_t expected_reply_bytes_;  ///< of a read, as those before it were

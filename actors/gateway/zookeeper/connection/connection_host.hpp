@@ -30,6 +30,8 @@ public:
   virtual void flush(connection& to) = 0;
   /// The connection has more identities than before.
   virtual void identities_changed(connection& from) = 0;
+  /// Processes a SASL token; answered by `sasl_done`. Called only if the limits say `offers_sasl`.
+  virtual void sasl_step(connection& /*from*/, std::string_view /*token*/) {}
   /// The newest transaction whose events and replies have all been handed to the connections.
   [[nodiscard]] virtual zxid applied() const = 0;
   /// Whether this server has a leader, or is one. Without, nothing that a client asks is true for

@@ -1,12 +1,45 @@
-// The outcome of logins, and the rejection of clients that have not logged in.
+// SASL steps, the outcome of logins, and the rejection of clients that have not logged in.
 #include <utility>
+
+#include <troupe/base/check.hpp>
 
 #include "actors/gateway/zookeeper/connection/connection.hpp"
 
 namespace troupe::zk {
 
-/// Every login ends here: `reply.op` is `auth` or `sasl`. If `error` is empty, the identity has been
-/// added. Otherwise the connection closes after the reply.
+void connection::start_sasl_step(slot&& reply, jute_reader& in) {
+  // A Kerberos ticket from Active Directory has at most this size.
+  constexpr std::size_t max_token_bytes = 64 * 1024;
+  if (!limits_.offers_sasl) {
+    return finish_login(std::move(reply), "the client asked for SASL, but neither sasl_users_file "
+                                          "nor sasl_keytab is set");
+  }
+  const auto token = in.buffer().value_or(std::string_view{});
+  if (!in.ok() || token.size() > max_token_bytes)
+    return finish_login(std::move(reply), "a SASL token is malformed or larger than 64 KiB");
+  sasl_step_ = std::make_unique<slot>(std::move(reply));
+  host_.sasl_step(*this, token);
+}
+
+void connection::sasl_done(const sasl_result& outcome, monotonic_time now) {
+  if (phase_ != phase::serving) return;
+  TROUPE_CHECK(sasl_step_ != nullptr, "the host answers each SASL step once");
+  auto reply = std::move(*std::exchange(sasl_step_, nullptr));
+  last_heard_ = now;  // The client could not be heard while it waited.
+  if (!outcome.error.empty()) {
+    finish_login(std::move(reply), "SASL login failed: " + outcome.error);
+  } else if (!outcome.user.empty() && !identities_.add({"sasl", outcome.user})) {
+    finish_login(std::move(reply), "SASL login failed: the connection has too many identities");
+  } else {
+    reply.more = std::make_unique<details>();
+    reply.more->token = outcome.token;
+    outcome.user.empty() ? expect(std::move(reply)) : finish_login(std::move(reply), {});
+  }
+  answer_own(now);
+}
+
+/// Every login ends here: `reply.op` is `auth` or `sasl`. If `error` is empty, the identity has
+/// been added. Otherwise the connection closes after the reply.
 void connection::finish_login(slot&& reply, std::string_view error) {
   if (error.empty()) {
     apply_login_policy();

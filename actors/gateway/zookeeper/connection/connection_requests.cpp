@@ -61,7 +61,7 @@ void connection::process_request(std::string_view payload, monotonic_time now) {
     authenticate(std::move(reply), in);
     return answer_own(now);
   case opcode::sasl:
-    finish_login(std::move(reply), "the client asked for SASL, which is not supported");
+    start_sasl_step(std::move(reply), in);
     return answer_own(now);
   case opcode::reconfig:
     reply.refusal = error_code::reconfig_disabled;
@@ -248,7 +248,7 @@ void connection::answer_own(monotonic_time now) {
     const auto reply = take_slot(0);
     const reply_to to{reply.xid, reply.op, reply.zxid};
     if (reply.op == opcode::sasl) {
-      encode_no_sasl(output_.end(), to);
+      encode_sasl(output_.end(), to, reply.refusal, reply.more ? reply.more->token : std::nullopt);
     } else {
       encode_bare(output_.end(), to, reply.refusal);
     }

@@ -13,6 +13,9 @@ namespace troupe::sdk {
 /// outcome under the option's name with one of these suffixes.
 inline constexpr const char* file_contents_suffix = ":contents";
 inline constexpr const char* file_error_suffix = ":error";
+/// Only a library can read a Kerberos keytab. For a text option whose name ends in `_keytab`,
+/// `troupe check` stores the file's path with this suffix.
+inline constexpr const char* keytab_path_suffix = ":keytab";
 
 /// Returns the first 64 KiB of the file that `option` names, or the reason why it is unreadable.
 /// Returns nothing if the file was not examined: the option is not set, the file is a pipe or a

@@ -1,0 +1,27 @@
+// Connects the gateway's actor to its SASL service.
+#include <utility>
+
+#include "actors/gateway/zookeeper/gateway_actor.hpp"
+
+namespace troupe::zk {
+
+void gateway_actor::verify_sasl_and_listen() {
+  sasl_->verify([this](const std::optional<failure>& error) {
+    if (stopping_) return;
+    if (!error) return listen();
+    self<handle<listening_failed>>().send(
+        listening_failed{component_ + " cannot offer SASL: " + error->message});
+  });
+}
+
+void gateway_actor::start_sasl_step(std::uint64_t number, std::string token) {
+  auto* const client = board_.find(number);
+  if (!client) return;
+  sasl_->step(client->login, std::move(token), [this, number](const sasl_result& outcome) {
+    read_clocks();
+    board_.on_sasl(number, outcome);
+    schedule_turn();
+  });
+}
+
+}  // namespace troupe::zk

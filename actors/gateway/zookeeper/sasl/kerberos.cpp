@@ -1,0 +1,105 @@
+#include "actors/gateway/zookeeper/sasl/kerberos.hpp"
+
+#include <utility>
+
+#include <dlfcn.h>
+#include <gssapi/gssapi_krb5.h>
+
+namespace troupe::zk {
+namespace {
+
+/// Null if the library is not installed.
+void* gssapi_library() {
+  static void* const handle = dlopen("libgssapi_krb5.so.2", RTLD_NOW | RTLD_LOCAL);
+  return handle;
+}
+
+/// Finds a function of the library, or of libkrb5, which it depends on.
+template <class Function>
+Function* kerberos_function(const char* name) {
+  void* const address = dlsym(gssapi_library(), name);
+  TROUPE_CHECK(address != nullptr, "MIT Kerberos must offer the functions of its headers");
+  return reinterpret_cast<Function*>(address);
+}
+#define TROUPE_KERBEROS(name) kerberos_function<decltype(name)>(#name)
+
+std::string describe_gss_status(OM_uint32 major_status, OM_uint32 minor_status) {
+  OM_uint32 ignored = 0, position = 0;
+  gss_buffer_desc text{};
+  TROUPE_KERBEROS(gss_display_status)
+  (&ignored, minor_status != 0 ? minor_status : major_status,
+   minor_status != 0 ? GSS_C_MECH_CODE : GSS_C_GSS_CODE, GSS_C_NO_OID, &position, &text);
+  if (text.value == nullptr) return "GSSAPI error " + std::to_string(major_status);
+  std::string message{static_cast<const char*>(text.value), text.length};
+  TROUPE_KERBEROS(gss_release_buffer)(&ignored, &text);
+  return message;
+}
+
+void release_credential(void* handle) {
+  OM_uint32 ignored = 0;
+  auto* credential = static_cast<gss_cred_id_t>(handle);
+  TROUPE_KERBEROS(gss_release_cred)(&ignored, &credential);
+}
+
+/// Owns the objects of libkrb5 from which a credential is made.
+class keytab_reader {
+public:
+  keytab_reader() = default;
+  keytab_reader(const keytab_reader&) = delete;
+  keytab_reader& operator=(const keytab_reader&) = delete;
+  ~keytab_reader() {
+    if (keytab_) TROUPE_KERBEROS(krb5_kt_close)(context_, keytab_);
+    if (principal_) TROUPE_KERBEROS(krb5_free_principal)(context_, principal_);
+    if (realm_) TROUPE_KERBEROS(krb5_free_default_realm)(context_, realm_);
+    if (context_) TROUPE_KERBEROS(krb5_free_context)(context_);
+  }
+
+  result<kerberos_acceptor> read(const std::string& path, const std::string& principal) {
+    if (const auto code = TROUPE_KERBEROS(krb5_init_context)(&context_))
+      return error("cannot read krb5.conf", code);
+    if (const auto code = TROUPE_KERBEROS(krb5_get_default_realm)(context_, &realm_))
+      return error("krb5.conf needs a default_realm", code);
+    // In a host-based name, an empty host or realm matches any. No name is looked up in DNS.
+    const auto* name = principal.empty() ? "zookeeper/@" : principal.c_str();
+    if (const auto code = TROUPE_KERBEROS(krb5_parse_name)(context_, name, &principal_))
+      return error("sasl_principal is invalid", code);
+    if (principal.empty()) principal_->type = KRB5_NT_SRV_HST;
+    const auto location = "FILE:" + path;
+    if (const auto code = TROUPE_KERBEROS(krb5_kt_resolve)(context_, location.c_str(), &keytab_))
+      return error("cannot open " + path, code);
+    OM_uint32 minor_status = 0;
+    gss_cred_id_t credential = GSS_C_NO_CREDENTIAL;
+    const auto major_status = TROUPE_KERBEROS(gss_krb5_import_cred)(
+        &minor_status, nullptr, principal_, keytab_, &credential);
+    if (major_status != GSS_S_COMPLETE) {
+      return failure{"cannot read a key of " + (principal.empty() ? "zookeeper/HOST" : principal) +
+                     " from " + path + ": " + describe_gss_status(major_status, minor_status)};
+    }
+    return kerberos_acceptor{{credential, release_credential}, realm_};
+  }
+
+private:
+  failure error(const std::string& action, krb5_error_code code) {
+    const char* const text = TROUPE_KERBEROS(krb5_get_error_message)(context_, code);
+    failure made{action + ": " + text};
+    TROUPE_KERBEROS(krb5_free_error_message)(context_, text);
+    return made;
+  }
+
+  krb5_context context_ = nullptr;
+  char* realm_ = nullptr;
+  krb5_principal principal_ = nullptr;
+  krb5_keytab keytab_ = nullptr;
+};
+
+#undef TROUPE_KERBEROS
+
+}  // namespace
+
+result<kerberos_acceptor> open_keytab(const std::string& keytab, const std::string& principal) {
+  if (!gssapi_library())
+    return failure{"cannot load libgssapi_krb5.so.2; install libsasl2-modules-gssapi-mit"};
+  return keytab_reader{}.read(keytab, principal);
+}
+
+}  // namespace troupe::zk
