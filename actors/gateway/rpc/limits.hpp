@@ -7,6 +7,7 @@
 #include <memory>
 #include <string>
 
+#include <troupe/base/login_policy.hpp>
 #include <troupe/base/time.hpp>
 #include <troupe/sdk/auditor.hpp>
 
@@ -36,6 +37,7 @@ struct link_limits {
   std::shared_ptr<sdk::auditor> audit = {};  ///< Null without an audit log.
   nanoseconds handshake_timeout = std::chrono::seconds{10};
   std::string super_digest;
+  login_policy logins = {};
 
   /// What the operations of a message may take in memory. Messages that do not point to the same
   /// bytes many times stay below it.

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include <troupe/sdk/log.hpp>
+#include <troupe/sdk/login_options.hpp>
 #include <troupe/sdk/sockets.hpp>
 
 #include "actors/gateway/zookeeper/machine_facts.hpp"
@@ -39,6 +40,7 @@ gateway_actor::gateway_actor(caf::actor_config& config, sdk::reactor_unit& home,
       keepalive_(context.options.boolean("tcp_keepalive")), component_(context.name),
       audit_(sdk::gateway_auditor::create(context)), data_dir_(context.deployment.data_dir),
       server_(context.deployment.server.value), file_limit_(sdk::file_limit()),
+      sasl_(sasl_service::create(context.options, ports_)),
       // Requests are slower than one a nanosecond, so a restarted gateway, which has the same lane,
       // never takes an outcome of its predecessor for one of its own.
       board_(settings_of(context),
@@ -61,6 +63,8 @@ gateway_settings gateway_actor::settings_of(sdk::component_context& context) {
   settings.limits.held_bytes = options.bytes("max_held_bytes");
   settings.limits.handshake_timeout = options.duration("handshake_timeout");
   if (options.has("super_digest")) settings.limits.super_digest = options.text("super_digest");
+  settings.limits.logins = sdk::login_policy_of(options);
+  settings.limits.offers_sasl = sasl_ != nullptr;
   settings.max_connections = static_cast<std::size_t>(options.integer("max_connections"));
   settings.max_connections_per_address =
       static_cast<std::size_t>(options.integer("max_connections_per_address"));
@@ -118,6 +122,7 @@ caf::behavior gateway_actor::make_behavior() {
 void gateway_actor::on_exit() {
   *alive_ = nullptr;
   if (audit_) audit_->abandon_writes();
+  sasl_.reset();
   timer_.reset();
   leader_wait_.stop();
   listening_ = nullptr;
@@ -131,7 +136,7 @@ void gateway_actor::start() {
   tree_.send(role::tree::attach_lane{number_, self<role::tree::lane>()});
   sessions_.send(role::session::attach_lane{number_, self<role::session::lane>()});
   broadcast_.send(role::broadcast::attach{self<role::broadcast::listener>()});
-  listen();
+  sasl_ ? verify_sasl_and_listen() : listen();
 }
 
 void gateway_actor::stop() {
@@ -213,6 +218,8 @@ void gateway_actor::tell_others() {
     broadcast_.send(role::broadcast::inspect{self<role::broadcast::asker>(), token});
   for (const auto token : turn.size_questions)
     measure_directory(token);
+  for (auto& [number, token] : turn.sasl_tokens)
+    start_sasl_step(number, std::move(token));
   for (auto& [to, what] : turn.admin_answers)
     to.send(std::move(what));
 }

@@ -190,7 +190,11 @@ private:
                           text_of(credential.getScheme()), !refused);
       if (refused) return refused;
     }
-    return std::nullopt;
+    link_->limits->logins.grant_super(who);
+    if (link_->limits->logins.admits(who)) return std::nullopt;
+    auto anonymous = as_problem(error_code::auth_failed);
+    anonymous.text = authentication_required;
+    return anonymous;
   }
 
   const std::shared_ptr<link_context> link_;

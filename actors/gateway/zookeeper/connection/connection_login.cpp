@@ -1,0 +1,71 @@
+// SASL steps, the outcome of logins, and the rejection of clients that have not logged in.
+#include <utility>
+
+#include <troupe/base/check.hpp>
+
+#include "actors/gateway/zookeeper/connection/connection.hpp"
+
+namespace troupe::zk {
+
+void connection::start_sasl_step(slot&& reply, jute_reader& in) {
+  // A Kerberos ticket from Active Directory has at most this size.
+  constexpr std::size_t max_token_bytes = 64 * 1024;
+  if (!limits_.offers_sasl) {
+    return finish_login(std::move(reply), "the client asked for SASL, but neither sasl_users_file "
+                                          "nor sasl_keytab is set");
+  }
+  const auto token = in.buffer().value_or(std::string_view{});
+  if (!in.ok() || token.size() > max_token_bytes)
+    return finish_login(std::move(reply), "a SASL token is malformed or larger than 64 KiB");
+  sasl_step_ = std::make_unique<slot>(std::move(reply));
+  host_.sasl_step(*this, token);
+}
+
+void connection::sasl_done(const sasl_result& outcome, monotonic_time now) {
+  if (phase_ != phase::serving) return;
+  TROUPE_CHECK(sasl_step_ != nullptr, "the host answers each SASL step once");
+  auto reply = std::move(*std::exchange(sasl_step_, nullptr));
+  last_heard_ = now;  // The client could not be heard while it waited.
+  if (!outcome.error.empty()) {
+    finish_login(std::move(reply), "SASL login failed: " + outcome.error);
+  } else if (!outcome.user.empty() && !identities_.add({"sasl", outcome.user})) {
+    finish_login(std::move(reply), "SASL login failed: the connection has too many identities");
+  } else {
+    reply.more = std::make_unique<details>();
+    reply.more->token = outcome.token;
+    outcome.user.empty() ? expect(std::move(reply)) : finish_login(std::move(reply), {});
+  }
+  answer_own(now);
+}
+
+/// Every login ends here: `reply.op` is `auth` or `sasl`. If `error` is empty, the identity has
+/// been added. Otherwise the connection closes after the reply.
+void connection::finish_login(slot&& reply, std::string_view error) {
+  if (error.empty()) {
+    apply_login_policy();
+    host_.identities_changed(*this);
+  } else {
+    ++counters_.auth_failures;
+    const bool required = reply.op == opcode::sasl && limits_.logins.require_authentication;
+    reply.refusal = required ? error_code::session_closed_require_auth : error_code::auth_failed;
+    reply.closes = true;
+    last_words_ = error;
+  }
+  expect(std::move(reply));
+}
+
+void connection::apply_login_policy() {
+  limits_.logins.grant_super(identities_);
+  admitted_ = limits_.logins.admits(identities_);
+}
+
+void connection::reject_unauthenticated(slot&& reply, monotonic_time now) {
+  ++counters_.auth_failures;
+  reply.refusal = error_code::session_closed_require_auth;
+  reply.closes = true;
+  last_words_ = authentication_required;
+  expect(std::move(reply));
+  answer_own(now);
+}
+
+}  // namespace troupe::zk
