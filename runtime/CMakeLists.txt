@@ -38,7 +38,7 @@ target_include_directories(
 target_include_directories(troupe_client SYSTEM
                            PUBLIC "$<BUILD_INTERFACE:${PROJECT_BINARY_DIR}/include>")
 target_link_libraries(troupe_client PUBLIC PkgConfig::CAPNP Threads::Threads
-                      PRIVATE troupe_client_schemas OpenSSL::Crypto)
+                      PRIVATE troupe_client_schemas OpenSSL::SSL OpenSSL::Crypto)
 
 # libtroupe.so: the server and the SDK. ../actors adds the built-in components.
 sources_below(sources embed observe reactor sdk)

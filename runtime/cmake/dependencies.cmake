@@ -25,7 +25,7 @@ target_link_libraries(
   troupe_dependencies
   INTERFACE CAF::core
             PkgConfig::CAPNP
-            OpenSSL::Crypto
+            OpenSSL::Crypto OpenSSL::SSL
             yaml-cpp
             spdlog::spdlog
             zstd::libzstd_shared

@@ -1,0 +1,196 @@
+#include <algorithm>
+#include <array>
+#include <ctime>
+#include <utility>
+
+#include <openssl/err.h>
+
+#include "runtime/base/tls/decode.hpp"
+
+namespace troupe::tls {
+namespace {
+
+wall_time to_wall_time(const ASN1_TIME* time) {
+  std::tm parts{};
+  if (ASN1_TIME_to_tm(time, &parts) != 1) return {};
+  return {static_cast<std::int64_t>(::timegm(&parts)) * 1000};
+}
+
+std::string format_utc(wall_time time) {
+  const auto seconds = static_cast<std::time_t>(time.ms / 1000);
+  std::tm parts{};
+  ::gmtime_r(&seconds, &parts);
+  std::array<char, 40> text{};
+  return {text.data(), std::strftime(text.data(), text.size(), "%Y-%m-%d %H:%M:%S UTC", &parts)};
+}
+
+/// `end` may be null.
+std::optional<std::string> validity_error(const ASN1_TIME* start, const ASN1_TIME* end,
+                                          wall_time now) {
+  if (now < to_wall_time(start))
+    return "is not valid before " + format_utc(to_wall_time(start)) + "; check the clock";
+  if (end && now >= to_wall_time(end))
+    return "expired at " + format_utc(to_wall_time(end)) + "; renew it";
+  return std::nullopt;
+}
+
+std::optional<std::string> validity_error(const X509* certificate, wall_time now) {
+  const auto error =
+      validity_error(X509_get0_notBefore(certificate), X509_get0_notAfter(certificate), now);
+  if (!error) return std::nullopt;
+  return "(" + java_name(X509_get_subject_name(certificate)) + ") " + *error;
+}
+
+failure file_failure(const char* kind, const std::string& name, const std::string& problem) {
+  ERR_clear_error();
+  return {std::string{"the "} + kind + " '" + name + "' " + problem};
+}
+
+class context_loader {
+public:
+  context_loader(const files& from, wall_time now)
+      : names_(from.names), contents_(from.contents), now_(now) {
+    if (!names_.password_file.empty()) password_ = decode_password(contents_.password_file);
+    state_->ssl.reset(SSL_CTX_new(TLS_method()));
+    TROUPE_CHECK(ssl() != nullptr, "OpenSSL must offer TLS");
+    SSL_CTX_set_min_proto_version(ssl(), TLS1_2_VERSION);
+    // For TLS 1.2: only forward secrecy and authenticated encryption, as in TLS 1.3.
+    SSL_CTX_set_cipher_list(ssl(), "ECDHE+AESGCM:ECDHE+CHACHA20");
+    SSL_CTX_set_options(ssl(), SSL_OP_NO_RENEGOTIATION | SSL_OP_NO_TICKET | SSL_OP_NO_COMPRESSION);
+    SSL_CTX_set_session_cache_mode(ssl(), SSL_SESS_CACHE_OFF);
+    SSL_CTX_set_num_tickets(ssl(), 0);
+    SSL_CTX_set_mode(ssl(), SSL_MODE_RELEASE_BUFFERS | SSL_MODE_NO_AUTO_CHAIN);
+  }
+
+  result<shared_context> load(bool trust_system) && {
+    if (auto error = load_identity()) return *error;
+    if (auto error = load_authorities()) return *error;
+    if (auto error = load_crls()) return *error;
+    if (trust_system && names_.ca.empty()) SSL_CTX_set_default_verify_paths(ssl());
+    ERR_clear_error();
+    return std::make_shared<const context>(std::move(state_));
+  }
+
+private:
+  [[nodiscard]] SSL_CTX* ssl() const { return state_->ssl.get(); }
+
+  void expires_at(wall_time time) {
+    state_->expiry = std::min(state_->expiry.value_or(time), time);
+  }
+
+  std::optional<failure> load_identity() {
+    if (names_.certificate.empty()) {
+      if (names_.key.empty()) return std::nullopt;
+      return file_failure("key", names_.key, "has no certificate; name the certificate file too");
+    }
+    const auto fail = [&](const std::string& problem) {
+      return file_failure("certificate", names_.certificate, problem);
+    };
+    auto bundle = decode_certificates(contents_.certificate, password_);
+    if (!bundle) return fail(bundle.error().message);
+    for (const auto& certificate : bundle->certificates) {
+      if (const auto error = validity_error(certificate.get(), now_)) return fail(*error);
+      expires_at(to_wall_time(X509_get0_notAfter(certificate.get())));
+      const auto accepted = certificate == bundle->certificates.front()
+                                ? SSL_CTX_use_certificate(ssl(), certificate.get())
+                                : SSL_CTX_add1_chain_cert(ssl(), certificate.get());
+      if (accepted != 1) return fail("is not usable: " + take_openssl_error());
+    }
+    return load_key(*bundle);
+  }
+
+  std::optional<failure> load_key(certificate_bundle& bundle) {
+    const bool separate = !names_.key.empty();
+    const auto& name = separate ? names_.key : names_.certificate;
+    if (separate || !bundle.key) {
+      auto key = decode_key(separate ? contents_.key : contents_.certificate, password_);
+      if (!key && separate) return file_failure("key file", name, key.error().message);
+      if (!key && contents_.certificate.find("PRIVATE KEY-----") == std::string::npos)
+        return file_failure("certificate", name, "contains no private key; name the key file too");
+      if (!key) return file_failure("key in", name, key.error().message);
+      bundle.key = std::move(*key);
+    }
+    if (X509_check_private_key(bundle.certificates.front().get(), bundle.key.get()) != 1)
+      return file_failure("key in", name,
+                          "does not match the first certificate in '" + names_.certificate + "'");
+    if (SSL_CTX_use_PrivateKey(ssl(), bundle.key.get()) != 1)
+      return file_failure("key in", name, "is not usable: " + take_openssl_error());
+    return std::nullopt;
+  }
+
+  /// A bundle may hold expired authorities, as long as one is valid.
+  std::optional<failure> load_authorities() {
+    if (names_.ca.empty()) return std::nullopt;
+    const auto bundle = decode_certificates(contents_.ca, password_);
+    if (!bundle) return file_failure("CA file", names_.ca, bundle.error().message);
+    auto* const store = SSL_CTX_get_cert_store(ssl());
+    // An intermediate authority in the file is a trust anchor, as in Java.
+    X509_STORE_set_flags(store, X509_V_FLAG_PARTIAL_CHAIN);
+    std::optional<wall_time> last_expiry;
+    std::string problem;
+    for (const auto& authority : bundle->certificates) {
+      if (X509_STORE_add_cert(store, authority.get()) != 1)
+        return file_failure("CA file", names_.ca, "is not usable: " + take_openssl_error());
+      const auto expiry = to_wall_time(X509_get0_notAfter(authority.get()));
+      if (const auto error = validity_error(authority.get(), now_))
+        problem = *error;
+      else
+        last_expiry = std::max(last_expiry.value_or(expiry), expiry);
+    }
+    if (!last_expiry) return file_failure("CA certificate", names_.ca, problem);
+    expires_at(*last_expiry);
+    return std::nullopt;
+  }
+
+  std::optional<failure> load_crls() {
+    if (names_.crl.empty()) return std::nullopt;
+    const auto fail = [&](const std::string& problem) {
+      return file_failure("CRL file", names_.crl, problem);
+    };
+    const auto lists = decode_crls(contents_.crl);
+    if (!lists) return fail(lists.error().message);
+    auto* const store = SSL_CTX_get_cert_store(ssl());
+    for (const auto& list : *lists) {
+      const auto* end = X509_CRL_get0_nextUpdate(list.get());
+      if (const auto error = validity_error(X509_CRL_get0_lastUpdate(list.get()), end, now_))
+        return fail(*error);
+      if (end) expires_at(to_wall_time(end));
+      if (X509_STORE_add_crl(store, list.get()) != 1)
+        return fail("is not usable: " + take_openssl_error());
+    }
+    X509_STORE_set_flags(store, X509_V_FLAG_CRL_CHECK | X509_V_FLAG_CRL_CHECK_ALL);
+    return std::nullopt;
+  }
+
+  const settings& names_;
+  const settings& contents_;
+  wall_time now_;
+  optional_password password_;
+  std::unique_ptr<context::state> state_ = std::make_unique<context::state>();
+};
+
+}  // namespace
+
+std::string take_openssl_error() {
+  const char* reason = ERR_reason_error_string(ERR_peek_error());
+  ERR_clear_error();
+  return reason ? reason : "unknown error";
+}
+
+context::context(std::unique_ptr<state> loaded) : state_(std::move(loaded)) {}
+context::~context() = default;
+
+result<shared_context> context::load(const files& from, wall_time now) {
+  return context_loader{from, now}.load(false);
+}
+
+result<shared_context> context::load_for_client(const settings& names) {
+  const auto read = read_files(names);
+  if (!read) return read.error();
+  const auto now = std::chrono::system_clock::now().time_since_epoch();
+  return context_loader{*read, {std::chrono::duration_cast<milliseconds>(now).count()}}.load(true);
+}
+
+std::optional<wall_time> context::expiry() const noexcept { return state_->expiry; }
+
+}  // namespace troupe::tls

@@ -1,0 +1,36 @@
+/// Owners for OpenSSL's objects, and the helpers that the TLS sources share.
+#pragma once
+
+#include <memory>
+#include <optional>
+#include <string>
+
+#include <openssl/ssl.h>
+#include <openssl/x509.h>
+
+#include <troupe/base/tls.hpp>
+
+namespace troupe::tls {
+
+template <auto Free>
+struct deleter {
+  template <class T>
+  void operator()(T* object) const noexcept {
+    Free(object);
+  }
+};
+template <class T, auto Free>
+using owner = std::unique_ptr<T, deleter<Free>>;
+
+struct context::state {
+  owner<SSL_CTX, SSL_CTX_free> ssl;
+  std::optional<wall_time> expiry;
+};
+
+/// Returns the reason of this thread's oldest OpenSSL error, and clears all of them.
+std::string take_openssl_error();
+
+/// Formats a name as Java's X500Principal.getName() does, which is a variant of RFC 2253.
+std::string java_name(const X509_NAME* name);
+
+}  // namespace troupe::tls

@@ -1,0 +1,128 @@
+/// TLS 1.2 and 1.3 without I/O: certificates and keys, and the state of one connection.
+/// troupe/client/tls_stream.hpp runs a connection over a KJ stream.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+
+#include <troupe/base/result.hpp>
+#include <troupe/base/time.hpp>
+
+namespace troupe::tls {
+
+/// File names. An empty name means that there is no such file.
+struct settings {
+  std::string certificate{};    ///< A PEM chain, own certificate first, or a PKCS#12 file.
+  std::string key{};            ///< A PEM key. Without it, `certificate` must contain the key.
+  std::string password_file{};  ///< Its first line decrypts the key and the PKCS#12 files.
+  std::string ca{};             ///< The trusted certificates, as PEM or PKCS#12.
+  std::string crl{};            ///< Revocation lists, as PEM or DER.
+  bool operator==(const settings&) const = default;
+};
+
+/// The files of some settings, in memory.
+struct files {
+  settings names{};
+  settings contents{};  ///< Each member holds the bytes of the file with that name.
+  bool operator==(const files&) const = default;
+};
+
+inline constexpr std::size_t max_file_size = 16 * 1024 * 1024;
+
+/// Reads the files from the operating system. Blocks.
+result<files> read_files(const settings& names);
+
+class context;
+using shared_context = std::shared_ptr<const context>;
+
+/// A parsed certificate, key and trust store. Immutable, so threads can share it.
+class context {
+public:
+  /// Fails, naming the file, if a file is malformed, the key does not match the certificate, or a
+  /// certificate or revocation list is not valid at `now`. Without a CA, it trusts no certificate.
+  static result<shared_context> load(const files& from, wall_time now);
+
+  /// Reads the files and loads them at the current time. Without a CA, it trusts the system's.
+  static result<shared_context> load_for_client(const settings& names);
+
+  /// The first time at which the own chain, a revocation list or the last CA expires.
+  [[nodiscard]] std::optional<wall_time> expiry() const noexcept;
+
+  struct state;
+  explicit context(std::unique_ptr<state> loaded);
+  ~context();
+
+private:
+  friend class engine;
+  std::unique_ptr<state> state_;
+};
+
+enum class client_certificates : std::uint8_t { none, optional, required };
+
+/// Whether a connection that starts with these bytes starts with a TLS handshake. Needs two bytes.
+constexpr bool starts_handshake(std::string_view bytes) noexcept {
+  return bytes.size() >= 2 && bytes[0] == 0x16 && bytes[1] == 0x03;
+}
+
+/// One end of a connection. The owner passes received bytes to `receive` and sends `output`.
+/// Sessions are never resumed, so each connection is checked against the current revocation lists.
+class engine {
+public:
+  /// The server's certificate must be valid for `host`, a DNS name or an IP address.
+  /// Certificates are checked at `now`, or else at the time of the system's clock.
+  static engine client(const context& with, const std::string& host,
+                       std::optional<wall_time> now = std::nullopt);
+  static engine server(const context& with, client_certificates policy,
+                       std::optional<wall_time> now = std::nullopt);
+  engine(engine&&) noexcept;
+  engine& operator=(engine&&) noexcept;
+  ~engine();
+
+  enum class status : std::uint8_t {
+    done,
+    wait,    ///< More input is needed.
+    end,     ///< The peer has closed its side.
+    failed,  ///< Final; see `error`. The output may hold an alert for the peer.
+  };
+  struct outcome {
+    status what = status::wait;
+    std::size_t bytes = 0;
+  };
+
+  void receive(std::string_view ciphertext);
+  /// Advances the handshake. Never returns `end`. In TLS 1.3, a client learns only from its first
+  /// `read` that the server has rejected its certificate.
+  status handshake();
+  /// Decrypts as much as is available and fits. `done` means at least one byte.
+  outcome read(std::span<char> to);
+  /// Whether `read` may return something other than `wait`.
+  [[nodiscard]] bool has_input() const noexcept;
+  /// Encrypts all of `plaintext`. Requires a finished handshake. Returns false on failure.
+  bool write(std::string_view plaintext);
+  /// Adds the close_notify alert to the output.
+  void close();
+
+  /// The bytes to send. The view is valid until the next call of a non-const function.
+  [[nodiscard]] std::string_view output() const noexcept;
+  void consume_output(std::size_t bytes);
+
+  [[nodiscard]] const std::string& error() const noexcept;
+  /// The subject of the peer's verified certificate, as Java's X500Principal.getName() prints it.
+  /// Empty if the peer sent no certificate.
+  [[nodiscard]] std::string peer_subject() const;
+  /// Whether the peer's verified certificate is valid for this DNS name or IP address.
+  [[nodiscard]] bool peer_matches(const std::string& host) const;
+
+  struct state;
+
+private:
+  engine(const context& with, std::optional<wall_time> now);
+  std::unique_ptr<state> state_;
+};
+
+}  // namespace troupe::tls
