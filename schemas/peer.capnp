@@ -35,6 +35,7 @@ enum PeerRefusalReason {
   secretMissing @5;            # one of us has a secret and the other has none
   notReady @6;                 # nobody uses this channel here yet; try again
   otherEnsemble @7;            # The histories belong to different ensembles.
+  wrongCertificate @8;         # The dialer's TLS certificate is not valid for its host.
 }
 
 struct PeerRefusal {

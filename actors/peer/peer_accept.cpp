@@ -5,20 +5,14 @@
 #include <arpa/inet.h>
 #include <netinet/in.h>
 
-#include <troupe/sdk/log.hpp>
-
 #include "actors/peer/peer_actor.hpp"
 
 namespace troupe::peer {
-
-namespace log = sdk::log;
 
 namespace {
 
 /// Connections of which nobody knows yet whose they are; beyond, the oldest gives way.
 constexpr std::size_t most_greetings = 256;
-/// Pause after a failed accept: what was missing does not come back by asking at once.
-constexpr auto accept_pause = 100 * kj::MILLISECONDS;
 
 /// Who is at the other end, for people; empty where connections have no addresses.
 std::string address_of(kj::AsyncIoStream& socket) {
@@ -41,72 +35,37 @@ std::string address_of(kj::AsyncIoStream& socket) {
 
 }  // namespace
 
-kj::Promise<kj::Own<kj::ConnectionReceiver>> peer_actor::open_listener() {
-  const bool both_families = listen_is_default_ && listen_.host == "::";
-  const auto text = both_families ? "*:" + std::to_string(listen_.port) : sdk::to_string(listen_);
-  auto opened = kj::evalNow([&] {
-                  return ports_.network.parseAddress(text.c_str());
-                }).then([](kj::Own<kj::NetworkAddress>&& address) { return address->listen(); });
-  if (!both_families) return opened;
-  return opened.catch_([this](kj::Exception&&) {
-    listen_.host = "0.0.0.0";  // The kernel may lack IPv6.
-    return open_listener();
+void peer_actor::listen() {
+  listener_.start({
+      .ready = [this] { report_ready(); },
+      .failed =
+          [this](std::string reason) {
+            self<handle<listening_failed>>().send(listening_failed{std::move(reason)});
+          },
+      .accepted = [this](sdk::accepted_connection incoming) { accepted(kj::mv(incoming)); },
+      .accept_failed = [this] { ++counted_.accepts_failed; },
   });
 }
 
-void peer_actor::listen() {
-  const auto text = sdk::to_string(listen_);
-  listening_ = open_listener()
-                   .then([this](kj::Own<kj::ConnectionReceiver>&& receiver) {
-                     listening(kj::mv(receiver));
-                     return accept_next();
-                   })
-                   .eagerlyEvaluate([this, text](kj::Exception&& error) {
-                     self<handle<listening_failed>>().send(listening_failed{
-                         component_ + " cannot listen on " + text + ": " +
-                         error.getDescription().cStr() + ". Free the port, or give " + component_ +
-                         " another address with the option `listen`."});
-                   });
+/// The members for whose host the connection's certificate is valid. Nothing if the options allow
+/// a connection without a certificate, and this is one.
+std::optional<std::set<server_id>>
+peer_actor::certified_members(const sdk::accepted_connection& incoming) const {
+  if (!incoming.session) return std::nullopt;
+  const bool required = listener_.tls().client_certificates == tls::client_certificates::required;
+  if (!required && incoming.subject().empty()) return std::nullopt;
+  std::set<server_id> members;
+  for (const auto& [key, to] : routes_)
+    if (incoming.session->peer_matches(to.address.host)) members.insert(to.server);
+  return members;
 }
 
-void peer_actor::listening(kj::Own<kj::ConnectionReceiver> receiver) {
-  receiver_ = kj::mv(receiver);
-  port_ = static_cast<std::uint16_t>(receiver_->getPort());
-  log::info("listening", {{"component", component_},
-                          {"protocol", "peer"},
-                          {"address", sdk::to_string({listen_.host, port_})},
-                          {"port", port_}});
-  report_ready();
-}
-
-kj::Promise<void> peer_actor::accept_next() {
-  return kj::evalNow([this] { return receiver_->accept(); })
-      .then(
-          [this](kj::Own<kj::AsyncIoStream>&& socket) {
-            accepted(kj::mv(socket));
-            return accept_next();
-          },
-          [this](kj::Exception&& error) {
-            accept_failed(error);
-            return ports_.kj_timer.afterDelay(accept_pause).then([this] { return accept_next(); });
-          });
-}
-
-void peer_actor::accept_failed(const kj::Exception& error) {
-  ++counted_.accepts_failed;
-  const auto left_out = failed_accepts_.take(now());
-  if (!left_out) return;
-  log::error("accept_failed",
-             {{"component", component_},
-              {"reason", error.getDescription().cStr()},
-              {"left_out", *left_out},
-              {"do", "the other servers try again; if descriptors ran out, raise the limit of open "
-                     "files or lower the number of clients"}});
-}
-
-void peer_actor::accepted(kj::Own<kj::AsyncIoStream> socket) {
-  auto address = address_of(*socket);
-  add_stream(kj::mv(socket), side::accepted, own_hello(), 0, std::move(address));
+void peer_actor::accepted(sdk::accepted_connection incoming) {
+  auto address = address_of(*incoming.stream);
+  auto certified = certified_members(incoming);
+  auto& stream =
+      add_stream(kj::mv(incoming.stream), side::accepted, own_hello(), 0, std::move(address));
+  if (certified) stream.state().restrict_to(std::move(*certified));
   bound_greetings();
 }
 

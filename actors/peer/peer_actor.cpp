@@ -59,7 +59,6 @@ peer_actor::peer_actor(caf::actor_config& config, sdk::reactor_unit& home,
                        sdk::component_context& context)
     : sdk::pinned_actor(config, home, context.number, context.supervisor), ports_(context.ports),
       component_(context.name), listen_(listen_address(context.options, context.deployment.server)),
-      listen_is_default_(!context.options.has("listen")),
       secret_file_(text_or_empty(context.options, "secret_file")),
       dial_retry_(context.options.duration("dial_retry")),
       most_untaken_bytes_(context.options.bytes("max_untaken_bytes")),
@@ -69,7 +68,11 @@ peer_actor::peer_actor(caf::actor_config& config, sdk::reactor_unit& home,
       // Links are slower than one a nanosecond, so a component that is made anew in the same
       // process never gives a number that its predecessor gave.
       last_number_(static_cast<std::uint64_t>(ports_.clock.now().since_start.count()) + 1),
-      metrics_(context.metrics) {
+      metrics_(context.metrics),
+      listener_(context, {.protocol = "peer",
+                          .where = listen_,
+                          .handshake_timeout = limits_.periods.silence,
+                          .all_addresses = !context.options.has("listen") && listen_.host == "::"}) {
   for (const auto& [id, where] : context.options.addresses("members")) {
     const server_id server{static_cast<std::uint32_t>(id)};
     if (server == identity_.self) continue;
@@ -96,10 +99,9 @@ caf::behavior peer_actor::make_behavior() {
 
 void peer_actor::on_exit() {
   timer_.reset();
-  listening_ = nullptr;
   routes_.clear();
   streams_.clear();
-  receiver_ = nullptr;
+  listener_.stop();
   clients_ = {};
 }
 
@@ -109,7 +111,7 @@ void peer_actor::start() {
   started_ = true;
   if (!secret_file_.empty()) read_secret();
   if (stopping_) return;
-  if (identity_.secret.empty() && !all_local_) {
+  if (!authenticates() && !all_local_) {
     log::warning("peers_without_secret",
                  {{"component", component_},
                   {"do", "give all members the same option secret or secret_file, unless nobody "
@@ -119,6 +121,10 @@ void peer_actor::start() {
   start_ticking();
   for (const auto on : role::peer::all_channels)
     dial_all(on);
+}
+
+bool peer_actor::authenticates() const {
+  return !identity_.secret.empty() || listener_.tls().is_mutual();
 }
 
 void peer_actor::read_secret() {
@@ -140,12 +146,11 @@ void peer_actor::read_secret() {
 void peer_actor::stop() {
   if (std::exchange(stopping_, true)) return;
   stopped_at_ = now();
-  listening_ = nullptr;
-  receiver_ = nullptr;
   for (auto& [key, one] : routes_) {
     one.timer.reset();
     if (!one.resolving) one.dialing = nullptr;
   }
+  listener_.stop();
   for (const auto& [number, stream] : streams_)
     end_link(*stream, "this server stops");
   schedule_turn();
@@ -251,11 +256,11 @@ void peer_actor::report_status(std::uint64_t token) {
   supervisor_.send(role::component::status_report{
       token,
       number_,
-      {{"listen", sdk::to_string(listen_)},
-       {"port", std::to_string(port_)},
+      {{"listen", sdk::to_string({listener_.bound().host, listen_.port})},
+       {"port", std::to_string(listener_.bound().port)},
        {"members", std::to_string(identity_.members.size())},
        {"voters", std::to_string(membership_.voters.voters().size())},
-       {"authenticated", identity_.secret.empty() ? "false" : "true"},
+       {"authenticated", authenticates() ? "true" : "false"},
        {"links_up", std::to_string(links_up())},
        {"links", links},
        {"links_lost", std::to_string(counted_.links_lost)},

@@ -6,6 +6,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <span>
 #include <string>
 #include <utility>
@@ -16,6 +17,7 @@
 #include <troupe/base/backoff.hpp>
 #include <troupe/roles/peer.hpp>
 #include <troupe/sdk/component_context.hpp>
+#include <troupe/sdk/listener.hpp>
 #include <troupe/sdk/log_budget.hpp>
 
 #include "actors/peer/core/starts.hpp"
@@ -69,6 +71,7 @@ private:
   void start();
   void stop();
   void read_secret();
+  [[nodiscard]] bool authenticates() const;
   void attach(const role::peer::attach& m);
   void affiliate(const role::peer::affiliation& own);
   void send(const role::peer::send& m);
@@ -82,11 +85,8 @@ private:
 
   // peer_accept.cpp: the listening port
   void listen();
-  kj::Promise<kj::Own<kj::ConnectionReceiver>> open_listener();
-  void listening(kj::Own<kj::ConnectionReceiver> receiver);
-  kj::Promise<void> accept_next();
-  void accept_failed(const kj::Exception& error);
-  void accepted(kj::Own<kj::AsyncIoStream> socket);
+  void accepted(sdk::accepted_connection incoming);
+  [[nodiscard]] std::optional<std::set<server_id>> certified_members(const sdk::accepted_connection& incoming) const;
   void bound_greetings();
 
   // peer_dial.cpp: reaching others
@@ -99,7 +99,7 @@ private:
   void dial_failed(route& to, std::uint64_t attempt, const std::string& why);
 
   // peer_links.cpp: the links
-  void add_stream(kj::Own<kj::AsyncIoStream> socket, side end, hello first, std::uint64_t attempt,
+  link_stream& add_stream(kj::Own<kj::AsyncIoStream> socket, side end, hello first, std::uint64_t attempt,
                   std::string address);
   [[nodiscard]] hello own_hello();
   [[nodiscard]] route* find(server_id server, peer::channel on);
@@ -120,8 +120,7 @@ private:
 
   sdk::ports& ports_;
   const std::string component_;
-  sdk::address listen_;
-  const bool listen_is_default_;
+  const sdk::address listen_;
   const std::string secret_file_;  ///< empty: none
   const nanoseconds dial_retry_;
   const std::size_t most_untaken_bytes_;
@@ -137,7 +136,6 @@ private:
   bool stopping_ = false;
   monotonic_time stopped_at_;
   bool turn_scheduled_ = false;
-  std::uint16_t port_ = 0;
   std::uint64_t last_number_;  ///< of links and attempts
   link_counters counted_;
   peer_metrics metrics_;
@@ -146,14 +144,12 @@ private:
   sdk::log_budget refusals_{5, std::chrono::seconds{10}};
   sdk::log_budget failed_dials_{5, std::chrono::seconds{10}};
   sdk::log_budget failed_links_{5, std::chrono::seconds{10}};
-  sdk::log_budget failed_accepts_{1, std::chrono::seconds{10}};
   sdk::timer timer_;
 
   std::vector<char> read_buffer_ = std::vector<char>(128 * 1024);
   std::vector<std::uint64_t> marked_;
   std::map<std::uint64_t, std::unique_ptr<link_stream>> streams_;  ///< by number
-  kj::Own<kj::ConnectionReceiver> receiver_;
-  kj::Promise<void> listening_ = nullptr;
+  sdk::listener listener_;
 };
 
 }  // namespace troupe::peer

@@ -48,8 +48,7 @@ void peer_actor::dial(route& to) {
                        to.dialing = nullptr;
                        dial_failed(to, attempt, "no connection within the time of `silence`");
                      });
-                     auto connecting = address->connect();
-                     return connecting.attach(kj::mv(address));
+                     return listener_.connect(kj::mv(address), to.address.host);
                    })
                    .then([this, &to, attempt](kj::Own<kj::AsyncIoStream>&& socket) {
                      dialed(to, attempt, kj::mv(socket));

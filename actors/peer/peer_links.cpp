@@ -31,7 +31,7 @@ hello peer_actor::own_hello() {
   return first;
 }
 
-void peer_actor::add_stream(kj::Own<kj::AsyncIoStream> socket, side end, hello first,
+link_stream& peer_actor::add_stream(kj::Own<kj::AsyncIoStream> socket, side end, hello first,
                             std::uint64_t attempt, std::string address) {
   const auto number = ++last_number_;
   auto state = std::make_unique<connection>(number, identity_, static_cast<gate&>(*this), limits_,
@@ -44,6 +44,7 @@ void peer_actor::add_stream(kj::Own<kj::AsyncIoStream> socket, side end, hello f
   made->address = std::move(address);
   auto& stream = *streams_.emplace(number, std::move(made)).first->second;
   mark(stream);
+  return stream;
 }
 
 peer_actor::route* peer_actor::find(server_id server, channel on) {

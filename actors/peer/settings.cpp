@@ -4,6 +4,8 @@
 #include <chrono>
 #include <set>
 
+#include <troupe/sdk/tls_options.hpp>
+
 #include "actors/peer/secret_file.hpp"
 
 namespace troupe::peer {
@@ -176,6 +178,7 @@ std::vector<option_spec> options() {
                         "data directory, or an absolute path.")
           .not_required()
           .for_example("/etc/troupe/secret")};
+  sdk::tls_options::declare(all);
   for (auto& one : link_options())
     all.push_back(std::move(one));
   return all;
@@ -185,6 +188,11 @@ problems problems_of(const option_values& values) {
   problems found;
   check_members(values, found);
   check_votes(values, found);
+  sdk::tls_options::check(values, found);
+  if (sdk::tls_options::of(values).mode != sdk::tls_mode::off && !values.has("tls_ca")) {
+    found.push_back({"tls", "no CA can verify the certificates of the other members",
+                     "set tls_ca to the authority that signs them"});
+  }
   if (values.has("secret") && values.has("secret_file")) {
     found.push_back({"secret_file", "secret and secret_file are both given", "remove one of them"});
   }

@@ -36,10 +36,16 @@ identity_set::identity_set(std::string address)
           std::make_shared<const std::vector<identity>>(1, identity{"ip", std::move(address)})),
       bytes_(bytes_of(current_->front())) {}
 
+void identity_set::add_certificate(const std::string& subject) {
+  if (!subject.empty()) add({"x509", subject});
+}
+
 identity_set::outcome identity_set::authenticate(const std::optional<std::string>& scheme,
                                                  const std::optional<std::string>& data,
                                                  std::string_view super_digest) {
   if (scheme == "ip") return outcome::accepted;  // the address is an identity from the start
+  const auto is_certificate = [](const identity& known) { return known.scheme == "x509"; };
+  if (scheme == "x509" && std::ranges::any_of(*current_, is_certificate)) return outcome::accepted;
   if (scheme != "digest" || !data) return outcome::refused;
   auto id = digest_id(*data);
   const bool super = !super_digest.empty() && id == super_digest;

@@ -17,7 +17,15 @@ public:
   kj_tls_stream(kj::Own<kj::AsyncIoStream> connection, engine session)
       : engine_(std::move(session)), connection_(kj::mv(connection)) {}
 
+  /// Sends close_notify if the connection takes it at once.
+  ~kj_tls_stream() noexcept {
+    if (connection_.get() == nullptr || writing_ || closed_) return;
+    engine_.close();
+    const auto written = flush();
+  }
+
   [[nodiscard]] const engine& session() const noexcept override { return engine_; }
+  parts release() override { return {kj::mv(connection_), std::move(engine_)}; }
 
   kj::Promise<void> handshake() {
     const auto status = engine_.handshake();
@@ -52,10 +60,11 @@ public:
   }
 
   void shutdownWrite() override {
+    closed_ = true;
     engine_.close();
-    closing_ = flush()
-                   .then([this] { connection_->shutdownWrite(); })
-                   .eagerlyEvaluate([](kj::Exception&&) {});  // The next read reports a lost peer.
+    closing_ =
+        flush().then([this] { connection_->shutdownWrite(); }).eagerlyEvaluate([](kj::Exception&&) {
+        });  // The next read reports a lost peer.
   }
 
   kj::Promise<void> whenWriteDisconnected() override {
@@ -74,6 +83,7 @@ public:
   void getpeername(sockaddr* address, kj::uint* length) override {
     connection_->getpeername(address, length);
   }
+  [[nodiscard]] kj::Maybe<int> getFd() const override { return connection_->getFd(); }
 
 private:
   kj::Promise<std::size_t> read_into(std::span<char> to, std::size_t min, std::size_t total) {
@@ -105,11 +115,14 @@ private:
     // A copy, because a concurrent read can add an alert to the engine's output.
     auto bytes = kj::heapArray(output.data(), output.size());
     engine_.consume_output(output.size());
+    writing_ = true;
     auto written = kj::evalNow([&] { return connection_->write(bytes.begin(), bytes.size()); });
-    return written.attach(kj::mv(bytes));
+    return written.attach(kj::mv(bytes)).then([this] { writing_ = false; });
   }
 
   engine engine_;
+  bool writing_ = false;  ///< A write is pending, or was cancelled in the middle of a record.
+  bool closed_ = false;
   std::array<char, 16384> input_{};
   kj::Own<kj::AsyncIoStream> connection_;
   kj::Promise<void> closing_ = nullptr;

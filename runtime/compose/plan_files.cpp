@@ -1,11 +1,15 @@
 #include "runtime/compose/plan_files.hpp"
 
+#include <algorithm>
 #include <cerrno>
+#include <chrono>
 #include <cstring>
 #include <filesystem>
 #include <fstream>
+#include <optional>
 
 #include <troupe/sdk/file_option.hpp>
+#include <troupe/sdk/tls_options.hpp>
 
 namespace troupe::compose {
 namespace {
@@ -35,6 +39,37 @@ config::place place_of_option(const config::component_entry& entry, const std::s
   return found != nullptr ? found->value.where : entry.name.where;
 }
 
+/// Loads the TLS files as a listener would at its start.
+std::optional<sdk::option_problem> check_tls_files(const sdk::option_values& values,
+                                                   const std::filesystem::path& data_dir) {
+  auto options = sdk::tls_options::of(values);
+  if (options.mode == sdk::tls_mode::off) return std::nullopt;
+  for (const auto& [option, member] : sdk::tls_file_options)
+    if (values.has(option)) options.files.*member = data_dir / values.text(option);
+  const auto files = tls::read_files(options.files);
+  const auto now = std::chrono::system_clock::now().time_since_epoch();
+  const auto loaded =
+      files ? tls::context::load(*files, {std::chrono::duration_cast<milliseconds>(now).count()})
+            : files.error();
+  if (loaded) return std::nullopt;
+  sdk::option_problem problem{"tls", loaded.error().message, {}};
+  // The message quotes the faulty file first.
+  auto first_position = std::string::npos;
+  for (const auto& [option, member] : sdk::tls_file_options) {
+    const auto position = problem.message.find("'" + options.files.*member + "'");
+    if (position >= first_position) continue;
+    first_position = position;
+    problem.option = option;
+  }
+  if (!files) problem.hint = "a relative path starts at node.data_dir";
+  return problem;
+}
+
+bool has_listener_options(const sdk::component_type& type) {
+  return std::any_of(type.options.begin(), type.options.end(),
+                     [](const auto& spec) { return spec.name == "tls_client_certificates"; });
+}
+
 }  // namespace
 
 void check_files(const plan& checked, const config::deployment_file& file, config::report& errors) {
@@ -50,7 +85,12 @@ void check_files(const plan& checked, const config::deployment_file& file, confi
           values.has(spec.name))
         examine_file(spec.name, base / values.text(spec.name), values);
     }
-    for (auto& problem : type.check(values)) {
+    auto problems = type.check(values);
+    if (has_listener_options(type)) {
+      if (auto problem = check_tls_files(values, checked.data_dir))
+        problems.push_back(std::move(*problem));
+    }
+    for (auto& problem : problems) {
       errors.error(place_of_option(entry, problem.option),
                    "component " + config::quoted(component.name) +
                        " cannot start: " + problem.message,

@@ -5,6 +5,8 @@
 
 #include <absl/strings/ascii.h>
 
+#include <troupe/sdk/tls_options.hpp>
+
 namespace troupe::config {
 namespace {
 
@@ -15,6 +17,12 @@ std::string bare_variable(const std::string& path) {
   const auto begin = path.begin() + static_cast<std::ptrdiff_t>(dollar) + 1;
   return {begin, std::find_if(begin, path.end(),
                               [](unsigned char c) { return !absl::ascii_isalnum(c) && c != '_'; })};
+}
+
+bool names_file(const std::string& option) {
+  return option.ends_with("_file") ||
+         std::ranges::any_of(sdk::tls_file_options,
+                             [&](const auto& file) { return option == file.name; });
 }
 
 void expand_path(located_entry* entry, const environment& variables, report& errors) {
@@ -53,7 +61,7 @@ void expand_home_paths(located_value& root, const environment& variables, report
   if (auto* components = root.find("components"))
     for (auto& component : components->value.entries)
       for (auto& option : component.value.entries)
-        if (option.key.text.ends_with("_file")) expand_path(&option, variables, errors);
+        if (names_file(option.key.text)) expand_path(&option, variables, errors);
 }
 
 }  // namespace troupe::config

@@ -10,16 +10,12 @@ void accepted_socket::getpeername(sockaddr* address, kj::uint* size) {
   *size = peer_bytes_;
 }
 
-kj::Maybe<int> accepted_socket::getFd() const {
-  if (stream_.get() != nullptr) return stream_->getFd();
-  return fd_.get();
-}
+kj::Maybe<int> accepted_socket::getFd() const { return fd_.get(); }
 
 kj::AsyncIoStream& accepted_socket::stream() {
   if (stream_.get() == nullptr) {
     using flags = kj::LowLevelAsyncIoProvider;
-    stream_ = io_.wrapSocketFd(fd_.release(), flags::TAKE_OWNERSHIP | flags::ALREADY_CLOEXEC |
-                                                  flags::ALREADY_NONBLOCK);
+    stream_ = io_.wrapSocketFd(fd_.get(), flags::ALREADY_CLOEXEC | flags::ALREADY_NONBLOCK);
   }
   return *stream_;
 }

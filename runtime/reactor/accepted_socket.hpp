@@ -22,7 +22,9 @@ public:
   ~accepted_socket() noexcept(false) = default;
 
   /// Whether the descriptor can still be taken.
-  [[nodiscard]] bool is_fresh() const noexcept { return fd_.get() >= 0; }
+  [[nodiscard]] bool is_fresh() const noexcept { return stream_.get() == nullptr && fd_.get() >= 0; }
+  /// Makes it fresh again. No read or write may be pending.
+  void drop_stream() { stream_ = nullptr; }
   [[nodiscard]] kj::AutoCloseFd take() { return kj::mv(fd_); }
   /// Whoever took it cannot use it.
   void give_back(kj::AutoCloseFd fd) { fd_ = kj::mv(fd); }
@@ -62,7 +64,7 @@ private:
   kj::AsyncIoStream& stream();
 
   kj::LowLevelAsyncIoProvider& io_;
-  kj::AutoCloseFd fd_;  ///< until it is taken or becomes a stream
+  kj::AutoCloseFd fd_;  ///< until it is taken
   const sockaddr_storage peer_;
   const socklen_t peer_bytes_;
   kj::Own<kj::AsyncIoStream> stream_;

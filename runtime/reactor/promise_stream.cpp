@@ -6,6 +6,7 @@
 #include <troupe/sdk/byte_stream.hpp>
 
 #include "runtime/reactor/loop_event.hpp"
+#include "runtime/reactor/tls_byte_stream.hpp"
 
 namespace troupe::sdk {
 namespace {
@@ -102,6 +103,8 @@ private:
 std::unique_ptr<byte_stream> make_byte_stream(const ports& ports,
                                               kj::Own<kj::AsyncIoStream> connection,
                                               byte_stream_events& events) {
+  if (auto* secured = dynamic_cast<tls::stream*>(connection.get()))
+    return reactor::make_tls_byte_stream(ports, *secured, events);
   if (ports.direct_streams) {
     if (auto direct = ports.direct_streams->adopt(connection, events)) return direct;
   }

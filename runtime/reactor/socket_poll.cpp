@@ -13,6 +13,7 @@
 #include <kj/debug.h>
 
 #include "runtime/reactor/accepted_socket.hpp"
+#include "runtime/reactor/replay_stream.hpp"
 
 namespace troupe::reactor {
 namespace {
@@ -88,6 +89,12 @@ public:
   void keep_ahead() {
     if (ahead_.empty() || !kept_.empty()) return;
     kept_.assign(ahead_.begin(), ahead_.end());
+    ahead_ = kept_;
+  }
+
+  /// Bytes that were read before the socket was adopted.
+  void put_back(const std::string& unread) {
+    kept_ = unread;
     ahead_ = kept_;
   }
 
@@ -169,7 +176,10 @@ socket_poll::~socket_poll() noexcept = default;
 
 std::unique_ptr<sdk::byte_stream> socket_poll::adopt(kj::Own<kj::AsyncIoStream>& connection,
                                                      sdk::byte_stream_events& events) {
-  auto* const accepted = dynamic_cast<accepted_socket*>(connection.get());
+  auto* const replay = dynamic_cast<replay_stream*>(connection.get());
+  auto* const accepted =
+      dynamic_cast<accepted_socket*>(replay ? &replay->connection() : connection.get());
+  if (accepted && replay) accepted->drop_stream();
   if (!accepted || !accepted->is_fresh()) return nullptr;
   auto made = std::make_unique<socket>(epoll_.get(), accepted->take(), events);
   epoll_event wanted{};
@@ -179,6 +189,7 @@ std::unique_ptr<sdk::byte_stream> socket_poll::adopt(kj::Own<kj::AsyncIoStream>&
     accepted->give_back(made->take());
     return nullptr;
   }
+  if (replay) made->put_back(replay->unread());
   connection = nullptr;
   return made;
 }

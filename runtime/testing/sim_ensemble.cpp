@@ -34,8 +34,8 @@ std::string deployment_of(std::uint32_t member, const sim_ensemble_options& opti
          " ]\n"
          "components:\n"
          "  peers: { type: peer.tcp, members: { " +
-         members +
-         " } }\n"
+         members + " }" + (options.peer_options.empty() ? "" : ", ") + options.peer_options +
+         " }\n"
          "  log: { type: storage.wal, first_segment_bytes: 64KiB, segment_bytes: 256KiB }\n"
          "  tree: { type: tree.znode }\n"
          "  election: { type: election.fast }\n"

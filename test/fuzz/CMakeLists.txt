@@ -44,6 +44,7 @@ if(TROUPE_FUZZ)
     "${PROJECT_SOURCE_DIR}/actors/tree/change_reader.cpp"
     "${PROJECT_SOURCE_DIR}/runtime/observe/log.cpp"
     "${PROJECT_SOURCE_DIR}/runtime/reactor/promise_stream.cpp"
+    "${PROJECT_SOURCE_DIR}/runtime/reactor/tls_byte_stream.cpp"
     "${PROJECT_SOURCE_DIR}/runtime/sdk/disk.cpp"
     "${PROJECT_SOURCE_DIR}/runtime/sdk/envelope.cpp")
   target_include_directories(fuzz_subjects PUBLIC "${PROJECT_SOURCE_DIR}"

@@ -6,6 +6,7 @@
 #include <troupe/roles/broadcast.hpp>
 #include <troupe/roles/recipe.hpp>
 #include <troupe/sdk/component_context.hpp>
+#include <troupe/sdk/tls_options.hpp>
 
 #include "actors/gateway/http/http_actor.hpp"
 
@@ -70,6 +71,12 @@ sdk::component_type gateway_type() {
                 {"admin", {role::admin::name, role::admin::version}, true},
                 {"recipes", {role::recipe::host_name, role::recipe::host_version}, true}};
   type.options = options();
+  sdk::tls_options::declare(type.options);
+  type.check = [](const sdk::option_values& values) {
+    std::vector<sdk::option_problem> problems;
+    sdk::tls_options::check(values, problems);
+    return problems;
+  };
   type.on_failure = sdk::failure_policy::dispensable;
   type.factory = [](sdk::component_context& context) {
     return sdk::component_instance{sdk::spawn_pinned<http_actor>(context.unit, context)};

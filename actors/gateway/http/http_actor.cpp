@@ -4,21 +4,16 @@
 #include <chrono>
 #include <utility>
 
-#include <troupe/sdk/log.hpp>
 #include <troupe/sdk/sockets.hpp>
 
 namespace troupe::http {
 
-namespace log = sdk::log;
 using namespace std::chrono_literals;
 
 namespace {
 
-/// Pause after a failed accept: what was missing does not come back by asking at once.
-constexpr auto accept_pause = 100 * kj::MILLISECONDS;
 /// How long a stop waits for answers that are being sent.
 constexpr auto drain_time = 1s;
-constexpr kj::uint default_port = 2180;
 /// This many connections may use the descriptors that the process reserves, so that monitoring
 /// still works when clients have taken all others.
 constexpr std::size_t privileged_connections = 64;
@@ -47,6 +42,10 @@ http_actor::http_actor(caf::actor_config& config, sdk::reactor_unit& home,
       most_entries_(static_cast<std::size_t>(context.options.integer("max_list_entries"))),
       file_limit_(sdk::file_limit()), api_settings_(api_settings_of(context.options)),
       allow_(header_builder_.add("Allow")), header_table_(header_builder_.build()),
+      listener_(context, {.protocol = "http",
+                          .where = address_,
+                          .handshake_timeout = request_timeout_,
+                          .dispensable = true}),
       metrics_(context.metrics) {
   health_.has_broadcast = static_cast<bool>(broadcast_);
   connections_ = metrics_->gauge("troupe_http_connections", "Open connections of HTTP clients.");
@@ -83,8 +82,7 @@ caf::behavior http_actor::make_behavior() {
 
 void http_actor::on_exit() {
   stop_timer_.reset();
-  listening_ = nullptr;
-  receiver_ = nullptr;
+  listener_.stop();
   clients_.clear();
   api_.reset();
   server_ = nullptr;
@@ -129,8 +127,7 @@ void http_actor::start() {
 void http_actor::stop() {
   if (std::exchange(stopping_, true)) return;
   health_.stopping = true;
-  listening_ = nullptr;
-  receiver_ = nullptr;
+  listener_.stop();
   std::erase_if(clients_, [](const auto& one) { return !one.second->busy(); });
   if (api_) api_->host.end_watches();
   // An actor can finish only while it handles a message.
@@ -146,41 +143,14 @@ void http_actor::finish_if_silent() {
 }
 
 void http_actor::listen() {
-  const auto text = sdk::to_string(address_);
-  listening_ =
-      kj::evalNow([&] { return ports_.network.parseAddress(text.c_str(), default_port); })
-          .then([this](kj::Own<kj::NetworkAddress>&& address) {
-            receiver_ = address->listen();
-            port_ = static_cast<std::uint16_t>(receiver_->getPort());
-            log::info("listening", {{"component", component_},
-                                    {"protocol", "http"},
-                                    {"address", "http://" + sdk::to_string({address_.host, port_})},
-                                    {"port", port_}});
-            report_ready();
-            return accept_next();
-          })
-          .eagerlyEvaluate([this, text](kj::Exception&& error) {
-            self<handle<listening_failed>>().send(listening_failed{
-                component_ + " cannot listen on " + text + ": " + sdk::reason_of(error) +
-                ". The server goes on without it, and it is tried again. Free the port, or give " +
-                component_ + " another address with the option `listen`."});
-          });
-}
-
-kj::Promise<void> http_actor::accept_next() {
-  return kj::evalNow([this] { return receiver_->accept(); })
-      .then(
-          [this](kj::Own<kj::AsyncIoStream>&& socket) {
-            accepted(kj::mv(socket));
-            return accept_next();
+  listener_.start({
+      .ready = [this] { report_ready(); },
+      .failed =
+          [this](std::string reason) {
+            self<handle<listening_failed>>().send(listening_failed{std::move(reason)});
           },
-          [this](kj::Exception&& error) {
-            if (const auto left_out = accept_failures_.take(ports_.clock.now()))
-              log::warning("accept_failed", {{"component", component_},
-                                             {"reason", sdk::reason_of(error)},
-                                             {"left_out", *left_out}});
-            return ports_.kj_timer.afterDelay(accept_pause).then([this] { return accept_next(); });
-          });
+      .accepted = [this](sdk::accepted_connection incoming) { accepted(kj::mv(incoming)); },
+  });
 }
 
 /// Whether there is room for one more connection. A client that dawdles over its request loses its
@@ -209,13 +179,12 @@ void http_actor::refuse(kj::AsyncIoStream& socket) {
   const auto written = kj::evalNow([&] { return socket.write(response.data(), response.size()); });
 }
 
-void http_actor::accepted(kj::Own<kj::AsyncIoStream> socket) {
-  auto peer = sdk::peer_of(*socket);
-  if (!peer) return;
+void http_actor::accepted(sdk::accepted_connection incoming) {
+  auto& socket = incoming.stream;
   if (!make_room(*socket)) return refuse(*socket);
   const auto number = next_number_++;
   auto client = std::make_unique<http_client>(number, static_cast<client_owner&>(*this),
-                                              request_timeout_, std::move(peer->address));
+                                              request_timeout_, std::move(incoming.peer.address), incoming.subject());
   auto& made = *clients_.emplace(number, std::move(client)).first->second;
   accepting_ = &made;
   const auto gone = [this, number] { self<handle<client_gone>>().send(client_gone{number}); };
@@ -236,7 +205,7 @@ void http_actor::report_status(std::uint64_t token) {
       role::component::status_report{token,
                                      number_,
                                      {{"listen", sdk::to_string(address_)},
-                                      {"port", std::to_string(port_)},
+                                      {"port", std::to_string(listener_.bound().port)},
                                       {"connections", std::to_string(clients_.size())},
                                       {"api_waiting", std::to_string(api_ ? api_->waiting : 0)}}});
 }

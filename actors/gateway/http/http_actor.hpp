@@ -19,7 +19,7 @@
 #include <troupe/roles/overview.hpp>
 #include <troupe/roles/recipe.hpp>
 #include <troupe/sdk/component_context.hpp>
-#include <troupe/sdk/log_budget.hpp>
+#include <troupe/sdk/listener.hpp>
 
 #include "actors/gateway/http/core/target.hpp"
 #include "actors/gateway/http/http_client.hpp"
@@ -66,8 +66,7 @@ private:
   void stop();
   void finish_if_silent();
   void listen();
-  kj::Promise<void> accept_next();
-  void accepted(kj::Own<kj::AsyncIoStream> socket);
+  void accepted(sdk::accepted_connection incoming);
   bool make_room(const kj::AsyncIoStream& socket);
   void refuse(kj::AsyncIoStream& socket);
   void report_status(std::uint64_t token);
@@ -113,7 +112,6 @@ private:
   health_facts health_;
   bool stopping_ = false;
   bool answer_is_last_ = false;
-  std::uint16_t port_ = 0;
   std::uint64_t next_number_ = 1;
   sdk::timer stop_timer_;
 
@@ -128,10 +126,8 @@ private:
   const kj::Own<kj::HttpHeaderTable> header_table_;
   kj::Own<kj::HttpServer> server_;
   http_client* accepting_ = nullptr;  ///< whose connection the server is told of right now
-  kj::Own<kj::ConnectionReceiver> receiver_;
   std::map<std::uint64_t, std::unique_ptr<http_client>> clients_;
-  kj::Promise<void> listening_ = nullptr;
-  sdk::log_budget accept_failures_{1, std::chrono::seconds{10}};
+  sdk::listener listener_;
 
   const std::shared_ptr<sdk::metrics> metrics_;
   sdk::gauge connections_;

@@ -41,9 +41,9 @@ public:
 class http_client final : public kj::HttpService, public api_connection {
 public:
   http_client(std::uint64_t number, client_owner& owner, nanoseconds send_timeout,
-              std::string address)
+              std::string address, std::string certificate_subject)
       : number_(number), owner_(owner), send_timeout_(send_timeout), address_(std::move(address)),
-        silent_since_(owner.now()) {}
+        certificate_subject_(std::move(certificate_subject)), silent_since_(owner.now()) {}
   ~http_client() noexcept {}
 
   /// Returns the stream for KJ's server. The promise given to `serve` must own it.
@@ -65,6 +65,7 @@ private:
   kj::Promise<void> send(page what, bool head, Response& response);
 
   [[nodiscard]] const std::string& peer_address() const override { return address_; }
+  [[nodiscard]] const std::string& certificate_subject() const override { return certificate_subject_; }
   [[nodiscard]] bool is_http_1_0() const override { return is_http_1_0_; }
   kj::HttpHeaders new_headers() override { return owner_.new_headers(); }
   kj::Promise<void> send_continue() override;
@@ -79,6 +80,7 @@ private:
   client_owner& owner_;
   const nanoseconds send_timeout_;
   const std::string address_;
+  const std::string certificate_subject_;
   monotonic_time silent_since_;
   client_socket* socket_ = nullptr;  ///< Owned by `serving_`.
   Response* response_ = nullptr;     ///< Valid while `in_request_` is set.

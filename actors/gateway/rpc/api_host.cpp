@@ -174,6 +174,7 @@ void api_host::on(role::api::request& message) {
                               {{}, limits_.held_bytes / 2, bytes_ + message.bytes}));
   }
   identity_set caller{message.address};
+  caller.add_certificate(message.certificate_subject);
   if (message.digest && caller.authenticate("digest", message.digest, limits_.super_digest) !=
                             identity_set::outcome::accepted) {
     return refuse(error_reply(error_code::auth_failed, "the user name is too long"));

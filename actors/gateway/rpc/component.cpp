@@ -9,6 +9,7 @@
 #include <troupe/roles/tree.hpp>
 #include <troupe/sdk/component_context.hpp>
 #include <troupe/sdk/leader_wait.hpp>
+#include <troupe/sdk/tls_options.hpp>
 
 #include "actors/gateway/rpc/gateway_actor.hpp"
 
@@ -115,6 +116,7 @@ std::vector<option_spec> options() {
   std::vector<option_spec> all = {
       option_spec::address("listen", "Address and port for clients; port 0 takes any free port.")
           .by_default("0.0.0.0:2190")};
+  sdk::tls_options::declare(all);
   for (auto& one : refusals())
     all.push_back(std::move(one));
   for (auto& one : bounds())
@@ -137,6 +139,7 @@ std::vector<option_spec> options() {
 
 std::vector<sdk::option_problem> check(const sdk::option_values& values) {
   std::vector<sdk::option_problem> problems;
+  sdk::tls_options::check(values, problems);
   if (values.bytes("max_data_bytes") >= values.bytes("max_message_bytes")) {
     problems.push_back({"max_data_bytes", "it is not smaller than max_message_bytes",
                         "the data of a znode must fit into a message"});

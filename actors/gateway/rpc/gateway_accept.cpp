@@ -10,63 +10,16 @@ namespace troupe::rpc {
 
 namespace log = sdk::log;
 
-namespace {
-
-/// Pause after a failed accept: what was missing does not come back by asking at once.
-constexpr auto accept_pause = 100 * kj::MILLISECONDS;
-constexpr kj::uint usual_port = 2190;
-
-}  // namespace
-
 void gateway_actor::listen() {
-  const auto text = sdk::to_string(address_);
-  listening_ = kj::evalNow([&] { return ports_.network.parseAddress(text.c_str(), usual_port); })
-                   .then([this](kj::Own<kj::NetworkAddress>&& address) {
-                     listening(address->listen());
-                     return accept_next();
-                   })
-                   .eagerlyEvaluate([this, text](kj::Exception&& error) {
-                     self<handle<listening_failed>>().send(listening_failed{
-                         component_ + " cannot listen on " + text + ": " + sdk::reason_of(error) +
-                         ". Free the port, or give " + component_ +
-                         " another address with the option `listen`."});
-                   });
-}
-
-void gateway_actor::listening(kj::Own<kj::ConnectionReceiver> receiver) {
-  receiver_ = kj::mv(receiver);
-  if (keepalive_) sdk::keep_alive(*receiver_);
-  port_ = static_cast<std::uint16_t>(receiver_->getPort());
-  log::info("listening", {{"component", component_},
-                          {"protocol", "native"},
-                          {"address", sdk::to_string({address_.host, port_})},
-                          {"port", port_}});
-  report_ready();
-}
-
-kj::Promise<void> gateway_actor::accept_next() {
-  return kj::evalNow([this] { return receiver_->accept(); })
-      .then(
-          [this](kj::Own<kj::AsyncIoStream>&& socket) {
-            accepted(kj::mv(socket));
-            return accept_next();
+  listener_.start({
+      .ready = [this] { report_ready(); },
+      .failed =
+          [this](std::string reason) {
+            self<handle<listening_failed>>().send(listening_failed{std::move(reason)});
           },
-          [this](kj::Exception&& error) {
-            accept_failed(error);
-            return ports_.kj_timer.afterDelay(accept_pause).then([this] { return accept_next(); });
-          });
-}
-
-void gateway_actor::accept_failed(const kj::Exception& error) {
-  ++counters_.accepts_failed;
-  const auto left_out = accept_failures_.take(ports_.clock.now());
-  if (!left_out) return;
-  log::error("accept_failed",
-             {{"component", component_},
-              {"reason", sdk::reason_of(error)},
-              {"left_out", *left_out},
-              {"do", "clients wait until it works again; if descriptors ran out, raise the limit "
-                     "of open files or lower max_connections"}});
+      .accepted = [this](sdk::accepted_connection incoming) { accepted(kj::mv(incoming)); },
+      .accept_failed = [this] { ++counters_.accepts_failed; },
+  });
 }
 
 /// The limit that a connection is over, by name and value; nothing if it is taken.
@@ -86,11 +39,11 @@ std::optional<std::string> gateway_actor::refuses(const std::string& address,
   return std::nullopt;
 }
 
-void gateway_actor::accepted(kj::Own<kj::AsyncIoStream> socket) {
-  const auto peer = sdk::peer_of(*socket);
-  if (!peer) return;
-  const auto name = sdk::to_string(sdk::address{peer->address, peer->port});
-  if (const auto over = refuses(peer->address, *socket)) {
+void gateway_actor::accepted(sdk::accepted_connection incoming) {
+  auto& socket = incoming.stream;
+  const auto& peer = incoming.peer;
+  const auto name = sdk::to_string(sdk::address{peer.address, peer.port});
+  if (const auto over = refuses(peer.address, *socket)) {
     ++counters_.refused;
     // A flood of clients is one event.
     if (const auto left_out = refusals_.take(ports_.clock.now())) {
@@ -103,8 +56,9 @@ void gateway_actor::accepted(kj::Own<kj::AsyncIoStream> socket) {
     return;
   }
   const auto number = next_link_++;
-  ++per_address_[peer->address];
-  auto made = new_link(ports_, kj::mv(socket), {number, name, peer->address}, desk_, recipes_,
+  ++per_address_[peer.address];
+  link_peer client{number, name, peer.address, incoming.subject()};
+  auto made = new_link(ports_, kj::mv(socket), std::move(client), desk_, recipes_,
                        limits_, static_cast<link_owner&>(*this));
   if (leader_wait_.current() != sdk::leader_wait::stage::patient)
     made->end(sdk::leader_wait::reason, false);
@@ -121,7 +75,6 @@ void gateway_actor::tell_left_out() {
       log::warning(event, {{"component", component_}, {"left_out", *left_out}});
   };
   tell(refusals_, "connection_refused");
-  tell(accept_failures_, "accept_failed");
   tell(closings_, "connection_closed");
 }
 

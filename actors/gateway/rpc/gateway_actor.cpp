@@ -55,7 +55,7 @@ gateway_actor::gateway_actor(caf::actor_config& config, sdk::reactor_unit& home,
       peers_(context.wire<role::peer::actor>("peer")), failures_(context.overview.pointer()),
       ports_(context.ports), address_(context.options.address("listen")),
       accepts_connections_(context.options.boolean("accept_connections")),
-      keepalive_(context.options.boolean("tcp_keepalive")), component_(context.name),
+      component_(context.name),
       file_limit_(sdk::file_limit()),
       max_connections_(static_cast<std::size_t>(context.options.integer("max_connections"))),
       max_connections_per_address_(
@@ -68,7 +68,11 @@ gateway_actor::gateway_actor(caf::actor_config& config, sdk::reactor_unit& home,
             static_cast<std::uint64_t>(ports_.clock.now().since_start.count()) + 1,
             [this] { schedule_turn(); }),
       metrics_(context.metrics),
-      leader_wait_(component_, context.options, ports_.timers, [this] { turn_clients_away(); }) {}
+      leader_wait_(component_, context.options, ports_.timers, [this] { turn_clients_away(); }),
+      listener_(context, {.protocol = "native",
+                          .where = address_,
+                          .handshake_timeout = context.options.duration("handshake_timeout"),
+                          .keepalive = context.options.boolean("tcp_keepalive")}) {}
 
 caf::behavior gateway_actor::make_behavior() {
   return handlers<role::component::actor, role::tree::lane, role::session::lane,
@@ -118,11 +122,10 @@ void gateway_actor::on_exit() {
   timer_.reset();
   leader_wait_.stop();
   retry_.reset();
-  listening_ = nullptr;
+  listener_.stop();
   links_.clear();
   api_.abort_all("the gateway has stopped");
   recipes_->close();
-  receiver_ = nullptr;
 }
 
 // ---------------------------------------------------------------------- life
@@ -143,8 +146,7 @@ void gateway_actor::start() {
 void gateway_actor::stop() {
   if (std::exchange(stopping_, true)) return;
   stopped_at_ = ports_.clock.now();
-  listening_ = nullptr;
-  receiver_ = nullptr;
+  listener_.stop();
   for (const auto& [number, one] : links_)
     one->drain();
   schedule_turn();
@@ -336,7 +338,7 @@ void gateway_actor::report_status(std::uint64_t token) {
       token,
       number_,
       {{"listen", accepts_connections_ ? sdk::to_string(address_) : "none"},
-       {"port", std::to_string(port_)},
+       {"port", std::to_string(listener_.bound().port)},
        {"serving", desk_.serving() ? "true" : "false"},
        {"connections", std::to_string(links_.size())},
        {"sessions", std::to_string(desk_.sessions())},

@@ -19,6 +19,7 @@
 #include <troupe/roles/tree.hpp>
 #include <troupe/sdk/component_context.hpp>
 #include <troupe/sdk/leader_wait.hpp>
+#include <troupe/sdk/listener.hpp>
 #include <troupe/sdk/log_budget.hpp>
 
 #include "actors/gateway/rpc/api_host.hpp"
@@ -60,10 +61,7 @@ private:
 
   // gateway_accept.cpp
   void listen();
-  void listening(kj::Own<kj::ConnectionReceiver> receiver);
-  kj::Promise<void> accept_next();
-  void accept_failed(const kj::Exception& error);
-  void accepted(kj::Own<kj::AsyncIoStream> socket);
+  void accepted(sdk::accepted_connection incoming);
   [[nodiscard]] std::optional<std::string> refuses(const std::string& address,
                                                    const kj::AsyncIoStream& socket) const;
   void tell_left_out();
@@ -113,7 +111,6 @@ private:
   sdk::ports& ports_;
   const sdk::address address_;
   const bool accepts_connections_;
-  const bool keepalive_;
   const std::string component_;
   const std::uint64_t file_limit_;
   const std::size_t max_connections_;
@@ -133,10 +130,8 @@ private:
   bool stopping_ = false;
   monotonic_time stopped_at_;
   bool turn_scheduled_ = false;
-  std::uint16_t port_ = 0;
   // What strangers can cause at will is logged with measure.
   sdk::log_budget refusals_{1, std::chrono::seconds{10}};
-  sdk::log_budget accept_failures_{1, std::chrono::seconds{10}};
   sdk::log_budget bad_messages_{1, std::chrono::seconds{10}};
   sdk::log_budget missing_recipes_{1, std::chrono::seconds{10}};
   sdk::log_budget closings_{20, std::chrono::seconds{1}};
@@ -150,10 +145,9 @@ private:
   std::vector<link*> in_turn_;            ///< that do it now; valid only in `take_turn`
   std::vector<sdk::joint_write> writes_;  ///< of one turn, and whose they are
   std::vector<link*> writers_;
-  kj::Own<kj::ConnectionReceiver> receiver_;
   absl::flat_hash_map<std::string, std::size_t> per_address_;
   absl::btree_map<std::uint64_t, std::unique_ptr<link>> links_;
-  kj::Promise<void> listening_ = nullptr;
+  sdk::listener listener_;
 };
 
 }  // namespace troupe::rpc

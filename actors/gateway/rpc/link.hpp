@@ -90,6 +90,7 @@ struct link_peer {
   std::uint64_t number = 0;  ///< of the connection
   std::string name;          ///< address with port, for logs
   std::string address;       ///< an identity
+  std::string certificate_subject = {};  ///< Empty without a verified client certificate.
 };
 
 /// `board`, `limits` and `owner` outlive the link.

@@ -9,6 +9,7 @@
 #include <troupe/roles/tree.hpp>
 #include <troupe/sdk/component_context.hpp>
 #include <troupe/sdk/leader_wait.hpp>
+#include <troupe/sdk/tls_options.hpp>
 
 #include "actors/gateway/zookeeper/gateway_actor.hpp"
 #include "actors/gateway/zookeeper/words/four_letter_word.hpp"
@@ -81,6 +82,7 @@ std::vector<option_spec> options() {
   std::vector<option_spec> all = {
       option_spec::address("listen", "Address and port for clients; port 0 takes any free port.")
           .by_default("0.0.0.0:2181")};
+  sdk::tls_options::declare(all);
   for (auto& one : limits())
     all.push_back(std::move(one));
   all.push_back(option_spec::list("four_letter_words",
@@ -103,6 +105,7 @@ std::vector<option_spec> options() {
 
 std::vector<sdk::option_problem> check(const sdk::option_values& values) {
   std::vector<sdk::option_problem> problems;
+  sdk::tls_options::check(values, problems);
   for (const auto& word : values.list("four_letter_words")) {
     const bool known = word == "*" || std::find(four_letter_words.begin(), four_letter_words.end(),
                                                 word) != four_letter_words.end();

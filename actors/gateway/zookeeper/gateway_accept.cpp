@@ -13,9 +13,6 @@ namespace log = sdk::log;
 
 namespace {
 
-/// Pause after a failed accept: what was missing does not come back by asking at once.
-constexpr auto accept_pause = 100 * kj::MILLISECONDS;
-
 /// Bytes of all files below a directory. Files that vanish meanwhile count as nothing.
 std::uint64_t bytes_below(sdk::disk& disk, const std::string& directory) {
   auto names = disk.list(directory);
@@ -35,69 +32,31 @@ std::uint64_t bytes_below(sdk::disk& disk, const std::string& directory) {
 }  // namespace
 
 void gateway_actor::listen() {
-  const auto text = sdk::to_string(address_);
-  listening_ = kj::evalNow([&] { return ports_.network.parseAddress(text.c_str(), 2181); })
-                   .then([this](kj::Own<kj::NetworkAddress>&& address) {
-                     listening(address->listen());
-                     return accept_next();
-                   })
-                   .eagerlyEvaluate([this, text](kj::Exception&& error) {
-                     self<handle<listening_failed>>().send(listening_failed{
-                         component_ + " cannot listen on " + text + ": " + sdk::reason_of(error) +
-                         ". Free the port, or give " + component_ +
-                         " another address with the option `listen`."});
-                   });
-}
-
-void gateway_actor::listening(kj::Own<kj::ConnectionReceiver> receiver) {
-  receiver_ = kj::mv(receiver);
-  if (keepalive_) sdk::keep_alive(*receiver_);
-  port_ = static_cast<std::uint16_t>(receiver_->getPort());
-  log::info("listening", {{"component", component_},
-                          {"protocol", "zookeeper"},
-                          {"address", sdk::to_string({address_.host, port_})},
-                          {"port", port_}});
-  report_ready();
-}
-
-kj::Promise<void> gateway_actor::accept_next() {
-  return kj::evalNow([this] { return receiver_->accept(); })
-      .then(
-          [this](kj::Own<kj::AsyncIoStream>&& socket) {
-            accepted(kj::mv(socket));
-            return accept_next();
+  listener_.start({
+      .ready = [this] { report_ready(); },
+      .failed =
+          [this](std::string reason) {
+            self<handle<listening_failed>>().send(listening_failed{std::move(reason)});
           },
-          [this](kj::Exception&& error) {
-            accept_failed(error);
-            return ports_.kj_timer.afterDelay(accept_pause).then([this] { return accept_next(); });
-          });
+      .accepted = [this](sdk::accepted_connection incoming) { accepted(kj::mv(incoming)); },
+      .accept_failed = [this] { board_.accept_failed(); },
+  });
 }
 
-void gateway_actor::accept_failed(const kj::Exception& error) {
-  board_.accept_failed();
-  const auto left_out = accept_failures_.take(ports_.clock.now());
-  if (!left_out) return;
-  log::error("accept_failed",
-             {{"component", component_},
-              {"reason", sdk::reason_of(error)},
-              {"left_out", *left_out},
-              {"do", "clients wait until it works again; if descriptors ran out, raise the limit "
-                     "of open files or lower max_connections"}});
-}
-
-void gateway_actor::accepted(kj::Own<kj::AsyncIoStream> socket) {
-  const auto peer = sdk::peer_of(*socket);
-  if (!peer) return;
-  const auto name = sdk::to_string(sdk::address{peer->address, peer->port});
+void gateway_actor::accepted(sdk::accepted_connection incoming) {
+  auto& socket = incoming.stream;
+  const auto& peer = incoming.peer;
+  const auto name = sdk::to_string(sdk::address{peer.address, peer.port});
   read_clocks();
-  if (const auto over = board_.refuses(peer->address)) return refuse(name, *over);
+  if (const auto over = board_.refuses(peer.address)) return refuse(name, *over);
   if (sdk::is_among_last_files(*socket, file_limit_)) {
     return refuse(name,
                   {refusal::limit_of::files,
                    "the limit of open files is " + std::to_string(file_limit_) + ", and " +
                        std::to_string(sdk::reserved_files(file_limit_)) + " are kept for the log"});
   }
-  auto& state = board_.accept(name, peer->address);
+  auto& state = board_.accept(name, peer.address);
+  state.add_certificate(incoming.subject());
   auto stream = std::make_unique<socket_stream>(ports_, kj::mv(socket), state,
                                                 static_cast<stream_owner&>(*this));
   state.stream = stream.get();
@@ -129,7 +88,6 @@ void gateway_actor::tell_left_out() {
   };
   for (auto& budget : refusals_)
     tell(budget, "connection_refused");
-  tell(accept_failures_, "accept_failed");
   tell(closings_, "connection_closed");
 }
 

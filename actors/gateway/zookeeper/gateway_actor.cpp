@@ -36,7 +36,7 @@ gateway_actor::gateway_actor(caf::actor_config& config, sdk::reactor_unit& home,
       tree_(context.wire<role::tree::actor>("tree")),
       sessions_(context.wire<role::session::actor>("session")), ports_(context.ports),
       address_(context.options.address("listen")),
-      keepalive_(context.options.boolean("tcp_keepalive")), component_(context.name),
+      component_(context.name),
       data_dir_(context.deployment.data_dir), server_(context.deployment.server.value),
       file_limit_(sdk::file_limit()),
       // Requests are slower than one a nanosecond, so a restarted gateway, which has the same lane,
@@ -45,7 +45,11 @@ gateway_actor::gateway_actor(caf::actor_config& config, sdk::reactor_unit& home,
              static_cast<std::uint64_t>(ports_.clock.now().since_start.count()) + 1,
              ports_.clock.now(), ports_.clock.wall()),
       metrics_(context.metrics),
-      leader_wait_(component_, context.options, ports_.timers, [this] { turn_clients_away(); }) {}
+      leader_wait_(component_, context.options, ports_.timers, [this] { turn_clients_away(); }),
+      listener_(context, {.protocol = "zookeeper",
+                          .where = address_,
+                          .handshake_timeout = context.options.duration("handshake_timeout"),
+                          .keepalive = context.options.boolean("tcp_keepalive")}) {}
 
 gateway_settings gateway_actor::settings_of(sdk::component_context& context) {
   const auto& options = context.options;
@@ -76,8 +80,9 @@ gateway_settings gateway_actor::settings_of(sdk::component_context& context) {
 }
 
 named_values gateway_actor::configuration() const {
-  return {{"clientPort", std::to_string(port_)},
-          {"secureClientPort", "-1"},
+  const auto port = std::to_string(listener_.bound().port);
+  return {{"clientPort", port},
+          {"secureClientPort", listener_.tls().mode == sdk::tls_mode::off ? "-1" : port},
           {"dataDir", data_dir_},
           {"dataDirSize", "0"},
           {"dataLogDir", data_dir_},
@@ -116,9 +121,8 @@ void gateway_actor::on_exit() {
   *alive_ = nullptr;
   timer_.reset();
   leader_wait_.stop();
-  listening_ = nullptr;
+  listener_.stop();
   streams_.clear();
-  receiver_ = nullptr;
 }
 
 // ---------------------------------------------------------------- life
@@ -133,8 +137,7 @@ void gateway_actor::start() {
 void gateway_actor::stop() {
   if (std::exchange(stopping_, true)) return;
   stopped_at_ = ports_.clock.now();
-  listening_ = nullptr;
-  receiver_ = nullptr;
+  listener_.stop();
   read_clocks();
   board_.drain();
   schedule_turn();
@@ -281,7 +284,7 @@ void gateway_actor::report_status(std::uint64_t token) {
       token,
       number_,
       {{"listen", sdk::to_string(address_)},
-       {"port", std::to_string(port_)},
+       {"port", std::to_string(listener_.bound().port)},
        {"serving", board_.serving() ? "true" : "false"},
        {"connections", std::to_string(board_.size())},
        {"outstanding_requests", std::to_string(totals.outstanding)},

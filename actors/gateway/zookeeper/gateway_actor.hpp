@@ -18,6 +18,7 @@
 #include <troupe/roles/tree.hpp>
 #include <troupe/sdk/component_context.hpp>
 #include <troupe/sdk/leader_wait.hpp>
+#include <troupe/sdk/listener.hpp>
 #include <troupe/sdk/log_budget.hpp>
 
 #include "actors/gateway/zookeeper/gateway_metrics.hpp"
@@ -55,10 +56,7 @@ private:
   void stop();
   void turn_clients_away();
   void listen();
-  void listening(kj::Own<kj::ConnectionReceiver> receiver);
-  kj::Promise<void> accept_next();
-  void accept_failed(const kj::Exception& error);
-  void accepted(kj::Own<kj::AsyncIoStream> socket);
+  void accepted(sdk::accepted_connection incoming);
   void refuse(const std::string& peer, const refusal& over);
   void tell_left_out();
 
@@ -94,7 +92,6 @@ private:
   const role::session::actor sessions_;
   sdk::ports& ports_;
   const sdk::address address_;
-  const bool keepalive_;
   const std::string component_;
   const std::string data_dir_;
   const std::uint32_t server_;
@@ -106,12 +103,10 @@ private:
   bool stopping_ = false;
   monotonic_time stopped_at_;
   bool turn_scheduled_ = false;
-  std::uint16_t port_ = 0;
   // What strangers can cause at will is logged with measure. Refusals: by limit.
   static constexpr sdk::log_budget one_in_ten_seconds{1, std::chrono::seconds{10}};
   std::array<sdk::log_budget, 3> refusals_{one_in_ten_seconds, one_in_ten_seconds,
                                            one_in_ten_seconds};
-  sdk::log_budget accept_failures_ = one_in_ten_seconds;
   sdk::log_budget closings_{20, std::chrono::seconds{1}};
   std::vector<std::uint64_t> measuring_;  ///< questions that wait for the scan of the directory
   std::optional<std::uint32_t> worker_lane_;
@@ -122,9 +117,8 @@ private:
   std::vector<sdk::joint_write> writes_;  ///< of one turn, and whose they are
   std::vector<socket_stream*> writers_;
   std::vector<char> read_buffer_ = std::vector<char>(64 * 1024);
-  kj::Own<kj::ConnectionReceiver> receiver_;
   absl::btree_map<std::uint64_t, std::unique_ptr<socket_stream>> streams_;
-  kj::Promise<void> listening_ = nullptr;
+  sdk::listener listener_;
 };
 
 }  // namespace troupe::zk

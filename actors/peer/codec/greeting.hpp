@@ -46,8 +46,9 @@ enum class refusal_reason : std::uint8_t {
   secret_missing,  ///< one of the two has a secret and the other has none
   not_ready,       ///< nobody uses the channel there yet; try again
   other_ensemble,  ///< The histories belong to different ensembles.
+  wrong_certificate,  ///< The dialer's TLS certificate is not valid for its host.
 };
-inline constexpr std::size_t refusal_reasons = 8;
+inline constexpr std::size_t refusal_reasons = 9;
 
 struct refusal {
   refusal_reason reason = refusal_reason::not_ready;

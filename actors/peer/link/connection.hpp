@@ -4,9 +4,11 @@
 #include <cstddef>
 #include <cstdint>
 #include <optional>
+#include <set>
 #include <span>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include <troupe/base/blob.hpp>
@@ -37,6 +39,9 @@ public:
   /// `own`, `rules` and `limits` outlive it. See `handshake` for `first`.
   connection(std::uint64_t number, const identity& own, const gate& rules,
              const link_limits& limits, side end, hello first, monotonic_time now);
+
+  /// See `handshake::restrict_to`.
+  void restrict_to(std::set<server_id> certified) { handshake_.restrict_to(std::move(certified)); }
 
   /// The link's number, once it is up.
   [[nodiscard]] std::uint64_t number() const noexcept { return number_; }

@@ -55,6 +55,9 @@ std::string told(const refusal& what, const identity& own) {
     return "it is not ready yet";
   case refusal_reason::other_ensemble:
     return describe_foreign(own.affiliation.ensemble, what.ensemble);
+  case refusal_reason::wrong_certificate:
+    return "this server's certificate is not valid for the host of server " + self +
+           " in its members";
   }
   return {};
 }
@@ -183,6 +186,10 @@ std::optional<handshake::objection> handshake::objection_to(const hello& greetin
     return objection{reason::not_a_member, "it is server " + text_of(greeting.from) +
                                                ", and the members are " +
                                                text_of(identity_.members)};
+  }
+  if (certified_ && !certified_->contains(greeting.from)) {
+    return objection{reason::wrong_certificate, "its certificate is not valid for the host of server " +
+                                                    text_of(greeting.from) + " in members"};
   }
   // The larger id dials; so the two of a pair never dial each other at once.
   const bool may_dial = side_ == side::dialed || greeting.from > self;

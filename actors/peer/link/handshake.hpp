@@ -3,9 +3,11 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <optional>
 #include <set>
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include "actors/peer/codec/frames.hpp"
 #include "actors/peer/codec/greeting.hpp"
@@ -51,6 +53,9 @@ public:
   /// `own` and `rules` outlive it. `first` is this end's greeting; the one who was dialed fills in
   /// receiver and channel when it knows them.
   handshake(const identity& own, const gate& rules, side end, hello first);
+
+  /// The other end has a TLS certificate, which is valid only for the hosts of these members.
+  void restrict_to(std::set<server_id> certified) { certified_ = std::move(certified); }
 
   enum class state { going_on, done, refused };
   [[nodiscard]] state where() const noexcept { return state_; }
@@ -103,6 +108,7 @@ private:
   const side side_;
   hello own_;
   hello other_;
+  std::optional<std::set<server_id>> certified_;  ///< Nothing: the other end may be any member.
   std::string dialers_hello_, acceptors_hello_;  ///< bytes, for the proofs
   expects expects_ = expects::hello;
   state state_ = state::going_on;

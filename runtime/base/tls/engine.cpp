@@ -114,15 +114,20 @@ std::string certificate_name(std::string host) {
 std::string verification_error(const engine::state& of, long code) {
   const auto certificate = "the peer's certificate (" + of.rejected_subject + ") ";
   switch (code) {
-    case X509_V_ERR_HOSTNAME_MISMATCH:
-    case X509_V_ERR_IP_ADDRESS_MISMATCH: return certificate + "is not valid for " + of.host;
-    case X509_V_ERR_CERT_HAS_EXPIRED: return certificate + "has expired";
-    case X509_V_ERR_CERT_REVOKED: return certificate + "is revoked";
-    case X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT:
-    case X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT_LOCALLY:
-    case X509_V_ERR_DEPTH_ZERO_SELF_SIGNED_CERT:
-    case X509_V_ERR_SELF_SIGNED_CERT_IN_CHAIN: return certificate + "is not signed by a trusted CA";
-    default: return certificate + "was rejected: " + X509_verify_cert_error_string(code);
+  case X509_V_ERR_HOSTNAME_MISMATCH:
+  case X509_V_ERR_IP_ADDRESS_MISMATCH:
+    return certificate + "is not valid for " + of.host;
+  case X509_V_ERR_CERT_HAS_EXPIRED:
+    return certificate + "has expired";
+  case X509_V_ERR_CERT_REVOKED:
+    return certificate + "is revoked";
+  case X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT:
+  case X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT_LOCALLY:
+  case X509_V_ERR_DEPTH_ZERO_SELF_SIGNED_CERT:
+  case X509_V_ERR_SELF_SIGNED_CERT_IN_CHAIN:
+    return certificate + "is not signed by a trusted CA";
+  default:
+    return certificate + "was rejected: " + X509_verify_cert_error_string(code);
   }
 }
 

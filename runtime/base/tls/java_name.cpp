@@ -12,16 +12,26 @@ namespace {
 
 const char* java_keyword(const ASN1_OBJECT* type) {
   switch (OBJ_obj2nid(type)) {
-    case NID_commonName: return "CN";
-    case NID_countryName: return "C";
-    case NID_localityName: return "L";
-    case NID_stateOrProvinceName: return "ST";
-    case NID_organizationName: return "O";
-    case NID_organizationalUnitName: return "OU";
-    case NID_streetAddress: return "STREET";
-    case NID_domainComponent: return "DC";
-    case NID_userId: return "UID";
-    default: return nullptr;
+  case NID_commonName:
+    return "CN";
+  case NID_countryName:
+    return "C";
+  case NID_localityName:
+    return "L";
+  case NID_stateOrProvinceName:
+    return "ST";
+  case NID_organizationName:
+    return "O";
+  case NID_organizationalUnitName:
+    return "OU";
+  case NID_streetAddress:
+    return "STREET";
+  case NID_domainComponent:
+    return "DC";
+  case NID_userId:
+    return "UID";
+  default:
+    return nullptr;
   }
 }
 

@@ -194,7 +194,8 @@ private:
                            basic_credentials(request_.headers),
                            session_of(request_.headers),
                            std::move(plan_.action),
-                           request_.body.size() + request_.target.path.size()})
+                           request_.body.size() + request_.target.path.size(),
+                           connection_.certificate_subject()})
                     .then([this] { return guarded([this] { return finish(); }); });
     if (!is_waiting_) return done;
     return done.exclusiveJoin(connection_.when_closed().then([]() -> kj::Promise<void> {

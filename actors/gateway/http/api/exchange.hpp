@@ -37,6 +37,8 @@ struct api_context {
 class api_connection {
 public:
   [[nodiscard]] virtual const std::string& peer_address() const = 0;
+  /// Empty without a verified client certificate.
+  [[nodiscard]] virtual const std::string& certificate_subject() const = 0;
   [[nodiscard]] virtual bool is_http_1_0() const = 0;
   virtual kj::HttpHeaders new_headers() = 0;
   /// Sends the interim response 100.

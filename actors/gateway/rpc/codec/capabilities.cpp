@@ -143,6 +143,7 @@ private:
     auto& board = link_->live();
     const auto asked = context.getParams().getWish();
     identity_set who{link_->address};
+    who.add_certificate(link_->certificate_subject);
     if (auto why = refusal(asked, who)) {
       put(context.getResults().initOpening().initRefused(), *why, {});
       return kj::READY_NOW;

@@ -70,6 +70,8 @@ public:
   /// `peer` is the address with port, as text; `address` without, the first identity.
   connection(std::uint64_t number, std::string peer, std::string address,
              const connection_limits& limits, connection_host& host, monotonic_time now);
+  /// Call it before the first bytes arrive. An empty subject means no certificate.
+  void add_certificate(const std::string& subject) { identities_.add_certificate(subject); }
 
   // ---------------------------------------------------------------- input
   void receive(std::string_view bytes, monotonic_time now);

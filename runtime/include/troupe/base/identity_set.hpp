@@ -29,6 +29,9 @@ public:
   /// Begins with the address of the peer, as text.
   explicit identity_set(std::string address);
 
+  /// Adds the `x509` identity of a verified client certificate, unless `subject` is empty.
+  void add_certificate(const std::string& subject);
+
   /// Takes an auth packet. Unless it is accepted the connection must end: `refused` if the scheme
   /// is not known here or has no data to work with, `too_many` if the identity is new and there is
   /// no room for it. `super_digest` is the digest id of the super user, if any.

@@ -17,6 +17,13 @@ class stream : public kj::AsyncIoStream {
 public:
   /// Gives access to the peer's certificate.
   [[nodiscard]] virtual const engine& session() const noexcept = 0;
+
+  struct parts {
+    kj::Own<kj::AsyncIoStream> connection;
+    engine session;
+  };
+  /// Takes the stream apart. No read or write may be pending, and only destruction may follow.
+  virtual parts release() = 0;
 };
 
 /// Runs the handshake of a client or server engine. The caller applies a timeout. If the peer

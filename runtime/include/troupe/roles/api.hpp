@@ -119,7 +119,8 @@ struct request {
   /// The host resumes this session before the action, which restarts the session's timeout.
   std::optional<session_token> session;
   api::action action;
-  std::size_t bytes = 0;  ///< The approximate size of the action.
+  std::size_t bytes = 0;                 ///< The approximate size of the action.
+  std::string certificate_subject = {};  ///< Of the verified client certificate, if there is one.
 };
 /// The client no longer wants a reply. A recipe call stops waiting; a write may still commit.
 struct cancel {

@@ -30,6 +30,8 @@ struct sim_ensemble_options {
   /// Plugins that are loaded from their libraries, as in a deployment file: "orders", or
   /// "{ path: build/liborders.so }"; several with commas between them.
   std::string plugins = {};
+  /// More options of `peer.tcp`, with commas between them: "tls: required, tls_ca: ca.pem".
+  std::string peer_options = {};
 };
 
 /// Three servers, or as many as wanted, in one thread and in virtual time, each with a client in

@@ -1,0 +1,68 @@
+#include <troupe/sdk/tls_options.hpp>
+
+#include <utility>
+
+namespace troupe::sdk {
+
+void tls_options::declare(std::vector<option_spec>& specs) {
+  const auto file = [&](const char* name, const char* example, const char* doc) {
+    specs.push_back(option_spec::text(name, doc).not_required().for_example(example));
+  };
+  specs.push_back(option_spec::choice("tls", {"off", "optional", "required"},
+                                      "Whether connections use TLS; optional accepts both plain "
+                                      "and TLS connections on the one port.")
+                      .by_default("off"));
+  file("tls_certificate", "/etc/troupe/server.pem",
+       "The server's certificate: a PEM chain or a PKCS#12 file. The TLS files are reloaded when "
+       "they change; a relative path starts at the data directory.");
+  file("tls_key", "/etc/troupe/server.key",
+       "The private key as PEM, unless tls_certificate contains it.");
+  file("tls_password_file", "/etc/troupe/password",
+       "A file whose first line decrypts the key and the PKCS#12 files.");
+  file("tls_ca", "/etc/troupe/ca.pem",
+       "The authorities that sign the certificates of the other side, as PEM or PKCS#12.");
+  file("tls_crl", "/etc/troupe/crl.pem", "Their certificate revocation lists, as PEM or DER.");
+  specs.push_back(option_spec::choice("tls_client_certificates", {"none", "optional", "required"},
+                                      "Whether a TLS client must present a certificate. If left "
+                                      "out: required with tls_ca, and none without.")
+                      .not_required()
+                      .for_example("required"));
+}
+
+tls_options tls_options::of(const option_values& values) {
+  tls_options options;
+  if (!values.has("tls")) return options;
+  if (values.text("tls") == "optional") options.mode = tls_mode::optional;
+  if (values.text("tls") == "required") options.mode = tls_mode::required;
+  for (const auto& [name, member] : tls_file_options)
+    if (values.has(name)) options.files.*member = values.text(name);
+  std::string policy = values.has("tls_ca") ? "required" : "none";
+  if (values.has("tls_client_certificates")) policy = values.text("tls_client_certificates");
+  if (policy == "optional") options.client_certificates = tls::client_certificates::optional;
+  if (policy == "required") options.client_certificates = tls::client_certificates::required;
+  return options;
+}
+
+void tls_options::check(const option_values& values, std::vector<option_problem>& problems) {
+  const auto options = of(values);
+  if (options.mode == tls_mode::off) return;
+  for (const auto& [name, member] : tls_file_options) {
+    if (values.has(name) && values.text(name).empty())
+      problems.push_back({name, std::string{name} + " is empty", "name a file, or remove it"});
+  }
+  if (!values.has("tls_certificate")) {
+    problems.push_back({"tls", "TLS needs a certificate",
+                        "set tls_certificate, and tls_key if the key has its own file"});
+  }
+  if (values.has("tls_ca")) return;
+  if (options.client_certificates != tls::client_certificates::none) {
+    problems.push_back({"tls_client_certificates", "no CA can verify client certificates",
+                        "set tls_ca to the authority that signs them"});
+  }
+  if (values.has("tls_crl")) {
+    problems.push_back({"tls_crl", "a revocation list has no effect without a CA",
+                        "set tls_ca, or remove tls_crl"});
+  }
+}
+
+}  // namespace troupe::sdk

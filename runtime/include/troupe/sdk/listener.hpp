@@ -1,0 +1,86 @@
+/// A listening port: binding, accepting, and TLS as the component's `tls` options say.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <string>
+
+#include <kj/async-io.h>
+
+#include <troupe/sdk/metrics.hpp>
+#include <troupe/sdk/ports.hpp>
+#include <troupe/sdk/sockets.hpp>
+#include <troupe/sdk/tls_options.hpp>
+
+namespace troupe::sdk {
+
+struct component_context;
+
+/// A plain connection, or one whose TLS handshake has finished.
+struct accepted_connection {
+  /// Carries plaintext. Use it as it is, or pass it to `make_byte_stream` before any other use.
+  kj::Own<kj::AsyncIoStream> stream;
+  peer_name peer;
+  /// Null for a plain connection. Invalid once `stream` is destroyed or made a `byte_stream`.
+  const tls::engine* session = nullptr;
+
+  /// The subject of the verified client certificate; empty without one.
+  [[nodiscard]] std::string subject() const { return session ? session->peer_subject() : ""; }
+};
+
+struct listener_settings {
+  std::string protocol;  ///< For the log.
+  address where;
+  /// How long a connection may take to send its first bytes and to finish the TLS handshake.
+  nanoseconds handshake_timeout{};
+  bool keepalive = false;
+  /// Binds all IPv4 and IPv6 addresses, or only the former if the kernel lacks IPv6.
+  bool all_addresses = false;
+  /// The component is `dispensable`, so its failures are logged as warnings.
+  bool dispensable = false;
+};
+
+/// The callbacks run in events of the reactor. They must not stop or destroy the listener.
+struct listener_events {
+  std::function<void()> ready;
+  /// The port cannot be opened, or the TLS files cannot be loaded. The reason is a full message.
+  std::function<void(std::string reason)> failed;
+  std::function<void(accepted_connection)> accepted;
+  /// The system could not accept a connection. The listener logs that and retries.
+  std::function<void()> accept_failed = {};
+};
+
+/// Construct it on any thread. Call `start`, `stop` and `connect` on the component's reactor.
+class listener {
+public:
+  listener(const component_context& context, listener_settings settings);
+  ~listener();
+
+  void start(listener_events events);
+  /// Closes the port and drops unfinished handshakes. Call it before the actor exits.
+  void stop();
+
+  /// The bound host and port. The port is 0 until the listener is ready.
+  [[nodiscard]] const address& bound() const noexcept { return bound_; }
+  [[nodiscard]] const tls_options& tls() const noexcept { return tls_; }
+
+  /// Connects to the same port of another server, with this listener's certificate and CA. The
+  /// server's certificate must be valid for `host`. In the mode `optional`, a server that does not
+  /// speak TLS gets a second, plain connection. The caller applies a timeout, and drops the promise
+  /// before it calls `stop`.
+  kj::Promise<kj::Own<kj::AsyncIoStream>> connect(kj::Own<kj::NetworkAddress> to, std::string host);
+
+private:
+  class running;
+
+  sdk::ports& ports_;
+  const std::string component_;
+  const std::shared_ptr<sdk::metrics> metrics_;
+  const listener_settings settings_;
+  const tls_options tls_;
+  address bound_;
+  std::unique_ptr<running> running_;  ///< Set from a successful `start` until `stop`.
+};
+
+}  // namespace troupe::sdk

@@ -1,0 +1,110 @@
+#include "runtime/reactor/tls_byte_stream.hpp"
+
+#include <utility>
+
+#include "runtime/reactor/loop_event.hpp"
+
+namespace troupe::reactor {
+namespace {
+
+/// A write is done only when the transport has taken all of its ciphertext. The owner's bounds on
+/// unsent bytes therefore hold, and the owner can close the stream after its last write.
+class tls_byte_stream final : public sdk::byte_stream, private sdk::byte_stream_events {
+public:
+  tls_byte_stream(const sdk::ports& ports, tls::stream::parts parts,
+                  sdk::byte_stream_events& events)
+      : events_(events), engine_(std::move(parts.session)),
+        transport_(sdk::make_byte_stream(ports, kj::mv(parts.connection),
+                                         static_cast<sdk::byte_stream_events&>(*this))) {
+    if (engine_.has_input()) read_again_.arm();  // Data came with the end of the handshake.
+  }
+
+  ~tls_byte_stream() noexcept override {
+    if (unconfirmed_ > 0 || closing_) return;
+    engine_.close();
+    flush();
+  }
+
+  [[nodiscard]] bool may_read() const noexcept override {
+    return engine_.has_input() || transport_->may_read();
+  }
+
+  outcome read(std::span<char> to) override {
+    for (int attempt = 0; attempt < max_reads_per_call; ++attempt) {
+      if (!engine_.has_input()) {
+        // The caller's buffer holds the ciphertext until the engine has copied it.
+        const auto received = transport_->read(to);
+        if (received.what != status::done) return received;
+        engine_.receive({to.data(), received.bytes});
+      }
+      const auto decrypted = engine_.read(to);
+      if (decrypted.what == tls::engine::status::done) return {status::done, decrypted.bytes};
+      if (decrypted.what == tls::engine::status::end) return {status::end};
+      if (decrypted.what == tls::engine::status::failed) return {status::broken};
+    }
+    read_again_.arm();  // The transport does not announce bytes that it has announced before.
+    return {status::wait};
+  }
+
+  outcome write(std::string_view bytes) override {
+    if (unconfirmed_ == 0) {
+      const auto chunk = bytes.substr(0, max_encrypted_at_once);
+      if (!engine_.write(chunk)) return {status::broken};
+      unconfirmed_ = chunk.size();
+    }
+    const auto flushed = flush();
+    return {flushed, flushed == status::done ? std::exchange(unconfirmed_, 0) : 0};
+  }
+
+  bool end_output() override {
+    closing_ = true;
+    engine_.close();
+    return continue_closing();
+  }
+
+  [[nodiscard]] std::string error() const override {
+    return engine_.error().empty() ? transport_->error() : "TLS: " + engine_.error();
+  }
+
+private:
+  /// Bounds the time spent on a peer whose records carry no data.
+  static constexpr int max_reads_per_call = 8;
+  static constexpr std::size_t max_encrypted_at_once = 64 * 1024;
+
+  void readable() override { events_.readable(); }
+  void writable() override {
+    if (closing_) continue_closing();
+    events_.writable();
+  }
+
+  status flush() {
+    while (!engine_.output().empty()) {
+      const auto written = transport_->write(engine_.output());
+      if (written.what != status::done) return written.what;
+      engine_.consume_output(written.bytes);
+    }
+    return status::done;
+  }
+
+  bool continue_closing() {
+    const auto flushed = flush();
+    return flushed == status::wait || (flushed == status::done && transport_->end_output());
+  }
+
+  sdk::byte_stream_events& events_;
+  tls::engine engine_;
+  std::size_t unconfirmed_ = 0;  ///< Plaintext bytes that are encrypted but not reported as done.
+  bool closing_ = false;         ///< `end_output` was called.
+  loop_event read_again_{[this] { events_.readable(); }};
+  std::unique_ptr<sdk::byte_stream> transport_;
+};
+
+}  // namespace
+
+std::unique_ptr<sdk::byte_stream> make_tls_byte_stream(const sdk::ports& ports,
+                                                       tls::stream& secured,
+                                                       sdk::byte_stream_events& events) {
+  return std::make_unique<tls_byte_stream>(ports, secured.release(), events);
+}
+
+}  // namespace troupe::reactor

@@ -1,0 +1,180 @@
+#include <troupe/sdk/listener.hpp>
+
+#include <optional>
+#include <utility>
+#include <vector>
+
+#include <troupe/sdk/component_context.hpp>
+#include <troupe/sdk/log.hpp>
+
+#include "runtime/sdk/listener/tls_acceptor.hpp"
+
+namespace troupe::sdk {
+
+/// Everything that belongs to the reactor's event loop.
+class listener::running {
+public:
+  /// `credentials` is null if TLS is off.
+  running(listener& owner, listener_events events, std::unique_ptr<tls_credentials> credentials)
+      : owner_(owner), ports_(owner.ports_), settings_(owner.settings_), events_(std::move(events)),
+        credentials_(std::move(credentials)), handshaker_(ports_.workers),
+        accept_log_(ports_, owner.component_, "accept_failed", 1) {
+    if (credentials_) {
+      acceptor_.emplace(
+          ports_, *owner.metrics_,
+          tls_acceptor::settings{owner.component_, owner.tls_, settings_.handshake_timeout},
+          *credentials_, handshaker_, events_.accepted);
+    }
+    task_ = bind(settings_.all_addresses)
+                .then([this](kj::Own<kj::ConnectionReceiver>&& receiver) {
+                  opened(kj::mv(receiver));
+                  return accept_next();
+                })
+                .eagerlyEvaluate([this](kj::Exception&& error) { cannot_listen(error); });
+  }
+  ~running() noexcept {}  // NOLINT: KJ's destructors may throw, and must not here
+
+  kj::Promise<kj::Own<kj::AsyncIoStream>> connect_with_tls(kj::NetworkAddress& to,
+                                                           std::string host) {
+    using stream_promise = kj::Promise<kj::Own<kj::AsyncIoStream>>;
+    return to.connect().then([this, &to, host = std::move(host)](kj::Own<kj::AsyncIoStream>&& raw) {
+      auto session = tls::engine::client(credentials_->current(), host, ports_.clock.wall());
+      return handshaker_.run(kj::mv(raw), std::move(session), true)
+          .then(
+              [](kj::Own<tls::stream>&& secured) -> stream_promise {
+                return kj::Own<kj::AsyncIoStream>{kj::mv(secured)};
+              },
+              [this, &to](kj::Exception&& error) -> stream_promise {
+                const bool is_plain = error.getType() == kj::Exception::Type::UNIMPLEMENTED;
+                if (is_plain && owner_.tls_.mode == tls_mode::optional) return to.connect();
+                return kj::Exception{error.getType(), __FILE__, __LINE__,
+                                     kj::str("TLS: ", error.getDescription())};
+              });
+    });
+  }
+
+private:
+  static constexpr auto accept_pause = 100 * kj::MILLISECONDS;
+
+  kj::Promise<kj::Own<kj::ConnectionReceiver>> bind(bool both_families) {
+    const auto port = settings_.where.port;
+    const auto text =
+        both_families ? "*:" + std::to_string(port) : to_string({owner_.bound_.host, port});
+    auto bound = kj::evalNow([&] {
+                   return ports_.network.parseAddress(text.c_str());
+                 }).then([](kj::Own<kj::NetworkAddress>&& parsed) { return parsed->listen(); });
+    if (!both_families) return bound;
+    return bound.catch_([this](kj::Exception&&) {
+      owner_.bound_.host = "0.0.0.0";  // The kernel may lack IPv6.
+      return bind(false);
+    });
+  }
+
+  void opened(kj::Own<kj::ConnectionReceiver> receiver) {
+    receiver_ = kj::mv(receiver);
+    if (settings_.keepalive) keep_alive(*receiver_);
+    owner_.bound_.port = static_cast<std::uint16_t>(receiver_->getPort());
+    const auto mode = owner_.tls_.mode;
+    std::string scheme;
+    if (settings_.protocol == "http") scheme = mode == tls_mode::required ? "https://" : "http://";
+    std::vector<log::field> fields{{"component", owner_.component_},
+                                   {"protocol", settings_.protocol},
+                                   {"address", scheme + to_string(owner_.bound_)},
+                                   {"port", owner_.bound_.port}};
+    if (credentials_)
+      fields.emplace_back("tls", mode == tls_mode::required ? "required" : "optional");
+    log::write(log::level::info, "listening", fields);
+    events_.ready();
+  }
+
+  void cannot_listen(const kj::Exception& error) {
+    const auto& component = owner_.component_;
+    events_.failed(
+        component + " cannot listen on " + to_string(settings_.where) + ": " + reason_of(error) +
+        (settings_.dispensable ? ". The server goes on without it, and it is tried again" : "") +
+        ". Free the port, or give " + component + " another address with the option `listen`.");
+  }
+
+  kj::Promise<void> accept_next() {
+    return kj::evalNow([this] { return receiver_->accept(); })
+        .then(
+            [this](kj::Own<kj::AsyncIoStream>&& socket) {
+              accepted(kj::mv(socket));
+              return accept_next();
+            },
+            [this](kj::Exception&& error) {
+              accept_failed(error);
+              return ports_.kj_timer.afterDelay(accept_pause).then([this] {
+                return accept_next();
+              });
+            });
+  }
+
+  void accepted(kj::Own<kj::AsyncIoStream> socket) {
+    auto peer = peer_of(*socket);
+    if (!peer) return;
+    accepted_connection connection{kj::mv(socket), std::move(*peer)};
+    if (acceptor_) return acceptor_->add(kj::mv(connection));
+    events_.accepted(kj::mv(connection));
+  }
+
+  void accept_failed(const kj::Exception& error) {
+    if (events_.accept_failed) events_.accept_failed();
+    const auto left_out = accept_log_.take();
+    if (!left_out) return;
+    log::write(settings_.dispensable ? log::level::warning : log::level::error, "accept_failed",
+               {{"component", owner_.component_},
+                {"reason", reason_of(error)},
+                {"left_out", *left_out},
+                {"do", "clients wait until it works again; if descriptors ran out, raise the limit "
+                       "of open files or lower max_connections"}});
+  }
+
+  listener& owner_;
+  sdk::ports& ports_;
+  const listener_settings& settings_;
+  const listener_events events_;
+  const std::unique_ptr<tls_credentials> credentials_;
+  tls_handshaker handshaker_;
+  std::optional<tls_acceptor> acceptor_;
+  bounded_log accept_log_;
+  kj::Own<kj::ConnectionReceiver> receiver_;
+  kj::Promise<void> task_ = nullptr;
+};
+
+listener::listener(const component_context& context, listener_settings settings)
+    : ports_(context.ports), component_(context.name), metrics_(context.metrics),
+      settings_(std::move(settings)),
+      tls_(tls_options::of(context.options)), bound_{settings_.where.host, 0} {}
+
+listener::~listener() = default;
+
+void listener::start(listener_events events) {
+  TROUPE_CHECK(!running_, "a listener starts once");
+  std::unique_ptr<tls_credentials> credentials;
+  if (tls_.mode != tls_mode::off) {
+    auto loaded = tls_credentials::load(ports_, *metrics_, component_, tls_.files);
+    if (!loaded) return events.failed(component_ + " cannot start TLS: " + loaded.error().message);
+    credentials = std::move(*loaded);
+  } else if (!tls_.files.certificate.empty()) {
+    log::warning("tls_not_enabled", {{"component", component_},
+                                     {"do", "set tls to required or optional; without that, "
+                                            "tls_certificate has no effect"}});
+  }
+  running_ = std::make_unique<running>(*this, std::move(events), std::move(credentials));
+}
+
+void listener::stop() { running_.reset(); }
+
+kj::Promise<kj::Own<kj::AsyncIoStream>> listener::connect(kj::Own<kj::NetworkAddress> to,
+                                                          std::string host) {
+  if (tls_.mode != tls_mode::off && !running_) {
+    return kj::Exception{kj::Exception::Type::FAILED, __FILE__, __LINE__,
+                         kj::str("TLS: no certificate is loaded")};
+  }
+  auto connected =
+      tls_.mode == tls_mode::off ? to->connect() : running_->connect_with_tls(*to, std::move(host));
+  return connected.attach(kj::mv(to));
+}
+
+}  // namespace troupe::sdk
