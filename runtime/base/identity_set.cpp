@@ -36,6 +36,10 @@ identity_set::identity_set(std::string address)
           std::make_shared<const std::vector<identity>>(1, identity{"ip", std::move(address)})),
       bytes_(bytes_of(current_->front())) {}
 
+void identity_set::add_certificate(const std::string& subject) {
+  if (!subject.empty()) add({"x509", subject});
+}
+
 identity_set::outcome identity_set::authenticate(const std::optional<std::string>& scheme,
                                                  const std::optional<std::string>& data,
                                                  std::string_view super_digest) {

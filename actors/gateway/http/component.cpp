@@ -7,6 +7,7 @@
 #include <troupe/roles/recipe.hpp>
 #include <troupe/sdk/component_context.hpp>
 #include <troupe/sdk/gateway_auditor.hpp>
+#include <troupe/sdk/tls_options.hpp>
 
 #include "actors/gateway/http/http_actor.hpp"
 
@@ -73,7 +74,12 @@ sdk::component_type gateway_type() {
   type.options = options();
   for (auto& option : access_options())
     type.options.push_back(std::move(option));
-  type.check = check_access_options;
+  sdk::tls_options::declare(type.options);
+  type.check = [](const sdk::option_values& values) {
+    auto problems = check_access_options(values);
+    sdk::tls_options::check(values, problems);
+    return problems;
+  };
   type.on_failure = sdk::failure_policy::dispensable;
   type.factory = [](sdk::component_context& context) {
     return sdk::component_instance{sdk::spawn_pinned<http_actor>(context.unit, context)};

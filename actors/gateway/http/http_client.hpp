@@ -43,9 +43,9 @@ public:
 class http_client final : public kj::HttpService, public api_connection {
 public:
   http_client(std::uint64_t number, client_owner& owner, nanoseconds send_timeout,
-              std::string address)
-      : number_(number), owner_(owner), send_timeout_(send_timeout), identity_{std::move(address)},
-        silent_since_(owner.now()) {}
+              std::string address, std::string certificate_subject)
+      : number_(number), owner_(owner), send_timeout_(send_timeout),
+        identity_{std::move(address), std::move(certificate_subject)}, silent_since_(owner.now()) {}
   ~http_client() noexcept {}
 
   /// Returns the stream for KJ's server. The promise given to `serve` must own it.

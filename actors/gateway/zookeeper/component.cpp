@@ -11,6 +11,7 @@
 #include <troupe/sdk/gateway_auditor.hpp>
 #include <troupe/sdk/leader_wait.hpp>
 #include <troupe/sdk/login_options.hpp>
+#include <troupe/sdk/tls_options.hpp>
 
 #include "actors/gateway/zookeeper/gateway_actor.hpp"
 #include "actors/gateway/zookeeper/sasl/sasl_options.hpp"
@@ -84,6 +85,7 @@ std::vector<option_spec> options() {
   std::vector<option_spec> all = {
       option_spec::address("listen", "Address and port for clients; port 0 takes any free port.")
           .by_default("0.0.0.0:2181")};
+  sdk::tls_options::declare(all);
   for (auto& one : limits())
     all.push_back(std::move(one));
   all.push_back(option_spec::list("four_letter_words",
@@ -108,6 +110,7 @@ std::vector<option_spec> options() {
 
 std::vector<sdk::option_problem> check(const sdk::option_values& values) {
   std::vector<sdk::option_problem> problems;
+  sdk::tls_options::check(values, problems);
   for (const auto& word : values.list("four_letter_words")) {
     const bool known = word == "*" || std::find(four_letter_words.begin(), four_letter_words.end(),
                                                 word) != four_letter_words.end();
