@@ -19,28 +19,27 @@ bool is_loopback_host(const std::string& host) {
 }
 
 bool requires_certificates(const sdk::option_values& options) {
-  const auto is_required = [&](const char* name) {
-    return options.has(name) && options.text(name) == "required";
-  };
+  const auto is_required = [&](const char* name) { return options.text(name) == "required"; };
   return is_required("tls") && is_required("tls_client_certificates");
 }
 
 bool requires_login(const sdk::option_values& options) {
-  return options.has("require_authentication") && options.boolean("require_authentication");
+  return options.boolean("require_authentication");
 }
 
 bool admits_anonymous_clients(const planned_component& component, const plan& deployment) {
   const auto& type = component.type->name;
   const auto& options = component.options;
+  if (type != "gateway.zookeeper" && type != "gateway.rpc" && type != "gateway.http") return false;
   if (requires_certificates(options)) return false;
   if (type == "gateway.zookeeper") return !requires_login(options);
   if (type == "gateway.rpc")
     return options.boolean("accept_connections") && !requires_login(options);
-  if (type != "gateway.http") return false;
   if (options.list("admins").empty()) return true;
   const auto host = component.wires.find("recipes");
-  return options.boolean("api") && host != component.wires.end() &&
-         !requires_login(deployment.find(host->second)->options);
+  if (!options.boolean("api") || host == component.wires.end()) return false;
+  const auto& executor = *deployment.find(host->second);
+  return executor.type->name != "gateway.rpc" || !requires_login(executor.options);
 }
 
 }  // namespace
@@ -48,8 +47,7 @@ bool admits_anonymous_clients(const planned_component& component, const plan& de
 std::vector<std::string> open_ports(const plan& deployment) {
   std::vector<std::string> ports;
   for (const auto& component : deployment.components) {
-    if (!component.type->plugin.empty() || !admits_anonymous_clients(component, deployment))
-      continue;
+    if (!admits_anonymous_clients(component, deployment)) continue;
     const auto& address = component.options.address("listen");
     if (!is_loopback_host(address.host))
       ports.push_back(component.name + " (" + sdk::to_string(address) + ")");

@@ -313,6 +313,13 @@ TEST_CASE("a port is open if other hosts reach it without authentication") {
        {"gateway.zookeeper, listen: '127.0.0.2:1'", false},
        {"gateway.zookeeper, listen: '[::1]:1'", false},
        {"gateway.zookeeper, listen: 'localhost:1'", false},
+       {"gateway.zookeeper, require_authentication: true", false},
+       {"gateway.rpc, tls: required, tls_certificate: c, tls_ca: a, "
+        "tls_client_certificates: required",
+        false},
+       {"gateway.rpc, tls: optional, tls_certificate: c, tls_ca: a, "
+        "tls_client_certificates: required",
+        true},
        {"gateway.rpc", true},
        {"gateway.rpc, accept_connections: false", false},
        {"gateway.http", false},

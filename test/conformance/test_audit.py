@@ -2,21 +2,24 @@
 """HTTP identities, administrative routes and the audit log, with kazoo, the shell and curl."""
 
 import base64
+import contextlib
 import hashlib
 import json
 import pathlib
 import secrets
+import socket
 import subprocess
 import tempfile
 
 from kazoo.client import KazooClient
-from kazoo.exceptions import NoAuthError
+from kazoo.exceptions import KazooException, NoAuthError
 from kazoo.security import make_acl, make_digest_acl
 
 from support import servers, wire
 from support.case import main
 from support.commands import CommandCase
 from support.http import Http
+from support.pki import Authority
 from support.ports import free_port
 
 
@@ -57,8 +60,13 @@ def bearer(token):
     return "-H", f"Authorization: Bearer {token}"
 
 
-class Audited(CommandCase):
+class AuditCase(CommandCase):
     """After each test, no secret and no data may be in the audit log or the server's log."""
+
+    @classmethod
+    def settings(cls):
+        """Writes further files into `folder`, and returns the options that use them."""
+        return {}
 
     @classmethod
     def setUpClass(cls):
@@ -72,7 +80,7 @@ class Audited(CommandCase):
         cls.native, cls.http = f"127.0.0.1:{free_port()}", Http(free_port())
         cls.server = servers.Troupe(config=str(cls.config), options={
             "native.listen": cls.native, "http.listen": f"127.0.0.1:{cls.http.port}",
-            "clients.four_letter_words": "srvr,srst,dump,cons"})
+            "clients.four_letter_words": "srvr,srst,dump,cons", **cls.settings()})
         cls.addClassCleanup(cls.server.remove)
         cls.addClassCleanup(cls.server.stop)
         cls.server.start()
@@ -94,23 +102,23 @@ class Audited(CommandCase):
             for secret in self.secrets:
                 self.assertNotIn(secret, text)
 
-    def curl(self, path, *arguments):
+    def curl(self, path, *arguments, scheme="http"):
         """Returns the status and the body."""
         output = subprocess.run(
             ["curl", "-sS", "--noproxy", "*", "-w", "%{http_code}", *arguments,
-             f"http://127.0.0.1:{self.http.port}{path}"],
+             f"{scheme}://127.0.0.1:{self.http.port}{path}"],
             capture_output=True, text=True, timeout=30, check=True).stdout
         return int(output[-3:]), output[:-3]
 
-    def kazoo(self, credentials=None):
-        client = KazooClient(self.server.hosts)
+    def kazoo(self, credentials=None, **options):
+        client = KazooClient(self.server.hosts, **options)
         client.start()
         self.addCleanup(client.close)
         self.addCleanup(client.stop)
         if credentials:
             client.add_auth("digest", credentials)
-        password = client.client_id[1]
-        self.secrets += [password.hex(), base64.b64encode(password).decode()]
+        if session := client.client_id:
+            self.secrets += [session[1].hex(), base64.b64encode(session[1]).decode()]
         return client
 
     def lines(self):
@@ -123,6 +131,9 @@ class Audited(CommandCase):
 
     def expect(self, **fields):
         return servers.wait_until(lambda: self.matching(**fields), f"a line with {fields}", 5)[0]
+
+
+class TokensAndDigests(AuditCase):
 
     def test_administrative_routes_need_an_admin(self):
         for route in ADMIN_ROUTES:
@@ -263,6 +274,78 @@ class Audited(CommandCase):
             warnings = [line for line in server.log_tail().splitlines() if " warning " in line]
         self.assertEqual(len(warnings), 1)
         self.assertRegex(warnings[0], rf'no_authentication ports="clients \(0.0.0.0:{port}\)" .* do=')
+
+
+class CertificatesAndSasl(AuditCase):
+
+    @classmethod
+    def settings(cls):
+        cls.ca = Authority(cls.folder, "ca")
+        own = cls.ca.issue("server")
+        cls.ops, cls.guest = cls.ca.issue("Ops Team"), cls.ca.issue("guest")
+        (cls.folder / "users").write_text(f"ann:{PASSWORD}\n")
+        tls = {"tls": "optional", "tls_certificate": own.pem, "tls_key": own.key_file,
+               "tls_ca": cls.ca.pem, "tls_client_certificates": "optional"}
+        return {"clients.sasl_users_file": cls.folder / "users",
+                "clients.require_authentication": "true", "native.require_authentication": "true",
+                **{f"{port}.{name}": value for name, value in tls.items()
+                   for port in ("clients", "native", "http")}}
+
+    def https(self, path, credential, *arguments):
+        return self.curl(path, "--cacert", self.ca.pem, "--cert", credential.pem, "--key",
+                         credential.key_file, *arguments, scheme="https")
+
+    def test_a_certificate_and_a_token_give_the_same_identity(self):
+        client = self.kazoo(use_ssl=True, ca=str(self.ca.pem), certfile=str(self.ops.pem),
+                            keyfile=str(self.ops.key_file))
+        client.create("/ops", DATA.encode(), acl=[make_acl("x509", "CN=Ops Team", all=True)])
+        self.assertEqual(self.https("/v1/tree/ops", self.ops), (200, DATA))
+        self.assertEqual(self.curl("/v1/tree/ops", *bearer(OPS_TOKEN)), (200, DATA))
+        for path in ("/v1/tree/ops", "/status"):
+            self.assertEqual(self.https(path, self.guest)[0], 403)
+            self.assertEqual(self.https(path, self.guest, *bearer(OPS_TOKEN))[0], 200)
+            self.assertEqual(self.https(path, self.ops, *bearer(WRONG_TOKEN))[0], 401)
+        self.assertEqual(self.https("/status", self.ops)[0], 200)
+        for protocol in ("zookeeper", "http"):
+            self.expect(event="login", outcome="ok", protocol=protocol, operation="certificate",
+                        identities=["x509:CN=Ops Team"])
+        self.expect(event="read", outcome="denied", path="/ops", identities=["x509:CN=guest"])
+
+    def test_accepted_and_rejected_certificates(self):
+        forged = Authority(self.home, "other").issue("Ops Team")
+        ports = {"zookeeper": self.server.port, "http": self.http.port,
+                 "native": int(self.native.split(":")[1])}
+
+        def connect(port, credential):
+            return self.ca.client_context(credential).wrap_socket(
+                socket.create_connection(("127.0.0.1", port), 20), server_hostname="127.0.0.1")
+
+        for protocol, port in ports.items():
+            with contextlib.suppress(OSError), connect(port, forged) as link:
+                link.recv(1)
+            self.expect(event="login", outcome="denied", protocol=protocol,
+                        operation="tls_handshake", address="127.0.0.1", identities=[])
+        with connect(ports["native"], self.guest):
+            self.expect(event="login", outcome="ok", protocol="native", operation="certificate",
+                        identities=["x509:CN=guest"])
+
+    def test_sasl(self):
+        options = {"mechanism": "DIGEST-MD5", "username": "ann", "password": PASSWORD}
+        client = self.kazoo(sasl_options=dict(options))
+        client.create("/sasl", DATA.encode(), acl=[make_acl("sasl", "ci", all=True)])
+        self.assertEqual(self.curl("/v1/tree/sasl", *bearer(CI_TOKEN)), (200, DATA))
+        with contextlib.suppress(KazooException):
+            self.kazoo(sasl_options={**options, "password": WRONG_PASSWORD})
+        self.expect(event="login", outcome="ok", operation="sasl", identities=["sasl:ann"],
+                    session=hex(client.client_id[0]))
+        self.expect(event="login", outcome="denied", operation="sasl", identities=[])
+
+    def test_clients_without_a_login(self):
+        self.assertNotEqual(wire.Wire.open(self.server.address).call(wire.exists("/")).err, 0)
+        self.troupe("ls", "/", code=3)
+        self.assertEqual(self.curl("/v1/tree")[0], 401)
+        for protocol in ("zookeeper", "native", "http"):
+            self.expect(event="login", outcome="denied", protocol=protocol, operation="none")
 
 
 if __name__ == "__main__":

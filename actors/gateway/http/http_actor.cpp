@@ -42,7 +42,7 @@ http_actor::http_actor(caf::actor_config& config, sdk::reactor_unit& home,
       idle_timeout_(context.options.duration("idle_timeout")),
       most_entries_(static_cast<std::size_t>(context.options.integer("max_list_entries"))),
       file_limit_(sdk::file_limit()), api_settings_(api_settings_of(context.options)),
-      access_(context.options, sdk::gateway_auditor::create(context)),
+      audit_(sdk::gateway_auditor::create(context)), access_(context.options, audit_),
       allow_(header_builder_.add("Allow")), header_table_(header_builder_.build()),
       listener_(context, {.protocol = "http",
                           .where = address_,
@@ -157,6 +157,10 @@ void http_actor::listen() {
             self<handle<listening_failed>>().send(listening_failed{std::move(reason)});
           },
       .accepted = [this](sdk::accepted_connection incoming) { accepted(kj::mv(incoming)); },
+      .handshake_failed =
+          [this](const sdk::peer_name& peer) {
+            if (audit_) audit_->handshake_failed(audit_protocol::http, peer.address);
+          },
   });
 }
 

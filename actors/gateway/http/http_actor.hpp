@@ -110,6 +110,7 @@ private:
   /// Exists from the start to the exit, if the API is switched on. It outlives `clients_`.
   std::optional<api_context> api_;
 
+  const std::shared_ptr<sdk::auditor> audit_;  ///< Null without an audit log.
   access_control access_;
   health_facts health_;
   bool stopping_ = false;

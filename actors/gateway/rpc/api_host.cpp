@@ -183,8 +183,10 @@ void api_host::on(role::api::request& message) {
   limits_.logins.grant_super(caller);
   // The HTTP gateway lists the mounts for itself. The native port shows them to any client too.
   if (!limits_.logins.admits(caller) &&
-      !std::holds_alternative<role::api::list_mounts>(message.action))
+      !std::holds_alternative<role::api::list_mounts>(message.action)) {
+    if (limits_.audit) limits_.audit->login_missing(audit_protocol::http, caller.current(), {});
     return refuse(error_reply(error_code::auth_failed, authentication_required));
+  }
 
   unavailable_since_.reset();
   const auto [entry, is_new] = requests_.try_emplace(message.key);

@@ -19,6 +19,10 @@ void gateway_actor::listen() {
           },
       .accepted = [this](sdk::accepted_connection incoming) { accepted(kj::mv(incoming)); },
       .accept_failed = [this] { ++counters_.accepts_failed; },
+      .handshake_failed =
+          [this](const sdk::peer_name& peer) {
+            if (audit_) audit_->handshake_failed(audit_protocol::native, peer.address);
+          },
   });
 }
 
@@ -58,6 +62,7 @@ void gateway_actor::accepted(sdk::accepted_connection incoming) {
   const auto number = next_link_++;
   ++per_address_[peer.address];
   link_peer client{number, name, peer.address, incoming.subject()};
+  if (audit_) audit_->certificate(audit_protocol::native, peer.address, client.certificate_subject);
   auto made = new_link(ports_, kj::mv(socket), std::move(client), desk_, recipes_,
                        limits_, static_cast<link_owner&>(*this));
   if (leader_wait_.current() != sdk::leader_wait::stage::patient)

@@ -40,6 +40,10 @@ void gateway_actor::listen() {
           },
       .accepted = [this](sdk::accepted_connection incoming) { accepted(kj::mv(incoming)); },
       .accept_failed = [this] { board_.accept_failed(); },
+      .handshake_failed =
+          [this](const sdk::peer_name& peer) {
+            if (audit_) audit_->handshake_failed(audit_protocol::zookeeper, peer.address);
+          },
   });
 }
 
@@ -57,6 +61,7 @@ void gateway_actor::accepted(sdk::accepted_connection incoming) {
   }
   auto& state = board_.accept(name, peer.address);
   state.add_certificate(incoming.subject());
+  if (audit_) audit_->certificate(audit_protocol::zookeeper, peer.address, incoming.subject());
   auto stream = std::make_unique<socket_stream>(ports_, kj::mv(socket), state,
                                                 static_cast<stream_owner&>(*this));
   state.stream = stream.get();

@@ -20,10 +20,11 @@ public:
         credentials_(std::move(credentials)), handshaker_(ports_.workers),
         accept_log_(ports_, owner.component_, "accept_failed", 1) {
     if (credentials_) {
-      acceptor_.emplace(
-          ports_, *owner.metrics_,
-          tls_acceptor::settings{owner.component_, owner.tls_, settings_.handshake_timeout},
-          *credentials_, handshaker_, events_.accepted);
+      acceptor_.emplace(ports_, *owner.metrics_,
+                        tls_acceptor::settings{owner.component_, owner.tls_,
+                                               settings_.handshake_timeout,
+                                               events_.handshake_failed},
+                        *credentials_, handshaker_, events_.accepted);
     }
     task_ = bind(settings_.all_addresses)
                 .then([this](kj::Own<kj::ConnectionReceiver>&& receiver) {

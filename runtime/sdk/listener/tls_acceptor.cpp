@@ -124,6 +124,7 @@ void tls_acceptor::remove(std::uint64_t number) {
 
 void tls_acceptor::report(const peer_name& peer, const std::string& reason) {
   failures_.add();
+  if (settings_.on_failure) settings_.on_failure(peer);
   const auto left_out = failure_log_.take();
   if (!left_out) return;
   log::warning("tls_handshake_failed", {{"component", settings_.component},

@@ -25,6 +25,7 @@ public:
     std::string component;
     tls_options options;
     nanoseconds timeout;
+    std::function<void(const peer_name&)> on_failure = {};
   };
 
   /// `credentials` and `handshaker` outlive it.

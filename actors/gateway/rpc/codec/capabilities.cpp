@@ -193,6 +193,8 @@ private:
     }
     link_->limits->logins.grant_super(who);
     if (link_->limits->logins.admits(who)) return std::nullopt;
+    if (const auto& audit = link_->limits->audit)
+      audit->login_missing(audit_protocol::native, who.current(), {});
     auto anonymous = as_problem(error_code::auth_failed);
     anonymous.text = authentication_required;
     return anonymous;

@@ -51,6 +51,8 @@ void connection::finish_login(slot&& reply, std::string_view error) {
     reply.closes = true;
     last_words_ = error;
   }
+  if (limits_.audit && reply.op == opcode::sasl)
+    limits_.audit->login(audit_protocol::zookeeper, who(), session_, "sasl", error.empty());
   expect(std::move(reply));
 }
 
@@ -61,6 +63,7 @@ void connection::apply_login_policy() {
 
 void connection::reject_unauthenticated(slot&& reply, monotonic_time now) {
   ++counters_.auth_failures;
+  if (limits_.audit) limits_.audit->login_missing(audit_protocol::zookeeper, who(), session_);
   reply.refusal = error_code::session_closed_require_auth;
   reply.closes = true;
   last_words_ = authentication_required;

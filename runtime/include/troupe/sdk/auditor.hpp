@@ -7,6 +7,7 @@
 #include <utility>
 
 #include <troupe/base/audit_record.hpp>
+#include <troupe/base/identity_set.hpp>
 
 namespace troupe::sdk {
 
@@ -32,9 +33,24 @@ public:
   /// password, so its text is not recorded.
   void credential(audit_protocol protocol, identities caller, session_id session,
                   std::string_view scheme, bool accepted) {
-    if (scheme == "ip") return;
+    if (accepted && scheme != "digest") return;  // `ip` and `x509` add no identity.
     login(protocol, std::move(caller), session, scheme == "digest" ? "digest" : "unknown",
           accepted);
+  }
+  /// Records a client certificate, unless `subject` is empty.
+  void certificate(audit_protocol protocol, const std::string& address,
+                   const std::string& subject) {
+    if (subject.empty()) return;
+    identity_set caller{address};
+    caller.add_certificate(subject);
+    login(protocol, caller.current(), {}, "certificate", true);
+  }
+  void handshake_failed(audit_protocol protocol, const std::string& address) {
+    login(protocol, identity_set{address}.current(), {}, "tls_handshake", false);
+  }
+  /// Records that `require_authentication` has rejected a caller.
+  void login_missing(audit_protocol protocol, identities caller, session_id session) {
+    login(protocol, std::move(caller), session, "none", false);
   }
   void admin(audit_protocol protocol, identities caller, session_id session, std::string operation,
              std::string path, bool permitted) {

@@ -49,6 +49,8 @@ struct listener_events {
   std::function<void(accepted_connection)> accepted;
   /// The system could not accept a connection. The listener logs that and retries.
   std::function<void()> accept_failed = {};
+  /// A TLS handshake has failed, or a port that requires TLS has rejected a plain connection.
+  std::function<void(const peer_name&)> handshake_failed = {};
 };
 
 /// Construct it on any thread. Call `start`, `stop` and `connect` on the component's reactor.
