@@ -122,7 +122,7 @@ class Sasl(unittest.TestCase):
             provider = "org.apache.zookeeper.server.auth.SASLAuthenticationProvider"
             made = (servers.ZooKeeper({**java, "zookeeper.authProvider.1": provider,
                                        "zookeeper.sasl.serverconfig": section, **properties}),
-                    servers.Troupe(servers.troupe_config("single.yaml"), options))
+                    servers.Troupe(options=options))
             for server in made:
                 cls.addClassCleanup(server.remove)
                 cls.addClassCleanup(server.stop)

@@ -75,8 +75,9 @@ class Kdc:
         return {"KRB5_CLIENT_KTNAME": str(keytab), "KRB5CCNAME": f"FILE:{keytab}.ccache"}
 
     def _run(self, name: str, *arguments: str, commands: str = "") -> None:
-        subprocess.run([program(name), *arguments], input=commands, text=True, check=True,
-                       stdout=subprocess.DEVNULL, env=os.environ | self.environment, timeout=60)
+        done = subprocess.run([program(name), *arguments], input=commands, text=True, check=False,
+                              capture_output=True, env=os.environ | self.environment, timeout=60)
+        assert done.returncode == 0, done.stderr
 
     def _listens(self) -> bool:
         assert self._process.poll() is None, (self._home / "kdc.log").read_text()
