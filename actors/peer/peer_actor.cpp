@@ -72,7 +72,8 @@ peer_actor::peer_actor(caf::actor_config& config, sdk::reactor_unit& home,
       listener_(context, {.protocol = "peer",
                           .where = listen_,
                           .handshake_timeout = limits_.periods.silence,
-                          .all_addresses = !context.options.has("listen") && listen_.host == "::"}) {
+                          .all_addresses =
+                              !context.options.has("listen") && listen_.host == "::"}) {
   for (const auto& [id, where] : context.options.addresses("members")) {
     const server_id server{static_cast<std::uint32_t>(id)};
     if (server == identity_.self) continue;

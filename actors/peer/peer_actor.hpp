@@ -86,7 +86,8 @@ private:
   // peer_accept.cpp: the listening port
   void listen();
   void accepted(sdk::accepted_connection incoming);
-  [[nodiscard]] std::optional<std::set<server_id>> certified_members(const sdk::accepted_connection& incoming) const;
+  [[nodiscard]] std::optional<std::set<server_id>>
+  certified_members(const sdk::accepted_connection& incoming) const;
   void bound_greetings();
 
   // peer_dial.cpp: reaching others
@@ -99,8 +100,8 @@ private:
   void dial_failed(route& to, std::uint64_t attempt, const std::string& why);
 
   // peer_links.cpp: the links
-  link_stream& add_stream(kj::Own<kj::AsyncIoStream> socket, side end, hello first, std::uint64_t attempt,
-                  std::string address);
+  link_stream& add_stream(kj::Own<kj::AsyncIoStream> socket, side end, hello first,
+                          std::uint64_t attempt, std::string address);
   [[nodiscard]] hello own_hello();
   [[nodiscard]] route* find(server_id server, peer::channel on);
   void link_is_up(link_stream& stream);

@@ -32,7 +32,7 @@ hello peer_actor::own_hello() {
 }
 
 link_stream& peer_actor::add_stream(kj::Own<kj::AsyncIoStream> socket, side end, hello first,
-                            std::uint64_t attempt, std::string address) {
+                                    std::uint64_t attempt, std::string address) {
   const auto number = ++last_number_;
   auto state = std::make_unique<connection>(number, identity_, static_cast<gate&>(*this), limits_,
                                             end, std::move(first), now());

@@ -32,8 +32,9 @@ public:
     if (status == engine::status::done) return flush();
     if (status == engine::status::failed) {
       // The alert is a courtesy: the reason stays the same if it cannot be sent.
-      const auto report = [this] { return kj::Promise<void>{tls_exception(engine_.error())}; };
-      return flush().then(report, [report](kj::Exception&&) { return report(); });
+      return flush().catch_([](kj::Exception&&) {}).then([this]() -> kj::Promise<void> {
+        return tls_exception(engine_.error());
+      });
     }
     return flush().then([this] { return fill(); }).then([this](bool open) -> kj::Promise<void> {
       if (open) return handshake();

@@ -22,7 +22,9 @@ public:
   ~accepted_socket() noexcept(false) = default;
 
   /// Whether the descriptor can still be taken.
-  [[nodiscard]] bool is_fresh() const noexcept { return stream_.get() == nullptr && fd_.get() >= 0; }
+  [[nodiscard]] bool is_fresh() const noexcept {
+    return stream_.get() == nullptr && fd_.get() >= 0;
+  }
   /// Makes it fresh again. No read or write may be pending.
   void drop_stream() { stream_ = nullptr; }
   [[nodiscard]] kj::AutoCloseFd take() { return kj::mv(fd_); }

@@ -160,7 +160,7 @@ class SingleServer(TlsCase):
 
     def test_http_and_native_clients_get_the_identity(self):
         self.start("http.tls_client_certificates=optional")
-        body = json.dumps({"ops": [{"op": "create", "path": "/own", "acl": [
+        body = json.dumps({"operations": [{"op": "create", "path": "/own", "acl": [
             {"scheme": "auth", "id": "", "permissions": "cdrwa"}]}]})
         create = ("/v1/txn", "--json", body, "-H", f"Origin: https://127.0.0.1:{self.ports['http']}")
         self.assertIn("invalid_acl", self.curl(*create).stdout)

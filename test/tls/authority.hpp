@@ -26,7 +26,8 @@ struct credential {
 /// Ed25519 signatures have a fixed size, so a simulation with the same seed sends the same sizes.
 class authority {
 public:
-  explicit authority(const std::string& name, const authority* parent = nullptr) {
+  explicit authority(const std::string& name, const authority* parent = nullptr)
+      : last_serial_(parent ? 1000 : 0) {
     certificate_ = unsigned_certificate(name, key_.get(), 3650);
     add_extension(certificate_.get(), NID_basic_constraints, "critical,CA:TRUE");
     (parent ? parent : this)->sign(certificate_.get());
@@ -108,7 +109,7 @@ private:
     REQUIRE(X509_sign(certificate, key_.get(), nullptr) > 0);
   }
 
-  long last_serial_ = 0;
+  long last_serial_;  ///< An intermediate authority's own certificate has the number 1001.
   tls::key_ptr key_ = new_key();
   tls::certificate_ptr certificate_;
 };

@@ -106,7 +106,7 @@ TEST_CASE("an intermediate authority is sent with the certificate and can be rev
   CHECK(connects(intermediate.pem(), intermediate.crl(99)));
   CHECK(connects(pki.ca.pem(), intermediate.crl(99)));
   CHECK_FALSE(connects(pki.ca.pem(), intermediate.crl(user.serial)));
-  CHECK_FALSE(connects(pki.ca.pem(), intermediate.crl(99) + pki.ca.crl(1)));
+  CHECK_FALSE(connects(pki.ca.pem(), intermediate.crl(99) + pki.ca.crl(1001)));
 }
 
 TEST_CASE("bytes arrive unchanged however they are cut, and a changed byte is an error") {

@@ -202,14 +202,16 @@ TEST_CASE("a reload keeps connections, and a bad reload keeps the certificate") 
 TEST_CASE("silent connections are bounded in number and time, and delay no other client") {
   tls_ensemble world{1};
   REQUIRE(world.sim.start());
-  std::vector<connection_ptr> silent;
-  for (int i = 0; i < 1025; ++i)
-    silent.push_back(required(world.await(world.connect_plain(1))));
+  auto oldest = required(world.await(world.connect_plain(1)));
+  auto connecting = kj::heapArrayBuilder<kj::Promise<connection_ptr>>(1024);
+  while (!connecting.isFull())
+    connecting.add(world.connect_plain(1));
+  auto silent = required(world.await(kj::joinPromises(connecting.finish())));
   const auto is_closed = [&](kj::AsyncIoStream& socket) {
     const auto before = world.sim.world().now();
     return world.read(socket, 1).value_or("").empty() && world.sim.world().now() - before < 1s;
   };
-  CHECK(is_closed(*silent.front()));
+  CHECK(is_closed(*oldest));
   CHECK(world.shown_subject(1) == "CN=member1");
   CHECK_FALSE(is_closed(*silent.back()));
   world.sim.run_for(10s);

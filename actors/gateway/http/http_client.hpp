@@ -65,7 +65,9 @@ private:
   kj::Promise<void> send(page what, bool head, Response& response);
 
   [[nodiscard]] const std::string& peer_address() const override { return address_; }
-  [[nodiscard]] const std::string& certificate_subject() const override { return certificate_subject_; }
+  [[nodiscard]] const std::string& certificate_subject() const override {
+    return certificate_subject_;
+  }
   [[nodiscard]] bool is_http_1_0() const override { return is_http_1_0_; }
   kj::HttpHeaders new_headers() override { return owner_.new_headers(); }
   kj::Promise<void> send_continue() override;

@@ -188,8 +188,9 @@ std::optional<handshake::objection> handshake::objection_to(const hello& greetin
                                                text_of(identity_.members)};
   }
   if (certified_ && !certified_->contains(greeting.from)) {
-    return objection{reason::wrong_certificate, "its certificate is not valid for the host of server " +
-                                                    text_of(greeting.from) + " in members"};
+    return objection{reason::wrong_certificate,
+                     "its certificate is not valid for the host of server " +
+                         text_of(greeting.from) + " in members"};
   }
   // The larger id dials; so the two of a pair never dial each other at once.
   const bool may_dial = side_ == side::dialed || greeting.from > self;

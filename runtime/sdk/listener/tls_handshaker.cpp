@@ -23,8 +23,9 @@ public:
       if (shared_->status == status::done) return flush();
       if (shared_->status == status::wait) return flush().then([this] { return receive(); });
       // The alert is a courtesy: the reason stays the same if it cannot be sent.
-      const auto report = [this] { return reject(shared_->session.error()); };
-      return flush().then(report, [report](kj::Exception&&) { return report(); });
+      return flush().catch_([](kj::Exception&&) {}).then([this] {
+        return reject(shared_->session.error());
+      });
     });
   }
 
