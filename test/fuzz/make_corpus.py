@@ -180,8 +180,8 @@ def peer_greeting():
 
 
 def tokens_file():
-    write("tokens_file", "valid", b"\xef\xbb\xbf# ci\r\n0123456789abcdef sasl:ci\r\nsha256:" + b"ab" * 32
-          + b" x509:CN=A B")
+    write("tokens_file", "valid", b"\xef\xbb\xbf# ci\r\n0123456789abcdef sasl:ci\r\nsha256:"
+          + b"ab" * 32 + b" x509:CN=A B")
     write("tokens_file", "password", b"0123456789abcdef digest:user:password\n")
 
 
