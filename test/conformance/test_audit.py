@@ -183,7 +183,8 @@ class Audited(CommandCase):
     def test_acl_changes_and_quotas(self):
         ann = self.kazoo(ANN)
         ann.create("/acl")
-        ann.set_acls("/acl", [make_acl("auth", ANN, all=True), make_acl("world", "anyone", read=True)])
+        ann.set_acls("/acl", [make_acl("auth", ANN, all=True),
+                              make_acl("world", "anyone", read=True)])
         self.troupe("--auth", f"digest:{ANN}", "setacl", "/acl", f"digest:{ANN_ID}:ra")
         self.troupe("setacl", "/acl", "world:anyone:r", code=3)
         ann.create("/zookeeper/quota/acl")
@@ -262,7 +263,8 @@ class Audited(CommandCase):
         with servers.Troupe(port=port, options={"clients.listen": f"0.0.0.0:{port}"}) as server:
             warnings = [line for line in server.log_tail().splitlines() if " warning " in line]
         self.assertEqual(len(warnings), 1)
-        self.assertRegex(warnings[0], rf'no_authentication ports="clients \(0.0.0.0:{port}\)" .* do=')
+        self.assertRegex(warnings[0],
+                         rf'no_authentication ports="clients \(0.0.0.0:{port}\)" .* do=')
 
 
 if __name__ == "__main__":

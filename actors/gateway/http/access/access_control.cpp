@@ -118,7 +118,10 @@ api_caller access_control::identify(client_identity& client, const api_headers& 
   try {
     if (const auto token = credentials_of(headers, "Bearer")) {
       const auto* const subject = tokens_.find(*token);
-      if (!subject) throw api_error{401, "auth_failed", "the bearer token is unknown"};
+      if (!subject) {
+        throw api_error{401, "auth_failed",
+                        "the bearer token is unknown; send one from tokens_file, or use Basic"};
+      }
       caller.verified.push_back(*subject);
     } else {
       caller.digest = basic_credentials(headers);
