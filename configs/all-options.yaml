@@ -264,6 +264,28 @@ components:
     # Digest of the super user, for whom no ACL counts: super:BASE64(SHA1("super:password")).
     # (text)
     # super_digest: super:D/InIHSb7yEEbrWz8b9l71RjZJU=
+    # Identities that pass every ACL, each as SCHEME:ID, such as sasl:admin or x509:CN=admin.
+    # (list of texts)
+    super_users: []
+    # Serve only super users and clients with a sasl or x509 identity. A digest identity does not
+    # count, because any client can make one up. (true or false)
+    require_authentication: false
+    # Enables SASL logins with DIGEST-MD5 for the users in this file, one USER:PASSWORD per line.
+    # (text)
+    # sasl_users_file: /etc/troupe/sasl-users
+    # Enables SASL logins with Kerberos, using the keys in this file. (text)
+    # sasl_keytab: /etc/troupe/zookeeper.keytab
+    # The server's Kerberos principal. If left out, every zookeeper/HOST in the keytab. (text)
+    # sasl_principal: zookeeper/zk1.example.com@EXAMPLE.COM
+    # Rules that shorten a client's Kerberos principal. ZooKeeper's
+    # zookeeper.security.auth_to_local. (text)
+    sasl_auth_to_local: DEFAULT
+    # Remove the host from a principal to which a rule applies. ZooKeeper's
+    # kerberos.removeHostFromPrincipal. (true or false)
+    sasl_remove_host: false
+    # Remove the realm from a principal to which a rule applies. ZooKeeper's
+    # kerberos.removeRealmFromPrincipal. (true or false)
+    sasl_remove_realm: false
     # Let the kernel probe silent connections as well. (true or false)
     tcp_keepalive: true
 
@@ -324,6 +346,12 @@ components:
     # Digest of the super user, for whom no ACL counts: super:BASE64(SHA1("super:password")).
     # (text)
     # super_digest: super:D/InIHSb7yEEbrWz8b9l71RjZJU=
+    # Identities that pass every ACL, each as SCHEME:ID, such as sasl:admin or x509:CN=admin.
+    # (list of texts)
+    super_users: []
+    # Serve only super users and clients with a sasl or x509 identity. A digest identity does not
+    # count, because any client can make one up. (true or false)
+    require_authentication: false
     # Let the kernel probe silent connections as well. (true or false)
     tcp_keepalive: true
     # Open the port. Without it, the gateway only hosts recipes for an embedding application.

@@ -135,13 +135,13 @@ class Sasl(unittest.TestCase):
         cls.native_port, cls.http_port = free_port(), free_port()
         cls.passwords = pair("DigestServer", {"zookeeper.superUser": "admin"},
                              {"clients.sasl_users_file": str(users),
-                              "clients.super_users": "[sasl:admin]"})
+                              "clients.super_users": "sasl:admin"})
         cls.required = pair("KerberosServer", {"zookeeper.enforce.auth.enabled": "true",
                                                "zookeeper.enforce.auth.schemes": "sasl"},
                             {"clients.sasl_keytab": keytab, "clients.sasl_users_file": str(users),
                              "clients.require_authentication": "true",
                              "native.require_authentication": "true",
-                             "native.super_users": f'["{ROOT_DIGEST}"]',
+                             "native.super_users": ROOT_DIGEST,
                              "native.listen": f"127.0.0.1:{cls.native_port}",
                              "http.listen": f"127.0.0.1:{cls.http_port}"})
         cls.renaming = pair("KerberosServer",
@@ -150,7 +150,7 @@ class Sasl(unittest.TestCase):
                              "zookeeper.kerberos.removeRealmFromPrincipal": "true"},
                             {"clients.sasl_keytab": keytab,
                              "clients.sasl_principal": f"{SERVICE}@{REALM}",
-                             "clients.sasl_auth_to_local": f"'{RULES}'",
+                             "clients.sasl_auth_to_local": RULES,
                              "clients.sasl_remove_host": "true",
                              "clients.sasl_remove_realm": "true"})
         together(*(server.start for server in cls.passwords + cls.required + cls.renaming))
@@ -347,7 +347,7 @@ class Sasl(unittest.TestCase):
             ({"sasl_keytab": keytab, "sasl_principal": OTHER_SERVICE}, f"a key of {OTHER_SERVICE}"),
             ({"sasl_principal": SERVICE}, "without sasl_keytab"),
             ({"sasl_auth_to_local": "DEFAULT RULES"}, "rule 2"),
-            ({"super_users": "[admin]"}, "SCHEME:ID")]
+            ({"super_users": "admin"}, "SCHEME:ID")]
 
         def run(verb: str, options: dict[str, object], code: int) -> str:
             settings = {"listen": "127.0.0.1:0", **options}
