@@ -275,7 +275,7 @@ components:
     # sasl_users_file: /etc/troupe/sasl-users
     # Enables SASL logins with Kerberos, using the keys in this file. (text)
     # sasl_keytab: /etc/troupe/zookeeper.keytab
-    # The server's Kerberos principal. If left out, every zookeeper/HOST in the keytab. (text)
+    # The server's Kerberos principal. If left out, every principal in the keytab. (text)
     # sasl_principal: zookeeper/zk1.example.com@EXAMPLE.COM
     # Rules that shorten a client's Kerberos principal. ZooKeeper's
     # zookeeper.security.auth_to_local. (text)

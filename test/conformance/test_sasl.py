@@ -76,17 +76,24 @@ def log_in(session: wire.Wire, options: dict[str, str]) -> int:
 
 
 def kazoo_login(server: servers.Server, options: dict[str, str]) -> str:
-    """Returns the identity for which `auth` stands in an ACL, or the client's final state."""
+    """Returns the identity for which `auth` stands in an ACL, or AUTH_FAILED."""
     client = KazooClient(server.hosts, sasl_options=dict(options))
+    # The client's state is AUTH_FAILED only for a moment, but it logs that.
+    client.logger = client._connection.logger = log = mock.Mock()
+
+    def failed() -> bool:
+        return "AUTH_FAILED" in str(log.warning.call_args_list)
+
     try:
         client.start_async()
-        servers.wait_until(lambda: client.client_state in ("CONNECTED", "AUTH_FAILED"), "kazoo")
-        try:
-            path = client.create_async("/kazoo-", acl=CREATOR_ALL_ACL, sequence=True).get(20)
-        except KazooException:
-            servers.wait_until(lambda: client.client_state != "CONNECTED", "kazoo's failure")
-            return str(client.client_state)
-        return ":".join(client.get_acls(path)[0][0].id)
+        servers.wait_until(lambda: client.connected or failed(), "kazoo's connection")
+        with contextlib.suppress(KazooException):
+            created = client.create_async("/kazoo-", acl=CREATOR_ALL_ACL, sequence=True)
+            servers.wait_until(lambda: created.ready() or failed(), "kazoo's login")
+            if created.successful():
+                return ":".join(client.get_acls(created.get())[0][0].id)
+        servers.wait_until(failed, "kazoo's failure")
+        return "AUTH_FAILED"
     finally:
         client.stop()
         client.close()
@@ -260,13 +267,20 @@ class Sasl(unittest.TestCase):
     def test_a_failed_step_has_a_null_token_and_ends_the_connection(self) -> None:
         def action(server: servers.Server, user: str = "") -> object:
             session = self.connect(server, user)
-            reply = session.call(sasl_request(b"no token"))
+            reply = session.call(sasl_request(b"\x60 no token"))
             return reply.err, reply.zxid, reply.extra, session.wait_closed()
 
-        self.expect(self.passwords, action, (AUTH_FAILED, 0, 4, []))
         self.expect(self.passwords, lambda server: action(server, "ann"), (AUTH_FAILED, 0, 4, []))
         self.expect(self.renaming, action, (AUTH_FAILED, 0, 4, []))
         self.expect(self.required, action, (AUTH_REQUIRED, 0, 4, []))
+
+    def test_an_attempt_to_resume_a_digest_login_gets_a_challenge(self) -> None:
+        def action(server: servers.Server) -> object:
+            session = self.connect(server)
+            request = sasl_request(b'username="ann",nonce="old",nc=00000002')
+            return b"nonce=" in session.ok(request), session.call(request).err
+
+        self.expect(self.passwords, action, (True, AUTH_FAILED))
 
     def test_sasl_acls_and_super_users(self) -> None:
         def action(server: servers.Server) -> object:

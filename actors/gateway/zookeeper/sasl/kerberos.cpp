@@ -1,6 +1,6 @@
 #include "actors/gateway/zookeeper/sasl/kerberos.hpp"
 
-#include <utility>
+#include <string_view>
 
 #include <dlfcn.h>
 #include <gssapi/gssapi_krb5.h>
@@ -59,26 +59,47 @@ public:
       return error("cannot read krb5.conf", code);
     if (const auto code = TROUPE_KERBEROS(krb5_get_default_realm)(context_, &realm_))
       return error("krb5.conf needs a default_realm", code);
-    // In a host-based name, an empty host or realm matches any. No name is looked up in DNS.
-    const auto* name = principal.empty() ? "zookeeper/@" : principal.c_str();
-    if (const auto code = TROUPE_KERBEROS(krb5_parse_name)(context_, name, &principal_))
-      return error("sasl_principal is invalid", code);
-    if (principal.empty()) principal_->type = KRB5_NT_SRV_HST;
+    // A host-based name would be looked up in DNS. A principal, or none, is not.
+    const auto* name = principal.c_str();
+    if (!principal.empty()) {
+      if (const auto code = TROUPE_KERBEROS(krb5_parse_name)(context_, name, &principal_))
+        return error("sasl_principal is invalid", code);
+    }
     const auto location = "FILE:" + path;
     if (const auto code = TROUPE_KERBEROS(krb5_kt_resolve)(context_, location.c_str(), &keytab_))
       return error("cannot open " + path, code);
+    const auto action = "cannot read a key of " +
+                        (principal.empty() ? "zookeeper/HOST" : principal) + " from " + path;
+    if (const auto code = principal.empty() ? find_service_key() : 0) return error(action, code);
     OM_uint32 minor_status = 0;
     gss_cred_id_t credential = GSS_C_NO_CREDENTIAL;
     const auto major_status = TROUPE_KERBEROS(gss_krb5_import_cred)(
         &minor_status, nullptr, principal_, keytab_, &credential);
-    if (major_status != GSS_S_COMPLETE) {
-      return failure{"cannot read a key of " + (principal.empty() ? "zookeeper/HOST" : principal) +
-                     " from " + path + ": " + describe_gss_status(major_status, minor_status)};
-    }
+    if (major_status != GSS_S_COMPLETE)
+      return failure{action + ": " + describe_gss_status(major_status, minor_status)};
     return kerberos_acceptor{{credential, release_credential}, realm_};
   }
 
 private:
+  /// Returns 0 if the keytab has a key of any `zookeeper/HOST`.
+  krb5_error_code find_service_key() {
+    krb5_kt_cursor cursor = nullptr;
+    auto code = TROUPE_KERBEROS(krb5_kt_start_seq_get)(context_, keytab_, &cursor);
+    if (code != 0) return code;
+    for (bool found = false; !found;) {
+      krb5_keytab_entry entry{};
+      code = TROUPE_KERBEROS(krb5_kt_next_entry)(context_, keytab_, &entry, &cursor);
+      if (code != 0) break;
+      const auto* parts = entry.principal->data;
+      found = entry.principal->length == 2 &&
+              std::string_view{parts[0].data, parts[0].length} == "zookeeper";
+      TROUPE_KERBEROS(krb5_free_keytab_entry_contents)(context_, &entry);
+    }
+    TROUPE_KERBEROS(krb5_kt_end_seq_get)(context_, keytab_, &cursor);
+    if (code == KRB5_KT_END) return KRB5_KT_NOTFOUND;
+    return code;
+  }
+
   failure error(const std::string& action, krb5_error_code code) {
     const char* const text = TROUPE_KERBEROS(krb5_get_error_message)(context_, code);
     failure made{action + ": " + text};

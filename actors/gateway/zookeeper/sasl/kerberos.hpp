@@ -14,8 +14,8 @@ struct kerberos_acceptor {
 };
 
 /// Reads krb5.conf and finds the keys of `principal` in the file `keytab`. An empty `principal`
-/// stands for every `zookeeper/HOST`. Blocks. The first call loads the Kerberos libraries, so that
-/// other servers do not pay for them.
+/// stands for all keys, of which one must belong to a `zookeeper/HOST`. Blocks. The first call
+/// loads the Kerberos libraries, so that other servers do not pay for them.
 result<kerberos_acceptor> open_keytab(const std::string& keytab, const std::string& principal);
 
 }  // namespace troupe::zk

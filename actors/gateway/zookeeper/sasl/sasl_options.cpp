@@ -42,7 +42,7 @@ void add_sasl_options(std::vector<sdk::option_spec>& options) {
            .not_required()
            .for_example("/etc/troupe/zookeeper.keytab"),
        option_spec::text("sasl_principal", "The server's Kerberos principal. If left out, every "
-                                           "zookeeper/HOST in the keytab.")
+                                           "principal in the keytab.")
            .not_required()
            .for_example("zookeeper/zk1.example.com@EXAMPLE.COM"),
        option_spec::text("sasl_auth_to_local", "Rules that shorten a client's Kerberos principal. "

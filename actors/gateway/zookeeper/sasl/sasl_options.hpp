@@ -15,7 +15,7 @@ namespace troupe::zk {
 struct sasl_settings {
   std::string users_file;  ///< Empty: no DIGEST-MD5.
   std::string keytab;      ///< Empty: no GSSAPI.
-  std::string principal;   ///< Empty: every `zookeeper/HOST` of the keytab.
+  std::string principal;   ///< Empty: every principal of the keytab.
   principal_rules rules;
 };
 

@@ -31,7 +31,7 @@ result<cyrus_session::secrets> load_secrets(sasl_mechanism mechanism, const sasl
     return cyrus_session::secrets{*std::move(users)};
   }
   if (settings.keytab.empty())
-    return failure{"the client does not use DIGEST-MD5, and sasl_keytab is not set"};
+    return failure{"the client uses Kerberos, but sasl_keytab is not set"};
   auto acceptor = open_keytab(disk.full_path(settings.keytab), settings.principal);
   if (!acceptor) return failure{"sasl_keytab: " + acceptor.error().message};
   return cyrus_session::secrets{*std::move(acceptor)};
@@ -44,8 +44,11 @@ public:
   sasl_result step(std::string_view token, const sasl_settings& settings, sdk::disk& disk) {
     if (finished_) return {.error = "the connection has logged in already"};
     if (!session_) {
-      // The protocol does not name the mechanism, but only DIGEST-MD5 has no initial response.
-      const auto mechanism = token.empty() ? sasl_mechanism::digest_md5 : sasl_mechanism::gssapi;
+      // The protocol does not name the mechanism, but a first GSSAPI token has this ASN.1 tag.
+      const bool is_gssapi = token.starts_with('\x60');
+      const auto mechanism = is_gssapi ? sasl_mechanism::gssapi : sasl_mechanism::digest_md5;
+      // A DIGEST-MD5 client that tries to resume an earlier login gets a new challenge.
+      if (!is_gssapi) token = {};
       auto secrets = load_secrets(mechanism, settings, disk);
       if (!secrets) return {.error = secrets.error().message};
       if (const auto* acceptor = std::get_if<kerberos_acceptor>(&*secrets))
