@@ -45,7 +45,8 @@ Pair = tuple[servers.Server, servers.Server]
 
 def keytab_section(name: str, kdc: kerberos.Kdc, principal: str) -> str:
     return (f"{name} {{ com.sun.security.auth.module.Krb5LoginModule required useKeyTab=true "
-            f'storeKey=true keyTab="{kdc.keytab(principal)}" principal="{principal}@{REALM}"; }};\n')
+            f'storeKey=true keyTab="{kdc.keytab(principal)}" '
+            f'principal="{principal}@{REALM}"; }};\n')
 
 
 def password_section(name: str, values: dict[str, str]) -> str:
@@ -316,7 +317,8 @@ class Sasl(unittest.TestCase):
             self.assertEqual(caller.post("/sessions", {}).outcome, (401, "auth_failed"))
         native = ("--server", f"127.0.0.1:{self.native_port}")
         for login in ((), ("--auth", "digest:root:guess")):
-            self.assertIn("requires authentication", self.troupe(*native, *login, "ls", "/", code=3))
+            said = self.troupe(*native, *login, "ls", "/", code=3)
+            self.assertIn("requires authentication", said)
 
         as_root = (*native, "--auth", "digest:root:secret")
         self.troupe(*as_root, "create", "/closed", "data")
@@ -332,7 +334,8 @@ class Sasl(unittest.TestCase):
         users.write_text("ann:old")
         with servers.Troupe(options={"clients.sasl_users_file": str(users)}) as server:
             users.write_text("ann:new")
-            self.assertEqual(log_in(self.connect(server), digest_options("ann", "old")), AUTH_FAILED)
+            refused = self.connect(server)
+            self.assertEqual(log_in(refused, digest_options("ann", "old")), AUTH_FAILED)
             served = self.connect(server)
             self.assertEqual(log_in(served, digest_options("ann", "new")), 0)
 
