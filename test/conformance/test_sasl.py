@@ -45,7 +45,8 @@ Pair = tuple[servers.Server, servers.Server]
 
 def keytab_section(name: str, kdc: kerberos.Kdc, principal: str) -> str:
     return (f"{name} {{ com.sun.security.auth.module.Krb5LoginModule required useKeyTab=true "
-            f'storeKey=true keyTab="{kdc.keytab(principal)}" principal="{principal}@{REALM}"; }};\n')
+            f'storeKey=true keyTab="{kdc.keytab(principal)}" '
+            f'principal="{principal}@{REALM}"; }};\n')
 
 
 def password_section(name: str, values: dict[str, str]) -> str:
@@ -76,17 +77,24 @@ def log_in(session: wire.Wire, options: dict[str, str]) -> int:
 
 
 def kazoo_login(server: servers.Server, options: dict[str, str]) -> str:
-    """Returns the identity for which `auth` stands in an ACL, or the client's final state."""
+    """Returns the identity for which `auth` stands in an ACL, or AUTH_FAILED."""
     client = KazooClient(server.hosts, sasl_options=dict(options))
+    # The client's state is AUTH_FAILED only for a moment, but it logs that.
+    client.logger = client._connection.logger = log = mock.Mock()
+
+    def failed() -> bool:
+        return "AUTH_FAILED" in str(log.warning.call_args_list)
+
     try:
         client.start_async()
-        servers.wait_until(lambda: client.client_state in ("CONNECTED", "AUTH_FAILED"), "kazoo")
-        try:
-            path = client.create_async("/kazoo-", acl=CREATOR_ALL_ACL, sequence=True).get(20)
-        except KazooException:
-            servers.wait_until(lambda: client.client_state != "CONNECTED", "kazoo's failure")
-            return str(client.client_state)
-        return ":".join(client.get_acls(path)[0][0].id)
+        servers.wait_until(lambda: client.connected or failed(), "kazoo's connection")
+        with contextlib.suppress(KazooException):
+            created = client.create_async("/kazoo-", acl=CREATOR_ALL_ACL, sequence=True)
+            servers.wait_until(lambda: created.ready() or failed(), "kazoo's login")
+            if created.successful():
+                return ":".join(client.get_acls(created.get())[0][0].id)
+        servers.wait_until(failed, "kazoo's failure")
+        return "AUTH_FAILED"
     finally:
         client.stop()
         client.close()
@@ -135,13 +143,13 @@ class Sasl(unittest.TestCase):
         cls.native_port, cls.http_port = free_port(), free_port()
         cls.passwords = pair("DigestServer", {"zookeeper.superUser": "admin"},
                              {"clients.sasl_users_file": str(users),
-                              "clients.super_users": "[sasl:admin]"})
+                              "clients.super_users": "sasl:admin"})
         cls.required = pair("KerberosServer", {"zookeeper.enforce.auth.enabled": "true",
                                                "zookeeper.enforce.auth.schemes": "sasl"},
                             {"clients.sasl_keytab": keytab, "clients.sasl_users_file": str(users),
                              "clients.require_authentication": "true",
                              "native.require_authentication": "true",
-                             "native.super_users": f'["{ROOT_DIGEST}"]',
+                             "native.super_users": ROOT_DIGEST,
                              "native.listen": f"127.0.0.1:{cls.native_port}",
                              "http.listen": f"127.0.0.1:{cls.http_port}"})
         cls.renaming = pair("KerberosServer",
@@ -150,7 +158,7 @@ class Sasl(unittest.TestCase):
                              "zookeeper.kerberos.removeRealmFromPrincipal": "true"},
                             {"clients.sasl_keytab": keytab,
                              "clients.sasl_principal": f"{SERVICE}@{REALM}",
-                             "clients.sasl_auth_to_local": f"'{RULES}'",
+                             "clients.sasl_auth_to_local": RULES,
                              "clients.sasl_remove_host": "true",
                              "clients.sasl_remove_realm": "true"})
         together(*(server.start for server in cls.passwords + cls.required + cls.renaming))
@@ -260,13 +268,20 @@ class Sasl(unittest.TestCase):
     def test_a_failed_step_has_a_null_token_and_ends_the_connection(self) -> None:
         def action(server: servers.Server, user: str = "") -> object:
             session = self.connect(server, user)
-            reply = session.call(sasl_request(b"no token"))
+            reply = session.call(sasl_request(b"\x60 no token"))
             return reply.err, reply.zxid, reply.extra, session.wait_closed()
 
-        self.expect(self.passwords, action, (AUTH_FAILED, 0, 4, []))
         self.expect(self.passwords, lambda server: action(server, "ann"), (AUTH_FAILED, 0, 4, []))
         self.expect(self.renaming, action, (AUTH_FAILED, 0, 4, []))
         self.expect(self.required, action, (AUTH_REQUIRED, 0, 4, []))
+
+    def test_an_attempt_to_resume_a_digest_login_gets_a_challenge(self) -> None:
+        def action(server: servers.Server) -> object:
+            session = self.connect(server)
+            request = sasl_request(b'username="ann",nonce="old",nc=00000002')
+            return b"nonce=" in session.ok(request), session.call(request).err
+
+        self.expect(self.passwords, action, (True, AUTH_FAILED))
 
     def test_sasl_acls_and_super_users(self) -> None:
         def action(server: servers.Server) -> object:
@@ -302,7 +317,8 @@ class Sasl(unittest.TestCase):
             self.assertEqual(caller.post("/sessions", {}).outcome, (401, "auth_failed"))
         native = ("--server", f"127.0.0.1:{self.native_port}")
         for login in ((), ("--auth", "digest:root:guess")):
-            self.assertIn("requires authentication", self.troupe(*native, *login, "ls", "/", code=3))
+            said = self.troupe(*native, *login, "ls", "/", code=3)
+            self.assertIn("requires authentication", said)
 
         as_root = (*native, "--auth", "digest:root:secret")
         self.troupe(*as_root, "create", "/closed", "data")
@@ -318,7 +334,8 @@ class Sasl(unittest.TestCase):
         users.write_text("ann:old")
         with servers.Troupe(options={"clients.sasl_users_file": str(users)}) as server:
             users.write_text("ann:new")
-            self.assertEqual(log_in(self.connect(server), digest_options("ann", "old")), AUTH_FAILED)
+            refused = self.connect(server)
+            self.assertEqual(log_in(refused, digest_options("ann", "old")), AUTH_FAILED)
             served = self.connect(server)
             self.assertEqual(log_in(served, digest_options("ann", "new")), 0)
 
@@ -347,7 +364,7 @@ class Sasl(unittest.TestCase):
             ({"sasl_keytab": keytab, "sasl_principal": OTHER_SERVICE}, f"a key of {OTHER_SERVICE}"),
             ({"sasl_principal": SERVICE}, "without sasl_keytab"),
             ({"sasl_auth_to_local": "DEFAULT RULES"}, "rule 2"),
-            ({"super_users": "[admin]"}, "SCHEME:ID")]
+            ({"super_users": "admin"}, "SCHEME:ID")]
 
         def run(verb: str, options: dict[str, object], code: int) -> str:
             settings = {"listen": "127.0.0.1:0", **options}
