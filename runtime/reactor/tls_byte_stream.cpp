@@ -1,5 +1,6 @@
 #include "runtime/reactor/tls_byte_stream.hpp"
 
+#include <algorithm>
 #include <utility>
 
 #include "runtime/reactor/loop_event.hpp"
@@ -47,11 +48,7 @@ public:
   }
 
   outcome write(std::string_view bytes) override {
-    if (unconfirmed_ == 0) {
-      const auto chunk = bytes.substr(0, max_encrypted_at_once);
-      if (!engine_.write(chunk)) return {status::broken};
-      unconfirmed_ = chunk.size();
-    }
+    if (unconfirmed_ == 0 && !encrypt(bytes)) return {status::broken};
     const auto flushed = flush();
     return {flushed, flushed == status::done ? std::exchange(unconfirmed_, 0) : 0};
   }
@@ -66,6 +63,8 @@ public:
     return engine_.error().empty() ? transport_->error() : "TLS: " + engine_.error();
   }
 
+  void separate_messages(message_size size_of) override { message_size_ = size_of; }
+
 private:
   /// Bounds the time spent on a peer whose records carry no data.
   static constexpr int max_reads_per_call = 8;
@@ -75,6 +74,18 @@ private:
   void writable() override {
     if (closing_) continue_closing();
     events_.writable();
+  }
+
+  bool encrypt(std::string_view bytes) {
+    while (!bytes.empty() && unconfirmed_ < max_encrypted_at_once) {
+      if (message_left_ == 0) message_left_ = message_size_ ? message_size_(bytes) : bytes.size();
+      const auto chunk = bytes.substr(0, std::min(message_left_, max_encrypted_at_once));
+      if (!engine_.write(chunk)) return false;
+      bytes.remove_prefix(chunk.size());
+      message_left_ -= chunk.size();
+      unconfirmed_ += chunk.size();
+    }
+    return true;
   }
 
   status flush() {
@@ -93,6 +104,8 @@ private:
 
   sdk::byte_stream_events& events_;
   tls::engine engine_;
+  message_size message_size_ = nullptr;
+  std::size_t message_left_ = 0;  ///< Bytes of the current message that are not encrypted yet.
   std::size_t unconfirmed_ = 0;  ///< Plaintext bytes that are encrypted but not reported as done.
   bool closing_ = false;         ///< `end_output` was called.
   loop_event read_again_{[this] { events_.readable(); }};

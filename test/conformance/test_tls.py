@@ -154,6 +154,9 @@ class SingleServer(TlsCase):
         for client in (secured, plain):
             for reply in [client.get_async("/large") for _ in range(12)]:
                 self.assertEqual(reply.get(timeout=20)[0], data)
+        # Replies that share a TLS record would each wait for a ping, a third of the timeout.
+        for reply in [secured.create_async(f"/small-{number}") for number in range(200)]:
+            reply.get(timeout=4)
         self.assertEqual(servers.four_letter(("127.0.0.1", self.ports["clients"]), "ruok"), "imok")
         self.assertEqual(self.metric("troupe_tls_connections_total", outcome="plain"), 2)
         self.assertEqual(self.metric("troupe_tls_connections_total", outcome="tls"), 1)
@@ -162,7 +165,8 @@ class SingleServer(TlsCase):
         self.start("http.tls_client_certificates=optional")
         body = json.dumps({"operations": [{"op": "create", "path": "/own", "acl": [
             {"scheme": "auth", "id": "", "permissions": "cdrwa"}]}]})
-        create = ("/v1/txn", "--json", body, "-H", f"Origin: https://127.0.0.1:{self.ports['http']}")
+        origin = f"Origin: https://127.0.0.1:{self.ports['http']}"
+        create = ("/v1/txn", "--json", body, "-H", origin)
         self.assertIn("invalid_acl", self.curl(*create).stdout)
         self.assertNotIn("error", self.curl(*create, credential=self.admin).stdout)
         acl = json.loads(self.curl("/v1/tree/own?acl", credential=self.admin).stdout)["acl"]
@@ -262,7 +266,8 @@ class SingleServer(TlsCase):
                 (["tls_ca=missing.pem"], "missing.pem': No such file"),
                 (["tls_crl=."], "not a regular file"),
                 (["tls_certificate=server.p12"], "is encrypted; name a password file"),
-                (["tls_certificate=server.p12", "tls_password_file=password"], "cannot be decrypted")):
+                (["tls_certificate=server.p12", "tls_password_file=password"],
+                 "cannot be decrypted")):
             with self.subTest(message):
                 checked = check(*settings)
                 self.assertNotEqual(checked.returncode, 0)

@@ -14,13 +14,25 @@ constexpr std::size_t most_drained_bytes = 256 * 1024;
 constexpr std::uint8_t most_ticks_of_sending = 10;
 constexpr std::uint8_t most_ticks_of_draining = 2;
 
+/// The text of a four-letter word passes for one very long packet.
+std::size_t packet_size(std::string_view output) {
+  std::size_t length = 0;
+  for (const char byte : output.substr(0, 4))
+    length = length << 8U | static_cast<unsigned char>(byte);
+  return 4 + length;
+}
+
 }  // namespace
 
 socket_stream::socket_stream(const sdk::ports& ports, kj::Own<kj::AsyncIoStream> socket,
                              connection& state, stream_owner& owner)
     : state_(state), owner_(owner),
       socket_(sdk::make_byte_stream(ports, kj::mv(socket),
-                                    static_cast<sdk::byte_stream_events&>(*this))) {}
+                                    static_cast<sdk::byte_stream_events&>(*this))) {
+  // kazoo reads one packet each time that its socket is readable. A second packet in the same TLS
+  // record would stay in its TLS library until the next ping.
+  socket_->separate_messages(packet_size);
+}
 
 void socket_stream::advance() {
   if (state_.state() == connection::phase::closed) {

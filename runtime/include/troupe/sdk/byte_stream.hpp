@@ -52,6 +52,11 @@ public:
   /// The own side has written everything. False if the peer is gone already.
   virtual bool end_output() = 0;
   [[nodiscard]] virtual std::string error() const = 0;
+
+  /// Returns the size, at least 1, of the message that starts `output`. It may exceed the output.
+  using message_size = std::size_t (*)(std::string_view output);
+  /// Under TLS, no record will hold bytes of two messages. Call it before the first write.
+  virtual void separate_messages(message_size) {}
 };
 
 /// A write that may leave together with others.
