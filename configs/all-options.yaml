@@ -22,6 +22,22 @@ plugins: []               # shared libraries with more component types
 
 components:
 
+  # An audit log of logins, refusals, ACL changes and administrative actions.
+  # Gives audit; needs nothing.
+  audit:
+    type: audit.file
+    # The file. A relative path starts at node.data_dir. (text)
+    path: audit.log
+    # Also record every write and every recipe call. (true or false)
+    writes: false
+    # Size at which the file is rotated; 0B leaves that to logrotate. (size, from 0B to 1TiB)
+    max_file_bytes: 64MiB
+    # Number of rotated files to keep. (number of files, from 1 to 1000)
+    max_old_files: 9
+    # Size of the queue of events that wait for the disk. Events that do not fit are lost and
+    # counted. (size, from 4KiB to 1GiB)
+    max_queued_bytes: 16MiB
+
 #  # Keeps nothing: for tests and for data that may be lost.
 #  # Gives storage; needs nothing.
 #  # Only one component can give it; this is another choice.
@@ -76,7 +92,7 @@ components:
     enforce_quota: false
     # Schemes that access control lists may use beside world and auth: digest, ip, x509, sasl.
     # (list of texts)
-    acl_schemes: [ digest, ip ]
+    acl_schemes: [ digest, ip, x509, sasl ]
     # How often unused containers and aged nodes are looked for. (duration, from 1ms to 24h)
     reap_interval: 1m
     # How many of them are removed in a minute at most. (number of nodes, from 1 to 100000000)
@@ -219,7 +235,7 @@ components:
     tick: 500ms
 
   # ZooKeeper's client protocol, for every existing ZooKeeper client.
-  # Gives admin; needs broadcast, tree, session.
+  # Gives admin; needs broadcast, tree, session, audit.
   gateway_zookeeper:
     type: gateway.zookeeper
     # Address and port for clients; port 0 takes any free port. (host:port)
@@ -264,11 +280,33 @@ components:
     # Digest of the super user, for whom no ACL counts: super:BASE64(SHA1("super:password")).
     # (text)
     # super_digest: super:D/InIHSb7yEEbrWz8b9l71RjZJU=
+    # Identities that pass every ACL, each as SCHEME:ID, such as sasl:admin or x509:CN=admin.
+    # (list of texts)
+    super_users: []
+    # Serve only super users and clients with a sasl or x509 identity. A digest identity does not
+    # count, because any client can make one up. (true or false)
+    require_authentication: false
+    # Enables SASL logins with DIGEST-MD5 for the users in this file, one USER:PASSWORD per line.
+    # (text)
+    # sasl_users_file: /etc/troupe/sasl-users
+    # Enables SASL logins with Kerberos, using the keys in this file. (text)
+    # sasl_keytab: /etc/troupe/zookeeper.keytab
+    # The server's Kerberos principal. If left out, every principal in the keytab. (text)
+    # sasl_principal: zookeeper/zk1.example.com@EXAMPLE.COM
+    # Rules that shorten a client's Kerberos principal. ZooKeeper's
+    # zookeeper.security.auth_to_local. (text)
+    sasl_auth_to_local: DEFAULT
+    # Remove the host from a principal to which a rule applies. ZooKeeper's
+    # kerberos.removeHostFromPrincipal. (true or false)
+    sasl_remove_host: false
+    # Remove the realm from a principal to which a rule applies. ZooKeeper's
+    # kerberos.removeRealmFromPrincipal. (true or false)
+    sasl_remove_realm: false
     # Let the kernel probe silent connections as well. (true or false)
     tcp_keepalive: true
 
   # Troupe's own protocol for clients, on Cap'n Proto RPC.
-  # Gives recipe_host; needs broadcast, tree, session, peer.
+  # Gives recipe_host; needs broadcast, tree, session, peer, audit.
   gateway_rpc:
     type: gateway.rpc
     # Address and port for clients; port 0 takes any free port. (host:port)
@@ -324,6 +362,12 @@ components:
     # Digest of the super user, for whom no ACL counts: super:BASE64(SHA1("super:password")).
     # (text)
     # super_digest: super:D/InIHSb7yEEbrWz8b9l71RjZJU=
+    # Identities that pass every ACL, each as SCHEME:ID, such as sasl:admin or x509:CN=admin.
+    # (list of texts)
+    super_users: []
+    # Serve only super users and clients with a sasl or x509 identity. A digest identity does not
+    # count, because any client can make one up. (true or false)
+    require_authentication: false
     # Let the kernel probe silent connections as well. (true or false)
     tcp_keepalive: true
     # Open the port. Without it, the gateway only hosts recipes for an embedding application.
@@ -331,12 +375,12 @@ components:
     accept_connections: true
 
   # Metrics, health, status, ZooKeeper's admin commands and the JSON API over HTTP.
-  # Gives monitor; needs broadcast, admin, recipe_host.
+  # Gives monitor; needs broadcast, admin, recipe_host, audit.
   gateway_http:
     type: gateway.http
-    # Address and port; port 0 takes any free port. Whoever reaches it can read the names of all
-    # ephemeral and watched znodes, and what recipes show, and reset statistics, so keep it on
-    # loopback or behind something that asks who is there. (host:port)
+    # Address and port; port 0 takes any free port. Unless `admins` is set, every client can read
+    # the names of ephemeral and watched znodes and the pages of recipes, and can reset
+    # statistics. (host:port)
     listen: "127.0.0.1:2180"
     # Connections at a time. One more closes the one that has been silent for longest. Watches and
     # waiting calls may use three quarters. (number of connections, from 1 to 10000)
@@ -359,6 +403,12 @@ components:
     max_body_bytes: 2MiB
     # Largest data of one znode that the API writes. (size, from 1KiB to 32MiB)
     max_data_bytes: 1048575B
+    # File of bearer tokens. Each line has a token, or sha256: and its hash, and then the
+    # SCHEME:ID that the token stands for. A relative path starts at node.data_dir. (text)
+    # tokens_file: /etc/troupe/tokens
+    # Identities, as SCHEME:ID, that may use /status, /commands and the pages of recipes, and list
+    # sessions on the native port. If the list is empty, every client may. (list of texts)
+    admins: []
 
   # Sessions, operations and watches for actors in the same process.
   # Gives coordinator; needs broadcast, session, tree.

@@ -19,13 +19,16 @@ find_program(CAPNPC_CXX_EXECUTABLE capnpc-c++ REQUIRED)
 pkg_check_modules(ISAL REQUIRED IMPORTED_TARGET libisal)
 pkg_check_modules(XXHASH REQUIRED IMPORTED_TARGET libxxhash)
 pkg_check_modules(URING REQUIRED IMPORTED_TARGET liburing)
+pkg_check_modules(SASL REQUIRED IMPORTED_TARGET libsasl2)
+# Only the headers: a server loads the library if it has a keytab.
+pkg_check_modules(GSSAPI REQUIRED krb5-gssapi)
 
 add_library(troupe_dependencies INTERFACE)
 target_link_libraries(
   troupe_dependencies
   INTERFACE CAF::core
             PkgConfig::CAPNP
-            OpenSSL::Crypto
+            OpenSSL::Crypto OpenSSL::SSL
             yaml-cpp
             spdlog::spdlog
             zstd::libzstd_shared

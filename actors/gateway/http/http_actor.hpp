@@ -19,7 +19,7 @@
 #include <troupe/roles/overview.hpp>
 #include <troupe/roles/recipe.hpp>
 #include <troupe/sdk/component_context.hpp>
-#include <troupe/sdk/log_budget.hpp>
+#include <troupe/sdk/listener.hpp>
 
 #include "actors/gateway/http/core/target.hpp"
 #include "actors/gateway/http/http_client.hpp"
@@ -66,8 +66,7 @@ private:
   void stop();
   void finish_if_silent();
   void listen();
-  kj::Promise<void> accept_next();
-  void accepted(kj::Own<kj::AsyncIoStream> socket);
+  void accepted(sdk::accepted_connection incoming);
   bool make_room(const kj::AsyncIoStream& socket);
   void refuse(kj::AsyncIoStream& socket);
   void report_status(std::uint64_t token);
@@ -93,6 +92,7 @@ private:
 
   void end_with_answer(bool ends) override { answer_is_last_ = ends; }
   api_context* api() override { return api_ ? &*api_ : nullptr; }
+  [[nodiscard]] const access_control& access() const override { return access_; }
   bool shouldClose() override { return answer_is_last_; }
 
   const role::broadcast::actor broadcast_;
@@ -110,10 +110,11 @@ private:
   /// Exists from the start to the exit, if the API is switched on. It outlives `clients_`.
   std::optional<api_context> api_;
 
+  const std::shared_ptr<sdk::auditor> audit_;  ///< Null without an audit log.
+  access_control access_;
   health_facts health_;
   bool stopping_ = false;
   bool answer_is_last_ = false;
-  std::uint16_t port_ = 0;
   std::uint64_t next_number_ = 1;
   sdk::timer stop_timer_;
 
@@ -128,10 +129,8 @@ private:
   const kj::Own<kj::HttpHeaderTable> header_table_;
   kj::Own<kj::HttpServer> server_;
   http_client* accepting_ = nullptr;  ///< whose connection the server is told of right now
-  kj::Own<kj::ConnectionReceiver> receiver_;
   std::map<std::uint64_t, std::unique_ptr<http_client>> clients_;
-  kj::Promise<void> listening_ = nullptr;
-  sdk::log_budget accept_failures_{1, std::chrono::seconds{10}};
+  sdk::listener listener_;
 
   const std::shared_ptr<sdk::metrics> metrics_;
   sdk::gauge connections_;

@@ -8,7 +8,10 @@
 #include <troupe/roles/session.hpp>
 #include <troupe/roles/tree.hpp>
 #include <troupe/sdk/component_context.hpp>
+#include <troupe/sdk/gateway_auditor.hpp>
 #include <troupe/sdk/leader_wait.hpp>
+#include <troupe/sdk/login_options.hpp>
+#include <troupe/sdk/tls_options.hpp>
 
 #include "actors/gateway/rpc/gateway_actor.hpp"
 
@@ -115,6 +118,7 @@ std::vector<option_spec> options() {
   std::vector<option_spec> all = {
       option_spec::address("listen", "Address and port for clients; port 0 takes any free port.")
           .by_default("0.0.0.0:2190")};
+  sdk::tls_options::declare(all);
   for (auto& one : refusals())
     all.push_back(std::move(one));
   for (auto& one : bounds())
@@ -125,6 +129,7 @@ std::vector<option_spec> options() {
                     .not_required()
                     .secret()
                     .for_example("super:D/InIHSb7yEEbrWz8b9l71RjZJU="));
+  sdk::add_login_options(all);
   all.push_back(
       option_spec::boolean("tcp_keepalive", "Let the kernel probe silent connections as well.")
           .by_default(true));
@@ -137,6 +142,7 @@ std::vector<option_spec> options() {
 
 std::vector<sdk::option_problem> check(const sdk::option_values& values) {
   std::vector<sdk::option_problem> problems;
+  sdk::tls_options::check(values, problems);
   if (values.bytes("max_data_bytes") >= values.bytes("max_message_bytes")) {
     problems.push_back({"max_data_bytes", "it is not smaller than max_message_bytes",
                         "the data of a znode must fit into a message"});
@@ -145,6 +151,7 @@ std::vector<sdk::option_problem> check(const sdk::option_values& values) {
     problems.push_back({"max_data_bytes", "it is not smaller than max_reply_bytes",
                         "the data of a znode must fit into a reply"});
   }
+  sdk::check_login_options(values, problems);
   if (values.has("super_digest") && !values.text("super_digest").starts_with("super:")) {
     problems.push_back({"super_digest", "a super user's digest begins with \"super:\"",
                         "it is super:BASE64(SHA1(\"super:password\"))"});
@@ -163,6 +170,7 @@ sdk::component_type gateway_type() {
                 {"tree", {role::tree::name, role::tree::version}},
                 {"session", {role::session::name, role::session::version}},
                 {"peer", {role::peer::name, role::peer::version}, true}};
+  type.needs.push_back(sdk::gateway_auditor::wire());
   type.options = options();
   type.on_failure = sdk::failure_policy::restart;
   type.factory = [](sdk::component_context& context) {

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include <troupe/sdk/log.hpp>
+#include <troupe/sdk/login_options.hpp>
 #include <troupe/sdk/sockets.hpp>
 
 namespace troupe::rpc {
@@ -23,8 +24,9 @@ constexpr std::size_t most_read_bytes = 64 * 1024;
 /// Cap'n Proto readers accept messages of 64 MiB. The rest is for errors and the results of writes.
 constexpr std::uint64_t max_readable_reply_bytes = 60 << 20;
 
-link_limits limits_of(const sdk::option_values& options) {
+link_limits limits_of(const sdk::option_values& options, std::shared_ptr<sdk::auditor> audit) {
   link_limits limits;
+  limits.audit = std::move(audit);
   limits.message_bytes = options.bytes("max_message_bytes");
   limits.batch_operations = static_cast<std::uint32_t>(options.integer("max_batch_operations"));
   limits.data_bytes = options.bytes("max_data_bytes");
@@ -41,6 +43,7 @@ link_limits limits_of(const sdk::option_values& options) {
   limits.held_bytes = options.bytes("max_held_bytes");
   limits.handshake_timeout = options.duration("handshake_timeout");
   if (options.has("super_digest")) limits.super_digest = options.text("super_digest");
+  limits.logins = sdk::login_policy_of(options);
   return limits;
 }
 
@@ -55,20 +58,24 @@ gateway_actor::gateway_actor(caf::actor_config& config, sdk::reactor_unit& home,
       peers_(context.wire<role::peer::actor>("peer")), failures_(context.overview.pointer()),
       ports_(context.ports), address_(context.options.address("listen")),
       accepts_connections_(context.options.boolean("accept_connections")),
-      keepalive_(context.options.boolean("tcp_keepalive")), component_(context.name),
+      component_(context.name),
       file_limit_(sdk::file_limit()),
       max_connections_(static_cast<std::size_t>(context.options.integer("max_connections"))),
       max_connections_per_address_(
           static_cast<std::size_t>(context.options.integer("max_connections_per_address"))),
-      limits_(limits_of(context.options)),
+      audit_(sdk::gateway_auditor::create(context)), limits_(limits_of(context.options, audit_)),
       // Requests are slower than one a nanosecond, so a restarted gateway, which has the same lane,
       // never takes an outcome of its predecessor for one of its own.
       desk_({context.number, limits_.reply_bytes, limits_.stream_bytes,
-             context.options.bytes("max_reply_bytes")},
+             context.options.bytes("max_reply_bytes"), audit_.get()},
             static_cast<std::uint64_t>(ports_.clock.now().since_start.count()) + 1,
             [this] { schedule_turn(); }),
       metrics_(context.metrics),
-      leader_wait_(component_, context.options, ports_.timers, [this] { turn_clients_away(); }) {}
+      leader_wait_(component_, context.options, ports_.timers, [this] { turn_clients_away(); }),
+      listener_(context, {.protocol = "native",
+                          .where = address_,
+                          .handshake_timeout = context.options.duration("handshake_timeout"),
+                          .keepalive = context.options.boolean("tcp_keepalive")}) {}
 
 caf::behavior gateway_actor::make_behavior() {
   return handlers<role::component::actor, role::tree::lane, role::session::lane,
@@ -76,6 +83,7 @@ caf::behavior gateway_actor::make_behavior() {
                   role::recipe::local_host, handle<role::tree::changes>, role::broadcast::asker,
                   role::peer::client, role::api::host, role::failures::listener>(
       [this](role::tree::output& m) {
+        if (audit_) audit_->on(m);
         api_.on(m);
         take(m);
         recipes_->applied_is(desk_.applied());
@@ -104,6 +112,7 @@ caf::behavior gateway_actor::make_behavior() {
         api_.on(m);
         start_ticking();
       },
+      [this](role::api::set_admins& m) { desk_.set_admins(std::move(m.admins)); },
       [this](const role::api::cancel& m) { api_.on(m); },
       [this](const role::api::changes_sent& m) { api_.on(m); },
       [this](const recipes_again&) { recipes_->retry(); },
@@ -118,11 +127,11 @@ void gateway_actor::on_exit() {
   timer_.reset();
   leader_wait_.stop();
   retry_.reset();
-  listening_ = nullptr;
+  listener_.stop();
   links_.clear();
   api_.abort_all("the gateway has stopped");
   recipes_->close();
-  receiver_ = nullptr;
+  if (audit_) audit_->abandon_writes();
 }
 
 // ---------------------------------------------------------------------- life
@@ -143,8 +152,7 @@ void gateway_actor::start() {
 void gateway_actor::stop() {
   if (std::exchange(stopping_, true)) return;
   stopped_at_ = ports_.clock.now();
-  listening_ = nullptr;
-  receiver_ = nullptr;
+  listener_.stop();
   for (const auto& [number, one] : links_)
     one->drain();
   schedule_turn();
@@ -153,6 +161,7 @@ void gateway_actor::stop() {
 void gateway_actor::serving_changed(const role::broadcast::serving_changed& message) {
   if (desk_.server().serving) first_unserved_link_ = next_link_;
   leader_wait_.update(message.serving);
+  if (audit_ && message.replaced) audit_->abandon_writes();
   take(message);
   if (message.serving && message.replaced) api_.abort_all("this member has loaded a snapshot");
   recipes_->applied_is(desk_.applied());
@@ -238,6 +247,11 @@ void gateway_actor::write_together(const std::vector<link*>& those) {
 
 void gateway_actor::tell_others() {
   auto turn = desk_.take_turn();
+  if (audit_) {
+    audit_->on_sending(turn.reads, turn.writes, turn.gone, [this](std::uint64_t number) {
+      return desk_.link_of(number) == api_link ? audit_protocol::http : audit_protocol::native;
+    });
+  }
   // Reads first: a write that comes after them in a session must not be applied before them.
   if (!turn.reads.requests.empty()) tree_.send(std::move(turn.reads));
   for (auto& one : turn.questions) {
@@ -336,7 +350,7 @@ void gateway_actor::report_status(std::uint64_t token) {
       token,
       number_,
       {{"listen", accepts_connections_ ? sdk::to_string(address_) : "none"},
-       {"port", std::to_string(port_)},
+       {"port", std::to_string(listener_.bound().port)},
        {"serving", desk_.serving() ? "true" : "false"},
        {"connections", std::to_string(links_.size())},
        {"sessions", std::to_string(desk_.sessions())},

@@ -4,9 +4,12 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <memory>
 #include <string>
 
+#include <troupe/base/login_policy.hpp>
 #include <troupe/base/time.hpp>
+#include <troupe/sdk/auditor.hpp>
 
 namespace troupe::rpc {
 
@@ -31,8 +34,10 @@ struct link_limits {
   /// What all connections together may hold. From half of it on, each has a sixteenth of the limits
   /// above; over it, the one that holds most is closed.
   std::size_t held_bytes = 512 << 20;
+  std::shared_ptr<sdk::auditor> audit = {};  ///< Null without an audit log.
   nanoseconds handshake_timeout = std::chrono::seconds{10};
   std::string super_digest;
+  login_policy logins = {};
 
   /// What the operations of a message may take in memory. Messages that do not point to the same
   /// bytes many times stay below it.

@@ -8,9 +8,13 @@
 #include <troupe/roles/session.hpp>
 #include <troupe/roles/tree.hpp>
 #include <troupe/sdk/component_context.hpp>
+#include <troupe/sdk/gateway_auditor.hpp>
 #include <troupe/sdk/leader_wait.hpp>
+#include <troupe/sdk/login_options.hpp>
+#include <troupe/sdk/tls_options.hpp>
 
 #include "actors/gateway/zookeeper/gateway_actor.hpp"
+#include "actors/gateway/zookeeper/sasl/sasl_options.hpp"
 #include "actors/gateway/zookeeper/words/four_letter_word.hpp"
 
 namespace troupe::zk {
@@ -81,6 +85,7 @@ std::vector<option_spec> options() {
   std::vector<option_spec> all = {
       option_spec::address("listen", "Address and port for clients; port 0 takes any free port.")
           .by_default("0.0.0.0:2181")};
+  sdk::tls_options::declare(all);
   for (auto& one : limits())
     all.push_back(std::move(one));
   all.push_back(option_spec::list("four_letter_words",
@@ -95,6 +100,8 @@ std::vector<option_spec> options() {
                     .not_required()
                     .secret()
                     .for_example("super:D/InIHSb7yEEbrWz8b9l71RjZJU="));
+  sdk::add_login_options(all);
+  add_sasl_options(all);
   all.push_back(
       option_spec::boolean("tcp_keepalive", "Let the kernel probe silent connections as well.")
           .by_default(true));
@@ -103,6 +110,7 @@ std::vector<option_spec> options() {
 
 std::vector<sdk::option_problem> check(const sdk::option_values& values) {
   std::vector<sdk::option_problem> problems;
+  sdk::tls_options::check(values, problems);
   for (const auto& word : values.list("four_letter_words")) {
     const bool known = word == "*" || std::find(four_letter_words.begin(), four_letter_words.end(),
                                                 word) != four_letter_words.end();
@@ -115,6 +123,8 @@ std::vector<sdk::option_problem> check(const sdk::option_values& values) {
     problems.push_back({"max_unsent_event_bytes", "it is smaller than max_unsent_bytes",
                         "events must be allowed to wait longer than requests"});
   }
+  sdk::check_login_options(values, problems);
+  check_sasl_options(values, problems);
   if (values.has("super_digest") && !values.text("super_digest").starts_with("super:")) {
     problems.push_back({"super_digest", "a super user's digest begins with \"super:\"",
                         "it is super:BASE64(SHA1(\"super:password\"))"});
@@ -132,6 +142,7 @@ sdk::component_type gateway_type() {
   type.needs = {{"broadcast", {role::broadcast::name, role::broadcast::version}},
                 {"tree", {role::tree::name, role::tree::version}},
                 {"session", {role::session::name, role::session::version}}};
+  type.needs.push_back(sdk::gateway_auditor::wire());
   type.options = options();
   type.on_failure = sdk::failure_policy::restart;
   type.factory = [](sdk::component_context& context) {

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include <troupe/sdk/log.hpp>
+#include <troupe/sdk/login_options.hpp>
 #include <troupe/sdk/sockets.hpp>
 
 #include "actors/gateway/zookeeper/machine_facts.hpp"
@@ -36,21 +37,27 @@ gateway_actor::gateway_actor(caf::actor_config& config, sdk::reactor_unit& home,
       tree_(context.wire<role::tree::actor>("tree")),
       sessions_(context.wire<role::session::actor>("session")), ports_(context.ports),
       address_(context.options.address("listen")),
-      keepalive_(context.options.boolean("tcp_keepalive")), component_(context.name),
-      data_dir_(context.deployment.data_dir), server_(context.deployment.server.value),
-      file_limit_(sdk::file_limit()),
+      component_(context.name),
+      audit_(sdk::gateway_auditor::create(context)), data_dir_(context.deployment.data_dir),
+      server_(context.deployment.server.value), file_limit_(sdk::file_limit()),
+      sasl_(sasl_service::create(context.options, ports_)),
       // Requests are slower than one a nanosecond, so a restarted gateway, which has the same lane,
       // never takes an outcome of its predecessor for one of its own.
       board_(settings_of(context),
              static_cast<std::uint64_t>(ports_.clock.now().since_start.count()) + 1,
              ports_.clock.now(), ports_.clock.wall()),
       metrics_(context.metrics),
-      leader_wait_(component_, context.options, ports_.timers, [this] { turn_clients_away(); }) {}
+      leader_wait_(component_, context.options, ports_.timers, [this] { turn_clients_away(); }),
+      listener_(context, {.protocol = "zookeeper",
+                          .where = address_,
+                          .handshake_timeout = context.options.duration("handshake_timeout"),
+                          .keepalive = context.options.boolean("tcp_keepalive")}) {}
 
 gateway_settings gateway_actor::settings_of(sdk::component_context& context) {
   const auto& options = context.options;
   gateway_settings settings;
   settings.lane = context.number;
+  settings.limits.audit = audit_.get();
   settings.limits.packet_bytes = options.bytes("max_packet_bytes");
   settings.limits.outstanding_requests =
       static_cast<std::size_t>(options.integer("max_outstanding_requests"));
@@ -60,6 +67,8 @@ gateway_settings gateway_actor::settings_of(sdk::component_context& context) {
   settings.limits.held_bytes = options.bytes("max_held_bytes");
   settings.limits.handshake_timeout = options.duration("handshake_timeout");
   if (options.has("super_digest")) settings.limits.super_digest = options.text("super_digest");
+  settings.limits.logins = sdk::login_policy_of(options);
+  settings.limits.offers_sasl = sasl_ != nullptr;
   settings.max_connections = static_cast<std::size_t>(options.integer("max_connections"));
   settings.max_connections_per_address =
       static_cast<std::size_t>(options.integer("max_connections_per_address"));
@@ -76,8 +85,9 @@ gateway_settings gateway_actor::settings_of(sdk::component_context& context) {
 }
 
 named_values gateway_actor::configuration() const {
-  return {{"clientPort", std::to_string(port_)},
-          {"secureClientPort", "-1"},
+  const auto port = std::to_string(listener_.bound().port);
+  return {{"clientPort", port},
+          {"secureClientPort", listener_.tls().mode == sdk::tls_mode::off ? "-1" : port},
           {"dataDir", data_dir_},
           {"dataDirSize", "0"},
           {"dataLogDir", data_dir_},
@@ -94,12 +104,14 @@ caf::behavior gateway_actor::make_behavior() {
                   role::broadcast::listener, role::broadcast::asker, role::admin::actor>(
       [this](const turn_due&) { take_turn(); },
       [this](role::tree::output& m) {
+        if (audit_) audit_->on(m);
         // What clients of other gateways write concerns nobody here, and needs no turn.
         m.items.empty() ? board_.on(m) : take(m);
       },
       [this](role::session::resumed& m) { take(m); }, [this](role::session::moved& m) { take(m); },
       [this](role::broadcast::serving_changed& m) {
         leader_wait_.update(m.serving);
+        if (audit_ && m.replaced) audit_->abandon_writes();
         take(m);
       },
       [this](role::tree::inspection& m) { take(m); },
@@ -114,11 +126,12 @@ caf::behavior gateway_actor::make_behavior() {
 
 void gateway_actor::on_exit() {
   *alive_ = nullptr;
+  if (audit_) audit_->abandon_writes();
+  sasl_.reset();
   timer_.reset();
   leader_wait_.stop();
-  listening_ = nullptr;
+  listener_.stop();
   streams_.clear();
-  receiver_ = nullptr;
 }
 
 // ---------------------------------------------------------------- life
@@ -127,14 +140,13 @@ void gateway_actor::start() {
   tree_.send(role::tree::attach_lane{number_, self<role::tree::lane>()});
   sessions_.send(role::session::attach_lane{number_, self<role::session::lane>()});
   broadcast_.send(role::broadcast::attach{self<role::broadcast::listener>()});
-  listen();
+  sasl_ ? verify_sasl_and_listen() : listen();
 }
 
 void gateway_actor::stop() {
   if (std::exchange(stopping_, true)) return;
   stopped_at_ = ports_.clock.now();
-  listening_ = nullptr;
-  receiver_ = nullptr;
+  listener_.stop();
   read_clocks();
   board_.drain();
   schedule_turn();
@@ -186,6 +198,10 @@ void gateway_actor::write_together(const std::vector<connection*>& those) {
 
 void gateway_actor::tell_others() {
   auto turn = board_.take_turn();
+  if (audit_) {
+    audit_->on_sending(turn.reads, turn.writes, turn.gone,
+                       [](std::uint64_t) { return audit_protocol::zookeeper; });
+  }
   // Reads first: a write that comes after them in a connection must not be applied before them.
   if (!turn.reads.requests.empty()) tree_.send(std::move(turn.reads));
   for (auto& one : turn.identities)
@@ -205,6 +221,8 @@ void gateway_actor::tell_others() {
     broadcast_.send(role::broadcast::inspect{self<role::broadcast::asker>(), token});
   for (const auto token : turn.size_questions)
     measure_directory(token);
+  for (auto& [number, token] : turn.sasl_tokens)
+    start_sasl_step(number, std::move(token));
   for (auto& [to, what] : turn.admin_answers)
     to.send(std::move(what));
 }
@@ -281,7 +299,7 @@ void gateway_actor::report_status(std::uint64_t token) {
       token,
       number_,
       {{"listen", sdk::to_string(address_)},
-       {"port", std::to_string(port_)},
+       {"port", std::to_string(listener_.bound().port)},
        {"serving", board_.serving() ? "true" : "false"},
        {"connections", std::to_string(board_.size())},
        {"outstanding_requests", std::to_string(totals.outstanding)},

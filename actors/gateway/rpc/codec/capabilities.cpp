@@ -143,6 +143,7 @@ private:
     auto& board = link_->live();
     const auto asked = context.getParams().getWish();
     identity_set who{link_->address};
+    who.add_certificate(link_->certificate_subject);
     if (auto why = refusal(asked, who)) {
       put(context.getResults().initOpening().initRefused(), *why, {});
       return kj::READY_NOW;
@@ -183,9 +184,20 @@ private:
       why.text = "max_sessions_per_connection is the limit of one connection";
       return why;
     }
-    for (const auto credential : asked.getCredentials())
-      if (auto why = take_credential(who, credential, link_->limits->super_digest)) return why;
-    return std::nullopt;
+    for (const auto credential : asked.getCredentials()) {
+      auto refused = take_credential(who, credential, link_->limits->super_digest);
+      if (const auto& audit = link_->limits->audit)
+        audit->credential(audit_protocol::native, who.current(), {},
+                          text_of(credential.getScheme()), !refused);
+      if (refused) return refused;
+    }
+    link_->limits->logins.grant_super(who);
+    if (link_->limits->logins.admits(who)) return std::nullopt;
+    if (const auto& audit = link_->limits->audit)
+      audit->login_missing(audit_protocol::native, who.current(), {});
+    auto anonymous = as_problem(error_code::auth_failed);
+    anonymous.text = authentication_required;
+    return anonymous;
   }
 
   const std::shared_ptr<link_context> link_;

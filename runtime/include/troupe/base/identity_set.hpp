@@ -29,6 +29,9 @@ public:
   /// Begins with the address of the peer, as text.
   explicit identity_set(std::string address);
 
+  /// Adds the `x509` identity of a verified client certificate, unless `subject` is empty.
+  void add_certificate(const std::string& subject);
+
   /// Takes an auth packet. Unless it is accepted the connection must end: `refused` if the scheme
   /// is not known here or has no data to work with, `too_many` if the identity is new and there is
   /// no room for it. `super_digest` is the digest id of the super user, if any.
@@ -37,10 +40,10 @@ public:
 
   [[nodiscard]] const identities& current() const noexcept { return current_; }
 
-private:
   /// False if it is new and there is no room for it.
   bool add(identity one);
 
+private:
   identities current_;
   std::size_t bytes_;  ///< of all schemes and ids
 };
