@@ -61,6 +61,12 @@ components:
     # What a start does with a damaged history: it stops and says what it found; or puts it aside
     # and gets everything from the other members of its ensemble. (one of stop or replace)
     damage: stop
+    # How batches of the log are compressed. Snapshots are always compressed. (one of none or
+    # zstd)
+    compression: none
+    # Encrypts the log and snapshots. The file has one key of 64 hexadecimal digits per line; the
+    # first encrypts, and the others only decrypt. (text)
+    # encryption_key_file: /etc/troupe/storage.key
 
   # The tree of znodes, with sessions, watches, access control and quotas.
   # Gives tree; needs storage.

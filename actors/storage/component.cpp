@@ -4,7 +4,9 @@
 
 #include <troupe/roles/storage.hpp>
 #include <troupe/sdk/component_context.hpp>
+#include <troupe/sdk/file_option.hpp>
 
+#include "actors/storage/files/key_file.hpp"
 #include "actors/storage/memory_actor.hpp"
 #include "actors/storage/wal_actor.hpp"
 
@@ -62,13 +64,32 @@ std::vector<sdk::option_spec> wal_options() {
                    "What a start does with a damaged history: it stops and says what it found; or "
                    "puts it aside and gets everything from the other members of its ensemble.")
           .by_default("stop"),
+      spec::choice("compression", {"none", "zstd"},
+                   "How batches of the log are compressed. Snapshots are always compressed.")
+          .by_default("none"),
+      spec::text("encryption_key_file",
+                 "Encrypts the log and snapshots. The file has one key of 64 hexadecimal digits "
+                 "per line; the first encrypts, and the others only decrypt.")
+          .not_required()
+          .for_example("/etc/troupe/storage.key"),
   };
 }
 
 std::vector<sdk::option_problem> check_wal(const sdk::option_values& options) {
-  if (options.bytes("first_segment_bytes") <= options.bytes("segment_bytes")) return {};
-  return {{"first_segment_bytes", "the first segment would be larger than segment_bytes",
-           "lower first_segment_bytes or raise segment_bytes"}};
+  std::vector<sdk::option_problem> problems;
+  if (options.bytes("first_segment_bytes") > options.bytes("segment_bytes")) {
+    problems.push_back({"first_segment_bytes",
+                        "the first segment would be larger than segment_bytes",
+                        "lower first_segment_bytes or raise segment_bytes"});
+  }
+  if (const auto text = sdk::examined_file(options, "encryption_key_file")) {
+    const auto keys = text->ok() ? key_ring::parse(text->value()) : text->error();
+    if (!keys) {
+      problems.push_back(
+          {"encryption_key_file", "encryption_key_file: " + keys.error().message, key_file_advice});
+    }
+  }
+  return problems;
 }
 
 wal_settings settings_of(const sdk::option_values& options) {
@@ -84,6 +105,10 @@ wal_settings settings_of(const sdk::option_values& options) {
   settings.direct_writes = options.boolean("direct_writes");
   settings.space_retry = options.duration("space_retry");
   settings.damage = options.text("damage") == "replace" ? on_damage::replace : on_damage::stop;
+  settings.compress = options.text("compression") == "zstd";
+  if (options.has("encryption_key_file")) settings.key_file = options.text("encryption_key_file");
+  if (settings.compress || settings.key_file)
+    settings.journal.batch_overhead = packed_batch_overhead;
   return settings;
 }
 

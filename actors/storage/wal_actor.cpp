@@ -23,11 +23,11 @@ wal_actor::wal_actor(caf::actor_config& config, sdk::reactor_unit& home, std::ui
                      role::component::supervisor supervisor, sdk::ports& ports,
                      wal_settings settings, server_id server, std::shared_ptr<sdk::metrics> metrics)
     : sdk::pinned_actor(config, home, number, std::move(supervisor)), ports_(ports),
-      settings_(settings), server_(server),
+      settings_(std::move(settings)), server_(server),
       log_lane_(ports.workers.new_lane("troupe-log", sdk::priority::normal)),
       file_lane_(ports.workers.new_lane("troupe-files", sdk::priority::low)),
       read_lane_(ports.workers.new_lane("troupe-reads", sdk::priority::low)),
-      pace_(settings.reactor_sync), all_metrics_(std::move(metrics)), metrics_(*all_metrics_) {}
+      pace_(settings_.reactor_sync), all_metrics_(std::move(metrics)), metrics_(*all_metrics_) {}
 
 caf::behavior wal_actor::make_behavior() {
   return handlers<messages::actor, role::component::actor, handle<job_done>>(
@@ -275,12 +275,32 @@ void wal_actor::report(std::uint64_t token) {
   add("slowest_sync_us",
       std::to_string(std::chrono::duration_cast<std::chrono::microseconds>(slowest_sync_).count()));
   add("start_number", std::to_string(epochs_.start_number));
-  add("log_format", std::to_string(log_version));
+  add("log_format", std::to_string(format_.segment_version()));
+  if (format_.keys && journal_) {
+    add("encryption_key_id", hex16(format_.keys->current_id()));
+    add("outdated_files", std::to_string(encryption_.outdated()));
+  }
   publish();
   supervisor_.send(std::move(all));
 }
 
+void wal_actor::refresh_encryption_status() {
+  // New files use the current key, so a count of 0 stays 0.
+  if (stopping_ || inventory_running_ || encryption_.outdated() == 0) return;
+  inventory_running_ = true;
+  run<outdated_files>(
+      file_lane_,
+      [&disk = ports_.disk, format = format_] { return find_outdated_files(disk, format); },
+      [this](outdated_files& found) {
+        inventory_running_ = false;
+        encryption_.update(ports_.disk, *format_.keys, found);
+        finish_if_idle();
+      });
+}
+
 void wal_actor::publish() {
+  metrics_.outdated_files.set(encryption_.outdated());
+  refresh_encryption_status();
   metrics_.log_bytes.set(usage_.log_bytes);
   metrics_.segments.set(usage_.segments);
   metrics_.snapshot_files.set(usage_.snapshots);

@@ -18,6 +18,7 @@
 #include "actors/storage/core/journal.hpp"
 #include "actors/storage/core/sync_pace.hpp"
 #include "actors/storage/directory_watch.hpp"
+#include "actors/storage/encryption_status.hpp"
 #include "actors/storage/files/housekeeper.hpp"
 #include "actors/storage/files/log_reader.hpp"
 #include "actors/storage/files/log_writer.hpp"
@@ -37,6 +38,8 @@ struct wal_settings {
   nanoseconds reactor_sync = std::chrono::milliseconds{2};
   on_damage damage = on_damage::stop;
   bool direct_writes = true;
+  bool compress = false;
+  std::optional<std::string> key_file = {};
 };
 
 /// What a worker's job has brought, to be used on the actor's own thread and turn.
@@ -73,6 +76,8 @@ private:
 
   // wal_recovery.cpp
   void open();
+  /// Sets `format_`. Fails unless the keys can decrypt every file.
+  std::optional<failure> choose_format();
   /// Opens the directory when there is space for the first segment.
   void open_when_possible(std::uint64_t instance);
   void use_opened(opened& found);
@@ -100,6 +105,8 @@ private:
   void finish_if_idle();
   void report(std::uint64_t token);
   void publish();
+  /// Notices that the operator has deleted outdated files.
+  void refresh_encryption_status();
   /// The disk failed: nothing is acknowledged from here on.
   void give_up(const std::string& what, const std::string& message);
 
@@ -189,6 +196,9 @@ private:
   const server_id server_;
   const std::uint32_t log_lane_, file_lane_, read_lane_;
 
+  file_format format_;  ///< Constant once the directory is being opened.
+  encryption_status encryption_;
+  bool inventory_running_ = false;
   std::unique_ptr<sdk::directory_lock> lock_;  ///< as long as this server uses the directory
   std::optional<directory_watch> watch_;       ///< Exists once the directory is opened.
   role::storage::log_client log_client_;

@@ -23,7 +23,7 @@ bool wal_actor::begin_change_if_due() {
   change_ = change::under_way;
   // What reads the old history now must not say so afterwards.
   ++history_number_;
-  reader_ = std::make_shared<log_reader>(ports_.disk, instance_);
+  reader_ = std::make_shared<log_reader>(ports_.disk, instance_, format_.keys);
   begin_change_();
   return true;
 }

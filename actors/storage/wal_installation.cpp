@@ -19,8 +19,9 @@ void wal_actor::begin_installation(const messages::install_begin& message) {
   if (stopping_) return;
   abandon_installation();
   incoming_base_ = {message.zxid, message.history_hash};
-  incoming_ = std::make_shared<snapshot_writer>(
-      ports_.disk, instance_, message.zxid, message.tree_digest, received_snapshot(message.zxid));
+  incoming_ =
+      std::make_shared<snapshot_writer>(ports_.disk, instance_, message.zxid, message.tree_digest,
+                                        received_snapshot(message.zxid), format_);
   const auto now = static_cast<std::uint64_t>(std::max<std::int64_t>(ports_.clock.wall().ms, 1));
   outgoing_ = {journal_->durable() != zxid{}, message.differs ? now : 0};
   run<sdk::io_status>(
@@ -88,9 +89,9 @@ void wal_actor::complete_installation() {
 void wal_actor::replace_history() {
   make_change(
       [&disk = ports_.disk, instance = instance_, to = incoming_, keeper = keeper_,
-       base = incoming_base_]() -> sdk::io_result<log_place> {
+       format = format_, base = incoming_base_]() -> sdk::io_result<log_place> {
         if (auto bad = to->publish()) return *bad;
-        auto place = settle_installation(disk, instance, base);
+        auto place = settle_installation(disk, instance, base, format);
         if (place) keeper->begin_anew(base.zxid);
         return place;
       },

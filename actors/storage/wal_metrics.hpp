@@ -34,13 +34,16 @@ struct wal_metrics {
         free_bytes(all.gauge("troupe_storage_free_bytes",
                              "Free bytes of the file system with the data directory.")),
         waiting(all.gauge("troupe_storage_waiting_transactions",
-                          "Transactions that are not durable yet.")) {}
+                          "Transactions that are not durable yet.")),
+        outdated_files(
+            all.gauge("troupe_storage_outdated_files",
+                      "Files that are plain or use an older key, if encryption is on.")) {}
 
   sdk::counter transactions, appended_bytes;
   sdk::histogram sync_seconds, batch_transactions;
   sdk::counter snapshots, snapshots_failed, snapshot_bytes;
   sdk::histogram snapshot_seconds;
-  sdk::gauge log_bytes, segments, snapshot_files, free_bytes, waiting;
+  sdk::gauge log_bytes, segments, snapshot_files, free_bytes, waiting, outdated_files;
 };
 
 }  // namespace troupe::storage

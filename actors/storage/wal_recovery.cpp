@@ -6,6 +6,7 @@
 
 #include "actors/storage/core/file_names.hpp"
 #include "actors/storage/files/foreign_files.hpp"
+#include "actors/storage/files/key_file.hpp"
 #include "actors/storage/wal_jobs.hpp"
 
 namespace troupe::storage {
@@ -39,6 +40,8 @@ void log_recovered(const recovered_facts& facts) {
   } else if (facts.epochs.incomplete) {
     sdk::log::warning("history_incomplete", {{"evidence", facts.evidence}});
   }
+  if (facts.rewritten)
+    sdk::log::info("history_rewritten", {{"last_zxid", to_text(facts.log.last.zxid)}});
   sdk::log::info("storage_opened", {{"last_zxid", to_text(facts.log.last.zxid)},
                                     {"committed_zxid", to_text(facts.log.committed)},
                                     {"snapshot_zxid", to_text(facts.snapshot.value_or(zxid{}))},
@@ -102,7 +105,20 @@ struct to_message {
 
 }  // namespace
 
+std::optional<failure> wal_actor::choose_format() {
+  format_.compress = settings_.compress;
+  if (settings_.key_file) {
+    auto keys = read_key_file(ports_.disk, *settings_.key_file);
+    if (!keys) return keys.error();
+    format_.keys = std::move(*keys);
+    format_.random = [&entropy = ports_.entropy](std::size_t size) { return entropy.secret(size); };
+  }
+  return check_keys(ports_.disk, format_.keys);
+}
+
 void wal_actor::open() {
+  // Taking the lock writes to the directory, which a start with a wrong key must not do.
+  if (const auto bad = choose_format()) return fail(bad->message);
   // Before anything is read: two servers on one log would overwrite each other's history.
   if (const auto status = ports_.disk.make_directory("")) return fail(status->message);
   if (const auto bad = check_for_zookeeper(ports_.disk)) return fail(bad->message);
@@ -116,13 +132,13 @@ void wal_actor::open_when_possible(std::uint64_t instance) {
   if (stopping_) return;
   run<opening>(
       log_lane_,
-      [&disk = ports_.disk, server = server_, instance, policy = settings_.damage,
+      [&disk = ports_.disk, server = server_, instance, policy = settings_.damage, format = format_,
        needed = settings_.journal.first_segment_bytes]() -> opening {
         // A server that is alone may find space in what its recovery frees.
         if (policy == on_damage::replace) {
           if (auto lack = find_space(disk, needed)) return *lack;
         }
-        return recovery::open(disk, server, instance, policy);
+        return recovery::open(disk, server, instance, policy, format);
       },
       [this, instance](opening& tried) {
         if (auto* found = std::get_if<opened>(&tried)) return use_opened(*found);
@@ -144,12 +160,14 @@ void wal_actor::use_opened(opened& found) {
   recovery_ = std::move(*found);
   const auto& facts = recovery_->facts();
   log_recovered(facts);
+  if (format_.keys) encryption_.update(ports_.disk, *format_.keys, facts.outdated);
   instance_ = facts.identity.instance;
   epochs_ = facts.epochs;
   writer_ = std::make_shared<log_writer>(ports_.disk, instance_, facts.log.end, facts.log.last,
-                                         settings_.direct_writes, facts.tail);
-  keeper_ = std::make_shared<housekeeper>(ports_.disk, instance_, settings_.snapshots_kept);
-  reader_ = std::make_shared<log_reader>(ports_.disk, instance_);
+                                         settings_.direct_writes, facts.tail, format_);
+  keeper_ =
+      std::make_shared<housekeeper>(ports_.disk, instance_, settings_.snapshots_kept, format_.keys);
+  reader_ = std::make_shared<log_reader>(ports_.disk, instance_, format_.keys);
   if (facts.snapshot) keeper_->trust(*facts.snapshot);
   journal_.emplace(settings_.journal, start_of(facts), ports_.entropy.number());
   watch_directory();

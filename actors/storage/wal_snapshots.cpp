@@ -27,7 +27,8 @@ void wal_actor::begin_snapshot(const messages::snapshot_begin& message) {
   snapshot_ending_ = false;
   snapshot_began_ = ports_.clock.now();
   snapshot_ =
-      std::make_shared<snapshot_writer>(ports_.disk, instance_, message.zxid, message.tree_digest);
+      std::make_shared<snapshot_writer>(ports_.disk, instance_, message.zxid, message.tree_digest,
+                                        own_snapshot(message.zxid), format_);
   journal_->snapshot_begins(message.zxid);
   run<sdk::io_status>(
       file_lane_, [to = snapshot_] { return to->begin(); },

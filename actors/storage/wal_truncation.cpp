@@ -1,6 +1,4 @@
 // Removing what was never committed from the end of the history.
-#include <cerrno>
-
 #include <troupe/sdk/log.hpp>
 
 #include "actors/storage/core/file_names.hpp"
@@ -27,20 +25,9 @@ void wal_actor::begin_cut(zxid after) {
         },
         [this](const log_place& place) { use_cut(place); });
   }
-  make_change(
-      [&disk = ports_.disk, instance = instance_, wanted, after,
-       end]() -> sdk::io_result<log_place> {
-        const auto place = log_reader{disk, instance}.locate(wanted, after);
-        if (!place) return place.error();
-        if (!*place) {
-          return sdk::io_error{EINVAL,
-                               "it was to be cut after " + to_text(after) +
-                                   ", which is not in it; this is a mistake in the program"};
-        }
-        if (auto bad = cut_log(disk, instance, **place, end.segment)) return *bad;
-        return **place;
-      },
-      [this](const log_place& place) { use_cut(place); });
+  make_change([&disk = ports_.disk, instance = instance_, format = format_, wanted,
+               after] { return cut_log_after(disk, instance, format, wanted, after); },
+              [this](const log_place& place) { use_cut(place); });
 }
 
 void wal_actor::use_cut(const log_place& place) {

@@ -5,6 +5,7 @@
 set(fuzz_targets connection deployment election_notification frames http_api journal jute native
                  peer_greeting peer_link recipe_message server_files shell_line snapshot transaction
                  zab_message)
+list(APPEND fuzz_targets packed_storage)
 file(GLOB target_sources CONFIGURE_DEPENDS "${CMAKE_CURRENT_SOURCE_DIR}/targets/*.cpp")
 set(support_sources client_world.cpp native_world.cpp wire_requests.cpp
                     "${PROJECT_SOURCE_DIR}/runtime/cli/shell/words.cpp")

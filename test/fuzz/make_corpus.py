@@ -137,6 +137,29 @@ def snapshot():
     write("snapshot", "file_no_trailer", b"\x01\0\0" + steps[:100])
 
 
+def packed_storage():
+    """0: a key file. 1: a packed body. 2: records. 3: snapshot blocks. 4: the file cut."""
+    write("packed_storage", "keys", b"\0\xef\xbb\xbf" + b"a" * 64 + b" # new\r\n" + b"B" * 64)
+    for name in ("compressed", "encrypted"):
+        log = (FROZEN / "storage" / f"v2-{name}" / "log" / "0000000000000001.log").read_bytes()[64:]
+        steps = b"\x02"
+        while len(log) > 32:
+            length, _, last, kind = struct.unpack_from("<IQQI", log, 4)
+            body, log = log[32:32 + length], log[32 + (length + 7) // 8 * 8:]
+            steps += struct.pack(">BBH", {1: 0, 5: 1, 4: 2}[kind], last & 0xff, length) + body
+        write("packed_storage", f"{name}_segment", steps)
+        write("packed_storage", f"{name}_body", b"\x01" + struct.pack(">Q", last) + body)
+    path = FROZEN / "storage" / "v2-encrypted" / "snapshots" / "0000000100000003.snapshot"
+    blocks, steps = path.read_bytes()[64:], b"\x03"
+    while blocks:
+        stored, plain = struct.unpack_from("<II", blocks, 4)
+        steps += struct.pack(">HH", plain, stored) + blocks[16:16 + stored]
+        blocks = blocks[16 + stored:]
+    write("packed_storage", "snapshot", steps)
+    cut = (FROZEN / "storage" / "v2-cut" / "cut").read_bytes()
+    write("packed_storage", "cut", b"\x04" + cut[:-4])
+
+
 def transaction():
     sample = (FROZEN / "tree" / "txn-0.1.0.bin").read_bytes()
     write("transaction", "frozen", sample)
@@ -364,5 +387,5 @@ def deployment():
 if __name__ == "__main__":
     for make in (jute, frames, connection, journal, snapshot, transaction, server_files,
                  peer_greeting, peer_link, zab_message, election_notification, recipe_message,
-                 native, deployment):
+                 native, deployment, packed_storage):
         make()

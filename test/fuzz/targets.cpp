@@ -12,6 +12,7 @@ std::span<const target> targets() noexcept {
       {"journal", journal},
       {"jute", jute},
       {"native", native},
+      {"packed_storage", packed_storage},
       {"peer_greeting", peer_greeting},
       {"peer_link", peer_link},
       {"recipe_message", recipe_message},

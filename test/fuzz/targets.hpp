@@ -21,6 +21,8 @@ void connection(std::string_view input);
 void journal(std::string_view input);
 /// The records of a snapshot, loaded into a tree; or a snapshot file.
 void snapshot(std::string_view input);
+/// A key file, or a part of a compressed or encrypted file. The first byte chooses which.
+void packed_storage(std::string_view input);
 /// The envelope of a transaction.
 void transaction(std::string_view input);
 /// The small files of a data directory: identity, epochs, the mark of a clean end.

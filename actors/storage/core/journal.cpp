@@ -53,7 +53,8 @@ std::uint64_t journal::free_in_segment() const noexcept {
 
 std::uint64_t journal::smallest_batch() const noexcept {
   if (starved_bytes_ > 0) return starved_bytes_;
-  return mark_size + (pending_.empty() ? 0 : size_in_log(pending_.front()));
+  return mark_size + settings_.batch_overhead +
+         (pending_.empty() ? 0 : size_in_log(pending_.front()));
 }
 
 bool journal::next_fits() const noexcept {
@@ -97,7 +98,7 @@ void journal::begin_segment(batch& first) {
 }
 
 void journal::fill(batch& next, std::uint64_t room) {
-  std::uint64_t used = mark_size;
+  std::uint64_t used = mark_size + settings_.batch_overhead;
   while (!pending_.empty() && used < batch_bytes) {
     const auto size = size_in_log(pending_.front());
     if (used + size > room) break;

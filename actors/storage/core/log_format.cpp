@@ -27,7 +27,7 @@ std::uint32_t seed_of(std::uint64_t instance) noexcept {
 std::string encode(const segment_header& header) {
   std::string out{magic};
   append(out, std::uint32_t{0});
-  append(out, log_version);
+  append(out, header.version);
   append(out, header.number);
   append(out, header.instance);
   append(out, header.previous_end.segment);
@@ -42,10 +42,11 @@ decoded_header decode_header(std::string_view bytes) {
   if (bytes.size() < segment_header_size || !bytes.starts_with(magic)) return {};
   bytes = bytes.substr(0, segment_header_size);
   if (crc32c(bytes.substr(header_checked)) != get<std::uint32_t>(bytes, header_crc)) return {};
-  if (get<std::uint32_t>(bytes, header_checked) != log_version) {
+  segment_header header;
+  header.version = get<std::uint32_t>(bytes, header_checked);
+  if (header.version != log_version && header.version != packed_log_version) {
     return {std::nullopt, header_problem::newer};
   }
-  segment_header header;
   header.number = get<std::uint64_t>(bytes, 16);
   header.instance = get<std::uint64_t>(bytes, 24);
   header.previous_end = {get<std::uint64_t>(bytes, 32), get<std::uint64_t>(bytes, 40)};
@@ -85,6 +86,14 @@ void record_codec::add_end(std::string& out, zxid last) const {
   add(out, record_kind::end, last, {});
 }
 
+void record_codec::add_packed(std::string& out, zxid last, std::string_view body) const {
+  add(out, record_kind::packed, last, body);
+}
+
+void record_codec::add_key(std::string& out, std::string_view envelope) const {
+  add(out, record_kind::key, {}, envelope);
+}
+
 std::optional<std::size_t> record_codec::announced_size(std::string_view bytes) const {
   if (get<std::uint64_t>(bytes, record_segment) != segment_) return {};
   const auto kind = get<std::uint32_t>(bytes, record_kind_at);
@@ -93,6 +102,8 @@ std::optional<std::size_t> record_codec::announced_size(std::string_view bytes) 
   if (kind == static_cast<std::uint32_t>(record_kind::transaction)) return record_size(length);
   if (kind == static_cast<std::uint32_t>(record_kind::mark) && length == 16) return mark_size;
   if (kind == static_cast<std::uint32_t>(record_kind::end) && length == 0) return end_size;
+  if (kind == static_cast<std::uint32_t>(record_kind::packed)) return record_size(length);
+  if (kind == static_cast<std::uint32_t>(record_kind::key)) return record_size(length);
   return {};
 }
 

@@ -13,6 +13,8 @@
 namespace troupe::storage {
 
 inline constexpr std::uint32_t log_version = 1;
+/// The version of a segment that is compressed or encrypted.
+inline constexpr std::uint32_t packed_log_version = 2;
 
 /// A place in the log. Segments count from 1; {0, 0} is before everything.
 struct position {
@@ -28,13 +30,16 @@ struct segment_header {
   position previous_end;           ///< where the segment before ends
   zxid previous;                   ///< the last transaction before this segment
   std::uint64_t history_hash = 0;  ///< of everything up to `previous`
+  std::uint32_t version = log_version;
 };
 inline constexpr std::size_t segment_header_size = 64;
 
 enum class record_kind : std::uint32_t {
   mark = 1,  ///< begins a batch
   transaction = 2,
-  end = 3,  ///< the segment ends here, whatever follows
+  end = 3,     ///< the segment ends here, whatever follows
+  packed = 4,  ///< All transactions of a batch; only in version 2.
+  key = 5,     ///< The envelope of the data key; the first record of an encrypted segment.
 };
 
 struct record {
@@ -78,6 +83,9 @@ public:
   void add_mark(std::string& out, position synced_through, zxid committed) const;
   void add_transaction(std::string& out, zxid at, std::string_view body) const;
   void add_end(std::string& out, zxid last) const;
+  /// `last` is the last transaction in `body`.
+  void add_packed(std::string& out, zxid last, std::string_view body) const;
+  void add_key(std::string& out, std::string_view envelope) const;
 
   /// How long the record at the beginning of `bytes` says it is, header included; nothing if this
   /// is no header of a record of this segment. At least `record_header_size` bytes are needed.

@@ -16,7 +16,7 @@ constexpr std::size_t block_checked = 4;
 std::string encode(const snapshot_header& header) {
   std::string out{magic};
   append(out, std::uint32_t{0});
-  append(out, snapshot_version);
+  append(out, header.encrypted ? encrypted_snapshot_version : snapshot_version);
   append(out, header.instance);
   append(out, header.zxid.value);
   append(out, header.tree_digest);
@@ -34,7 +34,8 @@ decoded_snapshot_header decode_snapshot_header(std::string_view bytes) {
   if (crc32c(bytes.substr(header_checked)) != get<std::uint32_t>(bytes, header_crc)) {
     return {{}, "the header's checksum does not fit"};
   }
-  if (get<std::uint32_t>(bytes, header_checked) != snapshot_version ||
+  const auto version = get<std::uint32_t>(bytes, header_checked);
+  if ((version != snapshot_version && version != encrypted_snapshot_version) ||
       get<std::uint32_t>(bytes, header_codec) != codec_zstd) {
     return {{}, "a newer program wrote it"};
   }
@@ -43,7 +44,19 @@ decoded_snapshot_header decode_snapshot_header(std::string_view bytes) {
   header.zxid = {get<std::uint64_t>(bytes, 24)};
   header.tree_digest = get<std::uint64_t>(bytes, 32);
   header.history_hash = get<std::uint64_t>(bytes, 40);
+  header.encrypted = version == encrypted_snapshot_version;
   return {header, ""};
+}
+
+std::string associated_with_key(const snapshot_header& header) {
+  return encode(header).substr(16, 24);
+}
+
+std::string associated_with_block(std::uint32_t plain_size, std::uint32_t number) {
+  std::string associated;
+  append(associated, plain_size);
+  append(associated, number);
+  return associated;
 }
 
 block_codec::block_codec(const snapshot_header& of) noexcept {

@@ -12,12 +12,14 @@
 namespace troupe::storage {
 
 inline constexpr std::uint32_t snapshot_version = 1;
+inline constexpr std::uint32_t encrypted_snapshot_version = 2;
 
 struct snapshot_header {
   std::uint64_t instance = 0;
   troupe::zxid zxid;
   std::uint64_t tree_digest = 0;
   std::uint64_t history_hash = 0;
+  bool encrypted = false;  ///< Block 0 holds the envelope of the data key.
 };
 inline constexpr std::size_t snapshot_header_size = 64;
 
@@ -39,6 +41,11 @@ struct decoded_snapshot_header {
   const char* problem = "";
 };
 decoded_snapshot_header decode_snapshot_header(std::string_view bytes);
+
+/// What the tag of the data key's envelope covers: the part of the header that is known first.
+std::string associated_with_key(const snapshot_header& header);
+/// What the tag of an encrypted block covers besides its content.
+std::string associated_with_block(std::uint32_t plain_size, std::uint32_t number);
 
 /// Checks blocks, and that they belong to this very snapshot.
 class block_codec {

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <string>
+#include <utility>
 
 #include "actors/storage/core/file_names.hpp"
 #include "actors/storage/files/removal.hpp"
@@ -20,8 +21,9 @@ sdk::io_status fill_with_zeros(sdk::file& file, std::uint64_t begin, std::uint64
 
 }  // namespace
 
-housekeeper::housekeeper(sdk::disk& disk, std::uint64_t instance, std::size_t snapshots_kept)
-    : disk_(disk), instance_(instance), snapshots_kept_(snapshots_kept) {}
+housekeeper::housekeeper(sdk::disk& disk, std::uint64_t instance, std::size_t snapshots_kept,
+                         shared_keys keys)
+    : disk_(disk), instance_(instance), snapshots_kept_(snapshots_kept), keys_(std::move(keys)) {}
 
 sdk::io_result<prepared_segment> housekeeper::prepare(const preparation& wanted) {
   if (wanted.grow) return grow(wanted);
@@ -102,7 +104,7 @@ sdk::io_result<std::optional<zxid>> housekeeper::tidy_snapshots() {
       continue;
     }
     if (!sound_.contains(*at)) {
-      const auto reader = snapshot_reader::open(disk_, instance_, *at);
+      const auto reader = snapshot_reader::open(disk_, instance_, *at, keys_);
       if (!reader || (*reader)->verify()) continue;
       sound_.insert(*at);
     }
@@ -145,11 +147,11 @@ sdk::io_result<std::unique_ptr<snapshot_reader>> housekeeper::hold_newest() {
   if (!all) return all.error();
   for (auto at = all->rbegin(); at != all->rend(); ++at) {
     if (!sound_.contains(*at)) {
-      const auto checked = snapshot_reader::open(disk_, instance_, *at);
+      const auto checked = snapshot_reader::open(disk_, instance_, *at, keys_);
       if (!checked || (*checked)->verify()) continue;
       sound_.insert(*at);
     }
-    auto reader = snapshot_reader::open(disk_, instance_, *at);
+    auto reader = snapshot_reader::open(disk_, instance_, *at, keys_);
     if (!reader) continue;
     held_.insert(*at);
     return std::move(*reader);

@@ -25,7 +25,8 @@ struct disk_usage {
 /// Works beside the log's writer and never touches a segment that it writes. One thread at a time.
 class housekeeper {
 public:
-  housekeeper(sdk::disk& disk, std::uint64_t instance, std::size_t snapshots_kept);
+  housekeeper(sdk::disk& disk, std::uint64_t instance, std::size_t snapshots_kept,
+              shared_keys keys = {});
 
   /// Takes the place of a segment on the disk, durably: an old segment that is no longer needed, or
   /// zeros. What is left of a failed attempt is removed.
@@ -68,6 +69,7 @@ private:
   sdk::disk& disk_;
   const std::uint64_t instance_;
   const std::size_t snapshots_kept_;
+  const shared_keys keys_;
   std::set<zxid> sound_;
   std::multiset<zxid> held_;
   std::uint64_t oldest_needed_ = 0;

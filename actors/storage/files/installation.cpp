@@ -38,10 +38,10 @@ sdk::io_result<bool> is_begin(sdk::disk& disk, std::uint64_t instance, std::uint
 }
 
 sdk::io_status write_begin(sdk::disk& disk, std::uint64_t instance, std::uint64_t number,
-                           history_point base) {
+                           history_point base, std::uint32_t version) {
   auto file = disk.open(unfinished_base, sdk::disk::mode::create);
   if (!file) return file.error();
-  auto bytes = encode(segment_header{number, instance, {}, base.zxid, base.hash});
+  auto bytes = encode(segment_header{number, instance, {}, base.zxid, base.hash, version});
   record_codec{instance, number}.add_end(bytes, base.zxid);
   if (auto bad = (*file)->write_at(0, std::as_bytes(std::span{bytes}))) return bad;
   if (auto bad = (*file)->sync()) return bad;
@@ -52,7 +52,7 @@ sdk::io_status write_begin(sdk::disk& disk, std::uint64_t instance, std::uint64_
 /// The number of the segment that begins the new log: made, unless an earlier attempt has.
 sdk::io_result<std::uint64_t> begin_log(sdk::disk& disk, std::uint64_t instance,
                                         const std::vector<std::uint64_t>& segments,
-                                        history_point base) {
+                                        history_point base, std::uint32_t version) {
   const auto newest = segments.empty() ? 0 : segments.back();
   if (newest > 0) {
     const auto done = is_begin(disk, instance, newest, base);
@@ -60,7 +60,7 @@ sdk::io_result<std::uint64_t> begin_log(sdk::disk& disk, std::uint64_t instance,
     if (*done) return newest;
   }
   // Before the old ones go: no number is ever used twice.
-  if (auto bad = write_begin(disk, instance, newest + 1, base)) return *bad;
+  if (auto bad = write_begin(disk, instance, newest + 1, base, version)) return *bad;
   return newest + 1;
 }
 
@@ -94,10 +94,10 @@ sdk::io_status replace_snapshots(sdk::disk& disk, zxid at) {
 }  // namespace
 
 sdk::io_result<log_place> settle_installation(sdk::disk& disk, std::uint64_t instance,
-                                              history_point base) {
+                                              history_point base, const file_format& format) {
   const auto segments = list_segments(disk);
   if (!segments) return segments.error();
-  const auto begin = begin_log(disk, instance, *segments, base);
+  const auto begin = begin_log(disk, instance, *segments, base, format.segment_version());
   if (!begin) return begin.error();
   if (auto bad = move_tail(disk, {*begin, segment_header_size})) return *bad;
   std::vector<std::string> removed;
@@ -109,7 +109,8 @@ sdk::io_result<log_place> settle_installation(sdk::disk& disk, std::uint64_t ins
   return log_place{{*begin, segment_header_size}, base};
 }
 
-result<bool, start_failure> finish_installation(sdk::disk& disk, std::uint64_t instance) {
+result<bool, start_failure> finish_installation(sdk::disk& disk, std::uint64_t instance,
+                                                const file_format& format) {
   const auto names = disk.list(snapshot_directory);
   if (!names) return start_failure{failure{names.error().message}};
   bool found = false;
@@ -117,7 +118,8 @@ result<bool, start_failure> finish_installation(sdk::disk& disk, std::uint64_t i
     const auto number = number_in(name, received_suffix);
     if (!number) continue;
     const zxid at{*number};
-    const auto reader = snapshot_reader::open(disk, instance, at, received_snapshot_path(at));
+    const auto reader =
+        snapshot_reader::open(disk, instance, at, received_snapshot_path(at), format.keys);
     auto bad = reader ? (*reader)->verify() : std::optional{reader.error()};
     if (bad) {
       return start_failure::of_damage(
@@ -126,7 +128,7 @@ result<bool, start_failure> finish_installation(sdk::disk& disk, std::uint64_t i
           ". Choice: start this member with an empty data directory");
     }
     const auto settled =
-        settle_installation(disk, instance, {at, (*reader)->header().history_hash});
+        settle_installation(disk, instance, {at, (*reader)->header().history_hash}, format);
     if (!settled) return start_failure{failure{settled.error().message}};
     found = true;
   }

@@ -6,6 +6,7 @@
 #include <troupe/base/result.hpp>
 #include <troupe/sdk/disk.hpp>
 
+#include "actors/storage/core/file_format.hpp"
 #include "actors/storage/files/log_walk.hpp"
 #include "actors/storage/files/start_failure.hpp"
 
@@ -17,10 +18,11 @@ namespace troupe::storage {
 /// Gives the log's new end. May be tried again after an error. Nothing may be written to the log,
 /// nor segments be made, meanwhile.
 sdk::io_result<log_place> settle_installation(sdk::disk& disk, std::uint64_t instance,
-                                              history_point base);
+                                              history_point base, const file_format& format = {});
 
 /// At a start, before anything is read: does that for a snapshot that was received before a crash.
 /// True if there was one.
-result<bool, start_failure> finish_installation(sdk::disk& disk, std::uint64_t instance);
+result<bool, start_failure> finish_installation(sdk::disk& disk, std::uint64_t instance,
+                                                const file_format& format = {});
 
 }  // namespace troupe::storage

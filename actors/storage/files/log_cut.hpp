@@ -7,6 +7,7 @@
 #include <troupe/base/result.hpp>
 #include <troupe/sdk/disk.hpp>
 
+#include "actors/storage/core/file_format.hpp"
 #include "actors/storage/files/log_walk.hpp"
 #include "actors/storage/files/start_failure.hpp"
 
@@ -18,6 +19,12 @@ namespace troupe::storage {
 /// tried again after an error. Nothing may be written to the log meanwhile.
 sdk::io_status cut_log(sdk::disk& disk, std::uint64_t instance, const log_place& place,
                        std::uint64_t newest);
+
+/// Does what `cut_log` does, for the transaction `after` of `extent`, which may be inside a packed
+/// record. Returns the new end of the log.
+sdk::io_result<log_place> cut_log_after(sdk::disk& disk, std::uint64_t instance,
+                                        const file_format& format, const log_extent& extent,
+                                        zxid after);
 
 /// At a start, before anything is read: carries out a cut that a crash has interrupted. True if
 /// there was one.

@@ -25,7 +25,8 @@ void log_reader::remember(zxid begin, const log_place& end) {
 sdk::io_result<std::optional<log_walk>> log_reader::behind(const log_extent& all, zxid at) {
   if (all.segments.empty()) return std::optional<log_walk>{};
   const auto from = remembered(all, at);
-  auto walk = from ? log_walk{disk_, instance_, all, *from} : log_walk{disk_, instance_, all};
+  auto walk =
+      from ? log_walk{disk_, instance_, all, *from, keys_} : log_walk{disk_, instance_, all, keys_};
   while (walk.place().point.zxid < at) {
     const auto one = walk.next();
     if (!one) return one.error();
@@ -47,7 +48,7 @@ sdk::io_result<std::optional<log_range>> log_reader::read(const log_extent& all,
     if (!one) return one.error();
     if (!*one) break;
     found.txns.push_back({(*one)->zxid, blob{(*one)->body}});
-    bytes += (*one)->size;
+    bytes += record_size((*one)->body.size());
   }
   found.more = !(*walk)->at_end();
   remember(after, (*walk)->place());

@@ -4,6 +4,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <optional>
+#include <utility>
 #include <vector>
 
 #include <troupe/base/txn.hpp>
@@ -25,7 +26,8 @@ struct log_range {
 /// thread at a time.
 class log_reader {
 public:
-  log_reader(sdk::disk& disk, std::uint64_t instance) : disk_(disk), instance_(instance) {}
+  log_reader(sdk::disk& disk, std::uint64_t instance, shared_keys keys = {})
+      : disk_(disk), instance_(instance), keys_(std::move(keys)) {}
 
   /// The transactions after `after`, until they are `most_bytes`: at least one, if there is one.
   /// Nothing if `after` is not in the extent.
@@ -46,6 +48,7 @@ private:
 
   sdk::disk& disk_;
   const std::uint64_t instance_;
+  const shared_keys keys_;
   std::vector<log_place> places_;  ///< oldest first
 };
 

@@ -15,8 +15,8 @@ using problem = std::optional<start_failure>;
 
 class scanner {
 public:
-  scanner(sdk::disk& disk, std::uint64_t instance, history_point snapshot)
-      : disk_(disk), instance_(instance), snapshot_(snapshot) {}
+  scanner(sdk::disk& disk, std::uint64_t instance, history_point snapshot, shared_keys keys)
+      : disk_(disk), instance_(instance), snapshot_(snapshot), keys_(std::move(keys)) {}
 
   result<scanned_log, start_failure> run() {
     if (auto bad = read_headers()) return *bad;
@@ -60,8 +60,8 @@ private:
 
   failure written_by_newer(std::uint64_t number) const {
     return {disk_.full_path(segment_path(number)) +
-            ": a newer program wrote this segment, this one reads log format version " +
-            std::to_string(log_version) + "; run the newer program"};
+            ": a newer program wrote this segment, this one reads log formats up to version " +
+            std::to_string(packed_log_version) + "; run the newer program"};
   }
 
   failure foreign(std::uint64_t number) const {
@@ -155,12 +155,15 @@ private:
   }
 
   problem walk_segment(std::uint64_t number) {
-    auto reader = segment_reader::open(disk_, instance_, number);
+    auto reader = segment_reader::open(disk_, instance_, number, keys_);
     if (!reader) return failure{reader.error().message};
     log_.end = {number, segment_header_size};
     log_.sealed = false;
+    std::size_t index = 0;
     while (true) {
-      const auto found = reader->record_at(log_.end.offset);
+      const auto found = reader->record_at(log_.end.offset, index);
+      if (!found && found.error().code == invalid_content)
+        return damage(log_.end, found.error().message);
       if (!found) return failure{found.error().message};
       if (!*found) return {};
       const auto& one = **found;
@@ -176,7 +179,7 @@ private:
       if (one.kind == record_kind::transaction) {
         if (auto bad = take(one)) return bad;
       }
-      log_.end.offset += one.size;
+      step_over(one, log_.end, index);
     }
   }
 
@@ -188,7 +191,7 @@ private:
     log_.last = extend(log_.last, one.zxid, one.body);
     if (log_.last.zxid > snapshot_.zxid) {
       ++log_.transactions;
-      log_.bytes += one.size;
+      log_.bytes += record_size(one.body.size());
     }
     return reached(log_.last, log_.end);
   }
@@ -248,6 +251,7 @@ private:
   sdk::disk& disk_;
   const std::uint64_t instance_;
   const history_point snapshot_;
+  const shared_keys keys_;
   headers headers_;
   scanned_log log_;
   bool compared_ = false;
@@ -256,8 +260,8 @@ private:
 }  // namespace
 
 result<scanned_log, start_failure> scan_log(sdk::disk& disk, std::uint64_t instance,
-                                            history_point snapshot) {
-  return scanner{disk, instance, snapshot}.run();
+                                            history_point snapshot, const shared_keys& keys) {
+  return scanner{disk, instance, snapshot, keys}.run();
 }
 
 start_failure log_damage(const sdk::disk& disk, position where, zxid last,

@@ -8,6 +8,7 @@
 #include <troupe/base/result.hpp>
 #include <troupe/sdk/disk.hpp>
 
+#include "actors/storage/core/key_ring.hpp"
 #include "actors/storage/core/known_history.hpp"
 #include "actors/storage/core/log_format.hpp"
 #include "actors/storage/files/start_failure.hpp"
@@ -39,7 +40,7 @@ struct scanned_log {
 /// checks it record by record. Torn records after the last batch that any later one calls durable
 /// are the end of the log; everything else that does not fit is damage. Changes nothing.
 result<scanned_log, start_failure> scan_log(sdk::disk& disk, std::uint64_t instance,
-                                            history_point snapshot);
+                                            history_point snapshot, const shared_keys& keys = {});
 
 /// What is wrong with the log at `where`, after transaction `last`, and what people can do.
 start_failure log_damage(const sdk::disk& disk, position where, zxid last, const std::string& what);

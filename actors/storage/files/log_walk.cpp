@@ -9,15 +9,16 @@
 
 namespace troupe::storage {
 
-log_walk::log_walk(sdk::disk& disk, std::uint64_t instance, log_extent all)
-    : disk_(&disk), instance_(instance), all_(std::move(all)) {
+log_walk::log_walk(sdk::disk& disk, std::uint64_t instance, log_extent all, shared_keys keys)
+    : disk_(&disk), instance_(instance), keys_(std::move(keys)), all_(std::move(all)) {
   TROUPE_CHECK(!all_.segments.empty(), "there is a log to walk through");
   const auto& first = all_.segments.front();
   place_ = {{first.number, segment_header_size}, first.before};
 }
 
-log_walk::log_walk(sdk::disk& disk, std::uint64_t instance, log_extent all, const log_place& from)
-    : log_walk(disk, instance, std::move(all)) {
+log_walk::log_walk(sdk::disk& disk, std::uint64_t instance, log_extent all, const log_place& from,
+                   shared_keys keys)
+    : log_walk(disk, instance, std::move(all), std::move(keys)) {
   while (index_ + 1 < all_.segments.size() && all_.segments[index_].number < from.at.segment)
     ++index_;
   TROUPE_CHECK(all_.segments[index_].number == from.at.segment, "the place is in the extent");
@@ -32,7 +33,7 @@ sdk::io_error log_walk::lost(const char* what) const {
 
 sdk::io_status log_walk::enter() {
   const auto& known = all_.segments[index_];
-  auto opened = segment_reader::open(*disk_, instance_, known.number);
+  auto opened = segment_reader::open(*disk_, instance_, known.number, keys_);
   if (!opened) return opened.error();
   segment_ = std::move(*opened);
   const auto found = segment_->header();
@@ -62,7 +63,7 @@ sdk::io_result<std::optional<record>> log_walk::next() {
     if (!segment_) {
       if (auto bad = enter()) return *bad;
     }
-    const auto found = segment_->record_at(place_.at.offset);
+    const auto found = segment_->record_at(place_.at.offset, place_.index);
     if (!found) return found.error();
     if (!*found || (*found)->kind == record_kind::end) {
       if (auto bad = leave()) return *bad;
@@ -74,7 +75,7 @@ sdk::io_result<std::optional<record>> log_walk::next() {
       if (!follows(place_.point.zxid, one.zxid)) return lost("a transaction does not follow");
       place_.point = extend(place_.point, one.zxid, one.body);
     }
-    place_.at.offset += one.size;
+    step_over(one, place_.at, place_.index);
     if (is_transaction) return *found;
   }
   return std::optional<record>{};

@@ -26,6 +26,8 @@ struct log_extent {
 struct log_place {
   position at;
   history_point point;
+  /// If not 0, the place is inside the packed record at `at`, behind so many of its transactions.
+  std::size_t index = 0;
 };
 
 /// Walks from transaction to transaction, over all segments of an extent. Believes nothing: while
@@ -34,9 +36,10 @@ struct log_place {
 class log_walk {
 public:
   /// From the beginning of the extent, which has at least one segment.
-  log_walk(sdk::disk& disk, std::uint64_t instance, log_extent all);
+  log_walk(sdk::disk& disk, std::uint64_t instance, log_extent all, shared_keys keys = {});
   /// From a place in the extent's first segments that an earlier walk has reached.
-  log_walk(sdk::disk& disk, std::uint64_t instance, log_extent all, const log_place& from);
+  log_walk(sdk::disk& disk, std::uint64_t instance, log_extent all, const log_place& from,
+           shared_keys keys = {});
 
   /// The next transaction, valid until the next call; nothing at the end of the extent.
   sdk::io_result<std::optional<record>> next();
@@ -53,6 +56,7 @@ private:
 
   sdk::disk* disk_;
   std::uint64_t instance_;
+  shared_keys keys_;
   log_extent all_;
   log_place place_;
   std::size_t index_ = 0;

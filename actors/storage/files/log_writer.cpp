@@ -20,15 +20,37 @@ constexpr std::size_t most_kept_bytes = 1024 * 1024;
 }  // namespace
 
 log_writer::log_writer(sdk::disk& disk, std::uint64_t instance, position end, history_point last,
-                       bool direct, std::shared_ptr<tail_note> tail)
-    : disk_(disk), instance_(instance), direct_(direct), tail_(std::move(tail)), end_(end),
-      last_(last) {}
+                       bool direct, std::shared_ptr<tail_note> tail, file_format format)
+    : disk_(disk), instance_(instance), direct_(direct), tail_(std::move(tail)),
+      format_(std::move(format)), end_(end), last_(last) {}
 
 void log_writer::begin_segment(const prepared_segment& next) {
   TROUPE_CHECK(next.number > end_.segment, "segment numbers only grow");
-  buffer_ = encode(segment_header{next.number, instance_, end_, last_.zxid, last_.hash});
+  buffer_ = encode(segment_header{next.number, instance_, end_, last_.zxid, last_.hash,
+                                  format_.segment_version()});
+  if (format_.keys) {
+    auto key = format_.keys->make_data_key(buffer_, format_.random);
+    record_codec{instance_, next.number}.add_key(buffer_, key.envelope);
+    packer_.emplace(std::move(key.cipher));
+  } else if (format_.compress) {
+    packer_.emplace(std::nullopt);
+  }
   file_ = next.file;
   capacity_ = next.capacity;
+}
+
+void log_writer::add_transactions(const record_codec& codec, const std::vector<encoded_txn>& txns) {
+  if (!packer_) {
+    for (const auto& one : txns)
+      codec.add_transaction(buffer_, one.zxid, one.body.view());
+    return;
+  }
+  if (txns.empty()) return;
+  // The writer leaves a segment after a failed write, so it uses no offset twice with one key.
+  const auto offset = end_.offset + buffer_.size();
+  const auto body = packer_->pack(txns, format_.compress, offset, counter_nonce(offset));
+  codec.add_packed(buffer_, txns.back().zxid, body);
+  packed_bytes_ = record_size(body.size());
 }
 
 sdk::io_result<written_batch> log_writer::commit(const batch& all) {
@@ -49,8 +71,8 @@ sdk::io_result<written_batch> log_writer::commit(const batch& all) {
     TROUPE_CHECK(follows(last_.zxid, one.zxid), "the log has no gaps");
     last_ = extend(last_, one.zxid, one.body.view());
     done.points.push_back(last_);
-    codec.add_transaction(buffer_, one.zxid, one.body.view());
   }
+  add_transactions(codec, all.txns);
   if (auto bad = write_out()) {
     if (!bad->no_space()) return *bad;
     const auto kept = keep_written_records(all);
@@ -87,7 +109,10 @@ sdk::io_result<std::size_t> log_writer::keep_written_records(const batch& all) {
     return true;
   };
   std::size_t kept = 0;
-  if ((all.next && !keep(segment_header_size)) || !keep(mark_size)) return kept;
+  if (all.next && !keep(segment_header_size)) return kept;
+  if (all.next && format_.keys && !keep(record_size(envelope_size))) return kept;
+  if (!keep(mark_size) || all.txns.empty()) return kept;
+  if (packer_) return keep(packed_bytes_) ? all.txns.size() : kept;
   while (kept < all.txns.size() && keep(size_in_log(all.txns[kept])))
     ++kept;
   return kept;

@@ -3,12 +3,15 @@
 
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 
 #include <troupe/base/txn.hpp>
 #include <troupe/sdk/disk.hpp>
 
 #include "actors/storage/core/batch.hpp"
+#include "actors/storage/core/batch_codec.hpp"
+#include "actors/storage/core/file_format.hpp"
 
 namespace troupe::storage {
 
@@ -21,7 +24,8 @@ public:
   /// batch begins a new one. `direct`: it writes past the system's cache where it can. The writer
   /// keeps `tail`, if given, up to date.
   log_writer(sdk::disk& disk, std::uint64_t instance, position end, history_point last,
-             bool direct = true, std::shared_ptr<tail_note> tail = nullptr);
+             bool direct = true, std::shared_ptr<tail_note> tail = nullptr,
+             file_format format = {});
 
   /// Writes and syncs. After a failure nothing may be written any more: what became of the bytes
   /// cannot be known. A write that runs out of space is no failure: the result says how much of the
@@ -37,6 +41,7 @@ public:
 
 private:
   void begin_segment(const prepared_segment& next);
+  void add_transactions(const record_codec& codec, const std::vector<encoded_txn>& txns);
   /// Writes what is in the buffer behind the end, and syncs. A failed sync is always EIO.
   sdk::io_status write_out();
   /// After `write_out` ran out of space: moves the end behind the records that reached the file,
@@ -47,11 +52,16 @@ private:
   const std::uint64_t instance_;
   const bool direct_;
   const std::shared_ptr<tail_note> tail_;
+  const file_format format_;
   position end_;
   history_point last_;
   std::shared_ptr<sdk::file> file_;
   std::uint64_t capacity_ = 0;  ///< of the open segment
   std::string buffer_;
+  /// Packs the batches of the open segment, with a data key that no other segment, start or attempt
+  /// uses. Empty in format 1.
+  std::optional<batch_codec> packer_;
+  std::size_t packed_bytes_ = 0;  ///< The size of the packed record in `buffer_`.
 };
 
 }  // namespace troupe::storage

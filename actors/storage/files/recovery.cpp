@@ -8,6 +8,7 @@
 #include "actors/storage/core/file_names.hpp"
 #include "actors/storage/files/clean_mark.hpp"
 #include "actors/storage/files/foreign_files.hpp"
+#include "actors/storage/files/history_rewrite.hpp"
 #include "actors/storage/files/housekeeper.hpp"
 #include "actors/storage/files/installation.hpp"
 #include "actors/storage/files/log_cut.hpp"
@@ -70,9 +71,11 @@ problem check_log_directory(sdk::disk& disk) {
 }  // namespace
 
 result<std::unique_ptr<recovery>> recovery::open(sdk::disk& disk, server_id server,
-                                                 std::uint64_t new_instance, on_damage policy) {
-  std::unique_ptr<recovery> made{new recovery{disk}};
+                                                 std::uint64_t new_instance, on_damage policy,
+                                                 const file_format& format) {
+  std::unique_ptr<recovery> made{new recovery{disk, format}};
   if (auto bad = made->identify(server)) return failure{bad->message};
+  if (auto bad = check_keys(disk, format.keys)) return *bad;
   if (auto bad = check_log_directory(disk)) return failure{bad->message};
   if (auto bad = made->make_directories()) return failure{bad->message};
   if (made->facts_.first_start) {
@@ -85,6 +88,7 @@ result<std::unique_ptr<recovery>> recovery::open(sdk::disk& disk, server_id serv
   if (damaged) return failure{damaged->message};
   if (auto bad = made->check_epochs()) return failure{bad->message};
   if (auto bad = made->settle()) return failure{bad->message};
+  if (format.keys) made->facts_.outdated = find_outdated_files(disk, format);
   return made;
 }
 
@@ -171,7 +175,7 @@ problem recovery::check_emptiness() {
 problem recovery::finish_changes() {
   const auto cut = finish_cut(disk_, facts_.identity.instance);
   if (!cut) return cut.error();
-  const auto installation = finish_installation(disk_, facts_.identity.instance);
+  const auto installation = finish_installation(disk_, facts_.identity.instance, format_);
   if (!installation) return installation.error();
   return {};
 }
@@ -180,7 +184,7 @@ problem recovery::choose_snapshot() {
   const auto all = list_snapshots(disk_);
   if (!all) return failure{all.error().message};
   for (auto at = all->rbegin(); at != all->rend(); ++at) {
-    auto reader = snapshot_reader::open(disk_, facts_.identity.instance, *at);
+    auto reader = snapshot_reader::open(disk_, facts_.identity.instance, *at, format_.keys);
     auto bad = reader ? (*reader)->verify() : std::optional{reader.error()};
     if (bad) {
       facts_.warnings.push_back(bad->message);
@@ -198,7 +202,7 @@ problem recovery::choose_snapshot() {
 problem recovery::scan() {
   const auto mark = read_clean_mark(disk_);
   if (!mark) return mark.error();
-  auto found = scan_log(disk_, facts_.identity.instance, snapshot_point_);
+  auto found = scan_log(disk_, facts_.identity.instance, snapshot_point_, format_.keys);
   if (!found) {
     auto bad = found.error();
     for (const auto& warning : facts_.warnings) {
@@ -263,12 +267,31 @@ problem recovery::settle() {
     if (auto bad = to_problem(move_tail(disk_, found_tail_->durable))) return bad;
   }
   if (auto bad = to_problem(end_log())) return bad;
+  if (auto bad = convert()) return bad;
   ++facts_.epochs.start_number;
   // The note comes first: a start counter that is ahead of the note would make the note obsolete.
   auto tail = tail_note::create(disk_, facts_.epochs.start_number, facts_.log.end);
   if (!tail) return failure{tail.error().message};
   facts_.tail = std::move(*tail);
   return to_problem(write_epochs(disk_, facts_.epochs, facts_.epochs));
+}
+
+problem recovery::convert() {
+  if (facts_.log.segments.empty() || !needs_rewrite(disk_, format_)) return {};
+  const auto instance = facts_.identity.instance;
+  if (auto bad = rewrite_history(disk_, instance, format_, facts_.log, facts_.snapshot)) {
+    return failure{"the history cannot be rewritten for the options encryption_key_file and "
+                   "compression: " +
+                   bad->message +
+                   ". No transaction is lost. Make room for a copy of the newest snapshot and the "
+                   "log after it, keep all keys in the key file, and start again"};
+  }
+  auto log = scan_log(disk_, instance, snapshot_point_, format_.keys);
+  if (!log) return log.error();
+  if (log->last != facts_.log.last) return changed_meanwhile();
+  facts_.log = std::move(*log);
+  facts_.rewritten = true;
+  return {};
 }
 
 sdk::io_status recovery::end_log() {
@@ -311,7 +334,8 @@ sdk::io_status recovery::write_again(sdk::file& file) {
 result<std::optional<recovered_piece>> recovery::next() {
   if (!facts_.snapshot) return next_of_log();
   if (!snapshot_begun_) {
-    auto reader = snapshot_reader::open(disk_, facts_.identity.instance, *facts_.snapshot);
+    auto reader =
+        snapshot_reader::open(disk_, facts_.identity.instance, *facts_.snapshot, format_.keys);
     if (!reader) return reader.error();
     snapshot_begun_ = true;
     snapshot_ = std::move(*reader);
@@ -336,9 +360,10 @@ result<std::optional<recovered_piece>> recovery::next_of_log() {
     const auto& one = **found;
     if (one.kind == record_kind::transaction) {
       const bool committed = one.zxid <= facts_.log.committed;
+      const auto size = record_size(one.body.size());
       const bool wanted = one.zxid > snapshot_point_.zxid;
       if (wanted && !piece.txns.empty() &&
-          (committed != piece.committed || bytes + one.size > piece_bytes)) {
+          (committed != piece.committed || bytes + size > piece_bytes)) {
         break;  // read again for the next piece
       }
       if (!follows(last_read_, one.zxid)) return changed_meanwhile();
@@ -346,10 +371,10 @@ result<std::optional<recovered_piece>> recovery::next_of_log() {
       if (wanted) {
         piece.committed = committed;
         piece.txns.push_back({one.zxid, blob{one.body}});
-        bytes += one.size;
+        bytes += size;
       }
     }
-    at_.offset += one.size;
+    step_over(one, at_, packed_index_);
   }
   if (!piece.txns.empty()) return std::optional<recovered_piece>{std::move(piece)};
   if (last_read_ != facts_.log.last.zxid) return changed_meanwhile();
@@ -374,13 +399,13 @@ result<std::optional<record>> recovery::next_record() {
   while (at_ < log.end) {
     if (!segment_) {
       const auto number = log.segments.at(segment_index_++).header.number;
-      auto reader = segment_reader::open(disk_, facts_.identity.instance, number);
+      auto reader = segment_reader::open(disk_, facts_.identity.instance, number, format_.keys);
       if (!reader) return failure{reader.error().message};
       segment_ = std::move(*reader);
       at_ = {number, segment_header_size};
       continue;
     }
-    const auto found = segment_->record_at(at_.offset);
+    const auto found = segment_->record_at(at_.offset, packed_index_);
     if (!found) return failure{found.error().message};
     if (*found && (*found)->kind != record_kind::end) return *found;
     // The end of this segment; the log's own end was not reached yet.

@@ -5,6 +5,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <utility>
 #include <variant>
 #include <vector>
 
@@ -12,6 +13,7 @@
 #include <troupe/base/txn.hpp>
 #include <troupe/sdk/disk.hpp>
 
+#include "actors/storage/files/inventory.hpp"
 #include "actors/storage/files/log_scan.hpp"
 #include "actors/storage/files/segment_reader.hpp"
 #include "actors/storage/files/server_files.hpp"
@@ -34,6 +36,8 @@ struct recovered_facts {
   zxid newest_unusable;               ///< of these
   std::string replaced;               ///< the damage for which this start put the history aside
   std::string evidence;               ///< where that is, or what an earlier start put aside
+  bool rewritten = false;   ///< This start converted the history to another format or key.
+  outdated_files outdated;  ///< What remains without the current key; empty without encryption.
 };
 
 /// One piece of the recovered state: a snapshot's header, some of its chunks, some transactions.
@@ -60,7 +64,8 @@ public:
   /// used if the directory is new.
   static result<std::unique_ptr<recovery>> open(sdk::disk& disk, server_id server,
                                                 std::uint64_t new_instance,
-                                                on_damage policy = on_damage::stop);
+                                                on_damage policy = on_damage::stop,
+                                                const file_format& format = {});
 
   [[nodiscard]] const recovered_facts& facts() const noexcept { return facts_; }
   /// The next piece: snapshot, committed transactions, uncommitted ones, nothing.
@@ -69,7 +74,7 @@ public:
 private:
   using problem = std::optional<start_failure>;
 
-  explicit recovery(sdk::disk& disk) : disk_(disk) {}
+  recovery(sdk::disk& disk, file_format format) : disk_(disk), format_(std::move(format)) {}
 
   problem identify(server_id server);
   problem make_directories();
@@ -87,6 +92,8 @@ private:
   /// From here on the directory is changed.
   problem settle();
   sdk::io_status end_log();
+  /// Rewrites the history if one of its files does not match `format_`.
+  problem convert();
   /// Writes what is not known to be durable once more. If the process before ended because a sync
   /// failed, the system still shows what it wrote, but has forgotten that the medium does not have
   /// it, and another sync alone would report success.
@@ -99,6 +106,7 @@ private:
   failure changed_meanwhile() const;
 
   sdk::disk& disk_;
+  const file_format format_;
   recovered_facts facts_;
   history_point snapshot_point_;
   std::optional<log_tail> found_tail_;  ///< The current note of the previous start, if any.
@@ -107,6 +115,7 @@ private:
   std::optional<segment_reader> segment_;
   std::size_t segment_index_ = 0;
   position at_;
+  std::size_t packed_index_ = 0;  ///< The next transaction within the packed record at `at_`.
   zxid last_read_;
 };
 

@@ -22,13 +22,15 @@ failure snapshot_reader::broken(const std::string& what) const {
   return {path_ + ": the snapshot is damaged at offset " + std::to_string(offset_) + ": " + what};
 }
 
-result<std::unique_ptr<snapshot_reader>> snapshot_reader::open(sdk::disk& disk,
-                                                               std::uint64_t instance, zxid at) {
-  return open(disk, instance, at, snapshot_path(at));
+result<std::unique_ptr<snapshot_reader>>
+snapshot_reader::open(sdk::disk& disk, std::uint64_t instance, zxid at, const shared_keys& keys) {
+  return open(disk, instance, at, snapshot_path(at), keys);
 }
 
-result<std::unique_ptr<snapshot_reader>>
-snapshot_reader::open(sdk::disk& disk, std::uint64_t instance, zxid at, const std::string& name) {
+result<std::unique_ptr<snapshot_reader>> snapshot_reader::open(sdk::disk& disk,
+                                                               std::uint64_t instance, zxid at,
+                                                               const std::string& name,
+                                                               const shared_keys& keys) {
   const auto path = disk.full_path(name);
   auto file = disk.open(name, sdk::disk::mode::read);
   if (!file) return failure{file.error().message};
@@ -46,8 +48,35 @@ snapshot_reader::open(sdk::disk& disk, std::uint64_t instance, zxid at, const st
   if (found.header->instance != instance) {
     return failure{path + ": this snapshot belongs to another data directory"};
   }
-  return std::unique_ptr<snapshot_reader>{
+  std::unique_ptr<snapshot_reader> reader{
       new snapshot_reader{std::move(*file), path, *found.header, *size}};
+  if (found.header->encrypted) {
+    if (auto bad = reader->load_key(keys)) return *bad;
+  }
+  return reader;
+}
+
+std::optional<failure> snapshot_reader::load_key(const shared_keys& keys) {
+  const auto block = next_block();
+  if (!block) return block.error();
+  if (!*block || (*block)->size() != block_header_size + envelope_size)
+    return broken("the first block holds no data key");
+  const auto envelope = (*block)->substr(block_header_size);
+  if (!keys || !keys->has(key_id_of(envelope)))
+    return failure{path_ + ": this snapshot needs the key " + hex16(key_id_of(envelope))};
+  cipher_ = keys->open_envelope(associated_with_key(header_), envelope);
+  if (!cipher_) return broken("its data key is not authentic");
+  return {};
+}
+
+result<std::string_view> snapshot_reader::frame_of(std::string_view block) {
+  const auto stored = block.substr(block_header_size);
+  if (!cipher_) return stored;
+  const auto header = block_codec::announced(block);
+  if (!cipher_->decrypt(decrypted_, associated_with_block(header.plain_size, header.number),
+                        stored))
+    return broken("a block is not authentic");
+  return std::string_view{decrypted_};
 }
 
 result<std::optional<std::string_view>> snapshot_reader::next_block() {
@@ -81,9 +110,10 @@ result<std::optional<blob>> snapshot_reader::next() {
   const auto header = block_codec::announced(**block);
   if (header.plain_size > 2 * largest_chunk) return broken("a block is larger than any can be");
   std::string plain(header.plain_size, '\0');
-  const auto packed = (*block)->substr(block_header_size);
+  const auto packed = frame_of(**block);
+  if (!packed) return packed.error();
   const auto size = ZSTD_decompressDCtx(decompressor_->context.get(), plain.data(), plain.size(),
-                                        packed.data(), packed.size());
+                                        packed->data(), packed->size());
   if (ZSTD_isError(size) != 0 || size != plain.size()) return broken("a block does not unpack");
   return std::optional{blob{std::string_view{plain}}};
 }
@@ -93,6 +123,7 @@ std::optional<failure> snapshot_reader::verify() {
     const auto block = next_block();
     if (!block) return block.error();
     if (!*block) return {};
+    if (const auto frame = frame_of(**block); !frame) return frame.error();
   }
 }
 

@@ -10,6 +10,7 @@
 #include <troupe/base/result.hpp>
 #include <troupe/sdk/disk.hpp>
 
+#include "actors/storage/core/key_ring.hpp"
 #include "actors/storage/core/snapshot_format.hpp"
 
 namespace troupe::storage {
@@ -20,10 +21,11 @@ class snapshot_reader {
 public:
   /// Opens the snapshot of `at` and checks its header.
   static result<std::unique_ptr<snapshot_reader>> open(sdk::disk& disk, std::uint64_t instance,
-                                                       zxid at);
+                                                       zxid at, const shared_keys& keys = {});
   /// The same in another file: one that was received and is not in its place yet.
   static result<std::unique_ptr<snapshot_reader>> open(sdk::disk& disk, std::uint64_t instance,
-                                                       zxid at, const std::string& name);
+                                                       zxid at, const std::string& name,
+                                                       const shared_keys& keys = {});
   ~snapshot_reader();
 
   [[nodiscard]] const snapshot_header& header() const noexcept { return header_; }
@@ -40,6 +42,10 @@ private:
                   std::uint64_t size);
   /// The next block, sound, header included; nothing at the end.
   result<std::optional<std::string_view>> next_block();
+  /// Reads block 0 of an encrypted snapshot, and sets `cipher_`.
+  std::optional<failure> load_key(const shared_keys& keys);
+  /// The zstd frame of a block from `next_block`, valid until the next call.
+  result<std::string_view> frame_of(std::string_view block);
   failure broken(const std::string& what) const;
 
   std::unique_ptr<sdk::file> file_;
@@ -48,7 +54,8 @@ private:
   const std::uint64_t size_;
   const block_codec codec_;
   std::unique_ptr<decompressor> decompressor_;
-  std::string block_;
+  std::optional<cipher> cipher_;  ///< Set if the snapshot is encrypted.
+  std::string block_, decrypted_;
   std::uint64_t offset_ = snapshot_header_size, plain_bytes_ = 0;
   std::uint32_t blocks_ = 0;
 };

@@ -33,8 +33,10 @@ snapshot_writer::snapshot_writer(sdk::disk& disk, std::uint64_t instance, zxid a
     : snapshot_writer(disk, instance, at, tree_digest, own_snapshot(at)) {}
 
 snapshot_writer::snapshot_writer(sdk::disk& disk, std::uint64_t instance, zxid at,
-                                 std::uint64_t tree_digest, snapshot_names names)
-    : disk_(disk), header_{instance, at, tree_digest, 0}, names_(std::move(names)), codec_(header_),
+                                 std::uint64_t tree_digest, snapshot_names names,
+                                 file_format format)
+    : disk_(disk), header_{instance, at, tree_digest, 0, format.keys != nullptr},
+      names_(std::move(names)), format_(std::move(format)), codec_(header_),
       compressor_(std::make_unique<compressor>()) {}
 
 snapshot_writer::~snapshot_writer() = default;
@@ -44,7 +46,13 @@ sdk::io_status snapshot_writer::begin() {
   if (!file) return file.error();
   file_ = std::move(*file);
   // Its place is kept; a file without a header is no snapshot.
-  return write(std::string(snapshot_header_size, '\0'));
+  std::string first(snapshot_header_size, '\0');
+  if (format_.keys) {
+    auto key = format_.keys->make_data_key(associated_with_key(header_), format_.random);
+    codec_.add(first, blocks_++, key.envelope, 0);
+    cipher_ = std::move(key.cipher);
+  }
+  return write(first);
 }
 
 sdk::io_status snapshot_writer::add(std::string_view chunk) {
@@ -62,8 +70,15 @@ sdk::io_status snapshot_writer::write_block() {
   const auto size = ZSTD_compressCCtx(compressor_->context.get(), block.data(), block.size(),
                                       plain_.data(), plain_.size(), compression_level);
   TROUPE_CHECK(ZSTD_isError(size) == 0, "there is room for a compressed block");
+  block.resize(size);
+  if (cipher_) {
+    const auto frame = std::exchange(block, {});
+    const auto plain_size = static_cast<std::uint32_t>(plain_.size());
+    cipher_->encrypt(block, counter_nonce(blocks_), associated_with_block(plain_size, blocks_),
+                     frame);
+  }
   packed_.clear();
-  codec_.add(packed_, blocks_++, std::string_view{block}.substr(0, size), plain_.size());
+  codec_.add(packed_, blocks_++, block, plain_.size());
   plain_.clear();
   return write(packed_);
 }

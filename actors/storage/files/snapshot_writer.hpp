@@ -3,11 +3,13 @@
 
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 
 #include <troupe/sdk/disk.hpp>
 
+#include "actors/storage/core/file_format.hpp"
 #include "actors/storage/core/snapshot_format.hpp"
 
 namespace troupe::storage {
@@ -28,7 +30,7 @@ public:
   /// The history's hash is only needed at the end: the log may still be writing the transaction.
   snapshot_writer(sdk::disk& disk, std::uint64_t instance, zxid at, std::uint64_t tree_digest);
   snapshot_writer(sdk::disk& disk, std::uint64_t instance, zxid at, std::uint64_t tree_digest,
-                  snapshot_names names);
+                  snapshot_names names, file_format format = {});
   ~snapshot_writer();
 
   sdk::io_status begin();
@@ -59,6 +61,8 @@ private:
   sdk::disk& disk_;
   snapshot_header header_;
   const snapshot_names names_;
+  const file_format format_;
+  std::optional<cipher> cipher_;  ///< With this file's own data key; set by `begin`.
   block_codec codec_;
   std::unique_ptr<compressor> compressor_;
   std::unique_ptr<sdk::file> file_;
