@@ -61,6 +61,14 @@ class Encryption(AccidentCase):
         self.key = secrets.token_hex(32)
         self.key_file.write_text(self.key + "\n")
         self.encrypted = {"log.encryption_key_file": str(self.key_file)}
+        self.config = self.folder / "single.yaml"
+        self.config.write_text(
+            without_plugins(pathlib.Path(servers.troupe_config("single.yaml")).read_text()))
+
+    def single(self, options=None, **kwargs):
+        server = super().single(options, **kwargs)
+        server.config = str(self.config)
+        return server
 
     def filled(self, options):
         """Returns a killed server with 200 writes."""
@@ -166,7 +174,7 @@ class Encryption(AccidentCase):
     def test_check_reports_a_bad_key_file(self):
         def check():
             return subprocess.run(
-                [servers.troupe_program(), "check", servers.troupe_config("single.yaml"),
+                [servers.troupe_program(), "check", self.config,
                  "--set", f"log.encryption_key_file={self.key_file}"],
                 capture_output=True, text=True, check=False, cwd=self.folder)
 
@@ -220,14 +228,10 @@ class Encryption(AccidentCase):
 
     @unittest.skipUnless(OLD_PROGRAM, "TROUPE_OLD_PROGRAM does not name the program of 0.1.0")
     def test_the_old_program_refuses_the_new_formats(self):
-        config = self.folder / "old.yaml"
-        config.write_text(
-            without_plugins(pathlib.Path(servers.troupe_config("single.yaml")).read_text()))
         for options in (self.encrypted, {"log.compression": "zstd"}):
             directory = self.filled(options).data_dir
             before = contents(directory)
-            old = servers.Troupe(str(config), {"log.damage": "replace"}, data_dir=directory)
-            self.addCleanup(old.remove)
+            old = self.single({"log.damage": "replace"}, data_dir=directory)
             done = subprocess.run([OLD_PROGRAM, *old.command()[1:]], capture_output=True,
                                   text=True, check=False, timeout=30)
             self.assertIn("a newer program wrote this segment", done.stderr)
