@@ -114,16 +114,16 @@ class Encryption(AccidentCase):
         server = self.filled({**self.encrypted, "log.damage": "replace"})
         self.assertEqual(readable(server.data_dir), [])
         before = contents(server.data_dir)
-        needs = rf"{server.data_dir}/log/\w+\.log is encrypted with the key {key_id(self.key)}, but "
+        needs = rf"{server.data_dir}/log/\w+\.log is encrypted with the key {key_id(self.key)}, "
         other = secrets.token_hex(32)
         self.key_file.write_text(other)
-        self.assertRegex(self.refusal(server), f"{needs}.* has only {key_id(other)}")
+        self.assertRegex(self.refusal(server), f"{needs}but .* has only {key_id(other)}")
         self.key_file.write_text(self.key[1:])
         self.assertIn(f"{self.key_file} is unusable: line 1 has 63 digits", self.refusal(server))
         self.key_file.unlink()
         self.assertIn(f"{self.key_file} is unusable", self.refusal(server))
         server.set_option("log.encryption_key_file", None)
-        self.assertRegex(self.refusal(server), needs + "encryption_key_file is not set")
+        self.assertRegex(self.refusal(server), needs + "but encryption_key_file is not set")
         self.assertEqual(contents(server.data_dir), before)
 
     def test_switching_on_and_rotation_end_with_the_start(self):
