@@ -7,6 +7,7 @@
 
 #include "runtime/cli/commands.hpp"
 #include "runtime/cli/parser.hpp"
+#include "runtime/cli/security/init_security.hpp"
 
 namespace troupe::cli {
 
@@ -189,6 +190,12 @@ int parse_and_do(int argc, const char* const* argv, const surroundings& around) 
 
   new_plugin_request plugin;
   add_new_plugin(app, plugin, around, code);
+  security::init_request keys;
+  security::declare_init_security(app, keys).callback([&] {
+    refuse_tree_options(app, "init-security", true);
+    code = work_standalone(
+        tree, [&](standalone_workplace& at) { return security::init_security(keys, at); }, around);
+  });
   add_tree_commands(app, tree, modules, around, code);
 
   try {

@@ -13,6 +13,7 @@ from ._queues import Queue
 from ._services import Service
 from ._session import Session
 from ._sync import Sync
+from ._tls import File, new_context
 from ._topics import Topic
 from ._transport import JSON_CONTENT, Request, Response, Transport
 from ._triggers import Triggers
@@ -21,18 +22,24 @@ from ._watch import Watch
 from ._worker import TaskFunction, Worker
 
 
-def connect(servers: str | Sequence[str] = "http://127.0.0.1:2180", *,
+def connect(servers: str | Sequence[str] = "127.0.0.1:2180", *,
             auth: tuple[str, str] | None = None, session_timeout: float = 10,
-            timeout: float = 10) -> "Client":
+            timeout: float = 10, token: str | None = None, tls_ca: File | None = None,
+            tls_certificate: File | None = None, tls_key: File | None = None,
+            tls_password: str | None = None) -> "Client":
     """Opens a session with an ensemble.
 
     `servers` are the members' HTTP addresses, as a list or separated by commas. `auth` is the user
-    and password of a digest identity. A call is retried for `timeout` seconds, beside its wait.
+    and password of a digest identity, and `token` a bearer token. A call is retried for `timeout`
+    seconds, beside its wait. `tls_ca` replaces the system's CAs, and `tls_certificate` with
+    `tls_key` is the client certificate; all three are PEM files.
     """
     if timeout <= 0 or session_timeout <= 0:
         raise ValueError("timeout and session_timeout must be positive numbers of seconds")
     urls = servers.split(",") if isinstance(servers, str) else servers
-    transport = Transport(urls, auth, timeout)
+    tls = (tls_ca, tls_certificate, tls_key, tls_password)
+    context = new_context(*tls) if any(value is not None for value in tls) else None
+    transport = Transport(urls, auth, timeout, token, context)
     try:
         return Client(transport, session_timeout)
     except BaseException:

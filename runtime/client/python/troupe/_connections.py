@@ -5,6 +5,7 @@ import dataclasses
 import http.client
 import select
 import socket
+import ssl
 import threading
 import urllib.parse
 from collections.abc import Sequence
@@ -21,29 +22,34 @@ class Member:
     uses_tls: bool
 
 
-def parse_member(url: str) -> Member:
-    parts = urllib.parse.urlsplit(url if "://" in url else f"http://{url}")
+def parse_member(url: str, requires_tls: bool) -> Member:
+    default_scheme = "https" if requires_tls else "http"
+    parts = urllib.parse.urlsplit(url if "://" in url else f"{default_scheme}://{url}")
     if (parts.scheme not in ("http", "https") or not parts.hostname or parts.port == 0
             or parts.username or parts.path.strip("/") or parts.query):
         raise ValueError("a server must have the form http://HOST:PORT, without a path; "
                          "pass credentials as auth=(USER, PASSWORD)")
+    if requires_tls and parts.scheme != "https":
+        raise ValueError(f"the TLS arguments need https://{parts.netloc} instead of {url}")
     return Member(f"{parts.scheme}://{parts.netloc}", parts.netloc, parts.scheme == "https")
 
 
 class Connection:
     """A connection that serves one request at a time. Another thread may abort it."""
 
-    def __init__(self, member: Member, timeout: float) -> None:
+    def __init__(self, member: Member, timeout: float, tls: ssl.SSLContext | None) -> None:
         self.member = member
-        kind = http.client.HTTPSConnection if member.uses_tls else http.client.HTTPConnection
-        self.http = kind(member.host, timeout=timeout)
+        self.http = (http.client.HTTPSConnection(member.host, timeout=timeout, context=tls)
+                     if member.uses_tls
+                     else http.client.HTTPConnection(member.host, timeout=timeout))
         self.http.connect()
         self.socket: socket.socket = self.http.sock
 
     def abort(self) -> None:
         """Wakes the thread that waits for a response."""
         with contextlib.suppress(OSError):
-            self.socket.shutdown(socket.SHUT_RDWR)
+            # SSLSocket.shutdown would let the other thread continue without TLS.
+            socket.socket.shutdown(self.socket, socket.SHUT_RDWR)
 
     def is_reusable(self) -> bool:
         """An idle connection is readable only if it was closed."""
@@ -61,11 +67,15 @@ def _is_readable(link: socket.socket) -> bool:
 class Connections:
     """Sends all requests to one member until that member fails."""
 
-    def __init__(self, urls: Sequence[str]) -> None:
-        self.members = list(dict.fromkeys(parse_member(url.strip()) for url in urls))
+    def __init__(self, urls: Sequence[str], tls: ssl.SSLContext | None) -> None:
+        self.members = list(dict.fromkeys(parse_member(url.strip(), tls is not None)
+                                          for url in urls))
         if not self.members:
             raise ValueError("the list of servers is empty")
         self.current = self.members[0]
+        if tls is None and any(member.uses_tls for member in self.members):
+            tls = ssl.create_default_context()
+        self._tls = tls
         # Re-entrant, because the garbage collector may release an abandoned watch at any time.
         self._mutex = threading.RLock()
         self._closed = False
@@ -74,7 +84,7 @@ class Connections:
 
     def take(self, member: Member, timeout: float, cancel: threading.Event) -> Connection:
         """Returns an open connection, which the caller must release. Raises OSError."""
-        connection = self._take_idle(member) or Connection(member, timeout)
+        connection = self._take_idle(member) or Connection(member, timeout, self._tls)
         with self._mutex:
             if not self._closed and not cancel.is_set():
                 self._busy[connection] = cancel

@@ -51,6 +51,12 @@ class Unavailable(Error):
     code = "unavailable"
 
 
+class TlsError(Unavailable):
+    """The first TLS handshake has failed with every member. The message names the cause."""
+
+    code = "tls_error"
+
+
 class OutcomeUnknown(Error):
     """No member confirmed the request in time. The request may have taken effect."""
 

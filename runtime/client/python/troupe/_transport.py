@@ -7,12 +7,15 @@ import http.client
 import json
 import logging
 import random
+import re
+import ssl
 import threading
 import time
 from collections.abc import Iterator, Sequence
 
 from ._connections import Connection, Connections, Member
-from ._errors import Closed, Error, OutcomeUnknown, Unavailable, error_from
+from ._errors import Closed, Error, OutcomeUnknown, TlsError, Unavailable, error_from
+from ._tls import rejection
 from ._values import Json
 
 JSON_CONTENT = {"Content-Type": "application/json"}
@@ -79,7 +82,8 @@ class Attempts:
         if time.monotonic() + pause >= self._deadline:
             kind = OutcomeUnknown if self._in_doubt else Unavailable
             raise kind(f"no member served {what} within {self._limit:.3g} s; "
-                       f"the last error, from {member.url}, was: {error}") from error
+                       f"the last error, from {member.url}, was: "
+                       f"{rejection(error) or error}") from error
         if self._cancel.wait(pause):
             raise Closed("the request was cancelled") from None
 
@@ -87,10 +91,19 @@ class Attempts:
 class Transport:
     """Adds the credentials to requests, and repeats them until a member serves them."""
 
-    def __init__(self, urls: Sequence[str], auth: tuple[str, str] | None, timeout: float) -> None:
-        self.connections = Connections(urls)
+    def __init__(self, urls: Sequence[str], auth: tuple[str, str] | None, timeout: float,
+                 token: str | None = None, tls: ssl.SSLContext | None = None) -> None:
+        self.connections = Connections(urls, tls)
         self.timeout = timeout
+        self._has_connected = False  # A member has served a request, so the TLS settings work.
         self._headers = {}
+        if token is not None:
+            if auth is not None:
+                raise ValueError("pass either auth or token")
+            # http.client would quote an invalid header in its exception.
+            if not re.fullmatch(r"[!-~]+", token.strip()):
+                raise ValueError("a token must be one word of printable ASCII characters")
+            self._headers["Authorization"] = f"Bearer {token.strip()}"
         if auth is not None:
             user, password = auth
             credentials = base64.b64encode(f"{user}:{password}".encode()).decode()
@@ -101,14 +114,21 @@ class Transport:
         """Raises Closed once `connections.cancel` has set `cancel`."""
         cancel = cancel or threading.Event()
         attempts = Attempts(self.connections, request, timeout or self.timeout, cancel)
+        rejected: set[Member] = set()
         while True:
             member, was_sent = self.connections.current, False
             try:
                 with self.exchange(member, request, attempts.timeout(), cancel) as pending:
                     was_sent = True
                     response = pending.receive()
+                    self._has_connected = True
                     return Response(response.headers, response.read())
             except (OSError, http.client.HTTPException, Error) as error:
+                if reason := rejection(error):
+                    was_sent = False  # The server has read no request.
+                    rejected.add(member)
+                    if not self._has_connected and len(rejected) == len(self.connections.members):
+                        raise TlsError(f"{member.url}: {reason}") from error
                 attempts.failed(member, error, was_sent)
 
     @contextlib.contextmanager
@@ -140,7 +160,7 @@ class Exchange:
         """Sends the request and returns the head of a successful response."""
         request, link = self._request, self._connection.http
         # The server may refuse a large body without reading it. Its response says why.
-        with contextlib.suppress(BrokenPipeError, ConnectionResetError):
+        with contextlib.suppress(BrokenPipeError, ConnectionResetError, ssl.SSLEOFError):
             link.request(request.method, request.target, request.body, self._headers)
         response: http.client.HTTPResponse = link.getresponse()
         self._response = response

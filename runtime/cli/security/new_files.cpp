@@ -1,0 +1,76 @@
+#include "runtime/cli/security/new_files.hpp"
+
+#include <fcntl.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include <cerrno>
+#include <stdexcept>
+#include <string_view>
+#include <system_error>
+
+#include <kj/io.h>
+
+namespace troupe::cli::security {
+namespace {
+
+using std::filesystem::path;
+
+void require_system_call(bool succeeded, const char* action, const path& file) {
+  if (succeeded) return;
+  const int error = errno;
+  throw std::system_error(error, std::generic_category(),
+                          std::string{"cannot "} + action + " " + file.string());
+}
+
+void sync_directory(const path& directory) {
+  const kj::AutoCloseFd handle{::open(directory.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC)};
+  require_system_call(handle.get() >= 0 && ::fsync(handle.get()) == 0, "sync", directory);
+}
+
+void ensure_directory(const path& directory) {
+  std::error_code unreadable;
+  if (std::filesystem::is_directory(directory, unreadable)) return;
+  const auto parent = directory.parent_path();
+  if (!parent.empty()) ensure_directory(parent);
+  if (std::filesystem::is_directory(directory, unreadable)) return;  // It ends with a slash.
+  require_system_call(::mkdir(directory.c_str(), 0700) == 0, "create the directory", directory);
+  sync_directory(directory / "..");
+}
+
+void write_durably(int descriptor, std::string_view contents, const path& file) {
+  while (!contents.empty()) {
+    const auto written = ::write(descriptor, contents.data(), contents.size());
+    require_system_call(written > 0, "write", file);
+    contents.remove_prefix(static_cast<std::size_t>(written));
+  }
+  require_system_call(::fsync(descriptor) == 0, "sync", file);
+}
+
+}  // namespace
+
+void create_files(const path& directory, const std::vector<new_file>& files) {
+  std::error_code ignored;
+  for (const auto& file : files)
+    if (std::filesystem::exists(std::filesystem::symlink_status(directory / file.name, ignored)))
+      throw std::invalid_argument((directory / file.name).string() + " already exists");
+  ensure_directory(directory);
+  std::vector<path> created;
+  try {
+    for (const auto& file : files) {
+      const auto target = directory / file.name;
+      const kj::AutoCloseFd handle{::open(target.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC,
+                                          file.is_secret ? 0600 : 0644)};
+      require_system_call(handle.get() >= 0, "create", target);
+      created.push_back(target);
+      write_durably(handle.get(), file.contents, target);
+    }
+    sync_directory(directory);
+  } catch (const std::system_error&) {
+    for (const auto& file : created)
+      std::filesystem::remove(file, ignored);  // The first error is the one to report.
+    throw;
+  }
+}
+
+}  // namespace troupe::cli::security

@@ -1,0 +1,48 @@
+"""The client's TLS settings, and explanations of failed handshakes."""
+
+import http.client
+import os
+import ssl
+
+File = str | os.PathLike[str]
+
+
+def new_context(ca: File | None, certificate: File | None, key: File | None,
+                password: str | None) -> ssl.SSLContext:
+    """Verifies servers and their host names, with `ca` or else with the system's CAs."""
+    if certificate is None and (key is not None or password is not None):
+        raise ValueError("tls_key and tls_password need tls_certificate")
+    if "" in (ca, certificate, key):  # An empty tls_ca would mean the system's CAs.
+        raise ValueError("the name of a TLS file is empty")
+    try:
+        context = ssl.create_default_context(cafile=ca)
+    except OSError as error:
+        raise ValueError(f"tls_ca: cannot load PEM certificates from {ca}: {error}") from error
+    if certificate is not None:
+        try:
+            # Without a password, OpenSSL would ask for one at the terminal.
+            context.load_cert_chain(certificate, key, password or "")
+        except OSError as error:
+            raise ValueError(f"cannot load the certificate {certificate} with the key in "
+                             f"{key or certificate}: {error}; both must be PEM and belong "
+                             "together, and an encrypted key needs tls_password") from error
+    return context
+
+
+def rejection(error: Exception) -> str | None:
+    """Explains an error by which either side has rejected the handshake, else returns None."""
+    if isinstance(error, ssl.SSLCertVerificationError):
+        advice = ("connect by a name that the certificate contains"
+                  if "mismatch" in error.verify_message else "check tls_ca")
+        return f"the server's certificate is not trusted ({error.verify_message}); {advice}"
+    if isinstance(error, http.client.BadStatusLine) and error.args[0].startswith("\x15\x03"):
+        return "the port requires TLS; use https://"  # The response was a TLS alert.
+    reason = getattr(error, "reason", None) or ""
+    if reason == "WRONG_VERSION_NUMBER":
+        return "the port does not speak TLS; use http://, or set its option `tls`"
+    if reason.endswith("ALERT_CERTIFICATE_REQUIRED"):
+        return "the server requires a client certificate; pass tls_certificate and tls_key"
+    if "ALERT" in reason and ("CERTIFICATE" in reason or reason.endswith("UNKNOWN_CA")):
+        cause = reason.partition("ALERT_")[2].lower().replace("_", " ")
+        return f"the server has rejected the client certificate ({cause}); check tls_certificate"
+    return None
