@@ -6,6 +6,7 @@
 #include <utility>
 
 #include <nlohmann/json.hpp>
+#include <troupe/sdk/http_client.hpp>
 #include <troupe/sdk/log.hpp>
 #include <troupe/sdk/sockets.hpp>
 
@@ -48,6 +49,9 @@ bool may_be_taken_later(kj::uint status) {
 alert_sender::alert_sender(std::string url, std::string mount,
                            const troupe::sdk::component_context& context)
     : url_(std::move(url)), mount_(std::move(mount)), ports_(context.ports),
+      trusted_cas_(url_.starts_with("https://")
+                       ? troupe::sdk::load_trusted_cas(context.options, "alerts_ca_file")
+                       : nullptr),
       sent_(alerts(context, "sent")), lost_(alerts(context, "lost")), pause_(longest_pause) {}
 
 void alert_sender::tell(const notice& what) {
@@ -100,7 +104,7 @@ kj::Promise<bool> alert_sender::insist(std::string text) {
 
 /// By a connection of its own, so that the name is looked up each time.
 kj::Promise<kj::uint> alert_sender::post(std::string text) {
-  auto client = kj::newHttpClient(ports_.kj_timer, headers_, ports_.network, nullptr);
+  auto client = troupe::sdk::new_http_client(ports_, headers_, trusted_cas_);
   kj::HttpHeaders headers{headers_};
   headers.set(kj::HttpHeaderId::CONTENT_TYPE, "application/json");
   auto body = std::make_unique<std::string>(std::move(text));

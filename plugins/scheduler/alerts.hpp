@@ -9,6 +9,7 @@
 #include <kj/compat/http.h>
 
 #include <troupe/base/backoff.hpp>
+#include <troupe/base/tls.hpp>
 #include <troupe/sdk/component_context.hpp>
 
 #include "decisions/nodes/book.hpp"
@@ -37,6 +38,7 @@ private:
 
   const std::string url_, mount_;
   troupe::sdk::ports& ports_;
+  const troupe::tls::shared_context trusted_cas_;  ///< Null unless the URL uses HTTPS.
   const troupe::sdk::counter sent_, lost_;
   const kj::HttpHeaderTable headers_;
   std::deque<std::string> waiting_;

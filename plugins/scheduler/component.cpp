@@ -3,6 +3,7 @@
 #include <string_view>
 
 #include <kj/compat/url.h>
+#include <troupe/sdk/http_client.hpp>
 #include <troupe/sdk/plugin.hpp>
 
 #include "scheduler_actor.hpp"
@@ -14,7 +15,7 @@ namespace scheduler {
 namespace {
 
 bool is_http_url(const std::string& text) {
-  constexpr std::string_view scheme = "http://";
+  const std::string_view scheme = text.starts_with("https") ? "https://" : "http://";
   return text.starts_with(scheme) && text.size() > scheme.size() && text[scheme.size()] != '/' &&
          kj::Url::tryParse(text.c_str(), kj::Url::HTTP_PROXY_REQUEST) != nullptr;
 }
@@ -24,6 +25,8 @@ std::vector<troupe::sdk::option_problem> check_options(const troupe::sdk::option
   if (options.has("alerts") && !is_http_url(options.text("alerts")))
     problems.push_back({"alerts", "this is not where alerts can be sent",
                         "write one such as http://alertmanager:9093/api/v2/alerts"});
+  if (const auto problem = troupe::sdk::check_trusted_cas(options, "alerts_ca_file"))
+    problems.push_back(*problem);
   return problems;
 }
 
@@ -62,6 +65,11 @@ troupe::sdk::component_type component_type() {
                                       "of: the URL of an Alertmanager, or what takes the same.")
                         .for_example("http://alertmanager:9093/api/v2/alerts")
                         .secret()  // the path or the query may hold a token
+                        .not_required());
+  options.push_back(option_spec::text("alerts_ca_file",
+                                      "The CAs to trust for an https:// URL in `alerts`, instead "
+                                      "of the system's.")
+                        .for_example("/etc/troupe/alerts-ca.pem")
                         .not_required());
   return {.name = "recipe.scheduler",
           .summary = "Jobs and their tasks, given to workers that call or watch an inbox.",

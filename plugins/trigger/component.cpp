@@ -4,6 +4,7 @@
 #include <memory>
 
 #include <troupe/base/znode_path.hpp>
+#include <troupe/sdk/http_client.hpp>
 #include <troupe/sdk/plugin.hpp>
 
 #include "capture.hpp"
@@ -26,6 +27,10 @@ std::vector<sdk::option_spec> option_specs() {
           option_spec::list("webhook_hosts",
                             "The only hosts that webhooks may name, each as HOST or HOST:PORT.")
               .by_default(std::vector<std::string>{}),
+          option_spec::text("webhook_ca_file",
+                            "The CAs to trust for https:// webhooks, instead of the system's.")
+              .for_example("/etc/troupe/webhook-ca.pem")
+              .not_required(),
           option_spec::duration("webhook_timeout",
                                 "A webhook that has not answered after this time has failed.")
               .by_default(10s)
@@ -55,6 +60,8 @@ std::vector<sdk::option_problem> check_options(const sdk::option_values& options
                           "write one such as hooks.example.com or 10.0.0.5:8080, without a scheme, "
                           "a path or wildcards"});
   }
+  if (const auto problem = sdk::check_trusted_cas(options, "webhook_ca_file"))
+    problems.push_back(*problem);
   return problems;
 }
 
@@ -69,6 +76,9 @@ shared_settings settings_of(sdk::recipe& recipe) {
                .topics = given.text("topics"),
                .tasks = given.text("tasks"),
                .webhook_hosts = given.list("webhook_hosts"),
+               .webhook_cas = given.list("webhook_hosts").empty()
+                                  ? nullptr
+                                  : sdk::load_trusted_cas(given, "webhook_ca_file"),
                .webhook_timeout = given.milliseconds("webhook_timeout"),
                .retry_delay = given.milliseconds("retry_delay"),
                .max_pending = static_cast<std::uint64_t>(given.integer("max_pending")),

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include <troupe/base/time.hpp>
+#include <troupe/base/tls.hpp>
 #include <troupe/sdk/metrics.hpp>
 
 namespace triggers {
@@ -16,6 +17,7 @@ namespace sdk = troupe::sdk;
 struct settings {
   std::string queues, topics, tasks;  ///< The mounts of the recipes that actions use.
   std::vector<std::string> webhook_hosts;
+  troupe::tls::shared_context webhook_cas;  ///< Null if `webhook_hosts` is empty.
   troupe::milliseconds webhook_timeout{}, retry_delay{};
   std::uint64_t max_pending = 0;
   sdk::counter fired, done, failed, dead, dropped, gaps, loops;

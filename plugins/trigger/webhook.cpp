@@ -6,6 +6,7 @@
 
 #include <kj/compat/url.h>
 
+#include <troupe/sdk/http_client.hpp>
 #include <troupe/sdk/sockets.hpp>
 
 namespace triggers {
@@ -13,7 +14,7 @@ namespace {
 
 constexpr std::size_t max_url_bytes = 2048;
 
-/// In lower case, and without the default port.
+/// In lower case, and without port 80.
 std::string canonical_host(std::string host) {
   for (auto& character : host)
     character = static_cast<char>(std::tolower(static_cast<unsigned char>(character)));
@@ -31,9 +32,11 @@ std::optional<std::string> webhook_objection(const settings& options, const std:
   const auto parsed = kj::Url::tryParse(url.c_str(), kj::Url::HTTP_PROXY_REQUEST,
                                         {.percentDecode = false, .allowEmpty = true});
   KJ_IF_MAYBE (parts, parsed) {
-    if (parts->scheme != "http")
-      return "a webhook's URL must begin with http://; put a proxy in front of an HTTPS server";
-    const auto host = canonical_host(parts->host.cStr());
+    if (parts->scheme != "http" && parts->scheme != "https")
+      return "a webhook's URL must begin with http:// or https://";
+    const bool has_port = parts->host.findFirst(':') != nullptr && !parts->host.endsWith("]");
+    const auto* const port = parts->scheme == "https" && !has_port ? ":443" : "";
+    const auto host = canonical_host(parts->host.cStr() + std::string{port});
     if (std::ranges::any_of(options.webhook_hosts,
                             [&](const auto& allowed) { return canonical_host(allowed) == host; }))
       return std::nullopt;
@@ -44,7 +47,7 @@ std::optional<std::string> webhook_objection(const settings& options, const std:
 }
 
 std::string webhook_origin(const std::string& url) {
-  return url.substr(0, url.find_first_of("/?", std::string_view{"http://"}.size()));
+  return url.substr(0, url.find_first_of("/?", url.find("//") + 2));
 }
 
 kj::Promise<std::string> webhook_client::post(const std::string& url, const std::string& id,
@@ -60,7 +63,7 @@ kj::Promise<std::string> webhook_client::post(const std::string& url, const std:
 
 kj::Promise<std::string> webhook_client::send(const std::string& url, const std::string& id,
                                               const std::string& event) {
-  auto client = kj::newHttpClient(ports_.kj_timer, header_table_, ports_.network, nullptr);
+  auto client = sdk::new_http_client(ports_, header_table_, options_.webhook_cas);
   kj::HttpHeaders headers{header_table_};
   headers.set(kj::HttpHeaderId::CONTENT_TYPE, "application/json");
   headers.add("Idempotency-Key", kj::str(id.c_str()));

@@ -11,6 +11,7 @@
 
 #include "runtime/cli/command_modules.hpp"
 #include "runtime/cli/native_session.hpp"
+#include "runtime/cli/security/client_options.hpp"
 #include "runtime/cli/shell/shell.hpp"
 #include "runtime/cli/shell/verbs.hpp"
 #include "runtime/compose/plan_load.hpp"
@@ -62,6 +63,7 @@ struct tree_request {
   std::vector<std::string> identities;  ///< SCHEME:SECRET of `--auth`
   double timeout_s = 10;
   bool json = false;
+  security::tls_flags tls = {};
 };
 
 /// `new-plugin`'s own arguments.

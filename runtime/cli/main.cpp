@@ -22,11 +22,13 @@ int main(int argc, char** argv) {
   try {
     troupe::sdk::catalog types;
     troupe::register_builtin_types(types);
+    const auto variables =
+        troupe::cli::security::with_absolute_security_dir(troupe::config::process_environment());
     return troupe::cli::main_program(argc, argv,
                                      {types,
                                       troupe::preferred_builtin_types(),
                                       troupe::builtin_formats(),
-                                      troupe::config::process_environment(),
+                                      variables,
                                       std::cout,
                                       std::cerr,
                                       troupe::cli::connect_native,

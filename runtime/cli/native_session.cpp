@@ -6,6 +6,7 @@
 #include <utility>
 
 #include <troupe/client/blocking_session.hpp>
+#include <troupe/commands/connecting.hpp>
 
 #include "runtime/cli/call/json_caller.hpp"
 #include "runtime/cli/default_servers.hpp"
@@ -72,7 +73,7 @@ public:
       : client_(wish, {.on_state = [this](client::session_state now) { state_changed(now); },
                        .on_event = [this](const client::event& one) { changes_.put(one); }}) {
     std::string why;
-    if (client_.wait_until_connected(wish.session_timeout, &why)) return;
+    if (wait_for_connection(client_, wish, why)) return;
     if (client_.state() == client::session_state::lost)
       throw not_admitted("the server gives no session: " + why);
     const auto* advice = why.ends_with("this server has no leader")
@@ -183,6 +184,7 @@ client::settings settings_of(const connect_request& wish) {
   client::settings how;
   how.servers = wish.servers_are_default ? find_default_servers() : wish.servers;
   how.session_timeout = wish.timeout;
+  how.tls = wish.tls;
   for (const auto& [scheme, secret] : wish.identities)
     how.credentials.push_back({scheme, secret});
   return how;

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -17,6 +18,7 @@ struct connect_request {
   milliseconds timeout{10'000};      ///< of the session, and for connecting
   std::vector<std::pair<std::string, std::string>> identities;  ///< scheme and secret
   bool servers_are_default = false;                             ///< The user has named no server.
+  std::optional<troupe::tls::settings> tls = {};
 };
 
 client::settings settings_of(const connect_request& wish);

@@ -67,6 +67,7 @@ void add_tree_commands(command_spec& app, tree_request& request,
   add_repeated(app, "--auth", "SCHEME:SECRET", request.identities,
                "An identity, such as digest:USER:PASSWORD; may be repeated");
   app.get_option("--auth")->check(problem_of_identity);
+  security::declare_tls_flags(app, request.tls);
   add_verbs(app, [&](const job& wanted) { code = work_on_tree(request, wanted, around); });
   app.add_subcommand("shell", "Commands that work on a tree, line by line; `help` lists them")
       ->callback([&] { code = be_shell(request, modules, around); });
@@ -75,7 +76,9 @@ void add_tree_commands(command_spec& app, tree_request& request,
 /// The options of the commands that work on a tree stand for all; these commands have no use for
 /// them.
 void refuse_tree_options(command_spec& app, const std::string& command, bool allows_json = false) {
-  for (const std::string option : {"--server", "--json", "--timeout", "--auth"})
+  std::vector<std::string> options{"--server", "--json", "--timeout", "--auth"};
+  options.insert(options.end(), security::tls_flag_names.begin(), security::tls_flag_names.end());
+  for (const auto& option : options)
     if (app.get_option(option)->given() && !(allows_json && option == "--json"))
       throw usage_error("The following argument was not expected: " + option + " (" + command +
                         " does not work on the tree of a running server)");

@@ -30,6 +30,7 @@ connect_request connection_of(const tree_request& request, const surroundings& a
     const auto colon = std::min(one.find(':'), one.size());
     wish.identities.emplace_back(one.substr(0, colon), one.substr(std::min(colon + 1, one.size())));
   }
+  wish.tls = security::resolve_tls(request.tls, around.variables);
   return wish;
 }
 

@@ -6,9 +6,11 @@
 
 #include <kj/debug.h>
 
+#include <troupe/client/tls_stream.hpp>
 #include <troupe/sdk/sockets.hpp>
 
 #include "runtime/client/core/watch_parts.hpp"
+#include "runtime/client/host_name.hpp"
 #include "runtime/client/state_machine.hpp"
 
 namespace troupe::client {
@@ -27,7 +29,21 @@ kj::Duration to_kj(nanoseconds length) { return length.count() * kj::NANOSECONDS
 std::string reason_of(const kj::Exception& error, bool is_reached) {
   if (is_reached && error.getType() == kj::Exception::Type::OVERLOADED)
     return "it takes connections, but answers nothing: it has no leader, or is no native gateway";
+  if (error.getDescription().startsWith("TLS: ")) return error.getDescription().cStr();
   return sdk::reason_of(error);
+}
+
+kj::Promise<kj::Own<kj::AsyncIoStream>> with_tls(kj::Own<kj::AsyncIoStream> socket,
+                                                 const tls::settings& files,
+                                                 const std::string& server) {
+  const auto context = tls::context::load_for_client(files);
+  if (!context)
+    return kj::Exception{kj::Exception::Type::FAILED, __FILE__, __LINE__,
+                         kj::str("TLS: ", context.error().message.c_str())};
+  return tls::handshake(kj::mv(socket), tls::engine::client(**context, host_name_of(server)))
+      .then([](kj::Own<tls::stream>&& secured) -> kj::Own<kj::AsyncIoStream> {
+        return kj::mv(secured);
+      });
 }
 
 }  // namespace
@@ -79,6 +95,11 @@ kj::Promise<void> session::state_machine::attempt() {
           .then([](kj::Own<kj::NetworkAddress>&& address) {
             auto connected = address->connect();
             return connected.attach(kj::mv(address));
+          })
+          .then([this](kj::Own<kj::AsyncIoStream>&& socket)
+                    -> kj::Promise<kj::Own<kj::AsyncIoStream>> {
+            if (!how_.tls) return kj::mv(socket);
+            return with_tls(kj::mv(socket), *how_.tls, server_);
           })
           .then([this](kj::Own<kj::AsyncIoStream>&& stream) { return open(kj::mv(stream)); });
   return around_.timer.timeoutAfter(to_kj(wanted_.timeout / attempts_per_timeout), kj::mv(opening));

@@ -22,8 +22,9 @@ from support.servers import STOP_DEADLINE_S, four_letter, wait_until
 
 # Members of ensembles do not serve alone; test_ensemble_configs.py starts those.
 ENSEMBLES = {"ensemble-3.yaml": 3, "ensemble-5.yaml": 5, "observers.yaml": 5, "three-sites.yaml": 9}
+# secure.yaml needs keys and TLS clients; test_secure_deployment.py starts it.
 CONFIGS = sorted(file for file in (servers.ROOT / "configs").glob("*.yaml")
-                 if file.name not in ENSEMBLES)
+                 if file.name not in (*ENSEMBLES, "secure.yaml"))
 EXIT_OK, EXIT_USAGE, EXIT_TERMINATED_AT_ONCE = 0, 2, 128 + signal.SIGTERM
 COMPONENT = re.compile(r"^  (\S+) \((\S+)\)(?: uses (.*))?$", re.MULTILINE)
 

@@ -19,6 +19,7 @@
 
 #include <troupe/client/recipe.hpp>
 #include <troupe/client/unfiltered_network.hpp>
+#include <troupe/commands/connecting.hpp>
 #include <troupe/config/diagnostic.hpp>
 
 #include "commands/task_names.hpp"
@@ -133,7 +134,7 @@ void require_resources(std::uint32_t slots) {
 std::string find_worker_mount(const client::settings& connection, const std::string& chosen) {
   client::blocking_session session{connection};
   std::string reason;
-  if (!session.wait_until_connected(connection.session_timeout, &reason)) {
+  if (!wait_for_connection(session, connection, reason)) {
     if (session.state() == client::session_state::lost)
       throw not_admitted("the server gives no session: " + reason);
     throw not_connected("no session at " + config::one_of(connection.servers) + ": " + reason +

@@ -4,11 +4,13 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
 #include <kj/async.h>
 
+#include <troupe/base/tls.hpp>
 #include <troupe/client/operations.hpp>
 
 namespace kj {
@@ -42,6 +44,9 @@ struct settings {
   bool retry_writes = true;
   /// Operations that have no answer, sent or not; more are refused.
   std::size_t max_waiting = 100'000;
+  /// If set, every connection uses TLS, and the server's certificate must be valid for the host in
+  /// `servers`. The files are read for each connection, so renewed ones need no restart.
+  std::optional<troupe::tls::settings> tls = {};
 };
 
 /// A recipe that a server has mounted.

@@ -27,7 +27,7 @@ using take_job = std::function<void(job)>;
 
 /// The environment of a command that needs no server, or that manages its own sessions.
 struct standalone_workplace {
-  /// Returns the connection settings from `--server`, `--timeout` and `--auth`.
+  /// Returns the connection settings from `--server`, `--timeout`, `--auth` and `--tls`.
   std::function<client::settings()> connection;
   printer& show;
   std::ostream& err;

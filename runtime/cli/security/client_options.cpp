@@ -1,0 +1,85 @@
+#include "runtime/cli/security/client_options.hpp"
+
+#include <filesystem>
+#include <string>
+#include <utility>
+
+namespace troupe::cli::security {
+namespace {
+
+constexpr const char* directory_variable = "TROUPE_SECURITY_DIR";
+
+/// Returns nothing if TROUPE_TLS is unset or empty.
+std::optional<bool> tls_switch(const config::environment& variables) {
+  const auto value = variables("TROUPE_TLS").value_or("");
+  if (value.empty()) return std::nullopt;
+  if (value == "true" || value == "1") return true;
+  if (value == "false" || value == "0") return false;
+  throw usage_error("troupe: TROUPE_TLS must be true, false, 1 or 0");
+}
+
+void complete_from_variables(tls::settings& files, const config::environment& variables) {
+  const auto complete = [&](std::string& file, const char* variable) {
+    if (file.empty()) file = variables(variable).value_or("");
+  };
+  complete(files.ca, "TROUPE_TLS_CA");
+  complete(files.password_file, "TROUPE_TLS_PASSWORD_FILE");
+  // The variable's key belongs to the variable's certificate.
+  if (files.certificate.empty()) complete(files.key, "TROUPE_TLS_KEY");
+  complete(files.certificate, "TROUPE_TLS_CERTIFICATE");
+
+  const std::filesystem::path directory = variables(directory_variable).value_or("");
+  if (directory.empty()) return;
+  if (files.ca.empty()) files.ca = directory / "ca.pem";
+  std::error_code unreadable;
+  if (files.certificate.empty() && files.key.empty() &&
+      std::filesystem::exists(directory / "admin.pem", unreadable)) {
+    files.certificate = directory / "admin.pem";
+    files.key = directory / "admin-key.pem";
+  }
+}
+
+}  // namespace
+
+void declare_tls_flags(command_spec& program, tls_flags& flags) {
+  program.add_flag("--tls", flags.enabled,
+                   "Connect with TLS. The --tls-... options and $TROUPE_SECURITY_DIR imply it");
+  const auto add_file = [&](const char* name, std::string& file, const char* help) {
+    program.add_option(name, file, help)->type_name("FILE")->check([](const std::string& word) {
+      return word.empty() ? "the file name is empty" : "";
+    });
+  };
+  add_file("--tls-ca", flags.files.ca,
+           "The CAs to trust (default: $TROUPE_TLS_CA, $TROUPE_SECURITY_DIR/ca.pem, or the "
+           "system's)");
+  add_file("--tls-certificate", flags.files.certificate,
+           "The client certificate, PEM or PKCS#12 (default: $TROUPE_TLS_CERTIFICATE, or "
+           "$TROUPE_SECURITY_DIR/admin.pem)");
+  add_file("--tls-key", flags.files.key, "The certificate's key (default: $TROUPE_TLS_KEY)");
+  add_file("--tls-password-file", flags.files.password_file,
+           "A file with the key's password (default: $TROUPE_TLS_PASSWORD_FILE)");
+}
+
+std::optional<tls::settings> resolve_tls(const tls_flags& flags,
+                                         const config::environment& variables) {
+  const auto switched = tls_switch(variables);
+  auto files = flags.files;
+  if (switched.value_or(true)) complete_from_variables(files, variables);
+  if (!flags.enabled && !switched.value_or(false) && files == tls::settings{}) return std::nullopt;
+  if (const auto loaded = tls::context::load_for_client(files); !loaded)
+    throw usage_error("troupe: " + loaded.error().message +
+                      " (from a --tls-... option, a TROUPE_TLS_... variable or " +
+                      directory_variable + ")");
+  return files;
+}
+
+config::environment with_absolute_security_dir(config::environment variables) {
+  return [variables = std::move(variables)](const std::string& name) -> std::optional<std::string> {
+    auto value = variables(name);
+    if (name != directory_variable || !value) return value;
+    if (value->empty()) return std::nullopt;
+    return std::filesystem::absolute(*value).string();
+  };
+}
+
+}  // namespace troupe::cli::security

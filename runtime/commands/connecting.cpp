@@ -1,0 +1,54 @@
+#include <troupe/commands/connecting.hpp>
+
+#include <algorithm>
+#include <chrono>
+#include <string_view>
+
+#include <troupe/commands/printer.hpp>
+#include <troupe/commands/session.hpp>
+
+namespace troupe::cli {
+namespace {
+
+/// Returns null unless `reason` is a TLS error that another attempt would repeat.
+const char* tls_remedy(const std::string& reason, const client::settings& connection) {
+  if (!reason.starts_with("TLS: ")) return nullptr;
+  const auto has = [&](std::string_view part) { return reason.find(part) != std::string::npos; };
+  if (!connection.tls) return "Set TROUPE_SECURITY_DIR, or use --tls and --tls-ca";
+  if (has("trusted CA")) return "Name the server's CA with --tls-ca or TROUPE_SECURITY_DIR";
+  if (has("is not valid for"))
+    return "Connect by a name in the certificate, or issue one with `troupe init-security --host`";
+  if (has("peer's certificate")) return "Replace the server's certificate";
+  if (has("does not use TLS")) return "Omit the --tls options, or set TROUPE_TLS=false";
+  if (!has("peer rejected")) return nullptr;
+  return connection.tls->certificate.empty()
+             ? "Name a client certificate with --tls-certificate and --tls-key"
+             : "Check that the server's `tls_ca` has signed the client certificate";
+}
+
+}  // namespace
+
+bool wait_for_connection(client::blocking_session& session, const client::settings& connection,
+                         std::string& reason) {
+  using clock = std::chrono::steady_clock;
+  constexpr milliseconds check_interval{50};
+  const auto deadline = clock::now() + connection.session_timeout;
+  for (auto left = connection.session_timeout; left > milliseconds{0};
+       left = std::chrono::ceil<milliseconds>(deadline - clock::now())) {
+    if (session.wait_until_connected(std::min(left, check_interval), &reason)) return true;
+    if (session.state() == client::session_state::lost) {
+      reason = session.call([](client::session& lost) { return lost.last_failure(); });
+      return false;
+    }
+    if (connection.servers.size() == 1 && tls_remedy(reason, connection) != nullptr) break;
+  }
+  if (!reason.starts_with("TLS: ")) return false;
+  std::string servers;
+  for (const auto& server : connection.servers)
+    servers += (servers.empty() ? "" : ", ") + server;
+  const char* const remedy = tls_remedy(reason, connection);
+  throw not_connected("no session at " + servers + ": " + harmless(reason) +
+                      (remedy != nullptr ? std::string{". "} + remedy : ""));
+}
+
+}  // namespace troupe::cli

@@ -1,0 +1,15 @@
+/// Waits for a command's first connection, and explains TLS errors in terms of the command line.
+#pragma once
+
+#include <string>
+
+#include <troupe/client/blocking_session.hpp>
+
+namespace troupe::cli {
+
+/// Waits for up to the session timeout. Returns false, with the `reason`, if there is no session.
+/// @throws not_connected if the reason is a TLS error. With one server, it throws at once.
+bool wait_for_connection(client::blocking_session& session, const client::settings& connection,
+                         std::string& reason);
+
+}  // namespace troupe::cli
