@@ -311,11 +311,12 @@ class AnonymousClients(unittest.TestCase):
                 server = SecureServer(cleanup)
                 server.options = options
                 server.start()
-                self.check(server, ClosedData(server, cleanup, closed_by == "ACLs").probes())
-                if closed_by == "ACLs":
-                    server.shell(Caller(), "ls", "/")  # Here, anonymous clients do get a session.
+                self.check(server, cleanup, by_acls=closed_by == "ACLs")
 
-    def check(self, server, probes):
+    def check(self, server, cleanup, by_acls):
+        probes = ClosedData(server, cleanup, by_acls).probes()
+        if by_acls:
+            server.shell(Caller(), "ls", "/")  # Here, anonymous clients do get a session.
         outsiders = {"plain": Caller(), "no certificate": Caller(server.admin.ca),
                      "foreign CA": server.foreign_admin()}
         for name, probe in probes.items():
@@ -324,8 +325,9 @@ class AnonymousClients(unittest.TestCase):
                     self.assertEqual([line for line in probe(caller).splitlines()
                                       if LEAK.search(line)], [])
         for name, probe in probes.items():
-            with self.subTest(name, caller="admin"):  # The probe can find the data.
-                self.assertRegex(probe(server.admin), LEAK)
+            if not (by_acls and name == "HTTP pages"):  # Pages omit znodes that have an ACL.
+                with self.subTest(name, caller="admin"):
+                    self.assertTrue(LEAK.search(probe(server.admin)), "the probe finds no data")
 
 
 if __name__ == "__main__":

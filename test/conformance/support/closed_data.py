@@ -60,11 +60,15 @@ class ClosedData:
         self._admin = cleanup.enter_context(contextlib.closing(server.http(server.admin)))
         self.recipes = json.loads(self._as_admin("/v1/recipes"))["recipes"]
         self._roots = ["/vault", *(recipe["mount"] for recipe in self.recipes)]
-        acl = "x509:CN=admin:cdrwa" if close_with_acls else "world:anyone:cdrwa"
-        script = [f"create /vault {SECRET} {acl}", f"create /vault/{SECRET_NAME} {SECRET} {acl}",
-                  *(f"setacl -R {root} {acl}" for root in self._roots)]
-        done = server.shell(server.admin, "shell", stdin="\n".join(script))
-        assert not done.stderr, done.stderr
+        self._as_admin("/v1/txn", {"operations": [
+            {"op": "create", "path": path, "data": data, "if_absent": True}
+            for path, data in (("/vault", SECRET), (f"/vault/{SECRET_NAME}", SECRET),
+                               ("/troupe", ""),
+                               *((recipe["mount"], "") for recipe in self.recipes))]})
+        if close_with_acls:
+            done = server.shell(server.admin, "shell", stdin="\n".join(
+                f"setacl -R {root} x509:CN=admin:cdrwa" for root in self._roots))
+            assert not done.stderr, done.stderr
         opened = self._as_admin("/v1/sessions", {"timeout_ms": 40_000})
         session = {"Troupe-Session": json.loads(opened)["token"]}
         for name in (NAME, SECRET_NAME):
