@@ -33,17 +33,23 @@ std::string reason_of(const kj::Exception& error, bool is_reached) {
   return sdk::reason_of(error);
 }
 
+kj::Exception tls_error(const std::string& reason) {
+  return {kj::Exception::Type::FAILED, __FILE__, __LINE__, kj::str("TLS: ", reason.c_str())};
+}
+
 kj::Promise<kj::Own<kj::AsyncIoStream>> with_tls(kj::Own<kj::AsyncIoStream> socket,
                                                  const tls::settings& files,
                                                  const std::string& server) {
   const auto context = tls::context::load_for_client(files);
-  if (!context)
-    return kj::Exception{kj::Exception::Type::FAILED, __FILE__, __LINE__,
-                         kj::str("TLS: ", context.error().message.c_str())};
+  if (!context) return tls_error(context.error().message);
+  using connection = kj::Promise<kj::Own<kj::AsyncIoStream>>;
   return tls::handshake(kj::mv(socket), tls::engine::client(**context, host_name_of(server)))
-      .then([](kj::Own<tls::stream>&& secured) -> kj::Own<kj::AsyncIoStream> {
-        return kj::mv(secured);
-      });
+      .then([](kj::Own<tls::stream>&& secured)
+                -> connection { return kj::Own<kj::AsyncIoStream>{kj::mv(secured)}; },
+            [](kj::Exception&& error) -> connection {
+              if (error.getDescription().startsWith("TLS: ")) return kj::mv(error);
+              return tls_error(sdk::reason_of(error) + " in the handshake; does the port use TLS?");
+            });
 }
 
 }  // namespace

@@ -2,13 +2,21 @@
 
 #include <algorithm>
 #include <chrono>
+#include <optional>
 #include <string_view>
+#include <vector>
 
 #include <troupe/commands/printer.hpp>
 #include <troupe/commands/session.hpp>
 
 namespace troupe::cli {
 namespace {
+
+constexpr milliseconds check_interval{50};
+
+std::string last_failure(const client::blocking_session& session) {
+  return session.call([](client::session& inner) { return inner.last_failure(); });
+}
 
 /// Returns null unless `reason` is a TLS error that another attempt would repeat.
 const char* tls_remedy(const std::string& reason, const client::settings& connection) {
@@ -26,19 +34,46 @@ const char* tls_remedy(const std::string& reason, const client::settings& connec
              : "Check that the server's `tls_ca` has signed the client certificate";
 }
 
+bool is_closed_by_server(const std::string& reason) {
+  return reason == "Peer disconnected" || reason == "Connection reset by peer" ||
+         reason == "Broken pipe";
+}
+
+/// A port that requires TLS closes a plain connection without a reply, as an overloaded one does.
+/// Only a handshake tells them apart. It sends no credentials.
+bool answers_handshake(const std::vector<std::string>& servers) {
+  constexpr auto max_checks = std::chrono::seconds{1} / check_interval;
+  client::blocking_session probe{{.servers = servers, .tls = tls::settings{}}};
+  std::string reason;
+  for (int check = 0; check < max_checks && reason.empty(); ++check) {
+    if (probe.wait_until_connected(check_interval)) {
+      probe.close();
+      return true;
+    }
+    reason = last_failure(probe);
+  }
+  return probe.state() == client::session_state::lost ||
+         reason.starts_with("TLS: the peer's certificate") ||
+         reason.starts_with("TLS: the peer rejected");
+}
+
 }  // namespace
 
 bool wait_for_connection(client::blocking_session& session, const client::settings& connection,
                          std::string& reason) {
   using clock = std::chrono::steady_clock;
-  constexpr milliseconds check_interval{50};
+  std::optional<bool> requires_tls;  // Set by the only probe.
   const auto deadline = clock::now() + connection.session_timeout;
   for (auto left = connection.session_timeout; left > milliseconds{0};
        left = std::chrono::ceil<milliseconds>(deadline - clock::now())) {
     if (session.wait_until_connected(std::min(left, check_interval), &reason)) return true;
     if (session.state() == client::session_state::lost) {
-      reason = session.call([](client::session& lost) { return lost.last_failure(); });
+      reason = last_failure(session);
       return false;
+    }
+    if (!connection.tls && is_closed_by_server(reason)) {
+      if (!requires_tls) requires_tls = answers_handshake(connection.servers);
+      if (*requires_tls) reason = "TLS: the port requires TLS";
     }
     if (connection.servers.size() == 1 && tls_remedy(reason, connection) != nullptr) break;
   }

@@ -6,6 +6,8 @@ import ssl
 
 File = str | os.PathLike[str]
 
+PROBE_TIMEOUT_S = 1.0
+
 
 def new_context(ca: File | None, certificate: File | None, key: File | None,
                 password: str | None) -> ssl.SSLContext:
@@ -29,14 +31,26 @@ def new_context(ca: File | None, certificate: File | None, key: File | None,
     return context
 
 
+def answers_handshake(host: str) -> bool:
+    """Whether HOST:PORT speaks TLS. The probe trusts no CA, so it sends no request."""
+    address = http.client.HTTPConnection(host)  # Supplies the default port of http://.
+    probe = http.client.HTTPSConnection(address.host, address.port, timeout=PROBE_TIMEOUT_S,
+                                        context=ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT))
+    try:
+        probe.connect()
+    except OSError as error:
+        return isinstance(error, ssl.SSLCertVerificationError)
+    finally:
+        probe.close()
+    return True
+
+
 def rejection(error: Exception) -> str | None:
     """Explains an error by which either side has rejected the handshake, else returns None."""
     if isinstance(error, ssl.SSLCertVerificationError):
         advice = ("connect by a name that the certificate contains"
                   if "mismatch" in error.verify_message else "check tls_ca")
         return f"the server's certificate is not trusted ({error.verify_message}); {advice}"
-    if isinstance(error, http.client.BadStatusLine) and error.args[0].startswith("\x15\x03"):
-        return "the port requires TLS; use https://"  # The response was a TLS alert.
     reason = getattr(error, "reason", None) or ""
     if reason == "WRONG_VERSION_NUMBER":
         return "the port does not speak TLS; use http://, or set its option `tls`"

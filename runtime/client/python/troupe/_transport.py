@@ -15,7 +15,7 @@ from collections.abc import Iterator, Sequence
 
 from ._connections import Connection, Connections, Member
 from ._errors import Closed, Error, OutcomeUnknown, TlsError, Unavailable, error_from
-from ._tls import rejection
+from ._tls import answers_handshake, rejection
 from ._values import Json
 
 JSON_CONTENT = {"Content-Type": "application/json"}
@@ -96,6 +96,7 @@ class Transport:
         self.connections = Connections(urls, tls)
         self.timeout = timeout
         self._has_connected = False  # A member has served a request, so the TLS settings work.
+        self._tls_errors: dict[Member, str | None] = {}  # Until then: each member's last one.
         self._headers = {}
         if token is not None:
             if auth is not None:
@@ -114,7 +115,6 @@ class Transport:
         """Raises Closed once `connections.cancel` has set `cancel`."""
         cancel = cancel or threading.Event()
         attempts = Attempts(self.connections, request, timeout or self.timeout, cancel)
-        rejected: set[Member] = set()
         while True:
             member, was_sent = self.connections.current, False
             try:
@@ -124,12 +124,20 @@ class Transport:
                     self._has_connected = True
                     return Response(response.headers, response.read())
             except (OSError, http.client.HTTPException, Error) as error:
-                if reason := rejection(error):
-                    was_sent = False  # The server has read no request.
-                    rejected.add(member)
-                    if not self._has_connected and len(rejected) == len(self.connections.members):
-                        raise TlsError(f"{member.url}: {reason}") from error
-                attempts.failed(member, error, was_sent)
+                if not self._has_connected:
+                    self._check_tls(member, error)
+                attempts.failed(member, error, was_sent and not rejection(error))
+
+    def _check_tls(self, member: Member, error: Exception) -> None:
+        """Raises TlsError as soon as the TLS settings have failed with every member."""
+        if member.uses_tls:
+            self._tls_errors[member] = rejection(error)
+        elif isinstance(error, ConnectionResetError) and member not in self._tls_errors:
+            # A port that requires TLS closes a plain connection without a response.
+            self._tls_errors[member] = ("the port requires TLS; use https://"
+                                        if answers_handshake(member.host) else None)
+        if all(self._tls_errors.get(each) for each in self.connections.members):
+            raise TlsError(f"{member.url}: {self._tls_errors[member]}") from error
 
     @contextlib.contextmanager
     def exchange(self, member: Member, request: Request, timeout: float,
