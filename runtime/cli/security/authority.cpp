@@ -48,18 +48,17 @@ certificate_ptr unsigned_certificate(const std::string& name, EVP_PKEY& key, int
   certificate_ptr certificate{X509_new(), X509_free};
   const std::unique_ptr<BIGNUM, decltype(&BN_free)> serial{BN_new(), BN_free};
   auto* const x509 = certificate.get();
-  require_openssl(
-      certificate && serial && X509_set_version(x509, X509_VERSION_3) == 1 &&
-          BN_rand(serial.get(), 127, BN_RAND_TOP_ONE, BN_RAND_BOTTOM_ANY) == 1 &&
-          BN_to_ASN1_INTEGER(serial.get(), X509_get_serialNumber(x509)) != nullptr &&
-          X509_gmtime_adj(X509_getm_notBefore(x509), -clock_skew_seconds) != nullptr &&
-          X509_time_adj_ex(X509_getm_notAfter(x509), days, -clock_skew_seconds, nullptr) !=
-              nullptr &&
-          X509_NAME_add_entry_by_txt(X509_get_subject_name(x509), "CN", MBSTRING_UTF8,
-                                     reinterpret_cast<const unsigned char*>(name.c_str()), -1, -1,
-                                     0) == 1 &&
-          X509_set_pubkey(x509, &key) == 1,
-      "create a certificate");
+  require_openssl(certificate && serial && X509_set_version(x509, X509_VERSION_3) == 1 &&
+                      BN_rand(serial.get(), 127, BN_RAND_TOP_ONE, BN_RAND_BOTTOM_ANY) == 1 &&
+                      BN_to_ASN1_INTEGER(serial.get(), X509_get_serialNumber(x509)) != nullptr &&
+                      X509_gmtime_adj(X509_getm_notBefore(x509), -clock_skew_seconds) != nullptr &&
+                      X509_time_adj_ex(X509_getm_notAfter(x509), days, -clock_skew_seconds,
+                                       nullptr) != nullptr &&
+                      X509_NAME_add_entry_by_txt(
+                          X509_get_subject_name(x509), "CN", MBSTRING_UTF8,
+                          reinterpret_cast<const unsigned char*>(name.c_str()), -1, -1, 0) == 1 &&
+                      X509_set_pubkey(x509, &key) == 1,
+                  "create a certificate");
   return certificate;
 }
 

@@ -131,9 +131,8 @@ output further_certificate(const init_request& request, const std::filesystem::p
   }
   const auto file = [&](const std::string& base) { return shell_word(directory / base); };
   if (request.server)
-    created.next_commands = {
-        "scp " + file(name + "-key.pem") + " HOST:SECURITY_DIR/server-key.pem",
-        "scp " + file(name + ".pem") + " HOST:SECURITY_DIR/server.pem"};
+    created.next_commands = {"scp " + file(name + "-key.pem") + " HOST:SECURITY_DIR/server-key.pem",
+                             "scp " + file(name + ".pem") + " HOST:SECURITY_DIR/server.pem"};
   else
     created.next_commands = {"troupe --tls-ca " + file("ca.pem") + " --tls-certificate " +
                              file(name + ".pem") + " --tls-key " + file(name + "-key.pem") +
