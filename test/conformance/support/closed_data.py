@@ -14,6 +14,7 @@ SECRET = "classified-data"
 SECRET_NUMBER = 7355608091142
 LEAK = re.compile(f"classified|{SECRET_NUMBER}")
 
+PAGING_FIELDS = ("after", "prefix")
 WORDS = "conf cons dirs dump envi gtmk hash isro mntr ruok srvr stat wchc wchp wchs".split()
 REFUSALS = (OSError, http.client.HTTPException, wire.Closed, wire.WireError)
 
@@ -47,7 +48,7 @@ def guessed_parameters(recipe, method):
     for position, field in enumerate(method["params"]):
         if field["name"] in known:
             parameters[field["name"]] = known[field["name"]]
-        elif position == 0 and field["type"] == "string" and field["name"] not in ("after", "prefix"):
+        elif position == 0 and field["type"] == "string" and field["name"] not in PAGING_FIELDS:
             parameters[field["name"]] = NAME
     return parameters
 

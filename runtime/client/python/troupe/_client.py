@@ -220,9 +220,11 @@ class Client:
     def group(self, name: str, *, recipe: str = "groups") -> Group:
         """Returns a group of the component `recipe`. The first member creates it."""
         return Group(lambda: self.session, self._open_session, recipe, name)
+
     def config(self, *, recipe: str = "config") -> Config:
         """Returns the configuration values of the component `recipe`."""
         return Config(lambda: self.session, recipe)
+
     def service(self, name: str, *, recipe: str = "services") -> Service:
         """Returns a service of the component `recipe`. The first registration creates it."""
         return Service(lambda: self.session, recipe, name)
