@@ -69,8 +69,8 @@ if(NOT TROUPE_FUZZ)
   add_subdirectory(fuzz)
   add_subdirectory(json)
 endif()
-foreach(folder audit sasl_security sdk storage_security tls conformance plugins embedded package bench
-               robustness compat lint docs)
+foreach(folder audit sasl_security sdk storage_security tls conformance plugins embedded package
+               bench robustness compat lint docs)
   if(EXISTS "${CMAKE_CURRENT_SOURCE_DIR}/${folder}/CMakeLists.txt")
     add_subdirectory(${folder})
   endif()

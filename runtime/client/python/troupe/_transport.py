@@ -7,12 +7,15 @@ import http.client
 import json
 import logging
 import random
+import re
+import ssl
 import threading
 import time
 from collections.abc import Iterator, Sequence
 
 from ._connections import Connection, Connections, Member
-from ._errors import Closed, Error, OutcomeUnknown, Unavailable, error_from
+from ._errors import Closed, Error, OutcomeUnknown, TlsError, Unavailable, error_from
+from ._tls import answers_handshake, rejection
 from ._values import Json
 
 JSON_CONTENT = {"Content-Type": "application/json"}
@@ -79,7 +82,8 @@ class Attempts:
         if time.monotonic() + pause >= self._deadline:
             kind = OutcomeUnknown if self._in_doubt else Unavailable
             raise kind(f"no member served {what} within {self._limit:.3g} s; "
-                       f"the last error, from {member.url}, was: {error}") from error
+                       f"the last error, from {member.url}, was: "
+                       f"{rejection(error) or error}") from error
         if self._cancel.wait(pause):
             raise Closed("the request was cancelled") from None
 
@@ -87,10 +91,20 @@ class Attempts:
 class Transport:
     """Adds the credentials to requests, and repeats them until a member serves them."""
 
-    def __init__(self, urls: Sequence[str], auth: tuple[str, str] | None, timeout: float) -> None:
-        self.connections = Connections(urls)
+    def __init__(self, urls: Sequence[str], auth: tuple[str, str] | None, timeout: float,
+                 token: str | None = None, tls: ssl.SSLContext | None = None) -> None:
+        self.connections = Connections(urls, tls)
         self.timeout = timeout
+        self._has_connected = False  # A member has served a request, so the TLS settings work.
+        self._tls_errors: dict[Member, str | None] = {}  # Until then: each member's last one.
         self._headers = {}
+        if token is not None:
+            if auth is not None:
+                raise ValueError("pass either auth or token")
+            # http.client would quote an invalid header in its exception.
+            if not re.fullmatch(r"[!-~]+", token.strip()):
+                raise ValueError("a token must be one word of printable ASCII characters")
+            self._headers["Authorization"] = f"Bearer {token.strip()}"
         if auth is not None:
             user, password = auth
             credentials = base64.b64encode(f"{user}:{password}".encode()).decode()
@@ -107,9 +121,23 @@ class Transport:
                 with self.exchange(member, request, attempts.timeout(), cancel) as pending:
                     was_sent = True
                     response = pending.receive()
+                    self._has_connected = True
                     return Response(response.headers, response.read())
             except (OSError, http.client.HTTPException, Error) as error:
-                attempts.failed(member, error, was_sent)
+                if not self._has_connected:
+                    self._check_tls(member, error)
+                attempts.failed(member, error, was_sent and not rejection(error))
+
+    def _check_tls(self, member: Member, error: Exception) -> None:
+        """Raises TlsError as soon as the TLS settings have failed with every member."""
+        if member.uses_tls:
+            self._tls_errors[member] = rejection(error)
+        elif isinstance(error, ConnectionResetError) and member not in self._tls_errors:
+            # A port that requires TLS closes a plain connection without a response.
+            self._tls_errors[member] = ("the port requires TLS; use https://"
+                                        if answers_handshake(member.host) else None)
+        if all(self._tls_errors.get(each) for each in self.connections.members):
+            raise TlsError(f"{member.url}: {self._tls_errors[member]}") from error
 
     @contextlib.contextmanager
     def exchange(self, member: Member, request: Request, timeout: float,
@@ -140,7 +168,7 @@ class Exchange:
         """Sends the request and returns the head of a successful response."""
         request, link = self._request, self._connection.http
         # The server may refuse a large body without reading it. Its response says why.
-        with contextlib.suppress(BrokenPipeError, ConnectionResetError):
+        with contextlib.suppress(BrokenPipeError, ConnectionResetError, ssl.SSLEOFError):
             link.request(request.method, request.target, request.body, self._headers)
         response: http.client.HTTPResponse = link.getresponse()
         self._response = response
