@@ -31,6 +31,7 @@ components:
     listen: "0.0.0.0:2181"
     require_authentication: true
     super_users: [ "x509:CN=admin" ]
+    four_letter_words: [ ruok, isro, srvr, mntr ]   # any client can use them; these name no client
   native:
     <<: *tls
     type: gateway.rpc

@@ -15,12 +15,13 @@ from runner.discovery import DISCOVERY
 from runner.http_api import HTTP_API
 from runner.native import NATIVE
 from runner.queues import QUEUES
+from runner.security import SECURITY
 from runner.servers import KINDS, ROOT, BenchError
 from runner.single import SINGLE as ALONE
 from runner.workloads import COMPARABLE, ENSEMBLE, PAIRED, disk_folder
 
 RESULTS = ROOT / "build" / "bench"
-SINGLE = {**ALONE, **NATIVE, **CATCHING_UP, **HTTP_API, **QUEUES, **DISCOVERY}
+SINGLE = {**ALONE, **NATIVE, **CATCHING_UP, **HTTP_API, **QUEUES, **DISCOVERY, **SECURITY}
 MOST_STOLEN = 0.02
 
 
@@ -37,7 +38,8 @@ def arguments():
                "native protocol, locks and the scheduler; `ensemble`: three members of each; "
                "`http` compares the HTTP API with etcd's JSON gateway; `queue` compares work "
                "queues with ZooKeeper's queue recipe and Redis Streams; `pick` and "
-               "`service-watchers` measure service discovery.")
+               "`service-watchers` measure service discovery; `tls` and `encryption` measure "
+               "the cost of security.")
     parser.add_argument("workloads", nargs="*", metavar="WORKLOAD")
     parser.add_argument("--rounds", type=int, help="paired rounds (default 5; quick: 2)")
     parser.add_argument("--quick", action="store_true", help="short rounds, for a first look")

@@ -12,8 +12,8 @@ import sys
 import tempfile
 
 from lying_proxy import LyingProxy
-from runner import (catching_up, discovery, http_api, native, paired, queues, single, snapshots,
-                    tables)
+from runner import (catching_up, discovery, http_api, native, paired, queues, security, single,
+                    snapshots, tables)
 from runner.ensembles import TroupeEnsemble
 from runner.servers import BareEpoll, BareKj, BenchError, Troupe, binary
 from runner.workloads import COMPARABLE, run_load
@@ -143,6 +143,13 @@ def test_http_lock(folder):
 def test_service_watchers(folder):
     """Every watcher receives each change. The workload `pick` needs wrk."""
     figures = discovery.service_watchers(folder, Tiny(), ["troupe"], 20, 3)
+    expect(figures and all(one["value"] > 0 for one in figures), f"a figure is zero: {figures}")
+
+
+def test_security(folder):
+    """The measurements of TLS and of encryption at rest, for Troupe alone."""
+    figures = [*security.tls(folder, Tiny(), ["troupe"]),
+               *security.encryption(folder, Tiny(), ["troupe"])]
     expect(figures and all(one["value"] > 0 for one in figures), f"a figure is zero: {figures}")
 
 

@@ -3,7 +3,6 @@
 
 #include <algorithm>
 #include <chrono>
-#include <cstdlib>
 #include <functional>
 #include <memory>
 #include <string>
@@ -11,6 +10,7 @@
 #include <vector>
 
 #include <troupe/sdk/log.hpp>
+#include <troupe/testing/recipe_fixture.hpp>
 #include <troupe/testing/sim_client.hpp>
 #include <troupe/testing/sim_deployment.hpp>
 #include <troupe/testing/simulation.hpp>
@@ -18,6 +18,7 @@
 #include "actors/storage/core/file_names.hpp"
 #include "actors/storage/files/clean_mark.hpp"
 #include "test/storage_security/disk_files.hpp"
+#include "test/tls/authority.hpp"
 
 namespace troupe::storage::test {
 namespace {
@@ -52,8 +53,23 @@ setup encrypted_setup() {
   return encrypted;
 }
 
+/// Mutual TLS on all links between the members.
+setup tls_setup() {
+  setup secured{"tls", "",
+                ", tls: required, tls_certificate: own.pem, tls_key: own.key, tls_ca: ca.pem"};
+  tls_test::authority ca{"ca"};
+  for (std::size_t member = 0; member < member_count; ++member) {
+    const auto host = "member" + std::to_string(member + 1);
+    const auto own = ca.issue(host, "DNS:" + host);
+    secured.files[member] = {
+        {"own.pem", own.certificate}, {"own.key", own.key}, {"ca.pem", ca.pem()}};
+  }
+  return secured;
+}
+
 std::vector<setup> all_setups() {
   const std::vector<std::vector<setup>> dimensions = {
+      {{"plain"}, tls_setup()},
       {{"uncompressed"}, {"compressed", ", compression: zstd"}},
       {{"unencrypted"}, encrypted_setup()},
   };
@@ -233,8 +249,7 @@ void inject_partition(matrix_ensemble& ensemble, std::size_t leader) {
 }
 
 void run_matrix(void (*inject)(matrix_ensemble&, std::size_t)) {
-  const char* wanted = std::getenv("TROUPE_SEEDS");
-  const std::uint64_t seeds = wanted != nullptr ? std::stoull(wanted) : 2;
+  const auto seeds = testing::seed_count(100);
   sdk::log::set_level(sdk::log::level::none);
   for (const auto& options : all_setups()) {
     for (std::uint64_t seed = 1; seed <= seeds; ++seed) {

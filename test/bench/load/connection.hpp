@@ -3,12 +3,14 @@
 
 #include <bit>
 #include <cstdint>
+#include <memory>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "protocol.hpp"
 #include "socket.hpp"
+#include "tls_link.hpp"
 
 namespace bench {
 
@@ -67,6 +69,8 @@ struct connection {
   /// Whether it is in the engine's list of connections to flush.
   bool dirty = false;
   descriptor fd;
+  /// Null for a plain connection.
+  std::unique_ptr<tls_link> tls;
   out_bytes out;
   /// Bytes of a frame that has not arrived completely.
   std::string partial;

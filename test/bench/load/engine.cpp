@@ -110,6 +110,7 @@ void engine::disconnect(connection& c) noexcept {
   if (c.state == connection_state::open) {
     --open_;
   }
+  c.tls.reset();
   c.fd.reset();
   c.state = connection_state::closed;
   c.out.clear();
@@ -135,6 +136,9 @@ void engine::connected(connection& c) {
   if (const int error = connect_error(c.fd.get()); error != 0) {
     throw bench_error("cannot connect to " + c.server->name + ": " + std::strerror(error));
   }
+  if (wishes_.tls_port != 0) {
+    c.tls = std::make_unique<tls_link>(c.fd.get());
+  }
   c.state = connection_state::opening;
   put_connect(c.out, wishes_.session_timeout_ms);
   flush(c);
@@ -147,7 +151,8 @@ void engine::receive(connection& c) {
     throw bench_error("a reply of the server is larger than this program expects");
   }
   std::memcpy(data, c.partial.data(), kept);
-  const auto got = ::recv(c.fd.get(), data + kept, buffer_bytes - kept, 0);
+  const auto got = c.tls ? c.tls->receive(data + kept, buffer_bytes - kept)
+                         : ::recv(c.fd.get(), data + kept, buffer_bytes - kept, 0);
   if (got < 0 && (errno == EAGAIN || errno == EINTR)) {
     return;
   }
@@ -253,7 +258,7 @@ void engine::send_together() {
 
 void engine::flush_all() {
   constexpr std::size_t worth_a_ring = 3;
-  if (ring_ && dirty_.size() >= worth_a_ring) {
+  if (ring_ && wishes_.tls_port == 0 && dirty_.size() >= worth_a_ring) {
     send_together();
   }
   for (auto* c : dirty_) {
@@ -268,7 +273,8 @@ void engine::flush_all() {
 void engine::flush(connection& c) {
   while (!c.out.unsent().empty()) {
     const auto bytes = c.out.unsent();
-    const auto sent = ::send(c.fd.get(), bytes.data(), bytes.size(), MSG_NOSIGNAL);
+    const auto sent =
+        c.tls ? c.tls->send(bytes) : ::send(c.fd.get(), bytes.data(), bytes.size(), MSG_NOSIGNAL);
     if (sent < 0) {
       if (errno == EAGAIN) {
         watch_for_room(c, true);

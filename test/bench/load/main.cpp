@@ -96,7 +96,12 @@ void run(const options& wishes, const std::vector<endpoint>& servers, report& re
   catch_up(wishes, servers);
   find_server(wishes, result);
   result.unit = load->unit();
-  engine loop{wishes, servers, *load};
+  auto measured = servers;
+  for (std::size_t i = 0; wishes.tls_port != 0 && i < measured.size(); ++i) {
+    const auto& name = wishes.servers[i];
+    measured[i] = resolve(name.substr(0, name.rfind(':') + 1) + std::to_string(wishes.tls_port));
+  }
+  engine loop{wishes, measured, *load};
   if (load->connects_first()) {
     const auto began = clock_ns();
     loop.connect_all();
@@ -154,6 +159,7 @@ int main(int argc, char** argv) {
                                                     std::to_string(clock_ns() / 1000);
     }
     (void)std::signal(SIGINT, interrupt);
+    (void)std::signal(SIGPIPE, SIG_IGN);  // OpenSSL writes without MSG_NOSIGNAL.
     report result;
     result.wishes = wishes;
     std::vector<endpoint> servers;

@@ -70,6 +70,7 @@ void set_pids(options& o, std::string_view name, std::string_view value) {
 const std::map<std::string, setter, std::less<>>& valued() {
   static const std::map<std::string, setter, std::less<>> table{
       {"server", set_servers},
+      {"tls-port", numeric(&options::tls_port, 1, 65535)},
       {"connections", numeric(&options::connections, 1, 1'000'000)},
       {"outstanding", numeric(&options::outstanding, 1, 100'000)},
       {"warm-up", numeric(&options::warm_up_s, 0.0, 3600.0)},
@@ -155,6 +156,7 @@ Workloads:
 
 Options:
   --server HOST:PORT[,HOST:PORT...]   default 127.0.0.1:2181; connections take them in turn
+  --tls-port N         the measured connections use TLS at this port
   --connections N      default 1            --outstanding M   unanswered per connection, default 1
   --duration S         default 5            --warm-up S       not counted, default 1
   --count N            end after N operations instead of after the duration

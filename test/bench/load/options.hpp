@@ -12,6 +12,8 @@ struct options {
   std::string workload;
   /// HOST:PORT of the servers; connection i goes to number i modulo their count.
   std::vector<std::string> servers = {"127.0.0.1:2181"};
+  /// If not 0, the measured connections use TLS at this port of the servers' hosts.
+  int tls_port = 0;
   /// Connections, or parallel sessions, or clients of a recipe.
   int connections = 1;
   /// Requests that a connection keeps unanswered.
