@@ -106,8 +106,8 @@ private:
   tls::engine engine_;
   message_size message_size_ = nullptr;
   std::size_t message_left_ = 0;  ///< Bytes of the current message that are not encrypted yet.
-  std::size_t unconfirmed_ = 0;  ///< Plaintext bytes that are encrypted but not reported as done.
-  bool closing_ = false;         ///< `end_output` was called.
+  std::size_t unconfirmed_ = 0;   ///< Plaintext bytes that are encrypted but not reported as done.
+  bool closing_ = false;          ///< `end_output` was called.
   loop_event read_again_{[this] { events_.readable(); }};
   std::unique_ptr<sdk::byte_stream> transport_;
 };
