@@ -3,6 +3,7 @@
 #include <troupe/base/check.hpp>
 #include <troupe/testing/sim_disk.hpp>
 
+#include "actors/storage/core/batch_codec.hpp"
 #include "actors/storage/core/batch_cut.hpp"
 #include "actors/storage/core/crc32c.hpp"
 #include "actors/storage/core/file_names.hpp"
