@@ -149,10 +149,11 @@ public:
 
   /// Waits until the member serves, and until it has acknowledged so many writes.
   void write(std::size_t number, std::size_t count) {
-    const auto wanted = acknowledged_.size() + count;
     REQUIRE(world_.run_until([&] { return members_.at(number).client->connected(); }, 1min));
     begin_writes(number, count);
-    REQUIRE(world_.run_until([&] { return acknowledged_.size() >= wanted; }, 1min));
+    // Writes from before a fault may be acknowledged meanwhile, so a count would prove nothing.
+    const auto last = "/" + std::to_string(submitted_);
+    REQUIRE(world_.run_until([&] { return std::ranges::count(acknowledged_, last) == 1; }, 1min));
   }
 
   /// Waits until a member other than `old` leads, and returns it.
@@ -166,8 +167,9 @@ public:
 
   void require_acknowledged_writes() {
     for (std::size_t i = 0; i < member_count; ++i) {
+      const auto earlier = acknowledged_;
       write(i, 1);  // The member has then applied all earlier writes.
-      for (const auto& path : acknowledged_)
+      for (const auto& path : earlier)
         REQUIRE(members_[i].client->get(path) == data_of(path));
     }
   }
