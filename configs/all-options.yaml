@@ -156,6 +156,23 @@ components:
     # A file that holds the secret, without the line's end; relative to the data directory, or an
     # absolute path. (text)
     # secret_file: /etc/troupe/secret
+    # Whether connections use TLS; optional accepts both plain and TLS connections on the one
+    # port. (one of off, optional or required)
+    tls: off
+    # The server's certificate: a PEM chain or a PKCS#12 file. The TLS files are reloaded when
+    # they change; a relative path starts at the data directory. (text)
+    # tls_certificate: /etc/troupe/server.pem
+    # The private key as PEM, unless tls_certificate contains it. (text)
+    # tls_key: /etc/troupe/server.key
+    # A file whose first line decrypts the key and the PKCS#12 files. (text)
+    # tls_password_file: /etc/troupe/password
+    # The authorities that sign the certificates of the other side, as PEM or PKCS#12. (text)
+    # tls_ca: /etc/troupe/ca.pem
+    # Their certificate revocation lists, as PEM or DER. (text)
+    # tls_crl: /etc/troupe/crl.pem
+    # Whether a TLS client must present a certificate. If left out: required with tls_ca, and none
+    # without. (one of none, optional or required)
+    # tls_client_certificates: required
     # A link on which nothing was sent for this time sends a sign of life. (duration, from 1ms to
     # 1m)
     keep_alive: 200ms
@@ -246,6 +263,23 @@ components:
     type: gateway.zookeeper
     # Address and port for clients; port 0 takes any free port. (host:port)
     listen: "0.0.0.0:2181"
+    # Whether connections use TLS; optional accepts both plain and TLS connections on the one
+    # port. (one of off, optional or required)
+    tls: off
+    # The server's certificate: a PEM chain or a PKCS#12 file. The TLS files are reloaded when
+    # they change; a relative path starts at the data directory. (text)
+    # tls_certificate: /etc/troupe/server.pem
+    # The private key as PEM, unless tls_certificate contains it. (text)
+    # tls_key: /etc/troupe/server.key
+    # A file whose first line decrypts the key and the PKCS#12 files. (text)
+    # tls_password_file: /etc/troupe/password
+    # The authorities that sign the certificates of the other side, as PEM or PKCS#12. (text)
+    # tls_ca: /etc/troupe/ca.pem
+    # Their certificate revocation lists, as PEM or DER. (text)
+    # tls_crl: /etc/troupe/crl.pem
+    # Whether a TLS client must present a certificate. If left out: required with tls_ca, and none
+    # without. (one of none, optional or required)
+    # tls_client_certificates: required
     # Largest packet that a client may send; a larger one ends the connection. ZooKeeper's
     # jute.maxbuffer. (size, from 1KiB to 64MiB)
     max_packet_bytes: 1048575B
@@ -317,6 +351,23 @@ components:
     type: gateway.rpc
     # Address and port for clients; port 0 takes any free port. (host:port)
     listen: "0.0.0.0:2190"
+    # Whether connections use TLS; optional accepts both plain and TLS connections on the one
+    # port. (one of off, optional or required)
+    tls: off
+    # The server's certificate: a PEM chain or a PKCS#12 file. The TLS files are reloaded when
+    # they change; a relative path starts at the data directory. (text)
+    # tls_certificate: /etc/troupe/server.pem
+    # The private key as PEM, unless tls_certificate contains it. (text)
+    # tls_key: /etc/troupe/server.key
+    # A file whose first line decrypts the key and the PKCS#12 files. (text)
+    # tls_password_file: /etc/troupe/password
+    # The authorities that sign the certificates of the other side, as PEM or PKCS#12. (text)
+    # tls_ca: /etc/troupe/ca.pem
+    # Their certificate revocation lists, as PEM or DER. (text)
+    # tls_crl: /etc/troupe/crl.pem
+    # Whether a TLS client must present a certificate. If left out: required with tls_ca, and none
+    # without. (one of none, optional or required)
+    # tls_client_certificates: required
     # Largest message that a client may send; a larger one ends the connection. (size, from 64KiB
     # to 64MiB)
     max_message_bytes: 4MiB
@@ -415,6 +466,23 @@ components:
     # Identities, as SCHEME:ID, that may use /status, /commands and the pages of recipes, and list
     # sessions on the native port. If the list is empty, every client may. (list of texts)
     admins: []
+    # Whether connections use TLS; optional accepts both plain and TLS connections on the one
+    # port. (one of off, optional or required)
+    tls: off
+    # The server's certificate: a PEM chain or a PKCS#12 file. The TLS files are reloaded when
+    # they change; a relative path starts at the data directory. (text)
+    # tls_certificate: /etc/troupe/server.pem
+    # The private key as PEM, unless tls_certificate contains it. (text)
+    # tls_key: /etc/troupe/server.key
+    # A file whose first line decrypts the key and the PKCS#12 files. (text)
+    # tls_password_file: /etc/troupe/password
+    # The authorities that sign the certificates of the other side, as PEM or PKCS#12. (text)
+    # tls_ca: /etc/troupe/ca.pem
+    # Their certificate revocation lists, as PEM or DER. (text)
+    # tls_crl: /etc/troupe/crl.pem
+    # Whether a TLS client must present a certificate. If left out: required with tls_ca, and none
+    # without. (one of none, optional or required)
+    # tls_client_certificates: required
 
   # Sessions, operations and watches for actors in the same process.
   # Gives coordinator; needs broadcast, session, tree.
