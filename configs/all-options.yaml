@@ -157,8 +157,8 @@ components:
     # absolute path. (text)
     # secret_file: /etc/troupe/secret
     # Whether connections use TLS; optional accepts both plain and TLS connections on the one
-    # port. (one of off, optional or required)
-    tls: off
+    # port. If left out: off, and no TLS file may be named. (one of off, optional or required)
+    # tls: required
     # The server's certificate: a PEM chain or a PKCS#12 file. The TLS files are reloaded when
     # they change; a relative path starts at the data directory. (text)
     # tls_certificate: /etc/troupe/server.pem
@@ -264,8 +264,8 @@ components:
     # Address and port for clients; port 0 takes any free port. (host:port)
     listen: "0.0.0.0:2181"
     # Whether connections use TLS; optional accepts both plain and TLS connections on the one
-    # port. (one of off, optional or required)
-    tls: off
+    # port. If left out: off, and no TLS file may be named. (one of off, optional or required)
+    # tls: required
     # The server's certificate: a PEM chain or a PKCS#12 file. The TLS files are reloaded when
     # they change; a relative path starts at the data directory. (text)
     # tls_certificate: /etc/troupe/server.pem
@@ -352,8 +352,8 @@ components:
     # Address and port for clients; port 0 takes any free port. (host:port)
     listen: "0.0.0.0:2190"
     # Whether connections use TLS; optional accepts both plain and TLS connections on the one
-    # port. (one of off, optional or required)
-    tls: off
+    # port. If left out: off, and no TLS file may be named. (one of off, optional or required)
+    # tls: required
     # The server's certificate: a PEM chain or a PKCS#12 file. The TLS files are reloaded when
     # they change; a relative path starts at the data directory. (text)
     # tls_certificate: /etc/troupe/server.pem
@@ -467,8 +467,8 @@ components:
     # sessions on the native port. If the list is empty, every client may. (list of texts)
     admins: []
     # Whether connections use TLS; optional accepts both plain and TLS connections on the one
-    # port. (one of off, optional or required)
-    tls: off
+    # port. If left out: off, and no TLS file may be named. (one of off, optional or required)
+    # tls: required
     # The server's certificate: a PEM chain or a PKCS#12 file. The TLS files are reloaded when
     # they change; a relative path starts at the data directory. (text)
     # tls_certificate: /etc/troupe/server.pem

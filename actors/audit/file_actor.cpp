@@ -140,7 +140,7 @@ void file_actor::log_lost_lines() {
                   {{"component", component_},
                    {"lines", std::exchange(unlogged_, 0)},
                    {"reason", loss_reason_},
-                   {"do", "free space, move the file to a faster disk, or raise "
+                   {"do", "make the file writable, free space, or, if the disk is slow, raise "
                           "max_queued_bytes"}});
 }
 

@@ -71,6 +71,7 @@ std::vector<sdk::option_spec> wal_options() {
                  "Encrypts the log and snapshots. The file has one key of 64 hexadecimal digits "
                  "per line; the first encrypts, and the others only decrypt.")
           .not_required()
+          .secret()  // An operator may paste the key itself.
           .for_example("/etc/troupe/storage.key"),
   };
 }
@@ -82,7 +83,10 @@ std::vector<sdk::option_problem> check_wal(const sdk::option_values& options) {
                         "the first segment would be larger than segment_bytes",
                         "lower first_segment_bytes or raise segment_bytes"});
   }
-  if (const auto text = sdk::examined_file(options, "encryption_key_file")) {
+  if (options.has("encryption_key_file") && key_ring::parse(options.text("encryption_key_file"))) {
+    problems.push_back({"encryption_key_file", "encryption_key_file is a key, not a file's name",
+                        "write the key to a file, and name that file"});
+  } else if (const auto text = sdk::examined_file(options, "encryption_key_file")) {
     const auto keys = text->ok() ? key_ring::parse(text->value()) : text->error();
     if (!keys) {
       problems.push_back(

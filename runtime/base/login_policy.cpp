@@ -27,6 +27,17 @@ bool has_digest_form(std::string_view id) {
          id.ends_with('=');
 }
 
+/// Rejects the forms that OpenSSL prints, such as `/CN=a` and `CN = a`, which would never match.
+bool has_subject_form(std::string_view id) {
+  for (std::size_t start = 0; start < id.size(); ++start) {
+    const auto equals = id.find_first_not_of("ABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789.", start);
+    if (equals == start || equals == std::string_view::npos || id[equals] != '=') return false;
+    for (start = equals; start < id.size() && id[start] != ',' && id[start] != '+'; ++start)
+      if (id[start] == '\\') ++start;
+  }
+  return true;
+}
+
 }  // namespace
 
 void login_policy::grant_super(identity_set& caller) const {
@@ -50,7 +61,7 @@ result<identity> parse_super_user(std::string_view text) {
   if (user.id.starts_with(' ') || user.id.ends_with(' '))
     return failure{"the ID of a super user begins or ends with a space"};
   if (user.scheme == "x509") {
-    if (user.id.find('=') == std::string::npos)
+    if (!has_subject_form(user.id))
       return failure{"an x509 ID is the whole subject of a certificate, such as CN=admin,O=Acme"};
   } else if (user.scheme == "digest") {
     if (!has_digest_form(user.id))

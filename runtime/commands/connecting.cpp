@@ -28,6 +28,8 @@ const char* tls_remedy(const std::string& reason, const client::settings& connec
     return "Connect by a name in the certificate, or issue one with `troupe init-security --host`";
   if (has("peer's certificate")) return "Replace the server's certificate";
   if (has("does not use TLS")) return "Omit the --tls options, or set TROUPE_TLS=false";
+  if (has("certificate revoked") || has("certificate expired"))
+    return "Get a new client certificate";
   if (!has("peer rejected")) return nullptr;
   return connection.tls->certificate.empty()
              ? "Name a client certificate with --tls-certificate and --tls-key"

@@ -10,8 +10,10 @@ void tls_options::declare(std::vector<option_spec>& specs) {
   };
   specs.push_back(option_spec::choice("tls", {"off", "optional", "required"},
                                       "Whether connections use TLS; optional accepts both plain "
-                                      "and TLS connections on the one port.")
-                      .by_default("off"));
+                                      "and TLS connections on the one port. If left out: off, and "
+                                      "no TLS file may be named.")
+                      .not_required()
+                      .for_example("required"));
   file("tls_certificate", "/etc/troupe/server.pem",
        "The server's certificate: a PEM chain or a PKCS#12 file. The TLS files are reloaded when "
        "they change; a relative path starts at the data directory.");
@@ -45,6 +47,12 @@ tls_options tls_options::of(const option_values& values) {
 
 void tls_options::check(const option_values& values, std::vector<option_problem>& problems) {
   const auto options = of(values);
+  for (const auto& [name, member] : tls_file_options) {
+    if (values.has("tls") || !values.has(name)) continue;
+    problems.push_back({name, std::string{name} + " has no effect without the option tls",
+                        "set tls to required, optional or off"});
+    return;
+  }
   if (options.mode == tls_mode::off) return;
   for (const auto& [name, member] : tls_file_options) {
     if (values.has(name) && values.text(name).empty())

@@ -79,7 +79,7 @@ class Discovery(MessagingCase):
         self.assertEqual((holder.wait(20), self.states()), (-signal.SIGTERM, {}))
 
     def test_a_signal_reaches_the_command_while_no_server_answers(self):
-        script = "trap 'echo stopped; exit' TERM; echo started; sleep 600 & wait"
+        script = "trap 'echo stopped; exit' TERM; echo started; tail -f /dev/null & wait"
         holders = [self.background("--timeout", "40s", *words, "--", "sh", "-c", script)
                    for words in (("service", "register", self.name, "h:1"),
                                  ("group", "join", self.name, "ann"))]

@@ -68,6 +68,26 @@ class InitSecurity(unittest.TestCase):
                                       "-verify_ip", "10.0.0.2", "-purpose", "sslserver"))
         self.assertFalse(self.verifies("b.example.pem", "-verify_hostname", "a.example"))
 
+    def test_check_reports_mistakes_that_would_open_or_block_a_port(self):
+        self.init()
+        shipped = (servers.ROOT / "configs" / "secure.yaml").read_text()
+        key = (self.keys / "disk.key").read_text().strip()
+        file = self.home / "edited.yaml"
+        for before, after, message in (
+                ("  tls: required\n", "", "no effect without the option tls"),
+                ("/server", "/admin", "is not for servers"),
+                ("/ca.pem", "/server.pem", "has no CA"),
+                ("CN=admin", "cn=admin", "whole subject"),
+                ("CN=admin", "CN = admin", "whole subject"),
+                ("CN=admin", "CN=admin, O=Acme", "whole subject"),
+                ("${TROUPE_SECURITY_DIR}/disk.key", key, "is a key")):
+            with self.subTest(after=after):
+                file.write_text(shipped.replace(before, after)
+                                .replace("${TROUPE_SECURITY_DIR}", str(self.keys)))
+                errors = run_troupe("check", file, code=2).stderr
+                self.assertIn(message, errors)
+                self.assertNotIn(key, errors)
+
     def test_nothing_is_overwritten(self):
         self.init()
         before = contents_of(self.keys)

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include <openssl/err.h>
+#include <openssl/x509v3.h>
 
 #include "runtime/base/tls/decode.hpp"
 
@@ -62,11 +63,15 @@ public:
     SSL_CTX_set_mode(ssl(), SSL_MODE_RELEASE_BUFFERS | SSL_MODE_NO_AUTO_CHAIN);
   }
 
-  result<shared_context> load(bool trust_system) && {
+  result<shared_context> load(bool is_client) && {
     if (auto error = load_identity()) return *error;
+    if (auto* own = SSL_CTX_get0_certificate(ssl());
+        own && !is_client && X509_check_purpose(own, X509_PURPOSE_SSL_SERVER, 0) != 1)
+      return file_failure("certificate", names_.certificate,
+                          "is not for servers; use one whose key usage includes serverAuth");
     if (auto error = load_authorities()) return *error;
     if (auto error = load_crls()) return *error;
-    if (trust_system && names_.ca.empty()) SSL_CTX_set_default_verify_paths(ssl());
+    if (is_client && names_.ca.empty()) SSL_CTX_set_default_verify_paths(ssl());
     ERR_clear_error();
     return std::make_shared<const context>(std::move(state_));
   }
@@ -123,6 +128,10 @@ private:
     if (names_.ca.empty()) return std::nullopt;
     const auto bundle = decode_certificates(contents_.ca, password_);
     if (!bundle) return file_failure("CA file", names_.ca, bundle.error().message);
+    if (std::ranges::none_of(bundle->certificates, [](const auto& one) {
+          return X509_check_ca(one.get()) != 0 || X509_self_signed(one.get(), 0) == 1;
+        }))
+      return file_failure("CA file", names_.ca, "has no CA; name the certificate of the issuer");
     auto* const store = SSL_CTX_get_cert_store(ssl());
     // An intermediate authority in the file is a trust anchor, as in Java.
     X509_STORE_set_flags(store, X509_V_FLAG_PARTIAL_CHAIN);

@@ -8,6 +8,8 @@
 #include <openssl/crypto.h>
 #include <openssl/sha.h>
 
+#include <troupe/base/login_policy.hpp>
+
 namespace troupe::http {
 namespace {
 
@@ -64,6 +66,7 @@ result<identity> parse_identity(std::string_view text) {
   constexpr std::size_t max_id_bytes = 4096;
   if (id.size() > max_id_bytes) return failure{"the identity is longer than 4096 bytes"};
   if (id != without_blanks(id)) return failure{"the identity's name begins or ends with a space"};
+  if (scheme == "x509") return parse_super_user(text);
   constexpr std::size_t digest_hash_bytes = 28;
   const auto hash_begin = id.find(':') + 1;
   if (scheme == "digest" &&
