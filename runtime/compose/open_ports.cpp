@@ -5,6 +5,7 @@
 #include <strings.h>
 
 #include <troupe/sdk/log.hpp>
+#include <troupe/sdk/tls_options.hpp>
 
 namespace troupe::compose {
 namespace {
@@ -18,11 +19,6 @@ bool is_loopback_host(const std::string& host) {
   return strcasecmp(host.c_str(), "localhost") == 0;
 }
 
-bool requires_certificates(const sdk::option_values& options) {
-  const auto is_required = [&](const char* name) { return options.text(name) == "required"; };
-  return is_required("tls") && is_required("tls_client_certificates");
-}
-
 bool requires_login(const sdk::option_values& options) {
   return options.boolean("require_authentication");
 }
@@ -31,7 +27,7 @@ bool admits_anonymous_clients(const planned_component& component, const plan& de
   const auto& type = component.type->name;
   const auto& options = component.options;
   if (type != "gateway.zookeeper" && type != "gateway.rpc" && type != "gateway.http") return false;
-  if (requires_certificates(options)) return false;
+  if (sdk::tls_options::of(options).is_mutual()) return false;
   if (type == "gateway.zookeeper") return !requires_login(options);
   if (type == "gateway.rpc")
     return options.boolean("accept_connections") && !requires_login(options);
