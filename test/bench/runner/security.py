@@ -31,6 +31,12 @@ class TlsZooKeeper(ZooKeeper):
         self.tls_port = free_port()
         self._key_store = key_store
 
+    def command(self) -> list[str]:
+        line = list(super().command())
+        # Debian's zookeeper.jar names only some of Netty's parts.
+        line[line.index("-cp") + 1] += ":/usr/share/java/netty-codec.jar"
+        return line
+
     def configuration(self) -> str:
         return str(super().configuration()) + (
             f"secureClientPortAddress=127.0.0.1\nsecureClientPort={self.tls_port}\n"
