@@ -33,3 +33,4 @@ components:
   trailing:   { type: recipe.scheduler, mount: /tasks/ }
   deaf:       { type: recipe.scheduler, mount: /deaf, alerts: alertmanager }
   unsure:     { type: recipe.scheduler, mount: /unsure, inherit_acl: sometimes }
+  cas:        { type: recipe.scheduler, mount: /cas, alerts_ca_file: [ a.pem, b.pem ] }

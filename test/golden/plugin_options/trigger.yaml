@@ -42,3 +42,4 @@ components:
       - http://hooks.example.com
       - "*.example.com"
       - a.example.com, b.example.com
+  cas: { type: recipe.trigger, mount: /cas, webhook_ca_file: [ a.pem, b.pem ] }
