@@ -60,7 +60,8 @@ struct audited_server {
   void stop() {
     server.stop();
     REQUIRE(world.run_until([&] { return !server.running(); }, 30s));
-    CHECK(server.failure() == "");
+    INFO(server.failure());
+    CHECK(server.failure().empty());
   }
 
   /// Returns the whole response.

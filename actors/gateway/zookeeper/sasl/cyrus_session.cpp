@@ -12,7 +12,7 @@ namespace troupe::zk {
 namespace {
 
 // ZooKeeper's clients have these two built in.
-constexpr const char* sasl_service = "zookeeper";
+constexpr const char* sasl_protocol = "zookeeper";
 constexpr const char* sasl_server_name = "zk-sasl-md5";
 
 constexpr const char* password_plugin_name = "troupe";
@@ -129,7 +129,7 @@ struct cyrus_session::state {
   int open() {
     if (const int status = init_library(); status != SASL_OK) return status;
     if (const int status =
-            sasl_server_new(sasl_service, sasl_server_name, nullptr, nullptr, nullptr,
+            sasl_server_new(sasl_protocol, sasl_server_name, nullptr, nullptr, nullptr,
                             callbacks.data(), SASL_SUCCESS_DATA, &connection);
         status != SASL_OK)
       return status;
