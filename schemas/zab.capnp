@@ -33,6 +33,7 @@ struct ZabMessage {
     sessionsMoved @22 :List(UInt64);
     treeDigest @23 :TreeDigest;
     treeDiffers @24 :UInt64;    # zxid
+    committedMembers @29 :MembershipRecord;
   }
   # Of pong and leaderAccepted: nanoseconds for which the sender is bound to a leader by its lease.
   bound @25 :UInt64;
@@ -49,6 +50,12 @@ struct Join {
   member @3 :Bool;
   wantsSnapshot @4 :Bool;
   shared @5 :Bool;
+  canReconfigure @6 :Bool;
+}
+
+struct MembershipRecord {
+  at @0 :UInt64;               # The zxid of the transaction that stored the text.
+  text @1 :Data;               # The data of /zookeeper/config.
 }
 
 struct EpochPromised {

@@ -83,6 +83,10 @@ std::vector<sdk::option_spec> zab_options() {
                      "machine; see docs/ensembles.md.")
           .by_default(0s)
           .between(0s, 1s),
+      spec::boolean("reconfig",
+                    "Allows `troupe member` and ZooKeeper's reconfig to change the members while "
+                    "they run, and publishes the members in /zookeeper/config.")
+          .by_default(false),
       spec::bytes("keep_bytes",
                   "So much of the newest transactions is kept in memory for members that come "
                   "back; older ones are read from the log.")

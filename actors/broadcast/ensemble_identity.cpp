@@ -48,6 +48,12 @@ bool ensemble_identity::admit(zab::member& core, server_id from, const zab::mess
 
 void ensemble_identity::review(const zab::member& core) {
   if (tag().strict || !core.leads()) return;
+  if (core.members().is_dynamic()) {
+    std::vector<server_id> members;
+    for (const auto& [id, entry] : core.members().everyone().members)
+      members.push_back(id);
+    agreement_.set_members(std::move(members));
+  }
   std::vector<server_id> synced;
   for (const auto& learner : core.look_around().learners) {
     if (learner.synced) synced.push_back(learner.server);

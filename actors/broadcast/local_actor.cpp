@@ -10,6 +10,7 @@
 #include <troupe/sdk/log.hpp>
 
 #include "actors/broadcast/ensemble_file.hpp"
+#include "actors/broadcast/member_requests.hpp"
 
 namespace troupe::broadcast {
 
@@ -118,6 +119,7 @@ void local_actor::tree_loaded(const role::tree::loaded& message) {
     fail("the recovered state cannot be loaded: " + message.failure);
     return;
   }
+  has_former_members_ = !message.members.text.empty();
   if (phase_ == phase::recovering) {
     storage_.send(storage::recover_next{});
   } else {
@@ -196,6 +198,11 @@ void local_actor::lead() {
             {{"epoch", epochs_.current}, {"last_zxid", to_string(order_.last_proposed())}});
   for (const auto& one : listeners_)
     one.send(serving());
+  // Clients such as Curator would move to the listed servers.
+  if (std::exchange(has_former_members_, false)) {
+    ++preparing_;
+    tree_.send(publish_members({}));
+  }
   if (!early_.empty()) {
     ++preparing_;
     tree_.send(role::tree::prepare{std::exchange(early_, {})});

@@ -55,6 +55,7 @@ private:
   void report_status(std::uint64_t token);
 
   const role::storage::actor storage_;
+  bool has_former_members_ = false;  ///< `/zookeeper/config` still lists an ensemble.
   const role::tree::actor tree_;
   sdk::entropy& entropy_;
   sdk::clock& clock_;

@@ -8,6 +8,7 @@
 #include <troupe/sdk/log.hpp>
 
 #include "actors/broadcast/codec/message_codec.hpp"
+#include "actors/broadcast/codec/txn_origin.hpp"
 #include "actors/broadcast/voters_note.hpp"
 
 namespace troupe::broadcast {
@@ -23,6 +24,7 @@ constexpr std::size_t most_gathered = 512;
 zab::settings settings_of(const sdk::component_context& context) {
   zab::settings settings;
   settings.self = context.deployment.server;
+  settings.members_in = codec::members_in;
   settings.init_limit = context.options.duration("init_limit");
   settings.sync_limit = context.options.duration("sync_limit");
   settings.ping_interval = context.options.duration("ping_interval");
@@ -44,7 +46,8 @@ zab_actor::zab_actor(caf::actor_config& config, sdk::reactor_unit& home,
       peers_(context.wire<role::peer::actor>("peer")), ports_(context.ports),
       server_(context.deployment.server),
       max_unlogged_bytes_(context.options.bytes("max_unlogged_bytes")),
-      settings_(settings_of(context)), metrics_(context.metrics) {}
+      settings_(settings_of(context)), metrics_(context.metrics),
+      member_requests_(server_, context.options.boolean("reconfig")) {}
 
 caf::behavior zab_actor::make_behavior() {
   set_down_handler([this](const caf::down_msg& m) {
@@ -82,6 +85,7 @@ caf::behavior zab_actor::make_behavior() {
       [this](const role::tree::loaded& m) {
         if (!m.failure.empty()) return fail("the recovered state cannot be loaded: " + m.failure);
         lineage_ = m.lineage;
+        loaded_members_ = m.members;
         if (phase_ == phase::recovering) return storage_.send(storage::recover_next{});
         if (applying_ > 0) return announce_when_applied();
         if (reloading_) storage_.send(storage::next_snapshot_chunk{reloading_->token});
@@ -180,13 +184,24 @@ void zab_actor::recovered(storage::recovered& message) {
 void zab_actor::begin_if_known() {
   if (!identity_ || !recovered_end_ || core_) return;
   const auto& on_disk = recovered_end_->epochs;
-  if (auto why = objection_to_voters(ports_.disk, settings_.voters, on_disk.shared))
-    return fail(std::move(*why));
   const zab::epochs epochs{on_disk.accepted, on_disk.current, on_disk.member, on_disk.shared};
-  identity_->load(epochs);
-  if (!identity_->error().empty()) return fail(identity_->error());
   core_.emplace(settings_, std::move(*recovering_), epochs, ports_.clock.now());
   recovering_.reset();
+  core_->loaded_members(loaded_members_);
+  std::optional<std::string> objection;
+  if (!core_->members().is_dynamic()) {
+    objection = objection_to_voters(ports_.disk, settings_.voters, on_disk.shared);
+  } else if (epochs.founds()) {
+    objection = "this history still names the members of its former ensemble. Run the server "
+                "alone once more, until it logs `ready`, and stop it with SIGTERM";
+  }
+  if (!objection) identity_->load(epochs);
+  if (!identity_->error().empty()) objection = identity_->error();
+  if (objection) {
+    core_.reset();
+    recovered_end_.reset();
+    return fail(std::move(*objection));
+  }
   last_delivered_ = core_->log().committed();
   phase_ = phase::running;
   for (const auto& [peer, link] : links_)

@@ -23,6 +23,8 @@
 #include "actors/broadcast/core/unresolved_writes.hpp"
 #include "actors/broadcast/core/zab/member.hpp"
 #include "actors/broadcast/ensemble_identity.hpp"
+#include "actors/broadcast/member_links.hpp"
+#include "actors/broadcast/member_requests.hpp"
 #include "actors/broadcast/zab_metrics.hpp"
 
 namespace troupe::broadcast {
@@ -64,6 +66,9 @@ private:
 
   // zab_status.cpp
   void members(const role::peer::membership& message);
+  void show_members(const role::peer::membership& members);
+  /// Passes changed members on to the peer component, the log and monitoring.
+  void follow_members();
   [[nodiscard]] role::broadcast::serving_changed serving() const;
   [[nodiscard]] role::broadcast::inspection look_around(std::uint64_t token);
   void report_status(std::uint64_t token);
@@ -134,6 +139,7 @@ private:
   [[nodiscard]] bool decides() const noexcept { return core_ && serving_.serves && serving_.leads; }
   void refuse_decisions();
   void prepare(std::vector<write_request> requests);
+  void send_to_tree(role::tree::prepare batch);
   void prepared(role::tree::prepared& message);
   /// Forgets the requests whose outcomes these are. `committed` gets the outcomes of those that
   /// were lost between them.
@@ -152,6 +158,10 @@ private:
   const std::size_t max_unlogged_bytes_;
   zab::settings settings_;
   zab_metrics metrics_;
+  member_requests member_requests_;
+  member_links member_links_{server_};
+  membership_record loaded_members_;  ///< From the tree's newest `loaded`.
+  zxid shown_members_;                ///< The version of `voters_` and `observers_`.
   std::vector<std::pair<server_id, std::string>> voters_, observers_;  ///< with addresses
 
   phase phase_ = phase::waiting;

@@ -14,6 +14,8 @@ void zab_actor::carry_out() {
     phase_ = phase::stopping;
     return fail(identity_->error());
   }
+  // Before the first link exists; later, behind the last messages to a removed member.
+  if (links_.empty()) follow_members();
   if (const auto own = identity_->take_affiliation(core_->on_disk(), lineage_))
     attach_to_peers(*own);
   for (auto& any : core_->take_effects())
@@ -26,6 +28,7 @@ void zab_actor::carry_out() {
     peers_.send(
         role::peer::send{role::peer::channel::broadcast, to, link->second, std::move(messages)});
   }
+  follow_members();
   const bool begins = std::exchange(serving_began_, false);
   if (begins) find_own_in_log();
   if (begins || (serving_.serves && unresolved_.may_send())) send_unsent();
@@ -86,6 +89,7 @@ void zab_actor::carry_out(effect::lead& wanted) {
   tree_.send(role::tree::lead{wanted.epoch, ports_.entropy.secret(32), true,
                               settings_.sync_limit * 3 / 4});
   log::info("leading", {{"epoch", wanted.epoch}, {"last_zxid", to_string(core_->log().last())}});
+  if (auto batch = member_requests_.publication(core_->members())) send_to_tree(*std::move(batch));
 }
 
 void zab_actor::carry_out(effect::prepare& wanted) { prepare(std::move(wanted.requests)); }

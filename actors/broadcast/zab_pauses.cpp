@@ -21,7 +21,7 @@ nanoseconds zab_actor::longest_pause() const noexcept {
 
 void zab_actor::begin_watching_pauses() {
   // Nobody can have gone on without one that is a quorum by itself.
-  if (settings_.voters.is_quorum(std::vector{server_})) return;
+  if (!core_->members().is_dynamic() && settings_.voters.is_quorum(std::vector{server_})) return;
   serves_until_ = std::make_shared<std::atomic<monotonic_time>>();
   stood_still_ = false;
   note_time(stepped_);

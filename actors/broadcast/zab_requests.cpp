@@ -69,6 +69,8 @@ void zab_actor::refuse_decisions() {
 
 void zab_actor::send_unsent(std::vector<write_request> unanswered) {
   if (!decides()) refuse_decisions();
+  // The next leader gets them. New proposals would only delay the handover.
+  if (!leaving_ && core_->hands_over() && unanswered.empty()) return;
   auto requests = unresolved_.take_unsent();
   requests.insert(requests.end(), std::make_move_iterator(unanswered.begin()),
                   std::make_move_iterator(unanswered.end()));
@@ -78,13 +80,23 @@ void zab_actor::send_unsent(std::vector<write_request> unanswered) {
 }
 
 void zab_actor::prepare(std::vector<write_request> requests) {
+  role::tree::prepare batch{std::move(requests)};
+  member_requests_.rule(batch, prepares_asked_ + 1, *core_, stepped_);
+  send_to_tree(std::move(batch));
+}
+
+void zab_actor::send_to_tree(role::tree::prepare batch) {
   ++prepares_asked_;
-  tree_.send(role::tree::prepare{std::move(requests)});
+  tree_.send(std::move(batch));
 }
 
 void zab_actor::prepared(role::tree::prepared& message) {
-  if (!message.unasked) ++prepares_answered_;
-  step([&](zab::member& core) { core.proposed(message.epoch, std::move(message.proposals)); });
+  const auto heir =
+      message.unasked ? server_id{} : member_requests_.prepared(message, ++prepares_answered_);
+  step([&](zab::member& core) {
+    core.proposed(message.epoch, std::move(message.proposals));
+    if (heir != server_id{} && core.leads()) core.hand_over("an operator asked for it", heir);
+  });
   let_join();
 }
 

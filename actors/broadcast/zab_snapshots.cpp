@@ -117,7 +117,10 @@ void zab_actor::reload_piece(storage::snapshot_piece& message) {
   unresolved_.clear();
   last_delivered_ = base;
   replaced_ = true;
-  step([&](zab::member& core) { core.installed(base); });
+  step([&](zab::member& core) {
+    core.loaded_members(loaded_members_);
+    core.installed(base);
+  });
 }
 
 }  // namespace troupe::broadcast

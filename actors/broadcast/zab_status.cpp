@@ -3,6 +3,8 @@
 #include <chrono>
 #include <string>
 
+#include <troupe/sdk/log.hpp>
+
 #include "actors/broadcast/ensemble_file.hpp"
 #include "actors/broadcast/zab_actor.hpp"
 
@@ -48,7 +50,8 @@ role::broadcast::serving_changed zab_actor::serving() const {
   if (leads) {
     mode = server_mode::leader;
   } else if (serves) {
-    mode = settings_.voters.is_voter(server_) ? server_mode::follower : server_mode::observer;
+    const bool votes = core_->members().current_voters().is_voter(server_);
+    mode = votes ? server_mode::follower : server_mode::observer;
   }
   return {serves,        mode,
           leads,         core_ ? core_->log().committed() : zxid{},
@@ -90,12 +93,44 @@ role::broadcast::inspection zab_actor::look_around(std::uint64_t token) {
 
 void zab_actor::members(const role::peer::membership& message) {
   settings_.voters = message.voters;
-  voters_.clear();
-  observers_.clear();
-  for (const auto& [id, address] : message.addresses)
-    (message.voters.is_voter(id) ? voters_ : observers_).emplace_back(id, address);
+  settings_.members = message.list;
+  show_members(message);
   identity_.emplace(ports_, message);
   begin_if_known();
+}
+
+void zab_actor::show_members(const role::peer::membership& members) {
+  voters_.clear();
+  observers_.clear();
+  for (const auto& [id, address] : members.addresses)
+    (members.voters.is_voter(id) ? voters_ : observers_).emplace_back(id, address);
+}
+
+void zab_actor::follow_members() {
+  auto links = member_links_.take_update(*core_);
+  if (!links) return;
+  peers_.send(role::peer::attach{role::peer::channel::broadcast, self<role::peer::client>(),
+                                 std::nullopt, std::move(links)});
+  const auto& current = core_->members().current();
+  if (std::exchange(shown_members_, current.version) == current.version) return;
+  show_members(to_membership(server_, current, core_->members().current_voters()));
+  auto text = current.text();
+  std::replace(text.begin(), text.end(), '\n', ' ');
+  sdk::log::info("members_changed", {{"config", text}});
+  if (!current.members.contains(server_))
+    sdk::log::warning("not_a_member", {{"do", "stop this server, or add it to the ensemble"}});
+  if (announced_) {
+    for (const auto& listener : listeners_)
+      listener.send(serving());
+  }
+  // The log records a commit only with the next transaction. Without that record, a restarted
+  // member would need a quorum of the old members, which may be gone by then.
+  if (core_->leads()) {
+    write_request nothing;
+    nothing.who = std::make_shared<std::vector<identity>>(1, identity{"super", ""});
+    nothing.op = multi_op{{check_op{"/"}}};
+    prepare({std::move(nothing)});
+  }
 }
 
 void zab_actor::report_status(std::uint64_t token) {

@@ -25,8 +25,6 @@ constexpr std::chrono::milliseconds longest_farewell{500};
 identity identity_of(const sdk::component_context& context) {
   identity own;
   own.self = context.deployment.server;
-  for (const auto& [id, where] : context.options.addresses("members"))
-    own.members.insert({static_cast<std::uint32_t>(id)});
   if (context.options.has("secret")) own.secret = context.options.text("secret");
   own.instance = context.ports.entropy.number();
   return own;
@@ -62,8 +60,10 @@ peer_actor::peer_actor(caf::actor_config& config, sdk::reactor_unit& home,
       secret_file_(text_or_empty(context.options, "secret_file")),
       dial_retry_(context.options.duration("dial_retry")),
       most_untaken_bytes_(context.options.bytes("max_untaken_bytes")),
-      membership_{context.deployment.server, voters_of(context.options),
-                  observers_of(context.options), addresses_of(context.options)},
+      file_members_{context.deployment.server, voters_of(context.options),
+                    observers_of(context.options), addresses_of(context.options),
+                    member_list_of(context.options)},
+      membership_(file_members_),
       limits_(limits_of(context.options)), identity_(identity_of(context)),
       // Links are slower than one a nanosecond, so a component that is made anew in the same
       // process never gives a number that its predecessor gave.
@@ -74,16 +74,37 @@ peer_actor::peer_actor(caf::actor_config& config, sdk::reactor_unit& home,
                           .handshake_timeout = limits_.periods.silence,
                           .all_addresses =
                               !context.options.has("listen") && listen_.host == "::"}) {
-  for (const auto& [id, where] : context.options.addresses("members")) {
-    const server_id server{static_cast<std::uint32_t>(id)};
+  set_routes(membership_.list);
+}
+
+/// The route to a former member stays, unused: a name may still be being resolved for it.
+void peer_actor::set_routes(const member_list& members) {
+  identity_.members.clear();
+  for (const auto& [server, entry] : members.members) {
+    identity_.members.insert(server);
     if (server == identity_.self) continue;
     for (const auto on : role::peer::all_channels) {
       auto& made = routes_.emplace(std::pair{server, on}, dial_retry_).first->second;
       made.server = server;
       made.on = on;
-      made.address = where;
+      made.address = {entry.host, entry.port};
     }
-    all_local_ = all_local_ && is_loopback(where.host);
+    all_local_ = all_local_ && is_loopback(entry.host);
+  }
+}
+
+void peer_actor::change_members(const role::peer::membership& members) {
+  membership_ = members;
+  set_routes(members.list);
+  for (const auto& [number, stream] : streams_) {
+    const auto server = stream->state().server();
+    if (server != server_id{} && !identity_.members.contains(server))
+      end_link(*stream, "it is not a member");
+  }
+  for (const auto on : role::peer::all_channels) {
+    const auto& client = clients_[static_cast<std::size_t>(on)];
+    if (client && on != channel::broadcast) client.send(membership_);
+    dial_all(on);
   }
 }
 
@@ -180,6 +201,7 @@ void peer_actor::affiliate(const role::peer::affiliation& own) {
 }
 
 void peer_actor::attach(const role::peer::attach& m) {
+  if (m.members) change_members(*m.members);
   if (m.affiliation) affiliate(*m.affiliation);
   auto& client = clients_[static_cast<std::size_t>(m.channel)];
   if (stopping_ || (client && client.pointer() == m.client.pointer())) return;
@@ -187,7 +209,7 @@ void peer_actor::attach(const role::peer::attach& m) {
     if (stream->state().on() == m.channel) end_link(*stream, "another client uses the channel");
   }
   client = m.client;
-  client.send(membership_);
+  client.send(m.channel == channel::broadcast ? file_members_ : membership_);
   dial_all(m.channel);
 }
 

@@ -74,6 +74,8 @@ private:
   [[nodiscard]] bool authenticates() const;
   void attach(const role::peer::attach& m);
   void affiliate(const role::peer::affiliation& own);
+  void set_routes(const member_list& members);
+  void change_members(const role::peer::membership& members);
   void send(const role::peer::send& m);
   void read_again(std::uint64_t link);
   void schedule_turn();
@@ -125,7 +127,8 @@ private:
   const std::string secret_file_;  ///< empty: none
   const nanoseconds dial_retry_;
   const std::size_t most_untaken_bytes_;
-  const role::peer::membership membership_;
+  const role::peer::membership file_members_;
+  role::peer::membership membership_;  ///< The servers that have links, and the election's voters.
   const link_limits limits_;
   identity identity_;
   std::map<server_id, starts> starts_;

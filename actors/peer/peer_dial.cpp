@@ -12,7 +12,8 @@ namespace troupe::peer {
 namespace log = sdk::log;
 
 bool peer_actor::may_dial(const route& to) const {
-  return started_ && !stopping_ && to.server < identity_.self && !to.link && is_used(to.on);
+  return started_ && !stopping_ && to.server < identity_.self && !to.link && is_used(to.on) &&
+         identity_.members.contains(to.server);
 }
 
 void peer_actor::dial_all(channel on) {
@@ -60,7 +61,7 @@ void peer_actor::dial(route& to) {
 
 void peer_actor::dialed(route& to, std::uint64_t attempt, kj::Own<kj::AsyncIoStream> socket) {
   to.timer.reset();
-  if (identity_.affiliation.pending) {
+  if (identity_.affiliation.pending || !identity_.members.contains(to.server)) {
     to.dial = 0;  // The hello must name the ensemble. The affiliation starts the next attempt.
     return;
   }

@@ -162,6 +162,17 @@ std::vector<option_spec> options() {
                              "than half of its votes. Each voter is in one group.")
           .not_required()
           .for_example("[ [ 1, 2, 3 ], [ 4, 5, 6 ], [ 7, 8, 9 ] ]"),
+      option_spec::addresses("client_addresses",
+                             "The members' ZooKeeper ports, to publish in /zookeeper/config. "
+                             "Curator replaces its connect string with them.")
+          .not_required()
+          .for_example("{ 1: \"localhost:2181\" }"),
+      option_spec::numbers("election_ports",
+                           "Ports to publish in /zookeeper/config, whose syntax demands them. "
+                           "Troupe does not use them.")
+          .not_required()
+          .between(1, 65535)
+          .for_example("{ 1: 3888 }"),
       option_spec::address("listen",
                            "Where the other servers connect; if left out, the port of the own "
                            "entry in members, on all addresses.")
@@ -229,6 +240,30 @@ quorum_system voters_of(const option_values& values) {
   for (const auto id : voter_numbers(values))
     weights[id_of(id)] = weight_of(values, id);
   return quorum_system::weighted(weights);
+}
+
+member_list member_list_of(const option_values& values) {
+  member_list list;
+  for (const auto& [id, where] : values.addresses("members")) {
+    member_entry entry{where.host, where.port};
+    entry.observer = !voter_numbers(values).contains(id);
+    entry.weight = weight_of(values, id);
+    if (values.has("election_ports") && values.numbers("election_ports").contains(id))
+      entry.election_port = static_cast<std::uint16_t>(values.numbers("election_ports").at(id));
+    if (values.has("client_addresses") && values.addresses("client_addresses").contains(id)) {
+      const auto& client = values.addresses("client_addresses").at(id);
+      if (client.port != 0) entry.client_address = sdk::to_string(client);
+    }
+    list.members.emplace(id_of(id), std::move(entry));
+  }
+  if (!values.has("groups")) return list;
+  std::uint32_t number = 0;
+  for (const auto& group : values.id_groups("groups")) {
+    ++number;
+    for (const auto id : group)
+      list.members.at(id_of(id)).group = number;
+  }
+  return list;
 }
 
 std::vector<server_id> observers_of(const option_values& values) {

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include <troupe/base/ids.hpp>
+#include <troupe/base/membership.hpp>
 #include <troupe/base/quorum.hpp>
 #include <troupe/sdk/options.hpp>
 
@@ -18,6 +19,7 @@ std::vector<sdk::option_problem> problems_for(const sdk::option_values& values, 
 
 /// Who votes, and how much it counts.
 quorum_system voters_of(const sdk::option_values& values);
+member_list member_list_of(const sdk::option_values& values);
 /// Members that do not vote, by id.
 std::vector<server_id> observers_of(const sdk::option_values& values);
 /// Where to listen: as the options say, or the own member's port on all addresses.

@@ -184,8 +184,10 @@ void tree_actor::prepare(role::tree::prepare& message) {
   answer.lingers = !message.requests.empty();
   answer.proposals.reserve(message.requests.size());
   tree_.preparing().deadline().begin_batch();
+  auto ruling = message.rulings.begin();
   for (auto& one : message.requests) {
-    auto outcome = prepare_one(one, now);
+    const bool ruled = ruling != message.rulings.end() && ruling->first == answer.proposals.size();
+    auto outcome = prepare_one(one, now, ruled ? &(ruling++)->second : nullptr);
     tree_.preparing().deadline().finished(one.origin);
     answer.lingers = answer.lingers && tree_.preparing().lingers();
     if (auto* decided = std::get_if<txn>(&outcome))
@@ -200,7 +202,8 @@ void tree_actor::prepare(role::tree::prepare& message) {
   sequencer_.send(std::move(answer));
 }
 
-std::variant<txn, verdict> tree_actor::prepare_one(role::tree::request& asked, wall_time now) {
+std::variant<txn, verdict> tree_actor::prepare_one(role::tree::request& asked, wall_time now,
+                                                   const member_ruling* ruling) {
   auto* const decide = std::get_if<decide_op>(&asked.op);
   if (decide && decide->what)
     if (auto refusal = hung_.refusal_of(*decide->what)) decide->what = std::move(refusal);
@@ -208,7 +211,7 @@ std::variant<txn, verdict> tree_actor::prepare_one(role::tree::request& asked, w
   std::optional<sdk::watchdog::watched> watched;
   if (keep) watched.emplace(watchdog_, keep->name(), keep->asked_by());
   return tree_.preparing().prepare({asked.origin, asked.session, std::move(asked.who),
-                                    asked.request_id, std::move(asked.op), asked.since},
+                                    asked.request_id, std::move(asked.op), asked.since, ruling},
                                    now);
 }
 

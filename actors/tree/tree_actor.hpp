@@ -67,7 +67,8 @@ private:
   void stop_leading(role::tree::stop_leading& message);
   std::optional<verdict> withdrawn(const encoded_txn& proposed);
   void prepare(role::tree::prepare& message);
-  std::variant<txn, verdict> prepare_one(role::tree::request& asked, wall_time now);
+  std::variant<txn, verdict> prepare_one(role::tree::request& asked, wall_time now,
+                                         const member_ruling* ruling);
   void reap();
   void schedule_reap();
   role::tree::proposal propose(txn decided);

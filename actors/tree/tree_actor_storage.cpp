@@ -26,13 +26,20 @@ std::uint64_t lineage_of(const std::string& secret) {
   return lineage;
 }
 
+membership_record members_in(const state& tree) {
+  const node* config = tree.find(config_path);
+  if (config == nullptr || config->version != config_stat_version) return {};
+  return {config->mzxid, std::string{tree.nodes().data(*config)}};
+}
+
 }  // namespace
 
 // ---------------------------------------------------------------- recovery
 
 void tree_actor::load(role::tree::load& message) {
   auto failure = std::visit([this](const auto& piece) { return load_piece(piece); }, message.piece);
-  sequencer_.send(role::tree::loaded{std::move(failure), lineage_of(tree_.committed().secret())});
+  sequencer_.send(role::tree::loaded{std::move(failure), lineage_of(tree_.committed().secret()),
+                                     members_in(tree_.committed())});
 }
 
 std::string tree_actor::load_piece(const storage::recovery::snapshot_begin& piece) {

@@ -31,6 +31,15 @@ quorum_system quorum_system::hierarchical(std::span<const weights> groups) {
   return made;
 }
 
+quorum_system quorum_system::joint(quorum_system first, const quorum_system& second) {
+  for (const auto voter : second.voters_) {
+    auto& all = first.voters_;
+    if (!first.is_voter(voter)) all.insert(std::lower_bound(all.begin(), all.end(), voter), voter);
+  }
+  first.also_.push_back(second);
+  return first;
+}
+
 bool quorum_system::is_quorum(std::span<const server_id> servers) const noexcept {
   std::size_t agreeing = 0;
   for (const auto& one : groups_) {
@@ -42,7 +51,9 @@ bool quorum_system::is_quorum(std::span<const server_id> servers) const noexcept
     }
     if (present > all / 2) ++agreeing;
   }
-  return agreeing > groups_.size() / 2;
+  return agreeing > groups_.size() / 2 &&
+         std::all_of(also_.begin(), also_.end(),
+                     [&](const quorum_system& other) { return other.is_quorum(servers); });
 }
 
 bool quorum_system::is_voter(server_id server) const noexcept {

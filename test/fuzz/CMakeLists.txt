@@ -3,6 +3,7 @@
 # regression. `./dev fuzz` builds and runs the former.
 
 set(fuzz_targets connection deployment election_notification frames http_api journal jute native
+                 member_list
                  peer_greeting peer_link recipe_message server_files shell_line snapshot transaction
                  tokens_file zab_message sasl_config packed_storage)
 file(GLOB target_sources CONFIGURE_DEPENDS "${CMAKE_CURRENT_SOURCE_DIR}/targets/*.cpp")

@@ -11,6 +11,7 @@ std::span<const target> targets() noexcept {
       {"http_api", http_api},
       {"journal", journal},
       {"jute", jute},
+      {"member_list", member_list},
       {"native", native},
       {"packed_storage", packed_storage},
       {"peer_greeting", peer_greeting},

@@ -45,6 +45,8 @@ void peer_link(std::string_view input);
 void peer_greeting(std::string_view input);
 /// What the broadcasts of two servers tell each other.
 void zab_message(std::string_view input);
+/// A member list in ZooKeeper's syntax, or a request about the members.
+void member_list(std::string_view input);
 /// A vote.
 void election_notification(std::string_view input);
 /// A call of a recipe on its way to the leader's server, or its answer.

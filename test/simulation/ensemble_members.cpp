@@ -61,6 +61,8 @@ shape_facts facts_of(ensemble_shape shape) {
     return {5, ""};
   case ensemble_shape::three_and_observer:
     return {4, ", observers: [ 4 ]"};
+  case ensemble_shape::three_and_two_observers:
+    return {5, ", observers: [ 4, 5 ]"};
   case ensemble_shape::three_groups:
     return {5, ", groups: [ [ 1, 2, 3 ], [ 4 ], [ 5 ] ]"};
   }
@@ -69,7 +71,9 @@ shape_facts facts_of(ensemble_shape shape) {
 
 quorum_system voters_of(ensemble_shape shape) {
   std::vector<server_id> all;
-  const auto count = shape == ensemble_shape::three_and_observer ? 3 : facts_of(shape).members;
+  const bool has_observers = shape == ensemble_shape::three_and_observer ||
+                             shape == ensemble_shape::three_and_two_observers;
+  const auto count = has_observers ? 3 : facts_of(shape).members;
   for (std::uint32_t id = 1; id <= count; ++id)
     all.push_back({id});
   if (shape != ensemble_shape::three_groups) return quorum_system::majority(all);
@@ -99,6 +103,10 @@ compose::plan plan_of(std::size_t index, const ensemble_options& options,
   text.replace(text.find("SNAPSHOT"), 8, options.snapshots ? "150" : "100000");
   text.replace(text.find("LEASE"), 5, options.leases ? "300ms" : "0s");
   text.replace(text.find("DELAY"), 5, options.delays ? "5ms" : "0s");
+  if (options.reconfigures) {
+    text.insert(text.find("    keep_bytes"), "    reconfig: true\n");
+    text += "  operator:  { type: test.operator }\n";
+  }
   return load_for(index, text, types);
 }
 
@@ -146,13 +154,13 @@ bool ensemble::is_member(const ensemble_member& who) {
   return facts && facts->member;
 }
 
-bool ensemble::quorum_promised(std::uint32_t epoch) const {
+bool ensemble::quorum_promised(std::uint32_t epoch, const quorum_system& of) const {
   std::vector<server_id> who;
   for (const auto& one : members) {
     // Its promise may have been lost with its directory.
     if (one.lost_directory || promised(one, epoch)) who.push_back(one.id);
   }
-  return voters.is_quorum(who);
+  return of.is_quorum(who);
 }
 
 ensemble make_ensemble(testing::simulation& world, const ensemble_options& options,

@@ -20,6 +20,7 @@ enum class ensemble_shape : std::uint8_t {
   three,
   five,
   three_and_observer,
+  three_and_two_observers,
   three_groups,  ///< hierarchical quorum: {1 2 3} {4} {5}
 };
 struct ensemble_options {
@@ -28,6 +29,7 @@ struct ensemble_options {
   bool leases = false;     ///< the leader may answer without a round
   bool delays = false;     ///< writes wait for others
   bool full_disks = true;  ///< A full disk is among the faults.
+  bool reconfigures = false;  ///< Operators change the members.
 };
 ensemble_options options_of_seed(std::uint64_t seed);
 
@@ -61,7 +63,7 @@ struct ensemble {
   [[nodiscard]] static bool promised(const ensemble_member& who, std::uint32_t epoch);
   /// Whether it counts as a member by what its disk says.
   [[nodiscard]] static bool is_member(const ensemble_member& who);
-  [[nodiscard]] bool quorum_promised(std::uint32_t epoch) const;
+  [[nodiscard]] bool quorum_promised(std::uint32_t epoch, const quorum_system& of) const;
 };
 
 /// Adds the machines to `world`; their names mean their hosts. `types` outlives what is made.

@@ -1,5 +1,7 @@
 #include <catch2/catch.hpp>
 
+#include <algorithm>
+
 #include <kj/common.h>
 
 #include "test/simulation/ensemble_world.hpp"
@@ -26,7 +28,13 @@ TEST_CASE("simulation: ensembles serve their clients, whatever happens to them")
   test::for_each_seed(
       150,
       [&](std::uint64_t seed) {
-        test::ensemble_world world{seed, test::options_of_seed(seed), test::builtin_catalog()};
+        auto options = test::options_of_seed(seed);
+        // A kept seed must keep the run in which it found something.
+        if ((seed % 8 == 2 || seed % 8 == 7) && std::ranges::count(kept_seeds, seed) == 0) {
+          options.shape = test::ensemble_shape::three_and_two_observers;
+          options.reconfigures = true;
+        }
+        test::ensemble_world world{seed, options, test::builtin_catalog()};
         auto violations = world.run(steps);
         world.add_to(totals);
         return violations;
@@ -35,5 +43,6 @@ TEST_CASE("simulation: ensembles serve their clients, whatever happens to them")
   // A run in which nothing happens would find nothing.
   CHECK(totals.counts["acknowledged writes"] * 4 > totals.counts["writes"]);
   CHECK(totals.counts["linearizable reads"] > totals.seeds);
+  CHECK((totals.seeds < 100 || totals.counts["reconfigurations"] > totals.seeds));
   CHECK((totals.seeds < 100 || totals.counts["members that replaced a damaged history"] > 0));
 }

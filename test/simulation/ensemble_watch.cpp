@@ -5,6 +5,8 @@
 #include <string_view>
 #include <utility>
 
+#include "actors/broadcast/codec/txn_origin.hpp"
+
 namespace troupe::test {
 namespace {
 
@@ -45,6 +47,8 @@ void ensemble_watch::applied(server_id who, const encoded_txn& txn) {
   const auto [found, fresh] = history_.emplace(txn.zxid, made);
   const auto& other = found->second;
   if (fresh) {
+    if (const auto text = broadcast::codec::members_in(txn.body); text && members_changed_)
+      members_changed_(txn.zxid, parse_members(*text).value());
     const auto next = std::next(found);
     if (next != history_.end()) {
       facts_.violation(name(who) + " applies " + hex(txn.zxid) + ", which others have left out");
@@ -63,7 +67,7 @@ void ensemble_watch::leads(server_id who, std::uint32_t epoch) {
     facts_.violation("epoch " + std::to_string(epoch) + " is led by " + name(found->second) +
                      " and again by " + name(who));
   }
-  if (promised_ && !promised_(epoch)) {
+  if (promised_ && !promised_(epoch, members_[who].last)) {
     facts_.violation(name(who) + " leads epoch " + std::to_string(epoch) +
                      ", which no quorum has promised");
   }

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include <troupe/base/ids.hpp>
+#include <troupe/base/membership.hpp>
 #include <troupe/base/time.hpp>
 #include <troupe/base/txn.hpp>
 #include <troupe/roles/tree.hpp>
@@ -24,8 +25,8 @@ namespace troupe::test {
 class ensemble_watch {
 public:
   using clock = std::function<monotonic_time()>;
-  /// Whether a quorum's disks have the promise of this epoch.
-  using promises = std::function<bool(std::uint32_t epoch)>;
+  /// Whether a quorum of the voters after that transaction has the epoch's promise on disk.
+  using promises = std::function<bool(std::uint32_t epoch, zxid after)>;
   /// Not the lane of any component.
   static constexpr std::uint32_t lane = 1'000'000;
   using tree_handle = handle<role::tree::attach_lane, role::tree::inspect>;
@@ -33,6 +34,10 @@ public:
   ensemble_watch(history& facts, clock now) : facts_(facts), now_(std::move(now)) {}
 
   void set_promises(promises promised) { promised_ = std::move(promised); }
+  /// `changed` receives each member list when the first member applies it.
+  void on_members(std::function<void(zxid, const member_list&)> changed) {
+    members_changed_ = std::move(changed);
+  }
 
   // What the trees hear.
   void begins(server_id who, tree_handle tree);
@@ -102,6 +107,7 @@ private:
   history& facts_;
   const clock now_;
   promises promised_;
+  std::function<void(zxid, const member_list&)> members_changed_;
   std::map<server_id, member> members_;
   std::map<zxid, link> history_;
   std::map<std::uint32_t, server_id> leaders_;  ///< by epoch

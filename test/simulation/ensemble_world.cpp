@@ -21,16 +21,42 @@ constexpr std::size_t client_count = 4;
 /// that may still be slow that is seldom more than two.
 constexpr auto healing_limit = 10s;
 
+sdk::catalog with_operator(sdk::catalog types, const operator_orders& orders) {
+  types.add(operator_type(orders));
+  return types;
+}
+
 }  // namespace
 
 ensemble_world::ensemble_world(std::uint64_t seed, const ensemble_options& options,
                                const sdk::catalog& types)
     : simulation_(seed), watch_(history_, [this] { return simulation_.now(); }),
-      types_(watched_types(types, watch_)), ensemble_(make_ensemble(simulation_, options, types_)),
+      types_(with_operator(watched_types(types, watch_), orders_)),
+      ensemble_(make_ensemble(simulation_, options, types_)),
       faults_(simulation_, ensemble_, watch_, history_) {
   sdk::log::set_level(only_seed() ? sdk::log::level::info : sdk::log::level::none);
-  watch_.set_promises([this](std::uint32_t epoch) { return ensemble_.quorum_promised(epoch); });
+  watch_members();
   make_clients();
+}
+
+void ensemble_world::watch_members() {
+  voters_[zxid{}] = ensemble_.voters;
+  for (const auto& one : ensemble_.members)
+    orders_.all.members[one.id] = {one.name, 2888};
+  orders_.current = orders_.all;
+  watch_.on_members([this](zxid at, const member_list& list) {
+    voters_[at] = list.voters();
+    orders_.current = list;
+  });
+  watch_.set_promises([this](std::uint32_t epoch, zxid after) {
+    return ensemble_.quorum_promised(epoch, std::prev(voters_.upper_bound(after))->second);
+  });
+}
+
+void ensemble_world::readmit_all() {
+  const auto complete = [this] { return orders_.current.members.size() == orders_.all.members.size(); };
+  if (!wait_for(complete, healing_limit))
+    history_.violation("removed members cannot be added again" + describe_all());
 }
 
 ensemble_world::~ensemble_world() {
@@ -102,6 +128,7 @@ std::vector<std::string> ensemble_world::run(int steps) {
 // -------------------------------------------------------------------- the end
 
 std::vector<std::string> ensemble_world::finish() {
+  orders_.done = true;
   faults_.look_at_members();
   faults_.end_all();
   // A fault that was met at the last moment, also by a slow disk or a stalled worker.
@@ -111,6 +138,7 @@ std::vector<std::string> ensemble_world::finish() {
     history_.violation("not all members come back" + describe_all());
     return history_.check();
   }
+  readmit_all();
   check_progress();
   check_final_state();
   check_trees();
@@ -187,6 +215,7 @@ void ensemble_world::add_to(run_totals& totals) const {
   totals.counts["acknowledged writes"] += history_.acknowledged();
   totals.counts["linearizable reads"] += history_.registers().reads();
   totals.counts["elections"] += watch_.elections();
+  totals.counts["reconfigurations"] += voters_.size() - 1;
   for (const auto& one : ensemble_.members)
     if (one.server->disk().dump().find("/damaged-") != std::string::npos)
       ++totals.counts["members that replaced a damaged history"];

@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
 #include <string>
 #include <vector>
@@ -13,6 +14,7 @@
 #include "test/simulation/ensemble_faults.hpp"
 #include "test/simulation/ensemble_members.hpp"
 #include "test/simulation/ensemble_watch.hpp"
+#include "test/simulation/member_operator.hpp"
 #include "test/simulation/totals.hpp"
 #include "test/simulation/workload.hpp"
 
@@ -34,6 +36,9 @@ public:
 
 private:
   void make_clients();
+  void watch_members();
+  /// Ends the changes, and has every removed member added again.
+  void readmit_all();
   bool wait_for(const std::function<bool()>& what, nanoseconds limit);
   void pass(nanoseconds length);
   [[nodiscard]] bool all_ready() const;
@@ -47,6 +52,8 @@ private:
   testing::simulation simulation_;
   history history_;
   ensemble_watch watch_;
+  operator_orders orders_;
+  std::map<zxid, quorum_system> voters_;  ///< By the transaction from which they decide.
   const sdk::catalog types_;
   ensemble ensemble_;
   ensemble_faults faults_;

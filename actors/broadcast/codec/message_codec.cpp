@@ -31,6 +31,12 @@ void put_body(builder into, const zab::join& m) {
   join.setMember(m.member);
   join.setWantsSnapshot(m.wants_snapshot);
   join.setShared(m.shared);
+  join.setCanReconfigure(m.can_reconfigure);
+}
+void put_body(builder into, const zab::committed_members& m) {
+  auto record = into.initCommittedMembers();
+  record.setAt(m.record.at.value);
+  record.setText(bytes_of(m.record.text));
 }
 void put_body(builder into, const zab::epoch_promised& m) {
   auto promised = into.initEpochPromised();
@@ -201,8 +207,12 @@ zab::body get_body(reader from) {
   case wire::ZabMessage::JOIN: {
     const auto join = from.getJoin();
     return zab::join{join.getAcceptedEpoch(), join.getCurrentEpoch(),  {join.getLast()},
-                     join.getMember(),        join.getWantsSnapshot(), join.getShared()};
+                     join.getMember(),        join.getWantsSnapshot(), join.getShared(),
+                     join.getCanReconfigure()};
   }
+  case wire::ZabMessage::COMMITTED_MEMBERS:
+    return zab::committed_members{
+        {{from.getCommittedMembers().getAt()}, text_of(from.getCommittedMembers().getText())}};
   case wire::ZabMessage::EPOCH_PROMISED:
     return get(from.getEpochPromised());
   case wire::ZabMessage::LEADER_ACCEPTED:

@@ -1,5 +1,8 @@
-/// Who asked for a transaction.
+/// What the broadcast needs to know of a transaction's content.
 #pragma once
+
+#include <optional>
+#include <string>
 
 #include <troupe/base/blob.hpp>
 #include <troupe/base/ids.hpp>
@@ -9,5 +12,8 @@ namespace troupe::broadcast::codec {
 /// The origin in a transaction's envelope (schemas/txn.capnp); none if `body` is not one, which the
 /// tree will find out.
 origin origin_of(const blob& body);
+
+/// Returns the members that the transaction stores in `/zookeeper/config`, if it does.
+std::optional<std::string> members_in(const blob& body);
 
 }  // namespace troupe::broadcast::codec

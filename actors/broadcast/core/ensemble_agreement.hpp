@@ -6,6 +6,7 @@
 #include <map>
 #include <optional>
 #include <span>
+#include <utility>
 #include <vector>
 
 #include <troupe/base/ids.hpp>
@@ -25,6 +26,12 @@ public:
 
   ensemble_agreement(server_id self, std::vector<server_id> voters,
                      std::vector<server_id> observers);
+
+  /// After a reconfiguration, any member may have led, so all of them count as voters here.
+  void set_members(std::vector<server_id> members) {
+    voters_ = std::move(members);
+    observers_.clear();
+  }
 
   [[nodiscard]] const tag& own() const noexcept { return own_; }
   /// This server has made `next` durable.

@@ -12,6 +12,7 @@ fast_election::fast_election(server_id self, pace pace) : self_(self), pace_(pac
 void fast_election::set_members(quorum_system voters, monotonic_time now) {
   if (voters == voters_) return;
   voters_ = std::move(voters);
+  if (stage_ == stage::decided) stage_ = stage::looking;
   if (stage_ == stage::looking) begin_next_round(now);
 }
 

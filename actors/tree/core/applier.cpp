@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include <troupe/base/membership.hpp>
 #include <troupe/base/znode_path.hpp>
 
 #include "actors/tree/core/state/access.hpp"
@@ -99,6 +100,8 @@ applier::fault applier::apply_one(const change::set_data& c) {
   const node* which = nullptr;
   if (const auto wrong = state_.apply(c, decided_->zxid, decided_->time, which)) return wrong;
   add_result(which);
+  if (results_ && c.version == config_stat_version && c.path == config_path)
+    results_->back().path = c.data.view();
   keep(kept_change::kind::data_changed, c.path, c.data, *which);
   if (watches_.size() != 0)
     fire(event_kind::node_data_changed, c.path, watches_.take_data(c.path),

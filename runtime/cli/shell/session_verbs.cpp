@@ -46,22 +46,15 @@ int sync(const std::string& path, workplace& at) {
   return exit_ok;
 }
 
-/// ZooKeeper keeps its members in a node; here it is there, and empty.
+/// The znode is empty unless the option `reconfig` is or was on.
 int config(bool stat, workplace& at) {
   constexpr const char* place = "/zookeeper/config";
   const auto answer = at.with.read(get_data_op{place});
   if (answer.error != error_code::ok) return refused(at, place, answer.error);
   at.show.node(place, answer.data, stat ? &answer.stat : nullptr);
   if (answer.data.size() == 0)
-    at.err << "troupe: the members are not in the tree, but in the deployment file; `status` "
-              "tells of the server that answers\n";
+    at.err << "troupe: the deployment file sets the members; `member list` shows them\n";
   return exit_ok;
-}
-
-int reconfig(workplace& at) {
-  at.err << "troupe: members cannot be changed while they run; they are those of the deployment "
-            "file (docs/ensembles.md)\n";
-  return exit_refused;
 }
 
 int add_identity(const std::string& scheme, const std::string& secret, workplace& at) {
@@ -94,13 +87,10 @@ void add_session_verbs(command_spec& app, const take_job& take) {
   config_command.add_flag("-s,--stat", *stat, "Show versions, times and sizes as well");
   config_command.add_flag_callback(
       "-w,-c", [] {},
-      "For the sake of zkCli: it never changes, and names no "
-      "clients' addresses");
+      "Accepted for the sake of zkCli, and ignored");
   config_command.callback(
       [take, stat] { take([stat](workplace& at) { return config(*stat, at); }); });
-  app.add_subcommand("reconfig", "Says why members cannot be changed so")
-      ->keep_remaining()
-      ->callback([take] { take(reconfig); });
+  add_member_verbs(app, take);
 
   const auto scheme = std::make_shared<std::string>();
   const auto secret = std::make_shared<std::string>();

@@ -24,6 +24,7 @@ void add_multi_verb(command_spec& app, const take_job& take);
 void add_access_verbs(command_spec& app, const take_job& take);
 void add_quota_verbs(command_spec& app, const take_job& take);
 void add_session_verbs(command_spec& app, const take_job& take);
+void add_member_verbs(command_spec& app, const take_job& take);
 void add_call_verb(command_spec& app, const take_job& take);
 
 /// An argument ACL, checked while the command line is parsed: `read_acl` can read it.

@@ -5,6 +5,7 @@
 #include <utility>
 #include <variant>
 
+#include <troupe/base/membership.hpp>
 #include <troupe/base/znode_path.hpp>
 
 namespace troupe::sdk::audit {
@@ -21,7 +22,13 @@ struct outliner {
   void operator()(const create_with_parents_op& op) { change("create", op.node.path); }
   void operator()(const delete_op& op) { change("delete", op.path); }
   void operator()(const delete_tree_op& op) { change("delete_tree", op.path); }
-  void operator()(const set_data_op& op) { change("set_data", op.path); }
+  void operator()(const set_data_op& op) {
+    const auto request = to_member_request(op);
+    if (!request) return change("set_data", op.path);
+    if (request->what == member_request::kind::list) return read("list_members", op.path);
+    change(request->what == member_request::kind::transfer ? "transfer_leader" : "reconfig",
+           op.path);
+  }
   void operator()(const add_op& op) { change("add", op.path); }
   void operator()(const close_session_op&) { change("close_session", ""); }
   void operator()(const set_acl_op& op) {
@@ -94,7 +101,8 @@ const step* describe_steps(const request_outline& steps, std::span<const write_r
     if (current.event != audit_event::read) {
       records.push_back(record_of(current, error_code::ok, common));
       // Only the result has the name of a sequential znode.
-      if (!result.path.empty()) records.back().path = bounded_path(result.path);
+      if (!result.path.empty() && current.path != config_path)
+        records.back().path = bounded_path(result.path);
     }
     const auto& branch = result.number != 0 ? current.then : current.otherwise;
     if (const auto* failed = describe_steps(branch, results, common, records)) return failed;

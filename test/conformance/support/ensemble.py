@@ -31,7 +31,7 @@ class Ensemble:
         self.folder = tempfile.mkdtemp(prefix="ensemble-")
         self._hosts = hosts_of or dict.fromkeys(numbers, "127.0.0.1")
         self._wrapped = wrapped or {}
-        self._settings = list(settings)
+        self.settings = list(settings)
         self.environment = {}
         self.programs = dict.fromkeys(numbers, servers.troupe_program())
         ports = [free_port() for _ in range(4 * len(numbers))]
@@ -73,7 +73,7 @@ class Ensemble:
     def start(self, number):
         command = [*self._wrapped.get(number, []), self.programs[number], "run",
                    str(self.files[number]), "--set", f"node.id={number}"]
-        for setting in self._settings:
+        for setting in self.settings:
             command += ["--set", setting]
         host, port = self.address(number)
         with open(self.log_path(number), "ab") as log:

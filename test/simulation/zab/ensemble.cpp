@@ -36,6 +36,7 @@ ensemble_counts& ensemble_counts::operator+=(const ensemble_counts& other) {
   distrusted += other.distrusted;
   leased += other.leased;
   logged_again += other.logged_again;
+  reconfigurations += other.reconfigurations;
   return *this;
 }
 
@@ -63,6 +64,7 @@ ensemble::ensemble(std::uint64_t seed, ensemble_options options)
   hasty_ = random_.chance(1, 3);
   if (hasty_) settings_.commit_delay = 100ms;
   if (options.leases) choose_leases();
+  if (options.reconfigures) allow_reconfiguration();
   if (options.grows) begin_alone(servers_[0]);
   for (auto& one : servers_)
     start(one);
@@ -90,6 +92,7 @@ void ensemble::start(server& one) {
   // Some are patient, so that they lead on when others have long elected another one.
   fixed.sync_limit = std::chrono::seconds{1 + random_.below(10)};
   one.process = process_of(one, fixed);
+  if (options_.planted != bug::members_lost_at_start) load_members(one, one.tree);
   forget_what_it_missed(one);
   if (options_.planted == bug::applies_uncommitted)
     check_delivery(one, {one.disk.begin(), one.disk.end()});
@@ -110,6 +113,7 @@ void ensemble::act(server& one, core::effects&& all) {
       note_sent(one, send->message);
       way.messages.push_back(std::move(send->message));
     } else if (auto* append = std::get_if<effect::append>(&any)) {
+      if (options_.planted == bug::change_needs_only_new_quorum) load_members(one, append->txns);
       if (options_.planted == bug::acknowledges_before_sync && !append->txns.empty())
         one.requests.emplace_back(effect::append{{}, append->txns.back().zxid});
       one.requests.emplace_back(std::move(*append));
@@ -255,6 +259,10 @@ void ensemble::elect() {
   const bool has_members = std::any_of(servers_.begin(), servers_.end(), [](const server& one) {
     return one.process && one.epochs.member;
   });
+  // Each server knows its own members, which may be outdated.
+  const auto stands = [](const server& one) {
+    return one.process->members().current_voters().is_voter(one.id);
+  };
   server* best = nullptr;
   for (auto& one : servers_) {
     // Somebody who leads already, if there is one: the others join it.
@@ -265,7 +273,8 @@ void ensemble::elect() {
   if (!best) {
     std::vector<server*> voters;
     for (auto* one : who)
-      if (one->votes && one->eligible && !(well && has_members && !one->epochs.member))
+      if ((options_.reconfigures ? stands(*one) : one->votes) && one->eligible &&
+          !(well && has_members && !one->epochs.member))
         voters.push_back(one);
     if (voters.empty()) return;
     best = voters[random_.below(voters.size())];
@@ -322,6 +331,7 @@ void ensemble::random_step() {
     deliver_message();
   }
   if (options_.leases && faults_ && random_.chance(1, 10)) ask(any());
+  if (options_.reconfigures && faults_ && random_.chance(1, 10)) reconfigure(any());
   if (options_.leases && random_.chance(1, 200)) hears_now(any(), any().id);
   const bool calm = undisturbed_ > 0;
   if (calm) --undisturbed_;
@@ -346,8 +356,9 @@ void ensemble::heal() {
   }
   const auto everybody_serves = [this] {
     return std::all_of(servers_.begin(), servers_.end(), [this](const server& one) {
+      if (options_.reconfigures && !members_.members.contains(one.id)) return true;
       const auto& log = one.process->log();
-      return one.process->serves() && log.last() == servers_[0].process->log().last() &&
+      return one.process->serves() && log.last() == at(voters_.voters()[0]).process->log().last() &&
              (!options_.fills_disks || log.durable() == log.last()) &&
              std::equal(one.tree.begin(), one.tree.end(), committed_.begin(), committed_.end(),
                         is_same);
@@ -389,6 +400,7 @@ void ensemble::check_delivery(server& one, const std::vector<core::proposal>& du
     }
     const auto place = one.tree.size();
     one.tree.push_back(*txn);
+    if (options_.planted == bug::change_needs_only_old_quorum) load_members(one, {*txn});
     if (place < committed_.size()) {
       if (committed_[place].zxid != txn->zxid || !(committed_[place].body == txn->body))
         violated("server " + std::to_string(one.id.value) + " applied " + to_string(txn->zxid) +
@@ -400,15 +412,16 @@ void ensemble::check_delivery(server& one, const std::vector<core::proposal>& du
     std::vector<server_id> have;
     const auto is_it = [&](const auto& t) { return is_same(t, *txn); };
     for (const auto& s : servers_) {
-      if (!s.votes) continue;
       // A leader that has not heard that a link is down counts what was acknowledged before.
       if (std::any_of(s.disk.begin(), s.disk.end(), is_it) ||
           (options_.leases && std::any_of(s.lost.begin(), s.lost.end(), is_it)))
         have.push_back(s.id);
     }
-    if (!voters_.is_quorum(have))
+    const bool old_quorum = voters_.is_quorum(have);
+    commit_members(*txn);
+    if (!old_quorum || !voters_.is_quorum(have))
       violated(to_string(txn->zxid) + " was applied, but only " + std::to_string(have.size()) +
-               " voters have it on their disks");
+               " servers have it on their disks");
   }
 }
 
@@ -437,52 +450,6 @@ std::string ensemble::trace() const {
   for (const auto& one : steps_)
     all += one + '\n';
   return all;
-}
-
-std::string to_text(bug which) {
-  switch (which) {
-  case bug::none:
-    return "none";
-  case bug::acknowledges_before_sync:
-    return "acknowledges before sync";
-  case bug::forgets_current_epoch:
-    return "forgets the current epoch";
-  case bug::forgets_accepted_epoch:
-    return "forgets the accepted epoch";
-  case bug::half_is_a_quorum:
-    return "half is a quorum";
-  case bug::empty_member_votes:
-    return "an empty member votes";
-  case bug::cut_is_not_done:
-    return "a cut is not done";
-  case bug::applies_uncommitted:
-    return "applies what is not committed";
-  case bug::acknowledges_cut_before_sync:
-    return "acknowledges a cut before sync";
-  case bug::late_messages_pass:
-    return "late messages pass";
-  case bug::commit_ignores_epoch:
-    return "a commit's epoch is ignored";
-  case bug::observer_counts:
-    return "an observer counts";
-  case bug::link_swallows:
-    return "a link swallows messages";
-  case bug::gap_acknowledged:
-    return "a log with a gap is acknowledged";
-  case bug::skipped_for_ever:
-    return "a log skips everything for ever";
-  case bug::lease_from_receipt:
-    return "a lease is counted from its receipt";
-  case bug::restarted_votes_at_once:
-    return "a restarted member votes at once";
-  case bug::bound_member_helps:
-    return "a bound member helps";
-  case bug::nobody_vouches:
-    return "nobody vouches for who lost its directory";
-  case bug::clocks_run_away:
-    return "clocks run away";
-  }
-  return "?";
 }
 
 }  // namespace troupe::test::zab

@@ -44,6 +44,9 @@ enum class bug {
   bound_member_helps,            ///< it does not say that it is bound
   clocks_run_away,               ///< further than a lease allows for
   nobody_vouches,                ///< for a member that lost its directory, at a leader
+  change_needs_only_old_quorum,  ///< A reconfiguration takes effect only when it is applied.
+  change_needs_only_new_quorum,  ///< A logged reconfiguration counts as committed.
+  members_lost_at_start,         ///< A restarted server uses its deployment file.
 };
 [[nodiscard]] std::string to_text(bug which);
 
@@ -65,6 +68,7 @@ struct ensemble_options {
   bool fills_disks = false;  ///< now and then there is no space for logs and epochs
   quorum_kind quorums = quorum_kind::majority;
   std::uint32_t chosen = 0;  ///< if not zero, nobody else is ever elected
+  bool reconfigures = false;
 };
 
 /// How often something happened, for the closing report.
@@ -72,7 +76,7 @@ struct ensemble_counts {
   std::uint64_t steps = 0, crashes = 0, cuts = 0, elections = 0, established = 0, committed = 0,
                 truncations = 0, wipes = 0, ranges = 0, snapshots = 0, installed = 0, refusals = 0,
                 handed_over = 0, differences = 0, flips = 0, stalls = 0, distrusted = 0, leased = 0,
-                logged_again = 0;
+                logged_again = 0, reconfigurations = 0;
   ensemble_counts& operator+=(const ensemble_counts& other);
 };
 
@@ -128,6 +132,7 @@ private:
     bool eligible = true;
     std::uint32_t leads = 0;  ///< the epoch in which its tree decides; 0 if none
     std::uint32_t counter = 0;
+    zxid changing;  ///< The newest reconfiguration that it has proposed.
   };
   struct link {
     bool up = false;
@@ -182,6 +187,14 @@ private:
   void carry_out(server& one, core::effect::install_end& wanted);
   void carry_out(server& one, core::effect::install_abandon& wanted);
 
+  // ensemble_members.cpp
+  void allow_reconfiguration();
+  void reconfigure(server& leader);
+  void propose_members(server& leader, std::string text);
+  /// Reports the reconfigurations among `txns` to the process as committed.
+  static void load_members(server& machine, const std::vector<encoded_txn>& txns);
+  void commit_members(const encoded_txn& txn);
+
   // ensemble_space.cpp
   void change_space(server& one);
   void run_out_of_space(server& one);
@@ -212,6 +225,7 @@ private:
   const ensemble_options options_;
   core::settings settings_;
   quorum_system voters_;  ///< what is right, whatever bug the members have
+  member_list members_;   ///< The committed list; empty without `reconfigures`.
   std::vector<server> servers_;
   std::map<std::pair<server_id, server_id>, link> links_;
   std::map<std::pair<server_id, server_id>, std::uint64_t> conversations_;  ///< for late messages

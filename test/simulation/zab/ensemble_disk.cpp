@@ -178,6 +178,7 @@ void ensemble::carry_out(server& one, effect::install_end&) {
   one.snapshot_at = one.log_after = one.committed_mark = at;
   if (!one.process) return;
   one.tree = one.disk;
+  load_members(one, one.tree);
   one.process->installed(at);
 }
 

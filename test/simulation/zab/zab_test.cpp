@@ -29,7 +29,7 @@ void report(const ensemble_counts& c) {
             << c.refusals << ", handed over " << c.handed_over << ", transactions changed "
             << c.flips << ", differences noticed " << c.differences << ", distrusted "
             << c.distrusted << ", answered by lease " << c.leased << ", logged again "
-            << c.logged_again << '\n';
+            << c.logged_again << ", reconfigurations " << c.reconfigurations << '\n';
 }
 
 }  // namespace
@@ -143,6 +143,20 @@ TEST_CASE("zab: the only one that is ever elected gets what it lacks, and leads 
   CHECK(counts.wipes > 0);
 }
 
+TEST_CASE("zab: the members change under all faults, and nothing is lost") {
+  ensemble_counts counts;
+  for_each_seed(150, [&](std::uint64_t seed) {
+    ensemble_options options{3, 3, bug::none, seed % 2 == 0};
+    options.reconfigures = true;
+    options.leases = seed % 3 == 0;
+    options.fills_disks = seed % 5 == 0;
+    return one_course(seed, options, counts, 6000);
+  });
+  report(counts);
+  CHECK(counts.reconfigurations > counts.established);
+  CHECK(counts.truncations > 0);
+}
+
 TEST_CASE("zab: every planted bug is found") {
   const auto planted = GENERATE(
       bug::acknowledges_before_sync, bug::forgets_current_epoch, bug::forgets_accepted_epoch,
@@ -150,14 +164,18 @@ TEST_CASE("zab: every planted bug is found") {
       bug::applies_uncommitted, bug::acknowledges_cut_before_sync, bug::late_messages_pass,
       bug::commit_ignores_epoch, bug::observer_counts, bug::link_swallows, bug::gap_acknowledged,
       bug::skipped_for_ever, bug::lease_from_receipt, bug::restarted_votes_at_once,
-      bug::bound_member_helps, bug::clocks_run_away, bug::nobody_vouches);
+      bug::bound_member_helps, bug::clocks_run_away, bug::nobody_vouches,
+      bug::change_needs_only_old_quorum, bug::change_needs_only_new_quorum,
+      bug::members_lost_at_start);
   // Of three, the new leader itself is bound, too.
   const auto voters = planted == bug::half_is_a_quorum     ? 4u
                       : planted == bug::bound_member_helps ? 5u
                                                            : 3u;
   ensemble_options options{voters, planted == bug::observer_counts ? 2u : 0u, planted,
                            planted == bug::empty_member_votes || planted == bug::nobody_vouches};
-  options.leases = planted >= bug::lease_from_receipt;
+  options.reconfigures = planted >= bug::change_needs_only_old_quorum;
+  if (options.reconfigures) options.observers = 3;
+  options.leases = planted >= bug::lease_from_receipt && !options.reconfigures;
   options.fills_disks = planted == bug::gap_acknowledged || planted == bug::skipped_for_ever;
   ensemble_counts counts;
   for (std::uint64_t seed = 1; seed <= 3000; ++seed) {

@@ -469,10 +469,10 @@ TEST_CASE("shell: who may do what, with a whole subtree", "[cli][shell]") {
   CHECK(run("setacl -R -s /a world:anyone:r") == exit_usage);
 }
 
-TEST_CASE("shell: members are not changed here", "[cli][shell]") {
+TEST_CASE("shell: reconfig checks its arguments, and config explains an empty znode", "[cli][shell]") {
   terminal run;
-  CHECK(run("reconfig -remove 3") == exit_refused);
-  CHECK(run.err.str().find("members cannot be changed while they run") != std::string::npos);
+  CHECK(run("reconfig -remove") == exit_usage);
+  CHECK(run.err.str().find("-remove needs a value") != std::string::npos);
   run.tree.nodes["/zookeeper/config"] = {};
   CHECK(run.said("config").find("deployment file") != std::string::npos);
 }

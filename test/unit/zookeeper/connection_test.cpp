@@ -128,7 +128,7 @@ TEST_CASE_METHOD(fixture, "a body that does not decode is answered with the zxid
   CHECK(it.state() == phase::serving);
 }
 
-TEST_CASE_METHOD(fixture, "reconfig, SASL, whoAmI and the empty multi") {
+TEST_CASE_METHOD(fixture, "a truncated reconfig, SASL, whoAmI and the empty multi") {
   establish();
   send(request(1, opcode::reconfig) + request(3, opcode::who_am_i) +
        request(4, opcode::multi, std::string("\xff\xff\xff\xff\1\xff\xff\xff\xff", 9)) +
@@ -139,7 +139,7 @@ TEST_CASE_METHOD(fixture, "reconfig, SASL, whoAmI and the empty multi") {
     reply_read(i, 12);
   const auto frames = frames_of(take());
   REQUIRE(frames.size() == 4);
-  CHECK(header_of(frames[0]) == header{1, 12, -123});
+  CHECK(header_of(frames[0]) == header{1, 12, -5});
   CHECK(header_of(frames[1]) == header{3, 12, 0});
   CHECK(header_of(frames[2]) == header{4, 12, 0});
   CHECK(frames[2].size() == 16 + 9);

@@ -37,7 +37,9 @@ outcome follower::take(const leave& message) {
   shared_.note("leader_lost", "it says: " + message.reason);
   shared_.granted.release(leader_);  // it has forgotten this server, and with it what it granted
   // Whoever is named must be there, or nobody would be heard of before a time limit.
-  if (shared_.fixed.voters.is_voter(message.successor)) successor_ = message.successor;
+  // This server may not have received the reconfiguration that makes the successor a voter.
+  if (shared_.members.is_published() || shared_.members.voters().is_voter(message.successor))
+    successor_ = message.successor;
   return outcome::over;
 }
 

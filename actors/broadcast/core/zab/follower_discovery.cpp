@@ -9,15 +9,14 @@ void follower::join() {
   const auto& known = shared_.epochs;
   say(zab::join{known.accepted, known.current, shared_.log.durable(),
                 known.member && shared_.doubts != doubt::history, shared_.doubts != doubt::none,
-                known.shared});
+                known.shared, true});
 }
 
 outcome follower::take(const new_epoch& message) {
   if (phase_ != phase::discovery) return give_up("it asked for a second promise");
   // Promises of those who do not vote keep nobody from leading.
-  const auto& fixed = shared_.fixed;
-  const auto oldest =
-      fixed.voters.is_voter(fixed.self) ? shared_.epochs.accepted : shared_.epochs.current;
+  const bool votes = shared_.members.voters().is_voter(shared_.fixed.self);
+  const auto oldest = votes ? shared_.epochs.accepted : shared_.epochs.current;
   if (message.epoch < oldest) return give_up("its epoch is older than one that was promised here");
   epoch_ = message.epoch;
   if (message.epoch <= shared_.epochs.accepted) {

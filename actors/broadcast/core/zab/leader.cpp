@@ -18,7 +18,11 @@ outcome leader::received(server_id from, message& message) {
     if (const auto before = learners_.find(from); before != learners_.end()) forget(before);
     auto& one = learners_[from];
     one.conversation = message.conversation;
-    one.votes = shared_.fixed.voters.is_voter(from);
+    if (const char* objection = objection_to(from, *opening)) {
+      drop(from, objection);
+      return outcome::goes_on;
+    }
+    one.votes = shared_.members.voters().is_voter(from);
     one.heard = one.went_on = shared_.now;
     return take(from, one, *opening);
   }
@@ -51,6 +55,8 @@ outcome leader::epochs_written() {
 
 outcome leader::tick() {
   if (shared_.now - pinged_ >= shared_.fixed.ping_interval) ping_all();
+  if (shared_.now - next_probe_.at >= shared_.fixed.ping_interval)
+    probe_ = std::exchange(next_probe_, {last_ping_, shared_.log.committed(), shared_.now});
   if (stands_alone_) return give_up("the ensemble has another history");
   retry_snapshots();
   std::vector<server_id> silent;
@@ -115,7 +121,11 @@ void leader::dismiss(const std::string& reason, server_id successor) {
 
 outcome leader::give_up(const std::string& reason) {
   shared_.note("leading_given_up", reason);
-  dismiss("the leader gives up: " + reason);
+  // The election knows only the committed voters, so it cannot choose a pending one.
+  const auto& members = shared_.members;
+  if (members.is_dynamic() && !members.current_voters().is_voter(outdone_by_))
+    successor_ = outdone_by_;
+  dismiss("the leader gives up: " + reason, successor_);
   return outcome::over;
 }
 

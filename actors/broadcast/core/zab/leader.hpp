@@ -65,6 +65,9 @@ public:
   /// About sessions that clients go on with elsewhere (sessions.cpp). Only while `established`.
   void answer_claims(server_id to, std::vector<claim_answer> answers);
   void tell_moved(session_id session, server_id from, server_id to);
+  /// The `roster` has changed.
+  outcome members_changed();
+  [[nodiscard]] bool hands_over() const noexcept { return !handing_over_.empty(); }
   /// Tells all learners that it is over.
   void dismiss(const std::string& reason, server_id successor = {});
 
@@ -157,6 +160,10 @@ private:
   void release_snapshot(learner& one);
   outcome take(server_id from, learner& one, const snapshot_taken& message);
 
+  // leader_members.cpp
+  /// Returns why the server cannot be a learner here, or null.
+  [[nodiscard]] const char* objection_to(server_id server, const join& said) const;
+
   // leader_digests.cpp
   outcome take(server_id from, learner& one, const tree_digest& message);
   outcome compare_trees(zxid at, std::map<server_id, std::uint64_t> all);
@@ -237,6 +244,13 @@ private:
   server_id heir_, successor_, outdone_by_;
   bool stands_alone_ = false, distrusts_tree_ = false;
   std::map<zxid, std::map<server_id, std::uint64_t>> digests_;  ///< of trees, after the newest
+  /// The newest ping and commit at some tick. `probe_` is one to two ping intervals old.
+  struct probe {
+    std::uint64_t ping = 0;
+    zxid committed;
+    monotonic_time at;
+  };
+  probe probe_, next_probe_;
   monotonic_time began_, pinged_, quorum_seen_, handing_over_since_;
 };
 
@@ -246,7 +260,7 @@ bool leader::is_quorum(bool with_self, Predicate has) const {
   if (with_self) those.push_back(shared_.fixed.self);
   for (const auto& [id, one] : learners_)
     if (one.votes && has(one)) those.push_back(id);
-  return shared_.fixed.voters.is_quorum(those);
+  return shared_.members.voters().is_quorum(those);
 }
 
 }  // namespace troupe::broadcast::zab

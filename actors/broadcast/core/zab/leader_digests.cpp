@@ -30,8 +30,8 @@ outcome leader::compare_trees(zxid at, std::map<server_id, std::uint64_t> all) {
   const auto agree_on = [&](std::uint64_t digest) {
     std::vector<server_id> those;
     for (const auto& [id, its] : all)
-      if (its == digest && shared_.fixed.voters.is_voter(id)) those.push_back(id);
-    return shared_.fixed.voters.is_quorum(those);
+      if (its == digest && shared_.members.voters().is_voter(id)) those.push_back(id);
+    return shared_.members.voters().is_quorum(those);
   };
   for (const auto& [id, its] : all) {
     if (its == own->second) continue;

@@ -42,12 +42,12 @@ outcome leader::take(server_id from, learner& one, const join& message) {
 /// may be members already, when the very first start was interrupted. From the first claim on there
 /// is a quorum of members, because claims come after promises.
 bool leader::is_first_start() const {
-  const auto& fixed = shared_.fixed;
+  const auto& voters = shared_.members.voters();
   const bool is_empty = shared_.epochs.current == 0 && shared_.log.last() == zxid{};
-  std::size_t empty = is_empty && fixed.voters.is_voter(fixed.self) ? 1 : 0;
+  std::size_t empty = is_empty && voters.is_voter(shared_.fixed.self) ? 1 : 0;
   for (const auto& [id, one] : learners_)
     if (one.votes && one.said.current_epoch == 0 && one.said.last == zxid{}) ++empty;
-  return empty == fixed.voters.voters().size();
+  return !shared_.members.is_dynamic() && empty == voters.voters().size();
 }
 
 /// Who founds an ensemble has everything that was ever committed, and the others have forgotten

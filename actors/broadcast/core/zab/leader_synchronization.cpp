@@ -94,7 +94,9 @@ bool leader::send_rest(server_id to, learner& one) {
 /// leader has no quorum. Who has not accepted this epoch answers for nobody. At the beginning of an
 /// ensemble there is nothing that can have been forgotten.
 bool leader::is_vouched_for(const learner& one) const {
-  return !one.votes || one.said.member || one.seen_empty ||
+  // An observer may have been promoted by a newer leader than this one.
+  const bool may_vote = one.votes || shared_.members.is_published();
+  return !may_vote || one.said.member || one.seen_empty ||
          (founding_ && phase_ < phase::sharing) || confirmed_ >= one.vouching;
 }
 

@@ -10,10 +10,15 @@ namespace troupe::broadcast::zab {
 
 member::member(settings fixed, history log, epochs on_disk, monotonic_time now)
     : fixed_(std::move(fixed)), log_(std::move(log)), epochs_(on_disk), now_(now),
-      granted_(now + fixed_.lease), shared_{fixed_, log_,        epochs_, out_,
-                                            now_,   last_token_, doubts_, granted_} {}
+      granted_(now + fixed_.lease), roster_(fixed_.members, fixed_.voters),
+      shared_{fixed_, log_, epochs_, out_, now_, last_token_, doubts_, granted_, roster_} {
+  note_appended(log_.after(log_.committed()).value_or(std::vector<encoded_txn>{}));
+}
 
-void member::start() { look_when_at_rest(); }
+void member::start() {
+  follow_members();
+  look_when_at_rest();
+}
 
 effects member::take_effects() {
   check_invariants();
@@ -39,12 +44,35 @@ void member::with(Step step) {
   auto* const role = std::get_if<Role>(&role_);
   if (role && step(*role) == outcome::over) end_role();
   count_writes();
+  follow_members();
   look_when_at_rest();
+}
+
+void member::note_appended(const std::vector<encoded_txn>& txns) {
+  if (fixed_.members_in == nullptr) return;
+  for (const auto& txn : txns)
+    if (auto text = fixed_.members_in(txn.body)) roster_.appended({txn.zxid, *std::move(text)});
+}
+
+void member::follow_members() {
+  roster_.committed(log_.committed());
+  if (std::exchange(roster_revision_, roster_.revision()) == roster_.revision()) return;
+  if (std::exchange(told_members_, roster_.record().at) != roster_.record().at) {
+    for (const auto peer : links_)
+      tell_members(peer);
+  }
+  with<leader>([](leader& role) { return role.members_changed(); });
+}
+
+void member::tell_members(server_id peer) {
+  if (roster_.record().at != zxid{}) shared_.send(peer, 0, committed_members{roster_.record()});
 }
 
 void member::count_writes() {
   for (; counted_ < out_.size(); ++counted_) {
     const auto& one = out_[counted_];
+    if (const auto* append = std::get_if<effect::append>(&one)) note_appended(append->txns);
+    if (const auto* cut = std::get_if<effect::truncate>(&one)) roster_.cut(cut->after);
     if (std::holds_alternative<effect::write_epochs>(one) ||
         std::holds_alternative<effect::truncate>(one) ||
         std::holds_alternative<effect::install_end>(one))
@@ -60,7 +88,7 @@ void member::end_role() {
     // Who is named would wait for the one that leaves. That one is back soon, perhaps, and then
     // finds nobody who looks for a leader.
     const bool hands_over = served && !for_good_ && has_quorum_without(one->leader());
-    const bool follows_another = !served && for_good_;
+    const bool follows_another = !served && (for_good_ || roster_.is_published());
     if (one->successor() != server_id{} && (hands_over || follows_another))
       successor_ = one->successor();
     if (one->distrusts_tree()) doubts_ = std::max(doubts_, doubt::tree);
@@ -72,6 +100,8 @@ void member::end_role() {
     if (other->stands_alone()) doubts_ = doubt::history;
     if (other->distrusts_tree()) doubts_ = std::max(doubts_, doubt::tree);
   }
+  successor_is_unelectable_ =
+      !served && successor_ && !roster_.current_voters().is_voter(*successor_);
   role_.emplace<looking>();
   elect_after_.reset();
   // Who has served has mostly left its disk something to do.
@@ -85,7 +115,7 @@ bool member::has_quorum_without(server_id gone) const {
   std::vector<server_id> those{fixed_.self};
   for (const auto peer : links_)
     if (peer != gone) those.push_back(peer);
-  return fixed_.voters.is_quorum(those);
+  return roster_.voters().is_quorum(those);
 }
 
 /// Some attempts fail while an ensemble comes together. Whoever fails again and again, because the
@@ -105,7 +135,7 @@ void member::look_when_at_rest() {
   const auto named = std::exchange(successor_, std::nullopt);
   // It may be long ago that it was named, if the disk held this server up.
   if (named && (*named == fixed_.self || links_.contains(*named))) {
-    if (!for_good_) elect_after_ = now_ + fixed_.ping_interval / 2;
+    if (!for_good_ && !successor_is_unelectable_) elect_after_ = now_ + fixed_.ping_interval / 2;
     return start_role(*named);
   }
   here->told = true;
@@ -194,6 +224,7 @@ void member::refuse_joins_that_waited() {
 
 void member::link_up(server_id peer) {
   links_.insert(peer);
+  tell_members(peer);
   with<follower>([&](follower& one) { return one.link_up(peer); });
 }
 
@@ -205,6 +236,10 @@ void member::link_down(server_id peer) {
 }
 
 void member::received(server_id from, message what) {
+  if (auto* news = std::get_if<committed_members>(&what.body)) {
+    if (parse_members(news->record.text)) roster_.learn(std::move(news->record));
+    return follow_members();
+  }
   if (std::holds_alternative<join>(what.body) && !std::holds_alternative<leader>(role_)) {
     // Elected for good, it wants to follow this server, which was just about to follow it.
     const bool crossed = for_good_ == from && leader_id() == from && !serves();
@@ -262,6 +297,7 @@ void member::installed(zxid base) {
   TROUPE_CHECK(writes_ > 0, "only what was asked for is installed");
   --writes_;
   log_.restart(base);
+  roster_.cut({});
   doubts_ = doubt::none;
   with<follower>([](follower& one) { return one.installed(); });
 }
@@ -322,8 +358,8 @@ void member::resign(const std::string& reason) {
   with<follower>([](follower&) { return outcome::over; });
 }
 
-void member::hand_over(const std::string& reason) {
-  with<leader>([&](leader& one) { return one.hand_over(reason); });
+void member::hand_over(const std::string& reason, server_id heir) {
+  with<leader>([&](leader& one) { return one.hand_over(reason, heir); });
 }
 
 void member::digested(zxid at, std::uint64_t digest) {
@@ -351,6 +387,11 @@ void member::tick() {
 bool member::leads() const noexcept {
   const auto* const one = std::get_if<leader>(&role_);
   return one && one->established();
+}
+
+bool member::hands_over() const noexcept {
+  const auto* const role = std::get_if<leader>(&role_);
+  return role && role->hands_over();
 }
 
 bool member::serves() const noexcept {

@@ -38,6 +38,8 @@ public:
   /// elected, and nobody succeeds a leader that hands over. If that one lacks something that a
   /// voter has, it follows this voter until it has everything, and so do the others.
   void elected(server_id leader, bool for_good = false);
+  /// The tree has loaded this record. Call it before `start` and before `installed`.
+  void loaded_members(membership_record record) { roster_.learn(std::move(record)); }
   void link_up(server_id peer);
   void link_down(server_id peer);
   void received(server_id from, message what);
@@ -74,7 +76,8 @@ public:
   void resign(const std::string& reason);
   /// Gives up leading when all that it has proposed is committed, and names its successor; bounded
   /// by `sync_limit`. It is over when `leader_id` is another one or none.
-  void hand_over(const std::string& reason);
+  /// `heir`, unless it is 0, is the only possible successor.
+  void hand_over(const std::string& reason, server_id heir = {});
   /// What this server's tree came to; see `tree_digest`.
   void digested(zxid at, std::uint64_t digest);
   /// Regularly, several times per `ping_interval`, and when `proposes_by` says so.
@@ -85,6 +88,8 @@ public:
   [[nodiscard]] overview look_around() const;
 
   [[nodiscard]] bool leads() const noexcept;
+  [[nodiscard]] bool hands_over() const noexcept;
+  [[nodiscard]] const roster& members() const noexcept { return roster_; }
   [[nodiscard]] bool serves() const noexcept;
   [[nodiscard]] std::optional<server_id> leader_id() const noexcept;
   /// Writes wait for others, and are to leave at this time at the latest.
@@ -114,6 +119,10 @@ private:
   void watch_disk();
   void check_invariants() const;
   void count_writes();
+  void note_appended(const std::vector<encoded_txn>& txns);
+  /// Lets the role and the other servers know what has changed in the roster.
+  void follow_members();
+  void tell_members(server_id peer);
   void note_fruit(bool served);
 
   const settings fixed_;
@@ -121,6 +130,9 @@ private:
   epochs epochs_;
   monotonic_time now_;
   grant granted_;
+  roster roster_;
+  std::uint64_t roster_revision_ = 0;  ///< The one that `follow_members` saw last.
+  zxid told_members_;                  ///< The record that all linked servers have been sent.
   effects out_;
   std::size_t counted_ = 0;  ///< effects whose disk writes are in `writes_`
   common shared_;
@@ -141,6 +153,7 @@ private:
   bool has_space_ = true;
   bool stands_ = false;         ///< the election offers this server, or says that it leads
   monotonic_time withdraw_at_;  ///< if the disk still holds this server up then
+  bool successor_is_unelectable_ = false;  ///< An election would only undo the succession.
   /// Of a role that began without an election: when that is asked after all, unless it serves.
   std::optional<monotonic_time> elect_after_;
   zxid due_;                  ///< was committed at `due_since_`, and is to become durable here

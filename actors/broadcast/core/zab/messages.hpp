@@ -7,6 +7,7 @@
 #include <variant>
 #include <vector>
 
+#include <troupe/base/membership.hpp>
 #include <troupe/base/request.hpp>
 #include <troupe/base/session_claim.hpp>
 #include <troupe/base/time.hpp>
@@ -25,6 +26,7 @@ struct join {
   /// What it has is not what it should be: it needs everything of the leader.
   bool wants_snapshot = false;
   bool shared = false;  ///< see `epochs`
+  bool can_reconfigure = false;  ///< False from release 0.1.0.
   /// Nobody but the sender may have its history. It is not replaced by another one.
   [[nodiscard]] bool is_a_stranger() const noexcept { return current_epoch > 0 && !shared; }
 };
@@ -165,11 +167,16 @@ struct leave {
   server_id successor;
 };
 
+/// The newest membership that the sender knows to be committed. It belongs to no conversation.
+struct committed_members {
+  membership_record record;
+};
+
 using body =
     std::variant<join, epoch_promised, leader_accepted, durable, tree_digest, history_differs,
                  snapshot_taken, forward, touched, pong, new_epoch, cut, snapshot_begin,
                  snapshot_chunk, snapshot_end, entries, new_leader, commit, ping, tree_differs,
-                 leave, session_claims, session_answers, sessions_moved>;
+                 leave, session_claims, session_answers, sessions_moved, committed_members>;
 
 /// What a server has stored of its ensemble's id.
 struct ensemble_tag {

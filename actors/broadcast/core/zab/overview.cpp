@@ -46,7 +46,9 @@ learner_overview leader::describe(server_id id, const learner& one) const {
           has,
           transactions_between(log.ends(), has, log.last()),
           shared_.now - one.heard,
-          one.told_at ? shared_.now - *one.told_at : nanoseconds{0}};
+          one.told_at ? shared_.now - *one.told_at : nanoseconds{0},
+          one.ponged >= probe_.ping && one.durable >= probe_.committed,
+          one.said.can_reconfigure};
 }
 
 void leader::describe(overview& to) const {
@@ -73,6 +75,7 @@ overview member::look_around() const {
   overview all;
   all.leader = leader_id();
   all.epoch = epochs_.current;
+  all.pinned_leader = for_good_;
   all.logs = has_space_ && !disk_lags_;
   if (const auto* const one = std::get_if<leader>(&role_)) one->describe(all);
   if (const auto* const one = std::get_if<follower>(&role_)) one->describe(all);

@@ -37,6 +37,8 @@ struct learner_overview {
   std::uint64_t lag = 0;  ///< transactions of the leader that it does not have durably
   nanoseconds silence{0};
   nanoseconds synced_for{0};  ///< since it said first whom its clients are
+  bool responsive = false;    ///< It answers pings, and has logged what was committed a ping ago.
+  bool can_reconfigure = false;
 };
 
 struct overview {
@@ -51,6 +53,7 @@ struct overview {
   bool holds_lease = false;  ///< a leader that needs to ask nobody now whether it still leads
   proposal_sizes sizes;
   std::vector<learner_overview> learners;  ///< by id
+  std::optional<server_id> pinned_leader;  ///< Set if the election never chooses another.
 };
 
 /// How many transactions a history with these `ends` has after `from` and up to `to`. In an epoch

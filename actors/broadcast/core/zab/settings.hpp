@@ -3,6 +3,7 @@
 
 #include <chrono>
 #include <cstddef>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -13,12 +14,16 @@
 #include "actors/broadcast/core/zab/effects.hpp"
 #include "actors/broadcast/core/zab/history.hpp"
 #include "actors/broadcast/core/zab/lease.hpp"
+#include "actors/broadcast/core/zab/roster.hpp"
 
 namespace troupe::broadcast::zab {
 
 struct settings {
   server_id self;
-  quorum_system voters;
+  quorum_system voters;  ///< Of the deployment file. The `roster` knows who votes now.
+  member_list members;   ///< Of the deployment file; may be empty.
+  /// Returns the text that a transaction stores in `/zookeeper/config`, if any. May be null.
+  std::optional<std::string> (*members_in)(const blob& body) = nullptr;
   /// A leader that has no quorum after so long gives up, and so does a learner whose leader says
   /// nothing for so long before it serves.
   nanoseconds init_limit = std::chrono::seconds{10};
@@ -66,6 +71,7 @@ struct common {
   std::uint64_t& last_token;  ///< of questions to storage; never used twice
   const doubt& doubts;
   grant& granted;  ///< by this server to a leader
+  const roster& members;
 
   void send(server_id to, std::uint64_t conversation, body&& what) const {
     out.emplace_back(effect::send{to, message{conversation, std::move(what)}});

@@ -4,6 +4,8 @@
 #include <string_view>
 #include <variant>
 
+#include <troupe/base/membership.hpp>
+
 #include "actors/gateway/rpc/codec/operations.hpp"
 #include "actors/gateway/rpc/codec/script_outcomes.hpp"
 #include "actors/gateway/rpc/codec/values.hpp"
@@ -43,6 +45,21 @@ void put(api::Outcome::Builder into, const write_result& from, op::Reader asked)
   }
 }
 
+/// The answer to a `member_request` is a text, which travels in the place of a created path.
+void put_member_answer(api::Outcome::Builder into, const write_result& from) {
+  if (from.error == error_code::ok) {
+    auto answer = into.initCreated();
+    put_text([&](unsigned n) { return answer.initPath(n); }, from.path);
+    return put(answer.initStat(), from.stat);
+  }
+  const bool has_no_code = from.error == error_code::reconfig_disabled ||
+                           from.error == error_code::reconfig_in_progress ||
+                           from.error == error_code::new_config_no_quorum;
+  auto why = as_problem(has_no_code ? error_code::bad_arguments : from.error);
+  why.text = from.path;
+  put(into.initError(), why, config_path);
+}
+
 /// Of a multi that failed, what would have been done was not.
 void put_failed(api::Outcome::Builder into, const write_result& from, op::Reader asked) {
   const auto path = path_of(asked);
@@ -60,6 +77,8 @@ void put(api::Outcome::Builder into, zxid at, const std::vector<write_result>& f
   if (is_script(asked)) return put_script(into, at, from, asked);
   if (!asked.isMulti()) {
     if (from.empty()) return into.setDone();
+    if (asked.isSetData() && is_member_request(path_of(asked), asked.getSetData().getVersion()))
+      return put_member_answer(into, from.front());
     return put(into, from.front(), asked);
   }
   const auto items = asked.getMulti();

@@ -42,6 +42,7 @@ void write_body(jute_writer& to, opcode op, const write_result& result) {
   case opcode::create2:
   case opcode::create_container:
   case opcode::create_ttl:
+  case opcode::reconfig:
     to.buffer(result.path);
     to.stat(result.stat);
     break;

@@ -4,6 +4,8 @@
 #include <iterator>
 #include <utility>
 
+#include <troupe/base/membership.hpp>
+
 namespace troupe::zk {
 namespace {
 
@@ -116,6 +118,14 @@ std::optional<read_op> decode_selected(jute_reader& in) {
   return Op{std::move(path), static_cast<watch_selector>(type)};
 }
 
+set_data_op decode_reconfig(jute_reader& in) {
+  member_request request{member_request::kind::update, in.string_or_empty(), in.string_or_empty()};
+  if (const auto all = in.buffer())
+    request = {member_request::kind::replace, std::string{*all}};
+  request.version = in.int64();
+  return to_operation(request);
+}
+
 std::optional<write_op> decode_write(opcode op, jute_reader& in) {
   switch (op) {
   case opcode::create:
@@ -131,6 +141,8 @@ std::optional<write_op> decode_write(opcode op, jute_reader& in) {
     return decode_set_data(in);
   case opcode::set_acl:
     return decode_set_acl(in);
+  case opcode::reconfig:
+    return decode_reconfig(in);
   case opcode::sync:
     return sync_op{in.string_or_empty()};
   case opcode::close_session:

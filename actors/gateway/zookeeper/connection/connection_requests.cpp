@@ -63,9 +63,6 @@ void connection::process_request(std::string_view payload, monotonic_time now) {
   case opcode::sasl:
     start_sasl_step(std::move(reply), in);
     return answer_own(now);
-  case opcode::reconfig:
-    reply.refusal = error_code::reconfig_disabled;
-    return probe(std::move(reply));
   case opcode::who_am_i:
     reply.more = std::make_unique<details>();
     reply.more->who = identities_.current();

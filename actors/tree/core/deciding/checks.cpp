@@ -4,6 +4,7 @@
 #include <limits>
 #include <utility>
 
+#include <troupe/base/membership.hpp>
 #include <troupe/base/znode_path.hpp>
 
 #include "actors/tree/core/state/access.hpp"
@@ -213,6 +214,9 @@ error_code check_and_draft(const check_context& in, set_data_op& op,
   auto node = in.pending.look(op.path);
   if (!node.exists) return error_code::no_node;
   if (!may(in, node, permission_write)) return error_code::no_auth;
+  // Only a reconfiguration changes the members.
+  if (node.version == config_stat_version && op.path == config_path)
+    return error_code::bad_arguments;
   const auto length = static_cast<std::int64_t>(op.data.size());
   if (!fits_quota(in, op.path, 0, length - node.data_length)) return error_code::quota_exceeded;
   if (!fits_transaction(in, op.path.size() + op.data.size())) return error_code::limit_exceeded;

@@ -85,6 +85,9 @@ std::variant<txn, verdict> preparer::prepare(write_request request, wall_time no
     return verdict{request.origin, request.session, last_proposed_, {}, kind, request.request_id};
   if (deadline_.overran_before(request.origin))
     return refuse(request, refuse_too_slow(request), 0, kind);
+  if (const auto* set = std::get_if<set_data_op>(&request.op);
+      set && is_member_request(set->path, set->version))
+    return prepare_members(request, now);
   if (auto* script = std::get_if<script_op>(&request.op))
     return prepare_script(request, *script, now);
 

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include <troupe/base/acl.hpp>
+#include <troupe/base/membership.hpp>
 #include <troupe/base/txn.hpp>
 
 #include "actors/tree/core/deciding/kept_replies.hpp"
@@ -29,6 +30,7 @@ struct write_request {
   std::uint64_t request_id = 0;
   write_op op;
   zxid since{};  ///< as in troupe::write_request
+  const member_ruling* ruling = nullptr;  ///< Of a `member_request` in an ensemble.
 };
 
 /// Checks each request against the committed state plus everything prepared before, in the order
@@ -109,6 +111,9 @@ private:
   [[nodiscard]] std::vector<remains> remains_of(session_id session,
                                                 const std::vector<std::string>& ephemerals);
   void leave(std::vector<remains> what, txn& into);
+
+  // preparer_members.cpp
+  std::variant<txn, verdict> prepare_members(const write_request& request, wall_time now);
 
   // preparer_decisions.cpp
   std::variant<txn, verdict> decide(const write_request& request, const decision& what,

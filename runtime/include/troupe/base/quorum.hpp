@@ -32,6 +32,9 @@ public:
   /// first that gives it weight; the deployment's check refuses that before it comes here.
   [[nodiscard]] static quorum_system hierarchical(std::span<const weights> groups);
 
+  /// A quorum of both. The voters are those of either.
+  [[nodiscard]] static quorum_system joint(quorum_system first, const quorum_system& second);
+
   /// Whether these servers may decide together. In any order; takes no memory.
   [[nodiscard]] bool is_quorum(std::span<const server_id> servers) const noexcept;
   /// Whether the server counts at all.
@@ -52,6 +55,7 @@ private:
   /// Each has weight; majority and weighted are one group.
   std::vector<group> groups_;
   std::vector<server_id> voters_;
+  std::vector<quorum_system> also_;  ///< The further systems of a joint one.
 };
 
 }  // namespace troupe

@@ -13,6 +13,7 @@
 
 #include <troupe/base/blob.hpp>
 #include <troupe/base/ids.hpp>
+#include <troupe/base/membership.hpp>
 #include <troupe/base/quorum.hpp>
 #include <troupe/roles/handle.hpp>
 
@@ -24,13 +25,15 @@ enum class channel : std::uint8_t { election, broadcast, recipes };
 inline constexpr std::array all_channels{channel::election, channel::broadcast, channel::recipes};
 inline constexpr std::size_t channels = all_channels.size();
 
-/// Who the servers are. Told on `attach`, before everything else; it never changes.
+/// Who the servers are. Told on `attach`, before everything else, with the deployment file's
+/// members. The other channels' clients receive it again when the broadcast changes the members.
 struct membership {
   server_id self;
   quorum_system voters;
   std::vector<server_id> observers;
   /// Where the servers expect each other, by id, this one included. For people.
   std::vector<std::pair<server_id, std::string>> addresses = {};
+  member_list list = {};  ///< The same servers in full. A component that has no `reconfig` omits it.
 };
 
 /// There is a link. `link` is a number that is never used again on this server; the other end has
@@ -78,6 +81,8 @@ struct attach {
   peer::client client;
   /// Applies to all channels. The broadcast attaches again, with the same client, to change it.
   std::optional<peer::affiliation> affiliation = {};
+  /// From the broadcast, in the same way: the servers to link to, and the voters of the election.
+  std::optional<peer::membership> members = {};
 };
 
 /// Dropped if the link is not that one any more. All that is sent in one turn of the loop leaves

@@ -17,6 +17,7 @@
 #include <vector>
 
 #include <troupe/base/decision.hpp>
+#include <troupe/base/membership.hpp>
 #include <troupe/base/request.hpp>
 #include <troupe/base/txn.hpp>
 #include <troupe/roles/handle.hpp>
@@ -44,6 +45,7 @@ struct loaded {
   /// Derived from the session secret, which a history gets once, with its first transactions. It is
   /// equal in all copies of that history, and 0 while the tree has no secret.
   std::uint64_t lineage = 0;
+  membership_record members = {};  ///< What `/zookeeper/config` says in the state so far.
 };
 /// To the broadcast: what the tree comes to after this transaction. Told of every 512th of an
 /// epoch, beginning with the first: the same ones on every member, so that they can be compared.
@@ -223,6 +225,8 @@ using request = write_request;
 /// Only to a leading tree; answered by one `prepared` with one proposal per request.
 struct prepare {
   std::vector<request> requests;
+  /// For each `member_request`: its index, ascending, and what the broadcast has decided.
+  std::vector<std::pair<std::size_t, member_ruling>> rulings = {};
 };
 
 /// Committed transactions and refusals, in order. The outcome of each whose origin is this server

@@ -1,0 +1,230 @@
+// The commands `member` and `reconfig`.
+#include <algorithm>
+#include <chrono>
+#include <fstream>
+#include <memory>
+#include <ostream>
+#include <sstream>
+#include <string>
+#include <vector>
+
+#include <troupe/base/membership.hpp>
+
+#include "runtime/cli/shell/verbs.hpp"
+
+namespace troupe::cli {
+namespace {
+
+using member_row = std::vector<std::string>;
+enum member_column : std::uint8_t { id_column, role_column, state_column, lag_column };
+
+/// Ends a command with `exit_refused`.
+struct member_error {
+  std::string message;
+};
+
+struct member_arguments {
+  std::uint32_t id = 0;
+  std::string address;
+  std::string client_address;
+  double wait_s = 60;
+};
+
+std::string ask_leader(workplace& at, const member_request& request) {
+  const auto result = at.with.write(to_operation(request)).front();
+  if (result.error == error_code::ok) return result.path;
+  const auto reason = at.with.why_refused();
+  throw member_error{reason.empty() ? "the leader rejects the request (" +
+                                          std::string{to_string(result.error)} + ")"
+                                    : reason};
+}
+
+member_row split_words(const std::string& line) {
+  member_row words;
+  std::istringstream in{line};
+  for (std::string word; in >> word;)
+    words.push_back(word == "-" ? "" : word);
+  return words;
+}
+
+/// Returns the leader's view of the members, one row per member.
+std::vector<member_row> member_rows(workplace& at) {
+  std::istringstream report{ask_leader(at, {})};
+  std::vector<member_row> rows;
+  std::string line;
+  std::getline(report, line);
+  while (std::getline(report, line))
+    rows.push_back(split_words(line));
+  return rows;
+}
+
+member_list stored_members(workplace& at) {
+  at.with.write(sync_op{"/"});
+  auto list = parse_members(at.with.read(get_data_op{std::string{config_path}}).data.view());
+  if (!list) throw member_error{std::string{config_path} + ": " + list.error().message};
+  return *std::move(list);
+}
+
+member_row row_of(workplace& at, std::uint32_t id) {
+  for (auto& row : member_rows(at))
+    if (row.at(id_column) == std::to_string(id)) return row;
+  throw member_error{"server " + std::to_string(id) + " is not a member; see `troupe member list`"};
+}
+
+/// Returns the member's row once `is_reached` accepts it, or its last row after `wait_s`.
+template <class Predicate>
+member_row await_member(workplace& at, std::uint32_t id, double wait_s, Predicate is_reached) {
+  const auto end = std::chrono::steady_clock::now() + std::chrono::duration<double>{wait_s};
+  while (true) {
+    auto row = row_of(at, id);
+    if (is_reached(row) || std::chrono::steady_clock::now() >= end) return row;
+    at.with.next_change(milliseconds{50});
+  }
+}
+
+void change_members(workplace& at, const member_list& base, std::string members,
+                    std::string leaving = {}) {
+  const auto text = ask_leader(at, {member_request::kind::update, std::move(members),
+                                    std::move(leaving),
+                                    static_cast<std::int64_t>(base.version.value)});
+  at.show.text("config", text);
+}
+
+void list_members(workplace& at, const member_arguments& /*arguments*/) {
+  const auto columns = split_words(std::string{member_request::report_header});
+  std::map<std::string, std::string> facts;
+  for (const auto& [name, value] : at.with.server_facts())
+    facts[name] = value;
+  if (facts["mode"] == "standalone")
+    at.show.lines("members", columns, {{facts["server"], "standalone", "synced", "0", "", ""}});
+  else
+    at.show.lines("members", columns, member_rows(at));
+}
+
+void add_member(workplace& at, const member_arguments& arguments) {
+  const auto current = stored_members(at);
+  const auto id = std::to_string(arguments.id);
+  if (current.members.contains({arguments.id}))
+    throw member_error{"server " + id + " is a member already; remove it first to replace it"};
+  change_members(at, current,
+                 "server." + id + "=" + arguments.address + ":observer;" + arguments.client_address);
+  at.err << "troupe: server " << id << " is an observer. Start it with an empty data directory, "
+         << "then run `troupe member promote " << id << "`\n";
+}
+
+void promote_member(workplace& at, const member_arguments& arguments) {
+  const auto name = "server " + std::to_string(arguments.id);
+  if (row_of(at, arguments.id).at(role_column) != "observer")
+    throw member_error{name + " is a voter already"};
+  const auto is_synced = [](const member_row& row) { return row.at(state_column) == "synced"; };
+  const auto row = await_member(at, arguments.id, arguments.wait_s, is_synced);
+  if (!is_synced(row)) {
+    throw member_error{name + " is still " + row.at(state_column) +
+                       " and stays an observer. Check its log, or allow more time with --wait"};
+  }
+  const auto current = stored_members(at);
+  member_list promoted;
+  if (const auto found = current.members.find({arguments.id}); found != current.members.end())
+    promoted.members.insert(*found).first->second.observer = false;
+  change_members(at, current, promoted.lines());
+}
+
+void remove_member(workplace& at, const member_arguments& arguments) {
+  const auto current = stored_members(at);
+  change_members(at, current, {}, row_of(at, arguments.id).at(id_column));
+}
+
+void transfer_leader(workplace& at, const member_arguments& arguments) {
+  const auto heir = ask_leader(
+      at, {member_request::kind::transfer, arguments.id == 0 ? "" : std::to_string(arguments.id)});
+  const auto leads = [](const member_row& row) { return row.at(role_column) == "leader"; };
+  const auto id = static_cast<std::uint32_t>(std::stoul(heir));
+  if (!leads(await_member(at, id, 10, leads)))
+    throw member_error{"server " + heir + " has not become the leader; see `troupe member list`"};
+  at.show.number("leader", id);
+}
+
+/// Takes the arguments of zkCli's command of this name.
+member_request reconfig_request(const std::vector<std::string>& words) {
+  member_request request{member_request::kind::update};
+  for (auto word = words.begin(); word != words.end(); ++word) {
+    const auto& flag = *word;
+    if (flag == "-s") continue;
+    if (++word == words.end()) throw usage_error{"reconfig", flag + " needs a value"};
+    if (flag == "-add" || flag == "-members") {
+      request.members = *word;
+    } else if (flag == "-remove") {
+      request.leaving = *word;
+    } else if (flag == "-file") {
+      std::ifstream file{*word};
+      if (!file) throw usage_error{"reconfig", "cannot read " + *word};
+      request.members.assign(std::istreambuf_iterator<char>{file}, {});
+    } else if (flag == "-v" && parse_members("version=" + *word)) {
+      request.version = static_cast<std::int64_t>(parse_members("version=" + *word)->version.value);
+    } else {
+      throw usage_error{"reconfig", "cannot use " + flag + " " + *word};
+    }
+    if (flag == "-members" || flag == "-file") request.what = member_request::kind::replace;
+  }
+  const bool is_whole = request.what == member_request::kind::replace;
+  if ((request.members.empty() && request.leaving.empty()) ||
+      (is_whole && (!request.leaving.empty() || std::ranges::count(words, "-add") > 0))) {
+    throw usage_error{"reconfig", "write [-v VERSION] with -add SERVERS and -remove IDS, with "
+                                  "-members SERVERS, or with -file FILE"};
+  }
+  return request;
+}
+
+job reporting_errors(std::function<void(workplace&)> work) {
+  return [work = std::move(work)](workplace& at) -> int {
+    try {
+      work(at);
+      return exit_ok;
+    } catch (const member_error& error) {
+      at.err << "troupe: " << harmless(error.message) << '\n';
+      return exit_refused;
+    }
+  };
+}
+
+}  // namespace
+
+void add_member_verbs(command_spec& app, const take_job& take) {
+  const auto arguments = std::make_shared<member_arguments>();
+  auto& member = *app.add_subcommand("member", "List or change the members of an ensemble");
+  member.require_subcommand();
+  const auto add = [&](const char* name, const char* summary, auto work) -> command_spec& {
+    return *member.add_subcommand(name, summary)->callback([=] {
+      take(reporting_errors([=](workplace& at) { work(at, *arguments); }));
+    });
+  };
+  const auto add_id = [&](command_spec& command, const char* help) {
+    return command.add_option("ID", arguments->id, help)->between(1, 254);
+  };
+  add("list", "Show each member's role, state and lag, as the leader sees them", list_members);
+
+  auto& adding = add("add", "Add a server as an observer", add_member);
+  add_id(adding, "Its node.id")->required();
+  adding.add_option("ADDRESS", arguments->address, "HOST:PORT of its peer.tcp")->required();
+  adding.add_option("--client-address", arguments->client_address,
+                    "HOST:PORT of its ZooKeeper port, to publish in /zookeeper/config");
+
+  auto& promoting = add("promote", "Make an observer a voter once it has caught up", promote_member);
+  add_id(promoting, "The observer")->required();
+  promoting.add_option("--wait", arguments->wait_s, "How long to wait for it (default 60s)")
+      ->seconds();
+
+  add_id(add("remove", "Remove a member", remove_member), "The member")->required();
+  add_id(add("transfer-leader", "Make another voter the leader", transfer_leader),
+         "The new leader (default: any voter that is in sync)");
+
+  auto& reconfig = *app.add_subcommand(
+      "reconfig", "Change the members as zkCli does: -add, -remove, -members, -file, -v");
+  reconfig.keep_remaining()->callback([take, &reconfig] {
+    take(reporting_errors([request = reconfig_request(reconfig.remaining())](workplace& at) {
+      at.show.text("config", ask_leader(at, request));
+    }));
+  });
+}
+
+}  // namespace troupe::cli

@@ -1,0 +1,57 @@
+#include "test/simulation/zab/ensemble.hpp"
+
+namespace troupe::test::zab {
+
+std::string to_text(bug which) {
+  switch (which) {
+  case bug::none:
+    return "none";
+  case bug::acknowledges_before_sync:
+    return "acknowledges before sync";
+  case bug::forgets_current_epoch:
+    return "forgets the current epoch";
+  case bug::forgets_accepted_epoch:
+    return "forgets the accepted epoch";
+  case bug::half_is_a_quorum:
+    return "half is a quorum";
+  case bug::empty_member_votes:
+    return "an empty member votes";
+  case bug::cut_is_not_done:
+    return "a cut is not done";
+  case bug::applies_uncommitted:
+    return "applies what is not committed";
+  case bug::acknowledges_cut_before_sync:
+    return "acknowledges a cut before sync";
+  case bug::late_messages_pass:
+    return "late messages pass";
+  case bug::commit_ignores_epoch:
+    return "a commit's epoch is ignored";
+  case bug::observer_counts:
+    return "an observer counts";
+  case bug::link_swallows:
+    return "a link swallows messages";
+  case bug::gap_acknowledged:
+    return "a log with a gap is acknowledged";
+  case bug::skipped_for_ever:
+    return "a log skips everything for ever";
+  case bug::lease_from_receipt:
+    return "a lease is counted from its receipt";
+  case bug::restarted_votes_at_once:
+    return "a restarted member votes at once";
+  case bug::bound_member_helps:
+    return "a bound member helps";
+  case bug::nobody_vouches:
+    return "nobody vouches for who lost its directory";
+  case bug::change_needs_only_old_quorum:
+    return "a reconfiguration needs only the old quorum";
+  case bug::change_needs_only_new_quorum:
+    return "a reconfiguration needs only the new quorum";
+  case bug::members_lost_at_start:
+    return "a restart loses the members";
+  case bug::clocks_run_away:
+    return "clocks run away";
+  }
+  return "?";
+}
+
+}  // namespace troupe::test::zab
