@@ -14,6 +14,7 @@ option(TROUPE_WERROR "Treat warnings as errors" OFF)
 option(TROUPE_PCH "Use precompiled headers; OFF finds missing includes" ON)
 option(TROUPE_UNITY "Compile sources in groups, which more than halves a full build" ON)
 set(TROUPE_SANITIZE "" CACHE STRING "Sanitizers for everything, such as address,undefined")
+set(TROUPE_TEST_OBJECTS "" CACHE PATH "A finished build whose compiled tests this build links")
 
 list(PREPEND CMAKE_MODULE_PATH "${CMAKE_CURRENT_SOURCE_DIR}/runtime/cmake")
 include(GNUInstallDirs)
@@ -62,6 +63,10 @@ endif()
 if(TROUPE_UNITY)
   include(unity)
   troupe_unity_build("${CMAKE_CURRENT_SOURCE_DIR}")
+endif()
+if(TROUPE_TESTS)
+  include(test_objects)
+  troupe_share_test_objects("${CMAKE_CURRENT_SOURCE_DIR}")
 endif()
 
 install(DIRECTORY configs/ DESTINATION "${CMAKE_INSTALL_DATADIR}/troupe/configs"

@@ -70,7 +70,8 @@ member_entry take_address(std::string_view& rest) {
 }
 
 std::string client_address_field(std::string_view text) {
-  const auto whole = (text.find(':') == std::string_view::npos ? "0.0.0.0:" : "") + std::string{text};
+  const auto whole =
+      (text.find(':') == std::string_view::npos ? "0.0.0.0:" : "") + std::string{text};
   std::string_view rest = whole;
   const auto entry = take_address(rest);
   if (!rest.empty()) throw invalid_entry{"the client address must be PORT or HOST:PORT"};

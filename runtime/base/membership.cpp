@@ -50,9 +50,11 @@ std::string member_list::lines() const {
   for (const auto& [id, entry] : members) {
     const auto number = std::to_string(id.value);
     servers += "server." + number + "=" + entry.address() + ":" +
-               std::to_string(entry.election_port) + (entry.observer ? ":observer" : ":participant");
+               std::to_string(entry.election_port) +
+               (entry.observer ? ":observer" : ":participant");
     servers += (entry.client_address.empty() ? "" : ";") + entry.client_address + "\n";
-    if (entry.weight != 1) weights += "weight." + number + "=" + std::to_string(entry.weight) + "\n";
+    if (entry.weight != 1)
+      weights += "weight." + number + "=" + std::to_string(entry.weight) + "\n";
     if (entry.group == 0) continue;
     auto& group = groups[entry.group];
     group += (group.empty() ? "" : ":") + number;

@@ -38,6 +38,11 @@ else()
   # KJ's logging macros rely on it.
   add_compile_options(-Wno-gnu-zero-variadic-macro-arguments)
 endif()
+# GCC collects its garbage from 128 MB on. Starting at 1 GB saves a sixth of the compile time, and
+# needs about as much more memory.
+if(PROJECT_IS_TOP_LEVEL AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
+  add_compile_options(--param=ggc-min-heapsize=1048576)
+endif()
 if(TROUPE_WERROR)
   add_compile_options(-Werror)
 endif()
@@ -49,6 +54,10 @@ if(TROUPE_SANITIZE)
   # AddressSanitizer still reports an access outside of an allocation.
   add_compile_options(-fno-sanitize=alignment,object-size,pointer-overflow,vptr)
   add_link_options("-fsanitize=${TROUPE_SANITIZE}")
+endif()
+if(TROUPE_TEST_OBJECTS)
+  # Inline code of abseil and KJ, and the fingerprint of plugins, must be those of the other build.
+  add_compile_options(-U__SANITIZE_ADDRESS__ -DNDEBUG)
 endif()
 
 # Sanitizers watch the program and the plugins. The sources of their tests compile twice as fast

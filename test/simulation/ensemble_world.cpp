@@ -54,7 +54,9 @@ void ensemble_world::watch_members() {
 }
 
 void ensemble_world::readmit_all() {
-  const auto complete = [this] { return orders_.current.members.size() == orders_.all.members.size(); };
+  const auto complete = [this] {
+    return orders_.current.members.size() == orders_.all.members.size();
+  };
   if (!wait_for(complete, healing_limit))
     history_.violation("removed members cannot be added again" + describe_all());
 }

@@ -63,7 +63,8 @@ member_decision choose_heir(const member_request& request, const leader_view& vi
     return rejection(error_code::bad_arguments, "election.fixed pins the leader; change it there");
   const auto& voters = view.members.current_voters();
   auto named = parse_server_ids(request.members);
-  if (!named || named->size() > 1) return rejection(error_code::bad_arguments, "name one server id");
+  if (!named || named->size() > 1)
+    return rejection(error_code::bad_arguments, "name one server id");
   if (named->empty()) {
     for (const auto id : voters.voters())
       if (id != view.self && is_in_sync(view, id)) named->assign(1, id);
@@ -135,7 +136,8 @@ member_decision change_members(const member_request& request, const leader_view&
   if (!next) return rejection(error_code::bad_arguments, next.error().message);
   if (auto problem = find_problem(*next))
     return rejection(error_code::bad_arguments, *std::move(problem));
-  if (const auto pinned = view.ensemble.pinned_leader; pinned && !next->voters().is_voter(*pinned)) {
+  if (const auto pinned = view.ensemble.pinned_leader;
+      pinned && !next->voters().is_voter(*pinned)) {
     return rejection(error_code::bad_arguments,
                      server_name(*pinned) + " is the leader of election.fixed and must vote");
   }
@@ -155,8 +157,9 @@ member_decision decide_member_request(const member_request& request, const leade
   using kind = member_request::kind;
   if (request.what == kind::list) return report_members(view);
   if (request.what != kind::transfer && !view.reconfig_enabled) {
-    return rejection(error_code::reconfig_disabled,
-                     "reconfiguration is off; set `reconfig: true` on broadcast.zab of all members");
+    return rejection(
+        error_code::reconfig_disabled,
+        "reconfiguration is off; set `reconfig: true` on broadcast.zab of all members");
   }
   const bool unpublished =
       !view.members.is_dynamic() && view.members.record().text != view.members.file().text();
@@ -164,7 +167,8 @@ member_decision decide_member_request(const member_request& request, const leade
     return rejection(error_code::reconfig_in_progress,
                      "another change of the members or the leader is in progress; try again");
   }
-  return request.what == kind::transfer ? choose_heir(request, view) : change_members(request, view);
+  return request.what == kind::transfer ? choose_heir(request, view)
+                                        : change_members(request, view);
 }
 
 }  // namespace troupe::broadcast

@@ -84,9 +84,9 @@ member_row await_member(workplace& at, std::uint32_t id, double wait_s, Predicat
 
 void change_members(workplace& at, const member_list& base, std::string members,
                     std::string leaving = {}) {
-  const auto text = ask_leader(at, {member_request::kind::update, std::move(members),
-                                    std::move(leaving),
-                                    static_cast<std::int64_t>(base.version.value)});
+  const auto text =
+      ask_leader(at, {member_request::kind::update, std::move(members), std::move(leaving),
+                      static_cast<std::int64_t>(base.version.value)});
   at.show.text("config", text);
 }
 
@@ -107,7 +107,8 @@ void add_member(workplace& at, const member_arguments& arguments) {
   if (current.members.contains({arguments.id}))
     throw member_error{"server " + id + " is a member already; remove it first to replace it"};
   change_members(at, current,
-                 "server." + id + "=" + arguments.address + ":observer;" + arguments.client_address);
+                 "server." + id + "=" + arguments.address + ":observer;" +
+                     arguments.client_address);
   at.err << "troupe: server " << id << " is an observer. Start it with an empty data directory, "
          << "then run `troupe member promote " << id << "`\n";
 }
@@ -209,7 +210,8 @@ void add_member_verbs(command_spec& app, const take_job& take) {
   adding.add_option("--client-address", arguments->client_address,
                     "HOST:PORT of its ZooKeeper port, to publish in /zookeeper/config");
 
-  auto& promoting = add("promote", "Make an observer a voter once it has caught up", promote_member);
+  auto& promoting =
+      add("promote", "Make an observer a voter once it has caught up", promote_member);
   add_id(promoting, "The observer")->required();
   promoting.add_option("--wait", arguments->wait_s, "How long to wait for it (default 60s)")
       ->seconds();

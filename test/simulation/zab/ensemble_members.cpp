@@ -17,8 +17,8 @@ std::optional<std::string> members_in_body(const blob& body) {
 
 void ensemble::allow_reconfiguration() {
   for (const auto& machine : servers_) {
-    settings_.members.members[machine.id] = {"host", static_cast<std::uint16_t>(machine.id.value), 0,
-                                             !machine.votes};
+    settings_.members.members[machine.id] = {"host", static_cast<std::uint16_t>(machine.id.value),
+                                             0, !machine.votes};
   }
   members_ = settings_.members;
   if (options_.planted != bug::change_needs_only_old_quorum) settings_.members_in = members_in_body;

@@ -469,7 +469,7 @@ TEST_CASE("shell: who may do what, with a whole subtree", "[cli][shell]") {
   CHECK(run("setacl -R -s /a world:anyone:r") == exit_usage);
 }
 
-TEST_CASE("shell: reconfig checks its arguments, and config explains an empty znode", "[cli][shell]") {
+TEST_CASE("shell: reconfig checks its arguments; config may be empty", "[cli][shell]") {
   terminal run;
   CHECK(run("reconfig -remove") == exit_usage);
   CHECK(run.err.str().find("-remove needs a value") != std::string::npos);

@@ -38,7 +38,8 @@ void roster::committed(zxid through) {
 void roster::learn(membership_record record) {
   if (record.at <= committed_.record.at) return;
   committed_ = parse(std::move(record));
-  std::erase_if(pending_, [&](const entry& each) { return each.record.at <= committed_.record.at; });
+  std::erase_if(pending_,
+                [&](const entry& each) { return each.record.at <= committed_.record.at; });
   update();
 }
 

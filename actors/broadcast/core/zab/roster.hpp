@@ -41,7 +41,9 @@ public:
   [[nodiscard]] bool is_dynamic() const noexcept { return is_dynamic_; }
   [[nodiscard]] bool has_pending() const noexcept { return !pending_.empty(); }
   /// Whether the ensemble publishes its members, so that any member may become a voter.
-  [[nodiscard]] bool is_published() const noexcept { return has_pending() || record().at != zxid{}; }
+  [[nodiscard]] bool is_published() const noexcept {
+    return has_pending() || record().at != zxid{};
+  }
   /// Grows whenever another function of this class may return something new.
   [[nodiscard]] std::uint64_t revision() const noexcept { return revision_; }
 

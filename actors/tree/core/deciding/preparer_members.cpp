@@ -26,8 +26,9 @@ std::variant<txn, verdict> preparer::prepare_members(const write_request& reques
   if (!allowed || ruling.what == member_ruling::action::answer) {
     overlay_.drop();
     if (allowed) return answer(ruling.error, ruling.text);
-    return answer(error_code::no_auth, "the ACL of /zookeeper/config does not allow this; log in as "
-                                       "one of super_users, for example with --auth");
+    return answer(error_code::no_auth,
+                  "the ACL of /zookeeper/config does not allow this; log in as "
+                  "one of super_users, for example with --auth");
   }
   const bool versioned = ruling.what == member_ruling::action::reconfigure;
   const blob data{versioned ? with_version(ruling.text, overlay_.draft_at()) : ruling.text};

@@ -33,7 +33,7 @@ struct membership {
   std::vector<server_id> observers;
   /// Where the servers expect each other, by id, this one included. For people.
   std::vector<std::pair<server_id, std::string>> addresses = {};
-  member_list list = {};  ///< The same servers in full. A component that has no `reconfig` omits it.
+  member_list list = {};  ///< The same servers in full; `reconfig` needs it.
 };
 
 /// There is a link. `link` is a number that is never used again on this server; the other end has

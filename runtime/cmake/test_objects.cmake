@@ -1,0 +1,26 @@
+# Sanitizers do not instrument the tests' own code, so a sanitizer build can link the objects that
+# another build has compiled (TROUPE_TEST_OBJECTS). Such tests load that build's plugin libraries.
+
+# Lists the objects of every test program below FOLDER, or takes them from the other build's lists.
+function(troupe_share_test_objects folder)
+  get_directory_property(targets DIRECTORY "${folder}" BUILDSYSTEM_TARGETS)
+  foreach(target IN LISTS targets)
+    get_target_property(type ${target} TYPE)
+    if(NOT type STREQUAL "EXECUTABLE" OR NOT target MATCHES "_tests$")
+      continue()
+    endif()
+    if(NOT TROUPE_TEST_OBJECTS)
+      file(GENERATE OUTPUT "${PROJECT_BINARY_DIR}/test_objects/${target}"
+           CONTENT "$<TARGET_OBJECTS:${target}>")
+      continue()
+    endif()
+    file(READ "${TROUPE_TEST_OBJECTS}/test_objects/${target}" objects)
+    list(FILTER objects INCLUDE REGEX "\\.o$")
+    set_target_properties(${target} PROPERTIES SOURCES "${objects}" LINKER_LANGUAGE CXX
+                                               DISABLE_PRECOMPILE_HEADERS ON)
+  endforeach()
+  get_directory_property(children DIRECTORY "${folder}" SUBDIRECTORIES)
+  foreach(child IN LISTS children)
+    troupe_share_test_objects("${child}")
+  endforeach()
+endfunction()
