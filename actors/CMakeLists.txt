@@ -4,5 +4,4 @@ file(GLOB_RECURSE actor_sources CONFIGURE_DEPENDS "${CMAKE_CURRENT_SOURCE_DIR}/*
 if(TARGET troupe AND actor_sources)
   target_sources(troupe PRIVATE ${actor_sources})
   target_link_libraries(troupe PRIVATE PkgConfig::SASL)
-  target_include_directories(troupe SYSTEM PRIVATE ${GSSAPI_INCLUDE_DIRS})
 endif()

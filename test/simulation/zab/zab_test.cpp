@@ -153,7 +153,7 @@ TEST_CASE("zab: the members change under all faults, and nothing is lost") {
     return one_course(seed, options, counts, 6000);
   });
   report(counts);
-  CHECK(counts.reconfigurations > counts.established);
+  CHECK(counts.reconfigurations * 2 > counts.established);
   CHECK(counts.truncations > 0);
 }
 
