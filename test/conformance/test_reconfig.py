@@ -125,14 +125,14 @@ class Reconfig(unittest.TestCase):
 
     def test_the_member_commands(self):
         leader = self.start()
-        self.assertIn("super_users", self.troupe("member", "remove", 3, code=1, login=False))
-        self.assertIn("a port must be", self.troupe("member", "add", 4, "nowhere", code=1))
-        self.assertIn("same address", self.troupe("member", "add", 4, self.peer(1), code=1))
-        self.assertIn("not a member", self.troupe("member", "remove", 9, code=1))
+        self.assertIn("super_users", self.troupe("member", "remove", 3, code=3, login=False))
+        self.assertIn("a port must be", self.troupe("member", "add", 4, "nowhere", code=3))
+        self.assertIn("same address", self.troupe("member", "add", 4, self.peer(1), code=3))
+        self.assertIn("not a member", self.troupe("member", "remove", 9, code=3))
         self.troupe("member", "add", 4, self.peer(4), "--client-address", "example.org:2181")
         self.assertIn("still unreachable",
-                      self.troupe("member", "promote", 4, "--wait", "100ms", code=1))
-        self.assertIn("not a voter", self.troupe("member", "transfer-leader", 4, code=1))
+                      self.troupe("member", "promote", 4, "--wait", "100ms", code=3))
+        self.assertIn("not a voter", self.troupe("member", "transfer-leader", 4, code=3))
         self.ensemble.start(4)
         self.assertIn(self.line(4) + ";example.org:2181",
                       self.troupe("member", "promote", 4)["config"])
@@ -145,7 +145,7 @@ class Reconfig(unittest.TestCase):
         self.ensemble.end(2)
         wait_until(lambda: self.members("state")[2] == "unreachable", "the leader to notice")
         self.assertIn("no quorum: server 2 is not in sync",
-                      self.troupe("member", "remove", 3, code=1))
+                      self.troupe("member", "remove", 3, code=3))
         self.assertEqual(sorted(self.members()), [2, 3, 4])
 
     def test_zookeepers_errors(self):
@@ -165,7 +165,7 @@ class Reconfig(unittest.TestCase):
 
     def test_without_the_option_only_the_leader_can_change(self):
         leader = self.start(enabled=False)
-        self.assertIn("reconfig: true", self.troupe("member", "remove", 3, code=1))
+        self.assertIn("reconfig: true", self.troupe("member", "remove", 3, code=3))
         heir = self.troupe("member", "transfer-leader")["leader"]
         self.assertNotEqual(heir, leader)
         self.assertEqual(self.ensemble.wait(), heir)

@@ -138,7 +138,9 @@ void desk::deliver(role::tree::write_reply& item) {
     return one.error == error_code::session_moved;
   });
   if (moved) end(from, session_end::moved);
-  if (succeeded && item.results.size() == 1 && !expected.of->result.plain.empty())
+  // The answer to a `member_request` has a text beside its Stat.
+  const bool only_stat = item.results.size() == 1 && item.results.front().path.empty();
+  if (succeeded && only_stat && !expected.of->result.plain.empty())
     settle_plain(from, expected, item.zxid, item.results.front().stat, {});
   else
     settle(from, expected, {item.zxid, std::move(item.results)});
