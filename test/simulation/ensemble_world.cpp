@@ -7,6 +7,7 @@
 #include <troupe/sdk/log.hpp>
 
 #include "test/simulation/final_state.hpp"
+#include "test/simulation/foreign_directory.hpp"
 #include "test/simulation/watched_tree.hpp"
 #include "test/simulation/world.hpp"
 
@@ -110,6 +111,10 @@ void ensemble_world::pass(nanoseconds length) {
     faults_.look_at_members();
     faults_.end_due();
   }
+  const auto has_id = [](const ensemble_member& one) {
+    return !one.foreign && has_ensemble_id(one.server->disk());
+  };
+  orders_.begun = orders_.begun || std::ranges::all_of(ensemble_.members, has_id);
 }
 
 std::vector<std::string> ensemble_world::run(int steps) {

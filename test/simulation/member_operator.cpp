@@ -55,7 +55,7 @@ private:
   }
 
   member_request next_request() {
-    if (!orders_.done) {
+    if (orders_.begun && !orders_.done) {
       return random_.chance(1, 6) ? member_request{member_request::kind::transfer}
                                   : random_members(orders_.all, random_);
     }

@@ -14,6 +14,8 @@ member_request random_members(const member_list& all, prng& random);
 struct operator_orders {
   member_list all;      ///< Every machine.
   member_list current;  ///< The newest list that any member has applied.
+  /// Every machine has had the ensemble id. One that is removed earlier would be a foreigner.
+  bool begun = false;
   bool done = false;    ///< From now on they only add the missing machines as observers.
 };
 
