@@ -280,6 +280,8 @@ void tree_actor::read(role::tree::read& message) {
   auto outputs = new_outputs();
   auto* const to = outputs.of(message.lane);
   if (!to) return;  // its connections are gone with it
+  // A partly loaded tree answers nothing. The gateway closes these connections: see `load_piece`.
+  if (loader_ && !loader_->complete()) return;
   tree_.message_begins();
   to->items.reserve(message.requests.size());
   const auto applied = tree_.committed().applied();

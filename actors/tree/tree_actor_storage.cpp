@@ -52,6 +52,8 @@ std::string tree_actor::load_piece(const storage::recovery::snapshot_begin& piec
   loader_.emplace(tree_.committed(), piece.zxid, piece.tree_digest);
   decoder_.emplace([this](const snapshot::record& record) { return loader_->add(record); });
   last_snapshot_ = piece.zxid;
+  // Reports zxid 0 to the lanes, so that a gateway in read-only mode stops reading.
+  if (ready_) flush();
   return {};
 }
 

@@ -18,11 +18,11 @@ DEADLINE_S = 60
 class Shell:
     """The shell as a process. Every command is followed by one with a known answer, its end."""
 
-    def __init__(self, hosts):
+    def __init__(self, hosts, *flags):
         self._process = subprocess.Popen(
             [servers.JAVA, *servers.JVM_FLAGS, "-Dorg.slf4j.simpleLogger.defaultLogLevel=off",
              "-cp", servers.ZOOKEEPER_CLASSPATH, "org.apache.zookeeper.ZooKeeperMain",
-             "-server", hosts],
+             *flags, "-server", hosts],
             stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
         self._lines = queue.Queue()
         self._marks = 0

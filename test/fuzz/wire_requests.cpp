@@ -177,7 +177,7 @@ std::string encode(const zk::connect_request& request) {
   wire_writer to;
   to.int32(0).int64(static_cast<std::uint64_t>(request.last_zxid_seen)).int32(request.timeout_ms);
   to.int64(request.session.value).text(request.password);
-  if (request.knows_read_only) to.boolean(true);
+  if (request.knows_read_only) to.boolean(request.read_only);
   return to.bytes();
 }
 

@@ -102,6 +102,11 @@ std::vector<option_spec> options() {
                     .for_example("super:D/InIHSb7yEEbrWz8b9l71RjZJU="));
   sdk::add_login_options(all);
   add_sasl_options(all);
+  all.push_back(option_spec::boolean("read_only_mode",
+                                     "After max_leader_wait without a leader, serve reads to "
+                                     "clients that accept a read-only server. The data can be "
+                                     "arbitrarily stale. ZooKeeper's readonlymode.enabled.")
+                    .by_default(false));
   all.push_back(
       option_spec::boolean("tcp_keepalive", "Let the kernel probe silent connections as well.")
           .by_default(true));

@@ -73,6 +73,7 @@ gateway_settings gateway_actor::settings_of(sdk::component_context& context) {
   settings.max_connections_per_address =
       static_cast<std::size_t>(options.integer("max_connections_per_address"));
   settings.four_letter_words = options.list("four_letter_words");
+  if (options.boolean("read_only_mode")) settings.read_only_secret = ports_.entropy.secret(32);
   settings.version = full_version(context.deployment.version);
   settings.environment = [version = settings.version] { return environment_of_process(version); };
   settings.configuration = [this, most = options.integer("max_connections_per_address")] {
@@ -107,6 +108,7 @@ caf::behavior gateway_actor::make_behavior() {
         if (audit_) audit_->on(m);
         // What clients of other gateways write concerns nobody here, and needs no turn.
         m.items.empty() ? board_.on(m) : take(m);
+        if (board_.read_only() != logged_read_only_) schedule_turn();
       },
       [this](role::session::resumed& m) { take(m); }, [this](role::session::moved& m) { take(m); },
       [this](role::broadcast::serving_changed& m) {
@@ -158,6 +160,16 @@ void gateway_actor::turn_clients_away() {
   schedule_turn();
 }
 
+void gateway_actor::log_read_only_change() {
+  logged_read_only_ = board_.read_only();
+  if (logged_read_only_) {
+    log::warning("read_only_started", {{"component", component_}});
+    return;
+  }
+  const char* const reason = board_.serving() ? "a leader is back" : "the tree is being replaced";
+  log::info("read_only_ended", {{"component", component_}, {"reason", reason}});
+}
+
 void gateway_actor::read_clocks() { board_.at(ports_.clock.now(), ports_.clock.wall()); }
 
 void gateway_actor::schedule_turn() {
@@ -168,6 +180,7 @@ void gateway_actor::schedule_turn() {
 void gateway_actor::take_turn() {
   turn_scheduled_ = false;
   read_clocks();
+  if (board_.read_only() != logged_read_only_) log_read_only_change();
   tell_others();
   const auto marked = board_.take_marked();
   write_together(marked);
@@ -301,6 +314,7 @@ void gateway_actor::report_status(std::uint64_t token) {
       {{"listen", sdk::to_string(address_)},
        {"port", std::to_string(listener_.bound().port)},
        {"serving", board_.serving() ? "true" : "false"},
+       {"read_only", board_.read_only() ? "true" : "false"},
        {"connections", std::to_string(board_.size())},
        {"outstanding_requests", std::to_string(totals.outstanding)},
        {"held_bytes", std::to_string(totals.held_bytes)},

@@ -57,6 +57,7 @@ private:
   void start();
   void stop();
   void turn_clients_away();
+  void log_read_only_change();
   void listen();
   void accepted(sdk::accepted_connection incoming);
   void refuse(const std::string& peer, const refusal& over);
@@ -109,6 +110,7 @@ private:
   bool stopping_ = false;
   monotonic_time stopped_at_;
   bool turn_scheduled_ = false;
+  bool logged_read_only_ = false;  ///< The state of read-only mode that the log shows.
   // What strangers can cause at will is logged with measure. Refusals: by limit.
   static constexpr sdk::log_budget one_in_ten_seconds{1, std::chrono::seconds{10}};
   std::array<sdk::log_budget, 3> refusals_{one_in_ten_seconds, one_in_ten_seconds,

@@ -150,7 +150,7 @@ void switchboard::receive(connection& from, std::string_view bytes) {
   const auto before = std::exchange(last_heard_, from.number());
   if (before != 0 && before != from.number()) others_heard_ = now_;
   from.receive(bytes, now_);
-  if (from.session()) {
+  if (from.session() && !from.read_only()) {
     expect_as_many(turn_.touches.sessions, last_turn_.touches);
     turn_.touches.sessions.push_back(from.session());
     turn_pending_ = true;
@@ -188,6 +188,11 @@ void switchboard::turn_away(std::string_view reason, bool sessions) {
     one->close(reason);
     mark(*one);
   }
+  if (!sessions || !read_only_.enabled()) return;
+  read_only_.set_leaderless(true);
+  // The answer carries the bounds of session timeouts.
+  turn_.session_questions.push_back({settings_.lane, next_number_++, 0});
+  turn_pending_ = true;
 }
 
 void switchboard::drain() {
@@ -206,6 +211,7 @@ void switchboard::give_up(bool farewells) {
 }
 
 gateway_turn switchboard::take_turn() {
+  if (read_only()) admit_arrivals();
   turn_.reads.lane = settings_.lane;
   turn_.writes.disk_bound = turn_.opens.disk_bound = disk_bound();
   turn_.readers_wait = !turn_.writes.disk_bound && now_ - readers_told_ >= told_again;
@@ -274,6 +280,7 @@ void switchboard::on_sasl(std::uint64_t number, const sasl_result& outcome) {
 // ------------------------------------------------------------------ sessions
 
 void switchboard::connect(connection& from, connect_request request) {
+  if (read_only()) return arrivals_.push_back({from.number(), std::move(request)});
   if (takes_requests()) return admit(from, request);
   if (!turning_away_.empty()) return from.close(turning_away_);
   // The client waits for a quick election, until `turn_away`.
@@ -297,6 +304,28 @@ void switchboard::admit(connection& from, const connect_request& request) {
   }
 }
 
+void switchboard::admit_read_only(connection& from, const connect_request& request) {
+  if (!request.read_only) return from.close("this server is read-only, and the client is not");
+  if (request.last_zxid_seen > static_cast<std::int64_t>(read_only_.tree_zxid().value))
+    return from.close("the client has seen a later state than this server has");
+  // Only a leader knows whether a global session is alive. Resuming it would tell the client that
+  // it still holds its locks, and "expired" would end a session that may survive.
+  if (request.session && !read_only_mode::is_local(request.session))
+    return from.close("a read-only server cannot resume a global session");
+  const milliseconds timeout{request.timeout_ms};
+  const auto local = request.session ? read_only_.resume(request.session, request.password, timeout)
+                                     : read_only_.open(from.number(), timeout);
+  local ? take_session(from, local->id, local->timeout, local->password) : from.expired();
+}
+
+void switchboard::close_read_only(std::string_view reason) {
+  for (const auto& [number, one] : connections_) {
+    if (!one->read_only()) continue;
+    one->close(reason);
+    mark(*one);
+  }
+}
+
 void switchboard::forget_handshake(connection& one) {
   if (one.handshake == 0) return;
   routes_.erase(one.handshake);
@@ -311,16 +340,21 @@ void switchboard::on(const role::broadcast::serving_changed& message) {
   if (sessions_.empty()) applied_ = std::max(applied_, message.applied);
   if (!serving_.serving) return;
   turning_away_.clear();
+  if (read_only()) close_read_only("this server has a leader again");
+  read_only_.set_leaderless(false);
   for (const auto& [number, one] : connections_) {
     if (message.replaced && one->session() != session_id{})
       one->close("the tree of this server was replaced as a whole");
     mark(*one);  // their requests waited
   }
-  if (!takes_requests()) return;
+  if (takes_requests()) admit_arrivals();
+}
+
+void switchboard::admit_arrivals() {
   for (auto& one : std::exchange(arrivals_, {})) {
     auto* from = find(one.connection);
     if (!from || from->state() != connection::phase::connecting) continue;
-    admit(*from, one.request);
+    read_only() ? admit_read_only(*from, one.request) : admit(*from, one.request);
     mark(*from);
   }
 }
@@ -366,6 +400,9 @@ connection* switchboard::take_route(std::uint64_t sequence) {
 }
 
 void switchboard::on(role::tree::output& message) {
+  // The tree reports zxid 0 when it starts to load a leader's snapshot.
+  if (read_only() && message.applied == zxid{}) close_read_only("the tree is being replaced");
+  read_only_.set_tree_zxid(message.applied);
   for (auto& item : message.items) {
     if (auto* read = std::get_if<role::tree::read_reply>(&item)) {
       deliver(*read);

@@ -34,6 +34,7 @@ struct gateway_settings {
   std::size_t max_connections = 0;              ///< zero: no limit
   std::size_t max_connections_per_address = 0;  ///< zero: no limit
   std::vector<std::string> four_letter_words;
+  std::string read_only_secret;  ///< Key of local sessions' passwords; empty: no read-only mode.
   std::string version;                          ///< of the product, with the date of its build
   std::function<named_values()> configuration;  ///< for conf, without what is measured
   std::function<named_values()> environment;    ///< for envi
@@ -114,7 +115,8 @@ public:
   /// Looks at the deadlines of all connections.
   void tick();
   /// Closes connections that ask for a session, now and until the server serves again. With
-  /// `sessions`, also closes those that have one. Four-letter words are still answered.
+  /// `sessions`, also closes those that have one, and allows read-only mode to begin. Four-letter
+  /// words are still answered.
   void turn_away(std::string_view reason, bool sessions);
   /// Lets every connection finish what it asked for, and no more.
   void drain();
@@ -129,10 +131,11 @@ public:
 
   [[nodiscard]] std::size_t size() const noexcept { return connections_.size(); }
   [[nodiscard]] bool serving() const noexcept { return serving_.serving; }
+  [[nodiscard]] bool read_only() const noexcept { return read_only_.active(); }
   [[nodiscard]] const gateway_counters& totals() const noexcept { return counters_; }
 
 private:
-  /// A first packet that waits until this server serves.
+  /// A first packet that waits until this server serves, or in read-only mode for the next turn.
   struct arrival {
     std::uint64_t connection = 0;
     connect_request request;
@@ -161,7 +164,9 @@ private:
   void identities_changed(connection& from) override;
   void sasl_step(connection& from, std::string_view token) override;
   [[nodiscard]] zxid applied() const override { return applied_; }
-  [[nodiscard]] bool takes_requests() const override { return serving_.serves_at(now_); }
+  [[nodiscard]] bool takes_requests() const override {
+    return serving_.serves_at(now_) || read_only();
+  }
   [[nodiscard]] gateway_counters& counters() override { return counters_; }
 
   /// Whether only one client has been heard of lately, or nobody has read anything.
@@ -172,6 +177,9 @@ private:
   std::uint64_t next_sequence(connection& from);
   connection* take_route(std::uint64_t sequence);
   void admit(connection& from, const connect_request& request);
+  void admit_arrivals();
+  void admit_read_only(connection& from, const connect_request& request);
+  void close_read_only(std::string_view reason);
   void forget_handshake(connection& one);
   void take_session(connection& owner, session_id session, milliseconds timeout,
                     std::string_view password);
@@ -228,6 +236,7 @@ private:
   monotonic_time read_heard_;     ///< when anybody asked for what needs no disk
   monotonic_time readers_told_;   ///< when broadcast was told that somebody reads
 
+  read_only_mode read_only_{settings_.read_only_secret};
   role::broadcast::serving_changed serving_;
   std::string turning_away_;  ///< The reason; empty while connections may wait for a leader.
   zxid applied_;        ///< everything up to here has been handed to the connections

@@ -68,7 +68,9 @@ void switchboard::on(role::admin::command& message) {
                        " to the option four_letter_words of gateway.zookeeper";
     return reply(message, json, admin_text({}, kind->name, error));
   }
-  if (kind->wants(need_serving) && !serving_.serving) {
+  // Scrapes keep failing in read-only mode, so that the mode does not hide a lost quorum.
+  const bool answers = serving_.serving || (read_only() && !is_for_metrics(message));
+  if (kind->wants(need_serving) && !answers) {
     return reply(message, json, admin_text({}, kind->name, not_serving));
   }
   if ((kind->needs & ~need_serving) == 0) {
@@ -128,7 +130,7 @@ std::string switchboard::do_at_once(std::string_view name, const role::admin::co
   } else if (name == "get_trace_mask") {
     shown["tracemask"] = trace_mask_;
   } else if (name == "is_read_only") {
-    shown["read_only"] = false;
+    shown["read_only"] = read_only();
   } else if (name == "initial_configuration") {
     error = "there is no zoo.cfg; GET /status shows the composition";
   }

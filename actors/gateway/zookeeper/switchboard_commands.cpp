@@ -66,6 +66,11 @@ std::string watch_summary(const role::tree::inspection& tree) {
   return render_wchs(tree.watches.size(), paths.size(), total);
 }
 
+std::size_t local_session_count(const absl::flat_hash_map<session_id, connection*>& sessions) {
+  return static_cast<std::size_t>(std::count_if(
+      sessions.begin(), sessions.end(), [](const auto& one) { return one.second->read_only(); }));
+}
+
 }  // namespace
 
 void switchboard::command(connection& from, std::string_view word, std::string_view argument) {
@@ -78,7 +83,7 @@ void switchboard::command(connection& from, std::string_view word, std::string_v
                        " is not executed because it is not in the whitelist.\n");
   }
   if (const auto text = answer_at_once(word, argument)) return from.report(*text);
-  if (!serving_.serving) return from.report(not_serving);
+  if (!serving_.serving && !read_only()) return from.report(not_serving);
   ask(from, word);
 }
 
@@ -86,6 +91,7 @@ void switchboard::command(connection& from, std::string_view word, std::string_v
 std::optional<std::string> switchboard::answer_at_once(std::string_view word,
                                                        std::string_view argument) {
   if (word == "ruok") return "imok";
+  if (word == "isro" && read_only()) return "ro";
   if (word == "isro") return serving_.serving ? "rw" : "null";
   if (word == "stmk") {
     jute_reader mask{argument};
@@ -93,7 +99,7 @@ std::optional<std::string> switchboard::answer_at_once(std::string_view word,
   }
   if (word == "gtmk" || word == "stmk") return std::to_string(trace_mask_);
   if (word == "envi") return "Environment:\n" + render_values(settings_.environment());
-  if (!serving_.serving) return std::nullopt;
+  if (!serving_.serving && !read_only()) return std::nullopt;
   if (word == "cons") return render_cons(connection_list());
   if (word == "crst") {
     for (const auto& [number, one] : connections_)
@@ -145,6 +151,7 @@ void switchboard::on(role::tree::inspection& message) {
 }
 
 void switchboard::on(role::session::inspection& message) {
+  read_only_.set_timeout_bounds(message.shortest_timeout, message.longest_timeout);
   const auto found = questions_.find(message.token);
   if (found == questions_.end()) return;
   found->second.needs_sessions = false;
@@ -209,7 +216,9 @@ server_facts switchboard::server(const question& asked) const {
   const auto& tree = asked.tree;
   server_facts facts;
   facts.version = settings_.version;
-  facts.mode = mode_name(serving_.mode);
+  facts.read_only = read_only();
+  facts.mode = facts.read_only ? "read-only" : mode_name(serving_.mode);
+  facts.local_sessions = facts.read_only ? local_session_count(sessions_) : 0;
   facts.counters = counters_;
   facts.connections = connections_.size();
   facts.sessions = tree.session_count;

@@ -141,7 +141,8 @@ class Ensemble:
         def leader_of_all():
             modes = {number: self.mode(number) for number in only or self._processes}
             leaders = [number for number, mode in modes.items() if mode == "leader"]
-            return len(leaders) == 1 and None not in modes.values() and leaders[0]
+            serving = {None, "read-only"}.isdisjoint(modes.values())
+            return len(leaders) == 1 and serving and leaders[0]
         try:
             return wait_until(leader_of_all, "one leader, and the others following it",
                               START_DEADLINE_S)

@@ -17,7 +17,7 @@ namespace troupe::zk {
 
 /// A ConnectResponse; `knows_read_only` says whether the request had the readOnly byte.
 void encode_connected(std::string& out, session_id session, milliseconds timeout,
-                      std::string_view password, bool knows_read_only);
+                      std::string_view password, bool knows_read_only, bool read_only = false);
 /// The answer to a session that does not exist, or not for this password.
 void encode_expired(std::string& out, bool knows_read_only);
 

@@ -21,6 +21,7 @@ struct connect_request {
   session_id session;
   std::string password;          ///< as sent, of any length
   bool knows_read_only = false;  ///< the record ended with the readOnly byte
+  bool read_only = false;        ///< The client accepts a server in read-only mode.
 };
 std::optional<connect_request> decode_connect(std::string_view payload);
 

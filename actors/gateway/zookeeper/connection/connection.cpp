@@ -144,7 +144,7 @@ void connection::connected(session_id session, milliseconds timeout, std::string
   since_ = std::max(host_.applied(), zxid{1});
   last_heard_ = now;
   past_.last_reply = now;
-  encode_connected(output_.end(), session, timeout, password, knows_read_only_);
+  encode_connected(output_.end(), session, timeout, password, knows_read_only_, read_only());
   ++past_.packets.packets_sent;
   ++counters_.all.packets_sent;
   process(now);

@@ -17,6 +17,7 @@
 #include "actors/gateway/zookeeper/connection/connection_host.hpp"
 #include "actors/gateway/zookeeper/core/frame_splitter.hpp"
 #include "actors/gateway/zookeeper/core/outbox.hpp"
+#include "actors/gateway/zookeeper/core/read_only_mode.hpp"
 #include "actors/gateway/zookeeper/core/sasl_result.hpp"
 
 namespace troupe::zk {
@@ -142,6 +143,8 @@ public:
   [[nodiscard]] phase state() const noexcept { return phase_; }
   [[nodiscard]] std::uint64_t number() const noexcept { return number_; }
   [[nodiscard]] session_id session() const noexcept { return session_; }
+  /// Whether the session is a local one of read-only mode, whose writes are refused.
+  [[nodiscard]] bool read_only() const noexcept { return read_only_mode::is_local(session_); }
   [[nodiscard]] milliseconds timeout() const noexcept { return timeout_; }
   /// What this server had applied when the session came to this connection.
   [[nodiscard]] zxid since() const noexcept { return since_; }
@@ -224,6 +227,7 @@ private:
   void read(slot&& reply, read_op&& op);
   void probe(slot&& reply);
   void write(slot&& reply, write_op&& op);
+  void answer_read_only_write(slot&& reply);
   void expect(slot&& reply);
   [[nodiscard]] static bool is_listing(const slot& reply) noexcept;
   slot take_slot(std::uint64_t sequence);

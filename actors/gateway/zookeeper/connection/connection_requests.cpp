@@ -54,6 +54,9 @@ void connection::process_request(std::string_view payload, monotonic_time now) {
     return answer_own(now);
   }
   counters_.requests.add(static_cast<std::int32_t>(reply.op));
+  // These two do not always reach `write`, which refuses the other writes.
+  if (read_only() && (reply.op == opcode::reconfig || reply.op == opcode::multi))
+    return answer_read_only_write(std::move(reply));
   switch (reply.op) {
   case opcode::ping:
     return pong(now);
@@ -142,9 +145,22 @@ void connection::read(slot&& reply, read_op&& op) {
 }
 
 void connection::write(slot&& reply, write_op&& op) {
+  if (read_only()) return answer_read_only_write(std::move(reply));
   reply.sequence = host_.write(*this, std::move(op));
   newest_write_ = reply.sequence;
   expect(std::move(reply));
+}
+
+/// Closing a local session changes no replicated state, so that is the one write that succeeds.
+void connection::answer_read_only_write(slot&& reply) {
+  if (reply.op != opcode::close_session) {
+    reply.refusal = error_code::not_read_only;
+    return probe(std::move(reply));
+  }
+  const auto now = reply.received;
+  last_words_ = "session closed by the client";
+  expect(std::move(reply));
+  answer_own(now);
 }
 
 /// Asks the tree for nothing but the zxid that belongs to this place in the stream.

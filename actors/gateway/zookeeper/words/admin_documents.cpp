@@ -136,7 +136,7 @@ document admin_server_stats(const server_facts& server, std::uint64_t directory_
   stats["auth_failed_count"] = counted.auth_failures;
   document shown;
   shown["version"] = server.version;
-  shown["read_only"] = false;
+  shown["read_only"] = server.read_only;
   shown["server_stats"] = std::move(stats);
   if (server.ensemble.mode == role::broadcast::server_mode::leader)
     shown["proposal_stats"] = proposal_stats(server.ensemble);

@@ -40,7 +40,8 @@ std::string counters(const server_facts& server) {
 }
 
 std::string version_line(const server_facts& server) {
-  return "Zookeeper version: " + server.version + "\n";
+  return "Zookeeper version: " + server.version + "\n" +
+         (server.read_only ? "READ-ONLY mode; serving only read-only clients\n" : "");
 }
 
 /// Interest in events of the socket, as Java's selector numbers them: reading 1, writing 4.
@@ -120,7 +121,7 @@ named_values monitor_values(const server_facts& server) {
   const named_values rest{
       {"uptime", std::to_string(server.uptime.count())},
       {"global_sessions", number(server.sessions)},
-      {"local_sessions", "0"},
+      {"local_sessions", number(server.local_sessions)},
       {"auth_failed_count", number(counted.auth_failures)},
       {"bytes_received_count", number(counted.bytes_received)},
       {"connection_rejected", number(counted.connections_refused)},

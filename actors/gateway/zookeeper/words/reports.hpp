@@ -35,7 +35,7 @@ struct connection_facts {
 /// The server, as srvr, stat and mntr show it.
 struct server_facts {
   std::string version;  ///< with the date of the build
-  std::string mode;     ///< leader, follower, observer, standalone
+  std::string mode;     ///< leader, follower, observer, standalone, read-only
   gateway_counters counters;
   std::size_t connections = 0;
   std::size_t sessions = 0;
@@ -48,6 +48,8 @@ struct server_facts {
   std::uint64_t most_files = 0;
   milliseconds uptime{0};
   role::broadcast::inspection ensemble;
+  bool read_only = false;
+  std::size_t local_sessions = 0;  ///< Connected sessions of read-only mode.
 };
 
 /// A moment of expiry, and what expires then.
