@@ -342,8 +342,8 @@ components:
     # Remove the realm from a principal to which a rule applies. ZooKeeper's
     # kerberos.removeRealmFromPrincipal. (true or false)
     sasl_remove_realm: false
-    # After max_leader_wait without a leader, serve reads to clients that accept a read-only server.
-    # The data can be arbitrarily stale. ZooKeeper's readonlymode.enabled. (true or false)
+    # After max_leader_wait without a leader, serve reads to clients that accept a read-only
+    # server. The data can be arbitrarily stale. ZooKeeper's readonlymode.enabled. (true or false)
     read_only_mode: false
     # Let the kernel probe silent connections as well. (true or false)
     tcp_keepalive: true

@@ -63,6 +63,11 @@ class Shell:
                    f"{wanted} (there were {self.events})")
         self.events.remove(wanted)
 
+    def wait_for(self, text):
+        """Skips output up to a line with `text`. Sends no command, so it needs no connection."""
+        while text not in self._lines.get(timeout=DEADLINE_S):
+            pass
+
     def quit(self):
         """Ends the shell as its user would; it exits with the result of its last command."""
         self._process.stdin.write("quit\n")

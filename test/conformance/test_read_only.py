@@ -97,9 +97,7 @@ class ReadOnly(AccidentCase):
 
         ensemble.start_all()
         self.connect(ensemble.address(1)).ok(wire.set_data("/node", b"new"))
-        wait_until(lambda: four_letter(ensemble.address(1), "cons").count("sid=0x1") == 2,
-                   "the global sessions of the writer and the shell")
-        shell.event("NodeDataChanged", "/node")
+        shell.wait_for("state:SyncConnected type:NodeDataChanged path:/node")
         self.assertEqual(shell.run("create /accepted"), ["Created /accepted"])
 
     def test_protocol_and_reports(self):
