@@ -18,11 +18,11 @@ DEADLINE_S = 60
 class Shell:
     """The shell as a process. Every command is followed by one with a known answer, its end."""
 
-    def __init__(self, hosts):
+    def __init__(self, hosts, *flags):
         self._process = subprocess.Popen(
             [servers.JAVA, *servers.JVM_FLAGS, "-Dorg.slf4j.simpleLogger.defaultLogLevel=off",
              "-cp", servers.ZOOKEEPER_CLASSPATH, "org.apache.zookeeper.ZooKeeperMain",
-             "-server", hosts],
+             *flags, "-server", hosts],
             stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
         self._lines = queue.Queue()
         self._marks = 0
@@ -62,6 +62,11 @@ class Shell:
         wait_until(lambda: self.run("version") and wanted in self.events,
                    f"{wanted} (there were {self.events})")
         self.events.remove(wanted)
+
+    def wait_for(self, text):
+        """Skips output up to a line with `text`. Sends no command, so it needs no connection."""
+        while text not in self._lines.get(timeout=DEADLINE_S):
+            pass
 
     def quit(self):
         """Ends the shell as its user would; it exits with the result of its last command."""
