@@ -75,8 +75,8 @@ troupe_public_library(troupe_testing testing DEVELOPMENT)
 target_include_directories(troupe_testing PRIVATE "${PROJECT_SOURCE_DIR}")
 target_link_libraries(troupe_testing PUBLIC troupe)
 
-# The command line. Only the program and its unit tests link it.
-sources_below(sources cli)
+# The command line and the offline tools. Only the program and its unit tests link them.
+sources_below(sources cli offline)
 set(program_sources "${CMAKE_CURRENT_SOURCE_DIR}/cli/main.cpp"
                     "${CMAKE_CURRENT_SOURCE_DIR}/cli/prompt.cpp")
 list(REMOVE_ITEM sources ${program_sources})

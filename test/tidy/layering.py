@@ -13,6 +13,8 @@ IMPURE_HEADERS = {
 PUBLIC_FOR_ROOMS = ("troupe/base/", "troupe/roles/", "troupe/sdk/", "troupe/version.hpp")
 # The only places that know the list of built-in components.
 KNOWS_BUILT_INS = ("runtime/embed/builtins.cpp",)
+# The offline tools work on stored data, so they use the code of storage and of the tree.
+OFFLINE_MODULES = ("actors/storage/", "actors/tree/")
 
 
 def room_of(parts):
@@ -89,6 +91,8 @@ def runtime_knows_no_room(file, name):
     if file.parts[0] != "runtime" or not name.startswith(("actors/", "plugins/")):
         return None
     if file.path.startswith(KNOWS_BUILT_INS):
+        return None
+    if file.path.startswith("runtime/offline/") and name.startswith(OFFLINE_MODULES):
         return None
     return f"runtime includes {name}; the frame knows no room"
 

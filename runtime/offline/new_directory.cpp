@@ -1,0 +1,145 @@
+#include "runtime/offline/new_directory.hpp"
+
+#include <algorithm>
+#include <filesystem>
+#include <system_error>
+
+#include <troupe/base/check.hpp>
+#include <troupe/sdk/replace_file.hpp>
+
+#include "actors/storage/core/file_names.hpp"
+#include "actors/storage/files/installation.hpp"
+#include "actors/storage/files/server_files.hpp"
+#include "actors/storage/files/snapshot_writer.hpp"
+#include "runtime/reactor/posix_disk.hpp"
+#include "runtime/reactor/system_ports.hpp"
+
+namespace troupe::offline {
+namespace {
+
+/// Without `identity`, this empty file says that the history beside it was never completed.
+constexpr const char* creating_file = "creating";
+
+bool has_file(sdk::disk& disk, const std::string& name) {
+  std::error_code ignored;
+  return std::filesystem::exists(disk.full_path(name), ignored);
+}
+
+/// The files of a history, without `identity`.
+std::vector<std::string> history_files(sdk::disk& disk) {
+  std::vector<std::string> found;
+  for (const std::string directory : {storage::log_directory, storage::snapshot_directory}) {
+    const auto names = disk.list(directory);
+    if (!names) continue;
+    for (const auto& name : *names) {
+      if (storage::number_in(name, ".log") || storage::number_in(name, ".snapshot") ||
+          storage::number_in(name, storage::received_suffix))
+        found.push_back(std::string{directory}.append("/").append(name));
+    }
+  }
+  for (const auto* name :
+       {storage::shared_file, storage::member_file, storage::clean_file, storage::tail_file,
+        storage::cut_file, storage::damaged_file, storage::epochs_file}) {
+    if (has_file(disk, name)) found.emplace_back(name);
+  }
+  return found;
+}
+
+sdk::io_status remove_partial_history(sdk::disk& disk) {
+  for (const auto& path : history_files(disk)) {
+    if (auto bad = disk.remove(path)) return bad;
+  }
+  return {};
+}
+
+sdk::io_status begin_directory(sdk::disk& disk, const directory_plan& plan,
+                               std::uint64_t instance) {
+  if (auto bad = sdk::replace_file(disk, creating_file, "")) return bad;
+  if (auto bad = remove_partial_history(disk)) return bad;
+  // A server refuses a directory that has `epochs` but no `identity`.
+  const storage::epoch_facts epochs{.accepted = plan.accepted_epoch,
+                                    .current = plan.current_epoch,
+                                    .start_number = static_cast<std::uint32_t>(instance >> 41U),
+                                    .member = plan.current_epoch != 0,
+                                    .shared = plan.shared};
+  if (auto bad = storage::write_epochs(disk, epochs, {})) return bad;
+  if (auto bad = disk.make_directory(storage::log_directory)) return bad;
+  if (auto bad = disk.make_directory(storage::snapshot_directory)) return bad;
+  return disk.sync_directory("");
+}
+
+std::optional<failure> copy_chunks(const chunk_source& next_chunk, storage::snapshot_writer& writer,
+                                   std::uint64_t history_hash) {
+  if (const auto bad = writer.begin()) return failure{bad->message};
+  for (;;) {
+    const auto chunk = next_chunk();
+    if (!chunk) return chunk.error();
+    if (chunk->is_null()) break;
+    if (const auto bad = writer.add(chunk->view())) return failure{bad->message};
+  }
+  if (const auto bad = writer.finish(history_hash)) return failure{bad->message};
+  return {};
+}
+
+std::optional<failure> fill_directory(sdk::disk& disk, const directory_plan& plan,
+                                      const chunk_source& next_chunk) {
+  reactor::system_entropy entropy;
+  const auto instance = entropy.number();
+  const storage::file_format format{plan.compress, plan.keys,
+                                    [&](std::size_t size) { return entropy.secret(size); }};
+  if (const auto bad = begin_directory(disk, plan, instance)) return failure{bad->message};
+  const auto at = plan.last.zxid;
+  storage::snapshot_writer writer{
+      disk, instance, at, plan.tree_digest, storage::received_snapshot(at), format};
+  if (auto bad = copy_chunks(next_chunk, writer, plan.last.hash)) {
+    static_cast<void>(writer.abandon());
+    return bad;
+  }
+  const auto installed = storage::settle_installation(disk, instance, plan.last, format);
+  if (!installed) return failure{installed.error().message};
+  for (const auto& [name, content] : plan.extra_files) {
+    if (const auto bad = sdk::replace_file(disk, name, content)) return failure{bad->message};
+  }
+  if (const auto bad = storage::write_identity(disk, {plan.server, instance}))
+    return failure{bad->message};
+  return {};
+}
+
+}  // namespace
+
+bool has_identity(const std::string& path) {
+  reactor::posix_disk disk{path};
+  return has_file(disk, storage::identity_file);
+}
+
+std::optional<failure> check_unused(const std::string& path) {
+  reactor::posix_disk disk{path};
+  if (!has_identity(path) && (has_file(disk, creating_file) || history_files(disk).empty()))
+    return {};
+  return failure{path + " already holds the data of a Troupe server. Nothing was changed; name a "
+                        "new or empty directory"};
+}
+
+std::optional<failure> create_directory(const std::string& path, const directory_plan& plan,
+                                        const chunk_source& next_chunk) {
+  TROUPE_CHECK(plan.accepted_epoch >= std::max(plan.current_epoch, plan.last.zxid.epoch()),
+               "the promised epoch covers the history");
+  if (auto bad = check_unused(path)) return bad;
+  reactor::posix_disk disk{path};
+  if (const auto bad = disk.make_directory("")) return failure{bad->message};
+  const auto lock = disk.lock();
+  if (!lock) return failure{lock.error().message};
+  if (auto bad = check_unused(path)) return bad;  // Another process may have been faster.
+  auto failed = fill_directory(disk, plan, next_chunk);
+  if (failed) {
+    if (has_identity(path) || remove_partial_history(disk)) return failed;
+    for (const auto& file : plan.extra_files)
+      static_cast<void>(disk.remove(file.first));
+  }
+  auto bad = disk.remove(creating_file);
+  if (!bad) bad = disk.sync_directory("");
+  if (bad && !failed) return failure{bad->message};
+  return failed;
+}
+
+}  // namespace troupe::offline
