@@ -22,6 +22,8 @@ troupe: 1                 # version of this format
 node:
   id: 1                   # number of this server, from 1 to 254
   data_dir: ./data        # where components keep their files, relative to the working directory
+  # zookeeper_data_dir: /var/lib/zookeeper    # ZooKeeper's dataDir, imported at the first start
+  # zookeeper_log_dir: /srv/zookeeper-log     # ZooKeeper's dataLogDir, if it has one
 
 runtime:
   reactors: 1             # threads that run components, from 1 to 256

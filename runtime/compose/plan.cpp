@@ -46,6 +46,8 @@ plan make_plan(const config::deployment_file& file, const sdk::catalog& types,
   plan result;
   result.node_id = static_cast<std::uint8_t>(file.node_id);
   result.data_dir = file.data_dir;
+  result.zookeeper_data_dir = file.zookeeper_data_dir;
+  result.zookeeper_log_dir = file.zookeeper_log_dir;
   result.reactors = static_cast<std::size_t>(file.reactors);
   result.batch = file.batch;
   result.io_uring = file.io_uring;

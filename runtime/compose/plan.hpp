@@ -31,6 +31,9 @@ struct plan {
   std::string source;        ///< The file it was read from, for messages.
   std::uint8_t node_id = 0;  ///< 1..254.
   std::string data_dir;      ///< As written; relative to the working directory.
+  /// ZooKeeper's `dataDir`, which the first `troupe run` imports; empty if there is none.
+  std::string zookeeper_data_dir;
+  std::string zookeeper_log_dir;  ///< ZooKeeper's `dataLogDir`; empty if it has none.
   std::size_t reactors = 1;
   /// Servers and clients share processors: while there are many clients, reactors that are woken
   /// let whoever runs on theirs finish.

@@ -68,7 +68,9 @@ private:
       return;
     }
     if (!expect_shape(node->value, shape::mapping, "node", errors_)) return;
-    refuse_unknown_keys(node->value, {"id", "data_dir"}, "node", errors_);
+    refuse_unknown_keys(node->value, {"id", "data_dir", "zookeeper_data_dir", "zookeeper_log_dir"},
+                        "node", errors_);
+    read_zookeeper_dirs(node->value);
     const auto* id = node->value.find("id");
     const auto* data_dir = node->value.find("data_dir");
     if (id == nullptr) {
@@ -84,6 +86,23 @@ private:
     } else if (expect_shape(data_dir->value, shape::scalar, "node.data_dir", errors_)) {
       file_.data_dir = data_dir->value.text;
       if (file_.data_dir.empty()) errors_.error(data_dir->value.where, "node.data_dir is empty");
+    }
+  }
+
+  void read_zookeeper_dirs(const located_value& node) {
+    const auto read = [&](const std::string& key) {
+      const auto* entry = node.find(key);
+      if (entry == nullptr || !expect_shape(entry->value, shape::scalar, "node." + key, errors_))
+        return std::string{};
+      if (entry->value.text.empty()) errors_.error(entry->value.where, "node." + key + " is empty");
+      return entry->value.text;
+    };
+    file_.zookeeper_data_dir = read("zookeeper_data_dir");
+    file_.zookeeper_log_dir = read("zookeeper_log_dir");
+    const auto* log_dir = node.find("zookeeper_log_dir");
+    if (log_dir != nullptr && node.find("zookeeper_data_dir") == nullptr) {
+      errors_.error(log_dir->key.where, "node.zookeeper_log_dir needs node.zookeeper_data_dir",
+                    "add zookeeper_data_dir with the dataDir of zoo.cfg");
     }
   }
 

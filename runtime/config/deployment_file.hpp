@@ -40,6 +40,8 @@ struct component_entry {
 struct deployment_file {
   std::int64_t node_id = 0;
   std::string data_dir;
+  std::string zookeeper_data_dir;  ///< Empty if there is nothing to import.
+  std::string zookeeper_log_dir;   ///< Empty if the logs are in `zookeeper_data_dir`.
   std::int64_t reactors = 1;
   bool batch = false;                     ///< `runtime.scheduling`
   bool io_uring = true;                   ///< `runtime.io_uring`

@@ -54,7 +54,9 @@ void expand_path(located_entry* entry, const environment& variables, report& err
 }  // namespace
 
 void expand_home_paths(located_value& root, const environment& variables, report& errors) {
-  if (auto* node = root.find("node")) expand_path(node->value.find("data_dir"), variables, errors);
+  if (auto* node = root.find("node"))
+    for (const auto* key : {"data_dir", "zookeeper_data_dir", "zookeeper_log_dir"})
+      expand_path(node->value.find(key), variables, errors);
   if (auto* plugins = root.find("plugins"))
     for (auto& plugin : plugins->value.items)
       expand_path(plugin.find("path"), variables, errors);
