@@ -1,0 +1,50 @@
+/// Loads the tree of a stopped server or of a backup file, without changing a byte.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+
+#include <troupe/base/result.hpp>
+
+#include "actors/tree/core/snapshots/snapshot_record.hpp"
+#include "actors/tree/core/state/state.hpp"
+#include "runtime/offline/stored_history.hpp"
+
+namespace troupe::offline {
+
+/// A tree in memory, checked against the digest of the snapshot that it came from.
+class stored_tree {
+public:
+  /// `path` is a data directory or a backup file. `key_file` is empty without encryption.
+  /// Fails if a server is using the directory.
+  static result<stored_tree> load(const std::string& path, const std::string& key_file = {});
+  /// Applies the whole log, also the transactions that a member did not know to be committed.
+  static result<stored_tree> load(const stored_history& history);
+  /// A backup is a snapshot file under any name.
+  static result<stored_tree> load_backup(const std::string& file, const storage::shared_keys& keys);
+
+  [[nodiscard]] tree::state& state() noexcept { return *state_; }
+  [[nodiscard]] const tree::state& state() const noexcept { return *state_; }
+  /// The last transaction that the tree contains.
+  [[nodiscard]] zxid last() const noexcept { return state_->applied(); }
+  [[nodiscard]] std::uint64_t history_hash() const noexcept { return history_hash_; }
+  /// Whether the snapshot that was loaded is encrypted.
+  [[nodiscard]] bool encrypted() const noexcept { return encrypted_; }
+
+  /// Passes the records of a snapshot of this tree to `take`, in the order of the format. A
+  /// record's views are valid only during the call.
+  void for_each_record(const std::function<void(const tree::snapshot::record&)>& take);
+
+private:
+  stored_tree() = default;
+  std::optional<failure> read_snapshot(storage::snapshot_reader& reader, const std::string& path);
+
+  std::unique_ptr<tree::state> state_ = std::make_unique<tree::state>();
+  std::uint64_t history_hash_ = 0;
+  bool encrypted_ = false;
+};
+
+}  // namespace troupe::offline
