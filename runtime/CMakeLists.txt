@@ -83,6 +83,7 @@ list(REMOVE_ITEM sources ${program_sources})
 add_library(troupe_cli STATIC ${sources})
 target_include_directories(troupe_cli PUBLIC "${PROJECT_SOURCE_DIR}")
 target_link_libraries(troupe_cli PUBLIC troupe troupe_commands PRIVATE CLI11::CLI11 absl::time)
+target_link_libraries(troupe_cli PRIVATE ZLIB::ZLIB PkgConfig::SNAPPY)
 target_compile_options(troupe_cli PRIVATE ${TROUPE_COLD_CODE_OPTIONS})
 # Its own options keep it out of the groups, so that no other source is compiled with CLI11.
 set_source_files_properties(cli/parser.cpp PROPERTIES COMPILE_OPTIONS -g0)

@@ -58,6 +58,7 @@ struct EpochPromised {
   committed @3 :UInt64;
   ends @4 :List(UInt64);
   again @5 :Bool;
+  imported @6 :Bool;  # the history is only an import from ZooKeeper, so `committed` may be too high
 }
 
 struct NewEpoch {

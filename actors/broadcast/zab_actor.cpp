@@ -151,6 +151,8 @@ void zab_actor::recovered(storage::recovered& message) {
     for (const auto& point : recovered_end_->epoch_ends)
       ends.push_back(point.zxid);
     recovering_->know_older_ends(ends);
+    // Every other history gets its lineage with its first transaction.
+    if (lineage_ == 0 && recovering_->base() != zxid{}) recovering_->mark_imported();
     tree_.send(role::tree::load_finished{server_, recovered_end_->start_number});
     return begin_if_known();
   }

@@ -109,6 +109,9 @@ void session_actor::serving_changed(const role::broadcast::serving_changed& mess
 
 void session_actor::sessions_changed(const role::tree::session_changes& message) {
   if (message.reset) deadlines_.clear();
+  // Troupe sets the key with its first transaction, so a session from before it is ZooKeeper's.
+  const bool are_imported = message.reset && message.secret.empty();
+  if (are_imported) imported_.clear();
   if (!message.secret.empty() && message.secret != secret_) {
     secret_ = message.secret;
     resume_again();
@@ -116,6 +119,7 @@ void session_actor::sessions_changed(const role::tree::session_changes& message)
   const auto now = clock_.now();
   for (const auto& change : message.changes) {
     if (const auto* one = std::get_if<role::tree::session_changes::opened>(&change)) {
+      if (are_imported) imported_.insert(one->session);
       if (deadlines_.find(one->session)) {
         deadlines_.retimed(one->session, one->timeout);
         judge_again(one->session);
@@ -129,6 +133,7 @@ void session_actor::sessions_changed(const role::tree::session_changes& message)
       if (const auto cause = static_cast<std::size_t>(closed.cause); cause < closed_.size()) {
         closed_[cause].add();
       }
+      imported_.erase(closed.session);
       deadlines_.closed(closed.session);
       judge_again(closed.session);
     }

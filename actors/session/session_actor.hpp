@@ -3,6 +3,7 @@
 
 #include <deque>
 #include <map>
+#include <set>
 #include <optional>
 #include <string>
 #include <vector>
@@ -92,6 +93,7 @@ private:
   deadlines deadlines_;
   hearsay hearsay_;
   std::string secret_;
+  std::set<session_id> imported_;  ///< The sessions that ZooKeeper opened.
   bool serving_ = false;
   bool leading_ = false;
   bool ensemble_ = false;  ///< there are other servers

@@ -5,6 +5,7 @@
 
 #include <troupe/base/session_password.hpp>
 
+#include "actors/session/core/zookeeper_password.hpp"
 #include "actors/session/session_actor.hpp"
 
 namespace troupe::session {
@@ -21,8 +22,11 @@ void session_actor::resume(const role::session::resume& message) {
   // A wrong password and a session that is gone have one answer, as in ZooKeeper: a client can only
   // begin anew. Ids are no secret. The key of passwords comes with the first session of all, which
   // may be on its way here: then only the leader knows whether there is one.
-  if (!secret_.empty() && !is_session_password(secret_, message.session, message.password))
-    return refuse(message);
+  const bool may_be_right =
+      imported_.contains(message.session)
+          ? message.password == zookeeper_password(message.session)
+          : secret_.empty() || is_session_password(secret_, message.session, message.password);
+  if (!may_be_right) return refuse(message);
   if (decides()) return resume_here(message);
   const auto asked = waiting_.emplace(++last_claim_, message).first;
   if (serving_) ask_leader({*asked});

@@ -60,8 +60,8 @@ std::optional<failure> check_for_zookeeper(sdk::disk& disk) {
     return failure{
         "the data directory " + disk.full_path("") + " holds files of Apache ZooKeeper (" +
         found.names +
-        "), which Troupe cannot read; it would serve an empty tree. Nothing was changed. "
-        "Set node.data_dir to a new directory, and copy the znodes with a client"};
+        "), and Troupe would serve an empty tree. Nothing was changed. To import them, set "
+        "node.zookeeper_data_dir to ZooKeeper's dataDir, and node.data_dir to a new directory"};
   }
   sdk::log::warning("zookeeper_files_ignored",
                     {{"path", disk.full_path("")}, {"files", found.names}});

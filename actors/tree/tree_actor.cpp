@@ -136,6 +136,14 @@ void tree_actor::lead(role::tree::lead& message) {
   told_exhausted_ = false;
   tree_.lead(message.epoch, std::move(message.secret), message.ensemble);
   tree_.preparing().deadline().set(message.max_prepare_time, [this] { return clock_.now(); });
+  // At once: ZooKeeper's clients may have seen a zxid that is above the last imported one.
+  if (auto decided = tree_.preparing().complete_import(clock_.wall())) {
+    role::tree::prepared first;
+    first.epoch = message.epoch;
+    first.unasked = true;
+    first.proposals.push_back(propose(*std::move(decided)));
+    sequencer_.send(std::move(first));
+  }
   schedule_reap();
 }
 
@@ -336,6 +344,14 @@ void tree_actor::flush() {
 }
 
 void tree_actor::tell_everything() {
+  // A reset without the key of passwords names the sessions that are older than the key.
+  role::tree::session_changes imported;
+  imported.reset = true;
+  for (const auto& [id, session] : tree_.committed().sessions().all()) {
+    if (session.imported)
+      imported.changes.emplace_back(role::tree::session_changes::opened{id, session.timeout});
+  }
+  if (!imported.changes.empty()) sessions_.send(std::move(imported));
   role::tree::session_changes all;
   all.reset = true;
   all.secret = tree_.committed().secret();

@@ -6,6 +6,7 @@
 #include <troupe/version.hpp>
 
 #include "runtime/cli/commands.hpp"
+#include "runtime/cli/migration.hpp"
 #include "runtime/cli/parser.hpp"
 #include "runtime/cli/security/init_security.hpp"
 
@@ -189,6 +190,11 @@ int parse_and_do(int argc, const char* const* argv, const surroundings& around) 
   version_command.callback([&] {
     refuse_tree_options(app, "version");
     code = version(versions, around);
+  });
+
+  declare_migration_commands(app, [&](const std::string& name, const standalone_job& wanted) {
+    refuse_tree_options(app, name, true);
+    code = work_standalone(tree, wanted, around);
   });
 
   new_plugin_request plugin;

@@ -19,6 +19,7 @@
 
 #include <troupe/sdk/log.hpp>
 
+#include "runtime/cli/migration.hpp"
 #include "runtime/cli/readiness.hpp"
 #include "runtime/cli/service_status.hpp"
 #include "runtime/compose/open_ports.hpp"
@@ -134,6 +135,13 @@ void report(const compose::plan& plan, const compose::outcome& outcome) {
 }  // namespace
 
 int run_deployment(const compose::plan& plan) {
+  // Before signals are captured, so that SIGTERM ends a long import. The next start repeats it.
+  if (const auto bad = import_from_zookeeper(plan)) {
+    compose::outcome refused;
+    refused.reason = bad->message;
+    report(plan, refused);
+    return exit_failure;
+  }
   // Large buffers, such as the answers that a slow client leaves lying, go back to the system when
   // they are freed. By itself the allocator would keep them after the first few.
   ::mallopt(M_MMAP_THRESHOLD, 1 << 20);

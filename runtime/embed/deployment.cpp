@@ -14,6 +14,9 @@ compose::plan read(const yaml& what, const settings& added) {
                                : compose::load_file(what.name(), added.overrides, variables,
                                                     added.types, added.plugin_path);
   if (!result.value) throw invalid_deployment{result.errors};
+  if (!result.value->zookeeper_data_dir.empty())
+    throw invalid_deployment{"an embedded server does not import node.zookeeper_data_dir; run "
+                             "`troupe import` first, and remove the key\n"};
   return *std::move(result.value);
 }
 

@@ -81,13 +81,9 @@ std::optional<failure> copy_chunks(const chunk_source& next_chunk, storage::snap
   return {};
 }
 
-std::optional<failure> fill_directory(sdk::disk& disk, const directory_plan& plan,
-                                      const chunk_source& next_chunk) {
-  reactor::system_entropy entropy;
-  const auto instance = entropy.number();
-  const storage::file_format format{plan.compress, plan.keys,
-                                    [&](std::size_t size) { return entropy.secret(size); }};
-  if (const auto bad = begin_directory(disk, plan, instance)) return failure{bad->message};
+std::optional<failure> write_history(sdk::disk& disk, const directory_plan& plan,
+                                     std::uint64_t instance, const storage::file_format& format,
+                                     const chunk_source& next_chunk) {
   const auto at = plan.last.zxid;
   storage::snapshot_writer writer{
       disk, instance, at, plan.tree_digest, storage::received_snapshot(at), format};
@@ -97,6 +93,20 @@ std::optional<failure> fill_directory(sdk::disk& disk, const directory_plan& pla
   }
   const auto installed = storage::settle_installation(disk, instance, plan.last, format);
   if (!installed) return failure{installed.error().message};
+  return {};
+}
+
+std::optional<failure> fill_directory(sdk::disk& disk, const directory_plan& plan,
+                                      const chunk_source& next_chunk) {
+  reactor::system_entropy entropy;
+  const auto instance = entropy.number();
+  const storage::file_format format{plan.compress, plan.keys,
+                                    [&](std::size_t size) { return entropy.secret(size); }};
+  if (const auto bad = begin_directory(disk, plan, instance)) return failure{bad->message};
+  // An empty history has no snapshot, as in a directory that a server creates.
+  if (plan.last.zxid != zxid{}) {
+    if (auto bad = write_history(disk, plan, instance, format, next_chunk)) return bad;
+  }
   for (const auto& [name, content] : plan.extra_files) {
     if (const auto bad = sdk::replace_file(disk, name, content)) return failure{bad->message};
   }

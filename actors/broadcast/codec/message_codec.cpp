@@ -36,6 +36,7 @@ void put_body(builder into, const zab::epoch_promised& m) {
   auto promised = into.initEpochPromised();
   promised.setEpoch(m.epoch);
   promised.setAgain(m.again);
+  promised.setImported(m.imported);
   promised.setCurrentEpoch(m.current_epoch);
   promised.setLast(m.last.value);
   promised.setCommitted(m.committed.value);
@@ -139,6 +140,7 @@ zab::epoch_promised get(wire::EpochPromised::Reader from) {
                            {from.getLast()}, {from.getCommitted()}, {}};
   for (const auto end : from.getEnds())
     said.ends.push_back({end});
+  said.imported = from.getImported();
   return said;
 }
 

@@ -258,7 +258,8 @@ std::optional<failure> journal::check_installation(zxid at) const {
                    " was to replace the history, " + what + "; this is a mistake in the program"};
   };
   if (at == zxid{}) return mistake("but there is nothing in it");
-  if (at < committed_) {
+  // A snapshot without a log may be an import, whose last transactions were never committed.
+  if (at < committed_ && history_.log_after() != appended_) {
     return mistake("although transactions up to " + to_text(committed_) +
                    " are known to be committed");
   }

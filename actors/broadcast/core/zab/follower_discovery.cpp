@@ -38,7 +38,7 @@ void follower::promise(bool again) {
   // The history that is told is the durable one: nothing was appended since it became so, because
   // a server looks for a leader only when its log is at rest.
   say(epoch_promised{epoch_, again, shared_.epochs.current, log.durable(), log.committed(),
-                     log.ends()});
+                     log.ends(), log.is_imported()});
   said_durable_ = log.durable();
 }
 

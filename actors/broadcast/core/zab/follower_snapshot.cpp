@@ -10,7 +10,8 @@ outcome follower::take(const snapshot_begin& message) {
   if (phase_ != phase::synchronization || history_complete_ || (appended_ && !differs_) ||
       installing_ != installation::none)
     return give_up("it sent a snapshot at the wrong time");
-  if (message.at < shared_.log.committed() || message.at.epoch() > shared_.epochs.accepted)
+  if ((message.at < shared_.log.committed() && !shared_.log.is_imported()) ||
+      message.at.epoch() > shared_.epochs.accepted)
     return give_up("its snapshot is of " + to_string(message.at) +
                    ", which is older than what is committed here, or of no epoch promised here");
   installing_ = installation::pieces;

@@ -52,7 +52,7 @@ void history::know_older_ends(std::span<const zxid> ends) {
 }
 
 void history::restart(zxid base) {
-  TROUPE_CHECK(base >= committed_, "what is committed is not taken back");
+  TROUPE_CHECK(base >= committed_ || is_imported(), "what is committed is not taken back");
   base_ = last_ = durable_ = committed_ = recent_after_ = base;
   ends_.assign(1, base);
   recent_.clear();

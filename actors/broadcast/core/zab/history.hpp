@@ -34,6 +34,12 @@ public:
   /// A recovered transaction, durable; `committed` ones were delivered to the tree.
   void recovered(encoded_txn txn, bool committed);
 
+  /// The snapshot at `base` was imported from ZooKeeper.
+  void mark_imported() noexcept { imported_ = true; }
+  /// Whether the history is only such a snapshot. ZooKeeper's files do not say what was committed,
+  /// so a leader may replace it, even by an older snapshot.
+  [[nodiscard]] bool is_imported() const noexcept { return imported_ && last_ == base_; }
+
   /// Ends of epochs before `base`, ascending, which storage remembers.
   void know_older_ends(std::span<const zxid> ends);
 
@@ -79,6 +85,7 @@ private:
   std::deque<encoded_txn> recent_;  ///< the newest, without a gap up to `last_`
   zxid recent_after_;               ///< what comes directly before the first of them
   std::size_t recent_bytes_ = 0;
+  bool imported_ = false;
 };
 
 }  // namespace troupe::broadcast::zab

@@ -10,6 +10,7 @@ namespace troupe::broadcast::zab {
 void leader::synchronize(server_id to, learner& one) {
   const auto& theirs = one.position;
   const auto point = shared_.log.common_with(theirs.ends);
+  if (theirs.imported && point.at < theirs.last) return give_snapshot(to, one, point.at);
   // A server that installs a snapshot goes back to it. So it must not be older than anything that
   // others count on here: what is committed, and what both have.
   const bool possible =

@@ -37,6 +37,7 @@ struct epoch_promised {
   zxid last;               ///< newest durable transaction, or the snapshot's
   zxid committed;          ///< newest that is known here to be committed
   std::vector<zxid> ends;  ///< the last zxid of each epoch in the history, ascending
+  bool imported = false;   ///< See `history::is_imported`.
 };
 
 /// ACK of NEWLEADER: the leader's history up to that point is durable here, and so is the claim to

@@ -256,6 +256,14 @@ void preparer::finish(txn& decided) {
   secret_.clear();
 }
 
+std::optional<txn> preparer::complete_import(wall_time now) {
+  TROUPE_CHECK(leading(), "only a leader sets the key");
+  if (secret_.empty() || committed_.applied() == zxid{}) return std::nullopt;
+  auto decided = begin({}, txn_kind::reap, now);
+  finish(decided);
+  return decided;
+}
+
 std::optional<txn> preparer::reap(const std::string& path, wall_time now) {
   TROUPE_CHECK(leading(), "only a leader reaps");
   auto node = overlay_.look(path);

@@ -68,6 +68,10 @@ public:
   /// after everything in flight.
   std::optional<txn> reap(const std::string& path, wall_time now);
 
+  /// A transaction that only sets the key of passwords, if the tree has a history but no key. Only
+  /// an import from ZooKeeper leaves such a tree.
+  std::optional<txn> complete_import(wall_time now);
+
   /// What decisions said, and what people should hear of them and of guards.
   [[nodiscard]] kept_replies& replies() noexcept { return replies_; }
   [[nodiscard]] mount_guards& guards() noexcept { return guards_; }

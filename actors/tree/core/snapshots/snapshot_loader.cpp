@@ -37,6 +37,10 @@ std::string snapshot_loader::add_one(const snapshot::session& r) {
   state_.sessions_.open(r.id, r.timeout);
   state_.sessions_.wrote(r.id, r.newest.server, r.newest.at);
   state_.digest_ += session_hash(r.id, r.timeout);
+  if (r.imported) {
+    state_.sessions_.mark_imported(r.id);
+    state_.digest_ += imported_session_hash(r.id);
+  }
   return {};
 }
 

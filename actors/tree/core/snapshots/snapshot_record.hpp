@@ -31,6 +31,7 @@ struct session {
   session_id id;
   milliseconds timeout{0};
   last_write newest;
+  bool imported = false;  ///< See `session_table::entry`.
 };
 /// Numbers have a meaning only within one snapshot.
 struct access_list {

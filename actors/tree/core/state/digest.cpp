@@ -45,6 +45,10 @@ std::uint64_t session_hash(session_id session, milliseconds timeout) noexcept {
   return hash_of(session_seed, {session.value, static_cast<std::uint64_t>(timeout.count())});
 }
 
+std::uint64_t imported_session_hash(session_id session) noexcept {
+  return hash_of(session_seed, {session.value});
+}
+
 std::uint64_t request_hash(session_id session, const remembered_request& one) noexcept {
   auto sum = hash_of(request_seed, {session.value, one.id, one.at.value, one.is_multi ? 1U : 0U});
   for (const auto& r : one.results) {

@@ -32,6 +32,7 @@ public:
     path_set ephemerals;
     last_write newest;
     std::unique_ptr<request_window> requests;  ///< null: none was ever remembered
+    bool imported = false;  ///< ZooKeeper opened it, so its client has ZooKeeper's password.
   };
 
   [[nodiscard]] const entry* find(session_id session) const {
@@ -40,6 +41,7 @@ public:
   }
   /// Makes the session exist, or gives it another timeout.
   void open(session_id session, milliseconds timeout) { sessions_[session].timeout = timeout; }
+  void mark_imported(session_id session) { sessions_.at(session).imported = true; }
   /// The session has written through `server`. Unknown sessions are left alone.
   void wrote(session_id session, server_id server, zxid at) {
     if (const auto found = sessions_.find(session); found != sessions_.end())

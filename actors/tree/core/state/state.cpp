@@ -187,6 +187,7 @@ state::fault state::apply(const change::close_session& c) {
     for (const auto& one : known->requests->all())
       digest_ -= request_hash(c.session, one);
   digest_ -= session_hash(c.session, known->timeout);
+  if (known->imported) digest_ -= imported_session_hash(c.session);
   sessions_.close(c.session);
   return nullptr;
 }
@@ -260,6 +261,7 @@ std::uint64_t state::recomputed_digest() const {
     sum += node_hash(place_hash(nodes_.path_of(*n)), *n);
   for (const auto& [id, session] : sessions_.all()) {
     sum += session_hash(id, session.timeout);
+    if (session.imported) sum += imported_session_hash(id);
     if (!session.requests) continue;
     for (const auto& one : session.requests->all())
       sum += request_hash(id, one);

@@ -1,0 +1,166 @@
+#include "runtime/cli/migration.hpp"
+
+#include <malloc.h>
+
+#include <algorithm>
+#include <filesystem>
+#include <memory>
+#include <ostream>
+#include <string_view>
+
+#include <troupe/commands/exit_codes.hpp>
+#include <troupe/sdk/log.hpp>
+
+#include "runtime/cli/readiness.hpp"
+#include "runtime/compose/plan.hpp"
+#include "runtime/offline/zookeeper/export.hpp"
+#include "runtime/offline/zookeeper/import.hpp"
+
+namespace troupe::cli {
+namespace {
+
+namespace migration = offline::zookeeper;
+using run_command = std::function<void(const std::string&, const standalone_job&)>;
+
+migration::reporter report_to(std::ostream& err) {
+  return {[&err](const std::string& step) { err << harmless(step) << '\n'; },
+          [&err](const std::string& text) { err << "warning: " << harmless(text) << '\n'; }};
+}
+
+std::string empty_path_problem(const std::string& word) {
+  return word.empty() ? "the name is empty" : "";
+}
+
+const char* digest_status(const migration::import_summary& summary) {
+  return summary.digest_verified ? "verified" : "not verified";
+}
+
+int import_offline(migration::import_options options, standalone_workplace& at) {
+  if (!options.key_file.empty()) options.key_file = std::filesystem::absolute(options.key_file);
+  const auto summary = migration::import_directory(options, report_to(at.err));
+  if (!summary) {
+    at.err << "troupe import: " << harmless(summary.error().message) << '\n';
+    return exit_failure;
+  }
+  at.show.pairs({{"server", std::to_string(summary->server.value)},
+                 {"mode", summary->is_member ? "ensemble" : "standalone"},
+                 {"zxid", to_string(summary->last)},
+                 {"znodes", std::to_string(summary->znodes)},
+                 {"sessions", std::to_string(summary->sessions)},
+                 {"snapshot", summary->snapshot},
+                 {"transactions", std::to_string(summary->transactions)},
+                 {"digest", digest_status(*summary)}});
+  return exit_ok;
+}
+
+int export_offline(const migration::export_options& options, standalone_workplace& at) {
+  const auto summary = migration::export_directory(options, report_to(at.err));
+  if (!summary) {
+    at.err << "troupe export: " << harmless(summary.error().message) << '\n';
+    return exit_failure;
+  }
+  at.show.pairs({{"zxid", to_string(summary->last)},
+                 {"epoch", std::to_string(summary->epoch)},
+                 {"znodes", std::to_string(summary->znodes)},
+                 {"sessions", std::to_string(summary->sessions)},
+                 {"snapshot", summary->snapshot}});
+  return exit_ok;
+}
+
+void declare_import(command_spec& program, const run_command& run) {
+  const auto options = std::make_shared<migration::import_options>();
+  const auto id = std::make_shared<std::optional<std::int64_t>>();
+  auto& command = *program.add_subcommand(
+      "import", "Create a data directory from the files of a stopped ZooKeeper server");
+  command.add_option("ZOOKEEPER_DATA_DIR", options->zookeeper_data_dir, "The dataDir of zoo.cfg")
+      ->required()
+      ->check(empty_path_problem);
+  command.add_option("--log-dir", options->zookeeper_log_dir, "The dataLogDir of zoo.cfg")
+      ->type_name("DIR");
+  command.add_option("--data-dir", options->data_dir, "The new directory for node.data_dir")
+      ->type_name("DIR")
+      ->required()
+      ->check(empty_path_problem);
+  command.add_option("--id", *id, "The server's node.id (default: the file myid, or 1)")
+      ->between(1, 254);
+  command.add_flag("--standalone", options->standalone,
+                   "Import the data of an ensemble's member for a single server");
+  command.add_option("--encryption-key-file", options->key_file, "Encrypt the new directory")
+      ->type_name("FILE");
+  command.add_flag("--ignore-digest", options->ignore_digest,
+                   "Only warn if the tree does not match ZooKeeper's digest");
+  command.callback([=] {
+    if (id->has_value()) options->server = server_id{static_cast<std::uint32_t>(id->value_or(0))};
+    run("import", [&](standalone_workplace& at) { return import_offline(*options, at); });
+  });
+}
+
+void declare_export(command_spec& program, const run_command& run) {
+  const auto options = std::make_shared<migration::export_options>();
+  auto& command = *program.add_subcommand(
+      "export", "Write a stopped server's data as a snapshot that ZooKeeper starts from");
+  command.add_option("DATA_DIR", options->source, "A Troupe data directory, or a backup file")
+      ->required()
+      ->check(empty_path_problem);
+  command.add_option("--zookeeper", options->zookeeper_data_dir, "The dataDir of zoo.cfg")
+      ->type_name("DIR")
+      ->required()
+      ->check(empty_path_problem);
+  command.add_option("--encryption-key-file", options->key_file, "The keys of encrypted data")
+      ->type_name("FILE");
+  command.callback([=] {
+    run("export", [&](standalone_workplace& at) { return export_offline(*options, at); });
+  });
+}
+
+const compose::planned_component* component_of(const compose::plan& plan, std::string_view type) {
+  const auto found = std::ranges::find_if(
+      plan.components, [&](const auto& component) { return component.type->name == type; });
+  return found == plan.components.end() ? nullptr : &*found;
+}
+
+migration::reporter report_to_log() {
+  return {[](const std::string& step) {
+            sdk::log::info("import_progress", {{"step", step}});
+            notify_service_manager("EXTEND_TIMEOUT_USEC=300000000");
+          },
+          [](const std::string& text) { sdk::log::warning("import_warning", {{"reason", text}}); }};
+}
+
+}  // namespace
+
+void declare_migration_commands(command_spec& program, const run_command& run) {
+  declare_import(program, run);
+  declare_export(program, run);
+}
+
+std::optional<failure> import_from_zookeeper(const compose::plan& deployment) {
+  if (deployment.zookeeper_data_dir.empty()) return {};
+  const auto* const storage = component_of(deployment, "storage.wal");
+  if (storage == nullptr)
+    return failure{"node.zookeeper_data_dir needs a component of the type storage.wal"};
+  migration::import_options options;
+  options.zookeeper_data_dir = deployment.zookeeper_data_dir;
+  options.zookeeper_log_dir = deployment.zookeeper_log_dir;
+  // A deployment file may have forgotten dataLogDir, but ZooKeeper's own file has not.
+  if (options.zookeeper_log_dir.empty() && deployment.source.ends_with(".cfg"))
+    options.zookeeper_log_dir = options.zookeeper_data_dir;
+  options.data_dir = deployment.data_dir;
+  options.server = server_id{deployment.node_id};
+  options.standalone = component_of(deployment, "broadcast.zab") == nullptr;
+  options.compress = storage->options.text("compression") == "zstd";
+  if (storage->options.has("encryption_key_file"))
+    options.key_file = storage->options.text("encryption_key_file");
+  const auto outcome = migration::import_at_start(options, report_to_log());
+  if (!outcome) return failure{harmless(outcome.error().message)};
+  if (const auto& summary = *outcome) {
+    sdk::log::info("import_finished", {{"zxid", to_string(summary->last)},
+                                       {"znodes", summary->znodes},
+                                       {"sessions", summary->sessions},
+                                       {"digest", digest_status(*summary)}});
+  }
+  ::malloc_trim(0);
+  return {};
+}
+
+}  // namespace troupe::cli

@@ -1,0 +1,193 @@
+#include "runtime/offline/zookeeper/export.hpp"
+
+#include <algorithm>
+#include <filesystem>
+#include <limits>
+#include <set>
+#include <system_error>
+#include <utility>
+
+#include <troupe/sdk/replace_file.hpp>
+
+#include "runtime/offline/stored_tree.hpp"
+#include "runtime/offline/zookeeper/data_files.hpp"
+#include "runtime/offline/zookeeper/jute_input.hpp"
+#include "runtime/offline/zookeeper/znodes.hpp"
+#include "runtime/reactor/posix_disk.hpp"
+
+namespace troupe::offline::zookeeper {
+namespace {
+
+constexpr std::size_t flush_bytes = std::size_t{1} << 20U;
+/// ZooKeeper does not take this name for a snapshot.
+constexpr const char* unfinished_export = "export.tmp";
+
+/// Writes Jute to a file. After an error it writes nothing more, and `finish` returns the error.
+class jute_output {
+public:
+  explicit jute_output(sdk::file& file) : file_(file) {}
+
+  void int32(std::int64_t value) { append_big_endian(bytes_, static_cast<std::uint64_t>(value), 4); }
+  void int64(std::int64_t value) { uint64(static_cast<std::uint64_t>(value)); }
+  void uint64(std::uint64_t value) { append_big_endian(bytes_, value, 8); }
+  void length(std::size_t size) { append_big_endian(bytes_, size, 4); }
+  void text(std::string_view value) {
+    length(value.size());
+    bytes_ += value;
+    if (bytes_.size() >= flush_bytes) flush();
+  }
+  void seal() {
+    flush();
+    uint64(checksum_);
+    text("/");
+  }
+  sdk::io_status finish() {
+    flush();
+    return error_ ? error_ : file_.sync();
+  }
+
+private:
+  void flush() {
+    checksum_ = adler32_of(bytes_, checksum_);
+    if (!error_) error_ = file_.write_at(offset_, std::as_bytes(std::span{bytes_}));
+    offset_ += bytes_.size();
+    bytes_.clear();
+  }
+
+  sdk::file& file_;
+  std::string bytes_;
+  std::uint64_t offset_ = 0;
+  std::uint32_t checksum_ = 1;  ///< Of the bytes before `bytes_`.
+  sdk::io_status error_;
+};
+
+std::int64_t acl_key(std::uint32_t number) { return std::int64_t{number} + 1; }
+
+void write_acls(jute_output& out, const tree::state& state) {
+  const auto& nodes = state.nodes();
+  std::set<std::uint32_t> used;
+  for (const auto* node = &nodes.root(); node != nullptr; node = nodes.next_in_preorder(*node))
+    used.insert(node->acl);
+  out.length(used.size());
+  for (const auto number : used) {
+    const auto& list = *state.acls()[number].list;
+    out.int64(acl_key(number));
+    out.length(list.size());
+    for (const auto& entry : list) {
+      out.int32(entry.permissions);
+      out.text(entry.who.scheme);
+      out.text(entry.who.id);
+    }
+  }
+}
+
+void write_nodes(jute_output& out, const tree::state& state) {
+  const auto& nodes = state.nodes();
+  node_walk walk{nodes};
+  while (const auto* const node = walk.next()) {
+    out.text(walk.stored_path());
+    if (!nodes.has_data(*node))
+      out.int32(-1);
+    else  // ZooKeeper fills its configuration in from zoo.cfg.
+      out.text(walk.path() == config_path ? std::string_view{} : nodes.data(*node));
+    out.int64(acl_key(node->acl));
+    out.uint64(node->czxid.value);
+    out.uint64(node->mzxid.value);
+    out.int64(node->ctime_ms);
+    out.int64(node->mtime_ms);
+    out.int32(node->version);
+    out.int32(nodes.children_created(*node));
+    out.int32(node->aversion);
+    out.uint64(stored_owner(*node));
+    out.uint64(nodes.pzxid(*node).value);
+  }
+  out.text("/");
+}
+
+sdk::io_status write_snapshot(sdk::file& file, const tree::state& state) {
+  jute_output out{file};
+  out.int32(snapshot_magic);
+  out.int32(file_version);
+  out.int64(-1);  // The database id.
+  out.length(state.sessions().size());
+  for (const auto& [id, session] : state.sessions().all()) {
+    out.uint64(id.value);
+    out.int32(
+        std::min<std::int64_t>(session.timeout.count(), std::numeric_limits<std::int32_t>::max()));
+  }
+  write_acls(out, state);
+  write_nodes(out, state);
+  out.seal();
+  out.uint64(state.applied().value);
+  out.int32(digest_version);
+  out.uint64(zookeeper_digest(state.nodes(), path_encoding::utf8));
+  out.seal();
+  return out.finish();
+}
+
+sdk::io_status write_files(sdk::disk& disk, const tree::state& state, std::uint32_t epoch,
+                           const std::string& snapshot_name) {
+  if (auto bad = disk.make_directory("")) return bad;
+  const auto file = disk.open(unfinished_export, sdk::disk::mode::create);
+  if (!file) return file.error();
+  if (auto bad = write_snapshot(**file, state)) return bad;
+  for (const auto* name : {"acceptedEpoch", "currentEpoch"}) {
+    if (auto bad = sdk::replace_file(disk, name, std::to_string(epoch))) return bad;
+  }
+  if (auto bad = disk.rename(unfinished_export, snapshot_name)) return bad;
+  return disk.sync_directory("");
+}
+
+/// `epoch` becomes the newest epoch that the server has claimed; it stays 0 for a backup.
+result<stored_tree> load_source(const export_options& options, std::uint32_t& epoch) {
+  auto tree = stored_tree::load(options.source, options.key_file);
+  std::error_code ignored;
+  if (!tree || !std::filesystem::is_directory(options.source, ignored)) return tree;
+  reactor::posix_disk disk{options.source};
+  const auto epochs = storage::read_epochs(disk);
+  if (!epochs) return epochs.error();
+  if (*epochs) epoch = (*epochs)->current;
+  return tree;
+}
+
+void warn_about_losses(const stored_tree& tree, const reporter& report) {
+  const auto& reapable = tree.state().reapable();
+  if (std::any_of(reapable.begin(), reapable.end(),
+                  [](const auto* node) { return node->kind() == node_kind::ttl; }))
+    report.warning("the tree has TTL znodes; start ZooKeeper with "
+                   "-Dzookeeper.extendedTypesEnabled=true, or it deletes them");
+  if (tree.encrypted()) report.warning("the exported snapshot is not encrypted");
+}
+
+}  // namespace
+
+result<export_summary> export_directory(const export_options& options, const reporter& report) {
+  data_files present;
+  try {
+    present = find_data_files(options.zookeeper_data_dir, {});
+  } catch (const read_error& problem) {
+    return failure{problem.what()};
+  }
+  if (!present.empty()) {
+    return failure{present.snapshot_dir +
+                   " already holds ZooKeeper's data. Nothing was changed; move it away, and "
+                   "version-2 in ZooKeeper's dataLogDir too, or name a new directory"};
+  }
+  report.progress("reading " + options.source);
+  std::uint32_t epoch = 0;
+  const auto tree = load_source(options, epoch);
+  if (!tree) return tree.error();
+  epoch = std::max(epoch, tree->last().epoch());
+  reactor::posix_disk disk{present.snapshot_dir};
+  const auto name = "snapshot." + to_string(tree->last()).substr(2);
+  report.progress("writing " + disk.full_path(name));
+  if (const auto bad = write_files(disk, tree->state(), epoch, name)) {
+    static_cast<void>(disk.remove(unfinished_export));
+    return failure{bad->message};
+  }
+  warn_about_losses(*tree, report);
+  return export_summary{tree->last(), epoch, tree->state().nodes().size(),
+                        tree->state().sessions().size(), disk.full_path(name)};
+}
+
+}  // namespace troupe::offline::zookeeper

@@ -1,0 +1,197 @@
+#include "runtime/offline/zookeeper/import.hpp"
+
+#include <algorithm>
+#include <filesystem>
+#include <utility>
+#include <vector>
+
+#include <troupe/sdk/replace_file.hpp>
+
+#include "actors/storage/files/key_file.hpp"
+#include "actors/storage/files/small_file.hpp"
+#include "runtime/offline/new_directory.hpp"
+#include "runtime/offline/zookeeper/byte_source.hpp"
+#include "runtime/offline/zookeeper/converted_snapshot.hpp"
+#include "runtime/offline/zookeeper/recovery.hpp"
+#include "runtime/reactor/posix_disk.hpp"
+
+namespace troupe::offline::zookeeper {
+namespace {
+
+/// Both files record the position of ZooKeeper's files at the import. The first is in Troupe's
+/// directory. The second is in ZooKeeper's, so that it outlives a loss of Troupe's.
+constexpr const char* note_file = "imported";
+constexpr const char* marker_file = "troupe-imported";
+constexpr const char* note_title = "troupe-imported";
+
+std::vector<storage::fact> note_facts(const directory_position& position) {
+  return {{"zxid", position.newest.value, true}, {"epoch", position.epoch}};
+}
+
+std::string note_text(const directory_position& position) {
+  return storage::encode_facts(note_title, note_facts(position));
+}
+
+std::optional<directory_position> read_note(const std::string& directory, const char* name) {
+  reactor::posix_disk disk{directory};
+  const auto text = storage::read_small_file(disk, name);
+  if (!text) throw read_error{text.error().message};
+  if (!*text) return std::nullopt;
+  auto facts = note_facts({});
+  if (const auto bad = storage::decode_facts(**text, note_title, facts))
+    throw read_error{disk.full_path(name) + " is corrupt: " + *bad +
+                     ". If the migration is over, move ZooKeeper's version-2 directories away"};
+  return directory_position{{facts[0].value}, static_cast<std::uint32_t>(facts[1].value)};
+}
+
+server_id server_of(const import_options& options, const data_files& files) {
+  if (options.server) return *options.server;
+  const auto myid = std::filesystem::path{files.snapshot_dir}.parent_path() / "myid";
+  const auto number = read_number_file(myid.string()).value_or(1);
+  if (number < 1 || number > 254)
+    throw read_error{myid.string() + " is not between 1 and 254; choose an id with --id"};
+  return {number};
+}
+
+directory_plan plan_for(const import_options& options, const data_files& files) {
+  directory_plan plan;
+  plan.server = server_of(options, files);
+  plan.shared = files.current_epoch.has_value() && !options.standalone;
+  plan.compress = options.compress;
+  if (!options.key_file.empty()) {
+    reactor::posix_disk disk{options.data_dir};
+    auto keys = storage::read_key_file(disk, options.key_file);
+    if (!keys) throw read_error{keys.error().message};
+    plan.keys = std::move(*keys);
+  }
+  return plan;
+}
+
+recovered_tree recover_with_advice(const import_options& options, const data_files& files,
+                                   const reporter& report) {
+  try {
+    return recover(files, options.ignore_digest, report);
+  } catch (const read_error& problem) {
+    throw read_error{std::string{problem.what()} +
+                     ". Nothing was imported. Restore ZooKeeper's files; or, on one member of an "
+                     "ensemble, move its version-2 directories away, so that it starts empty and "
+                     "gets the data from the others"};
+  }
+}
+
+/// Returns nothing if ZooKeeper has neither logged a transaction nor followed a leader.
+std::optional<import_summary> run_import(const import_options& options, const data_files& files,
+                                         const directory_position& position,
+                                         const reporter& report) {
+  if (const auto bad = check_unused(options.data_dir)) throw read_error{bad->message};
+  check_log_location(files, !options.zookeeper_log_dir.empty());
+  if (files.empty()) return std::nullopt;
+  check_stopped(files);
+  auto plan = plan_for(options, files);
+  const auto recovered = recover_with_advice(options, files, report);
+  if (position_of(find_data_files(options.zookeeper_data_dir, options.zookeeper_log_dir)) !=
+      position)
+    throw read_error{files.log_dir + " has changed during the import; stop ZooKeeper first"};
+  if (recovered.last == zxid{} && position.epoch == 0) return std::nullopt;
+  if (files.logs.empty())
+    report.warning(files.log_dir + " has no transaction log; only the snapshot is imported");
+
+  report.progress("writing " + options.data_dir);
+  converted_snapshot content{*recovered.tree, recovered.last};
+  plan.tree_digest = content.digest();
+  // The hash depends only on the tree, so members that imported the same tree agree on it.
+  plan.last = {recovered.last, content.digest()};
+  plan.current_epoch = std::max({position.epoch, recovered.last.epoch(), 1U});
+  plan.accepted_epoch = std::max(files.accepted_epoch, plan.current_epoch);
+  plan.extra_files.emplace_back(note_file, note_text(position));
+  if (const auto bad =
+          create_directory(options.data_dir, plan, [&] { return content.next_chunk(); }))
+    throw read_error{bad->message};
+  return import_summary{.server = plan.server,
+                        .is_member = plan.shared,
+                        .last = recovered.last,
+                        .znodes = recovered.tree->nodes().size(),
+                        .sessions = recovered.tree->sessions().size(),
+                        .transactions = recovered.transactions,
+                        .snapshot = recovered.snapshot,
+                        .digest_verified = recovered.digest_verified};
+}
+
+std::string version_directories(const data_files& files) {
+  return files.snapshot_dir + (files.log_dir == files.snapshot_dir ? "" : " and " + files.log_dir);
+}
+
+std::string stale_import_error(const import_options& options, const data_files& files) {
+  return "ZooKeeper's data was imported before, and " + options.data_dir +
+         " has since lost its contents. Another import would bring back old data. Nothing was "
+         "changed. To rejoin an ensemble that runs Troupe, move " +
+         version_directories(files) +
+         " away; a single server needs a backup. To begin the migration again and lose all writes "
+         "since, stop all members, and remove their data directories and the file " +
+         options.zookeeper_data_dir + "/" + marker_file;
+}
+
+std::string changed_files_error(const import_options& options, const data_files& files,
+                                const directory_position& position) {
+  return "ZooKeeper's files are now at zxid " + to_string(position.newest) + " in epoch " +
+         std::to_string(position.epoch) + ", and " + options.data_dir +
+         " was not imported from that state; ZooKeeper has probably run since. Nothing was "
+         "changed. To continue with ZooKeeper's data, move " +
+         options.data_dir + " away on every member. To continue with Troupe's data, move " +
+         version_directories(files) + " away";
+}
+
+void leave_marker(const import_options& options, const directory_position& position,
+                  const reporter& report) {
+  reactor::posix_disk disk{options.zookeeper_data_dir};
+  if (const auto bad = sdk::replace_file(disk, marker_file, note_text(position))) {
+    report.warning(bad->message + ". Without this file, a server that loses its data directory "
+                                  "imports the old data again. Remove node.zookeeper_data_dir, or "
+                                  "ZooKeeper's files, when the migration is over");
+  }
+}
+
+}  // namespace
+
+result<import_summary> import_directory(const import_options& options, const reporter& report) {
+  try {
+    const auto files = find_data_files(options.zookeeper_data_dir, options.zookeeper_log_dir);
+    if (auto summary = run_import(options, files, position_of(files), report)) return *summary;
+    return failure{files.snapshot_dir + " holds no ZooKeeper data; name the dataDir of zoo.cfg"};
+  } catch (const read_error& problem) {
+    return failure{problem.what()};
+  }
+}
+
+result<std::optional<import_summary>> import_at_start(const import_options& options,
+                                                      const reporter& report) {
+  try {
+    std::optional<import_summary> summary;
+    const auto files = find_data_files(options.zookeeper_data_dir, options.zookeeper_log_dir);
+    const bool is_new = !has_identity(options.data_dir);
+    if (files.empty() && !is_new) return summary;
+    const auto position = position_of(files);
+    const bool is_marked =
+        !files.empty() && read_note(options.zookeeper_data_dir, marker_file) == position;
+    if (is_new) {
+      if (is_marked) return failure{stale_import_error(options, files)};
+      summary = run_import(options, files, position, report);
+      if (!summary) {
+        report.progress(files.snapshot_dir + " holds no ZooKeeper data; the server starts empty");
+        return summary;
+      }
+    } else {
+      // A directory without a note was restored from a backup, or has started empty.
+      const auto note = read_note(options.data_dir, note_file);
+      if (position == directory_position{}) return summary;
+      if (note ? *note != position : !is_marked)
+        return failure{changed_files_error(options, files, position)};
+    }
+    if (!is_marked) leave_marker(options, position, report);
+    return summary;
+  } catch (const read_error& problem) {
+    return failure{problem.what()};
+  }
+}
+
+}  // namespace troupe::offline::zookeeper

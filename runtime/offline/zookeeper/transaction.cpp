@@ -1,0 +1,165 @@
+#include "runtime/offline/zookeeper/transaction.hpp"
+
+#include <algorithm>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "runtime/offline/zookeeper/jute_input.hpp"
+#include "runtime/offline/zookeeper/znodes.hpp"
+
+namespace troupe::offline::zookeeper {
+namespace {
+
+enum class opcode : std::int32_t {
+  close_session = -11,
+  create_session = -10,
+  error = -1,
+  create = 1,
+  remove = 2,
+  set_data = 5,
+  set_acl = 7,
+  check = 13,
+  multi = 14,
+  create2 = 15,
+  reconfig = 16,
+  create_container = 19,
+  remove_container = 20,
+  create_ttl = 21,
+};
+
+constexpr std::size_t digest_bytes = 12;
+
+struct transaction_header {
+  session_id session;
+  zxid at;
+  std::int64_t time_ms = 0;
+  opcode type = opcode::error;
+};
+
+transaction_header read_header(jute_input& input) {
+  transaction_header header;
+  header.session = {input.uint64()};
+  input.int32();  // The client's request number.
+  header.at = {input.uint64()};
+  header.time_ms = input.int64();
+  header.type = static_cast<opcode>(input.int32());
+  return header;
+}
+
+/// Whether exactly a digest remains. No list of paths has that length and those first bytes.
+bool is_at_digest(jute_input& input) {
+  const auto rest = input.peek(digest_bytes + 1);
+  return rest.size() == digest_bytes && jute_input{rest}.int32() == digest_version;
+}
+
+void apply_create(jute_input& input, const transaction_header& header, data_tree& tree) {
+  const auto path = input.text();
+  stored_node node;
+  node.data = input.buffer();
+  node.acl = tree.number_of(input.access_list());
+  node.czxid = node.mzxid = node.pzxid = header.at;
+  node.ctime_ms = node.mtime_ms = header.time_ms;
+  if (header.type == opcode::create_container)
+    node.owner = container_owner;
+  else if (header.type != opcode::create_ttl && input.take(1).front() != 0)
+    node.owner = header.session.value;
+  const auto parent_cversion = input.at_end() ? -1 : input.int32();
+  if (header.type == opcode::create_ttl) node.owner = ttl_owner | (input.uint64() & ttl_mask);
+  tree.create(path, node, parent_cversion);
+}
+
+/// Applies an operation that may be part of a multi. Returns whether it changes znodes.
+bool apply_operation(jute_input& input, const transaction_header& header, data_tree& tree) {
+  switch (header.type) {
+  case opcode::create:
+  case opcode::create2:
+  case opcode::create_container:
+  case opcode::create_ttl:
+    apply_create(input, header, tree);
+    return true;
+  case opcode::remove:
+  case opcode::remove_container:
+    tree.remove(input.text(), header.at);
+    return true;
+  case opcode::set_data:
+  case opcode::reconfig: {
+    const auto path = input.text();
+    const auto data = input.buffer();
+    tree.set_data(path, data, input.int32(), header.at, header.time_ms);
+    return true;
+  }
+  case opcode::set_acl: {
+    const auto path = input.text();
+    const auto number = tree.number_of(input.access_list());
+    tree.set_acl(path, number, input.int32());
+    return true;
+  }
+  case opcode::check:
+    input.text();
+    input.int32();
+    return false;
+  case opcode::error:
+    input.int32();
+    return false;
+  default:
+    throw read_error{"the transaction has the unknown type " +
+                     std::to_string(static_cast<std::int32_t>(header.type))};
+  }
+}
+
+bool apply_multi(jute_input& input, transaction_header header, data_tree& tree) {
+  std::vector<std::pair<opcode, std::string_view>> operations;
+  for (auto count = input.length().value_or(0); count > 0; --count) {
+    const auto type = static_cast<opcode>(input.int32());
+    operations.emplace_back(type, input.text());
+  }
+  // A failed multi keeps the operations before the error, but none takes effect.
+  if (std::ranges::any_of(operations, [](const auto& op) { return op.first == opcode::error; }))
+    return false;
+  for (const auto& [type, bytes] : operations) {
+    jute_input operation{bytes};
+    header.type = type;
+    apply_operation(operation, header, tree);
+  }
+  return true;
+}
+
+/// Since ZooKeeper 3.6 the transaction can list the session's ephemeral znodes.
+void apply_close_session(jute_input& input, const transaction_header& header, data_tree& tree) {
+  if (!input.at_end() && !is_at_digest(input)) {
+    for (auto count = input.length().value_or(0); count > 0; --count)
+      tree.remove(input.text(), header.at);
+  }
+  tree.close_session(header.session, header.at);
+}
+
+}  // namespace
+
+zxid zxid_of(std::string_view transaction) {
+  jute_input input{transaction};
+  return read_header(input).at;
+}
+
+applied_transaction apply_transaction(std::string_view transaction, data_tree& tree) {
+  jute_input input{transaction};
+  const auto header = read_header(input);
+  applied_transaction applied;
+  if (header.type == opcode::create_session) {
+    tree.open_session(header.session, input.int32());
+  } else if (header.type == opcode::close_session) {
+    apply_close_session(input, header, tree);
+    applied.changed_znodes = true;
+  } else if (header.type == opcode::multi) {
+    applied.changed_znodes = apply_multi(input, header, tree);
+  } else {
+    applied.changed_znodes = apply_operation(input, header, tree);
+  }
+  if (is_at_digest(input)) {
+    input.int32();
+    applied.digest = input.uint64();
+  }
+  return applied;
+}
+
+}  // namespace troupe::offline::zookeeper

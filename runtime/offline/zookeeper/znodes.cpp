@@ -1,0 +1,78 @@
+#include "runtime/offline/zookeeper/znodes.hpp"
+
+#include <array>
+
+#define ZLIB_CONST
+#include <zlib.h>
+
+namespace troupe::offline::zookeeper {
+namespace {
+
+/// Java replaces a character that the character set lacks by a question mark.
+void append_path(std::string& out, std::string_view path, path_encoding encoding) {
+  if (encoding == path_encoding::utf8) {
+    out += path;
+    return;
+  }
+  for (std::size_t i = 0; i < path.size(); ++i) {
+    const unsigned byte = static_cast<unsigned char>(path[i]);
+    if (byte < 0x80)
+      out += path[i];
+    else if (encoding == path_encoding::latin1 && (byte & 0xfeU) == 0xc2 && i + 1 < path.size())
+      out += static_cast<char>(byte << 6U | (static_cast<unsigned char>(path[i + 1]) & 0x3fU));
+    else if (byte >= 0xc0)
+      out += '?';
+  }
+}
+
+}  // namespace
+
+void append_big_endian(std::string& out, std::uint64_t value, unsigned size) {
+  std::array<char, 8> bytes{};
+  for (unsigned i = 0; i < size; ++i)
+    bytes[i] = static_cast<char>(value >> (8 * (size - 1 - i)));
+  out.append(bytes.data(), size);
+}
+
+std::uint64_t stored_owner(const tree::node& node) {
+  if (node.kind() == node_kind::container) return container_owner;
+  if (node.kind() == node_kind::ttl) return ttl_owner | static_cast<std::uint64_t>(node.ttl_ms());
+  return node.owner().value;
+}
+
+const tree::node* node_walk::next() {
+  const auto* const node = next_;
+  if (node == nullptr) return nullptr;
+  next_ = nodes_.next_in_preorder(*node);
+  if (const auto* const parent = nodes_.parent(*node)) {
+    while (ancestors_.back().first != parent)
+      ancestors_.pop_back();
+    path_.resize(ancestors_.back().second);
+    path_.append(1, '/').append(node->name());
+  }
+  ancestors_.emplace_back(node, path_.size());
+  return node;
+}
+
+std::uint64_t zookeeper_digest(const tree::node_store& nodes, path_encoding encoding) {
+  std::uint64_t sum = 0;
+  std::string bytes;
+  node_walk walk{nodes};
+  while (const auto* const node = walk.next()) {
+    if (walk.path().starts_with("/zookeeper/")) continue;
+    bytes.clear();
+    append_path(bytes, walk.stored_path(), encoding);
+    bytes += nodes.data(*node);
+    for (const auto id : {node->czxid, node->mzxid, nodes.pzxid(*node)})
+      append_big_endian(bytes, id.value, 8);
+    for (const auto time : {node->ctime_ms, node->mtime_ms})
+      append_big_endian(bytes, static_cast<std::uint64_t>(time), 8);
+    for (const auto version : {node->version, nodes.children_created(*node), node->aversion})
+      append_big_endian(bytes, static_cast<std::uint32_t>(version), 4);
+    append_big_endian(bytes, stored_owner(*node), 8);
+    sum += crc32_z(0, reinterpret_cast<const Bytef*>(bytes.data()), bytes.size());
+  }
+  return sum;
+}
+
+}  // namespace troupe::offline::zookeeper
