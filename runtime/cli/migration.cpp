@@ -124,7 +124,9 @@ migration::reporter report_to_log() {
             sdk::log::info("import_progress", {{"step", step}});
             notify_service_manager("EXTEND_TIMEOUT_USEC=300000000");
           },
-          [](const std::string& text) { sdk::log::warning("import_warning", {{"reason", text}}); }};
+          [](const std::string& text) {
+            sdk::log::warning("import_warning", {{"reason", text}});
+          }};
 }
 
 }  // namespace

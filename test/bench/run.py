@@ -13,6 +13,7 @@ from runner import paired, tables
 from runner.catching_up import CATCHING_UP
 from runner.discovery import DISCOVERY
 from runner.http_api import HTTP_API
+from runner.migration import MIGRATION
 from runner.native import NATIVE
 from runner.queues import QUEUES
 from runner.security import SECURITY
@@ -22,6 +23,7 @@ from runner.workloads import COMPARABLE, ENSEMBLE, PAIRED, disk_folder
 
 RESULTS = ROOT / "build" / "bench"
 SINGLE = {**ALONE, **NATIVE, **CATCHING_UP, **HTTP_API, **QUEUES, **DISCOVERY, **SECURITY}
+SINGLE |= MIGRATION
 MOST_STOLEN = 0.02
 
 

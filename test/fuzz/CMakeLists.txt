@@ -5,6 +5,7 @@
 set(fuzz_targets connection deployment election_notification frames http_api journal jute native
                  peer_greeting peer_link recipe_message server_files shell_line snapshot transaction
                  tokens_file zab_message sasl_config packed_storage)
+list(APPEND fuzz_targets zookeeper_files)
 file(GLOB target_sources CONFIGURE_DEPENDS "${CMAKE_CURRENT_SOURCE_DIR}/targets/*.cpp")
 set(support_sources client_world.cpp native_world.cpp wire_requests.cpp
                     "${PROJECT_SOURCE_DIR}/runtime/cli/shell/words.cpp")
@@ -33,6 +34,9 @@ if(TROUPE_FUZZ)
     "${PROJECT_SOURCE_DIR}/runtime/compose/plan.cpp"
     "${PROJECT_SOURCE_DIR}/runtime/compose/plan_[mow]*.cpp"
     "${PROJECT_SOURCE_DIR}/runtime/testing/sim_disk*.cpp")
+  file(GLOB importer CONFIGURE_DEPENDS "${PROJECT_SOURCE_DIR}/runtime/offline/zookeeper/*.cpp")
+  list(FILTER importer EXCLUDE REGEX "/(import|export)\\.cpp$")
+  list(APPEND subjects ${importer})
   add_library(
     fuzz_subjects STATIC
     ${subjects} ${target_sources} ${support_sources}
@@ -51,7 +55,7 @@ if(TROUPE_FUZZ)
   target_include_directories(fuzz_subjects PUBLIC "${PROJECT_SOURCE_DIR}"
                              "${PROJECT_SOURCE_DIR}/runtime/include" "${CMAKE_BINARY_DIR}/include")
   target_link_libraries(fuzz_subjects PUBLIC troupe_client_schemas troupe_schemas
-                                             troupe_dependencies)
+                                             troupe_dependencies ZLIB::ZLIB PkgConfig::SNAPPY)
   foreach(target IN LISTS fuzz_targets)
     add_executable(fuzz_${target} entry.cpp)
     target_compile_definitions(fuzz_${target} PRIVATE TROUPE_FUZZ_TARGET=${target})
@@ -66,7 +70,7 @@ if(NOT TARGET troupe)
   return()
 endif()
 add_executable(fuzz_replay replay.cpp targets.cpp ${target_sources} ${support_sources})
-target_link_libraries(fuzz_replay PRIVATE test_common)
+target_link_libraries(fuzz_replay PRIVATE test_common troupe_cli)
 target_compile_options(fuzz_replay PRIVATE ${TROUPE_TEST_OPTIONS})
 add_dependencies(cpp_tests fuzz_replay)
 foreach(target IN LISTS fuzz_targets)

@@ -4,6 +4,7 @@
 Findings are kept beside them under names of their own; this script leaves those alone.
 """
 
+import gzip
 import pathlib
 import struct
 import subprocess
@@ -13,7 +14,7 @@ HERE = pathlib.Path(__file__).resolve().parent
 ROOT = HERE.parents[1]
 sys.path.insert(0, str(ROOT / "test" / "conformance"))
 
-from support import wire  # noqa: E402
+from support import wire, zookeeper_files as files  # noqa: E402
 
 FROZEN = ROOT / "test" / "frozen"
 
@@ -374,6 +375,20 @@ def native():
     write("native", "segments", b"\xbf" + struct.pack("<II", 600, 1))
 
 
+def zookeeper_files():
+    for version in ((3, 4), (3, 9)):
+        history = files.History(version)
+        history.write_randomly(20)
+        history.snapshot(fuzzy=True)
+        (content,), log = history.snapshots.values(), history.logs[0].values()
+        kinds = {"plain": content, "gzip": gzip.compress(content, mtime=0),
+                 "snappy": files.snappy_stream(content),
+                 "log": files.LOG_HEADER + b"".join(map(files.log_entry, log)) + bytes(32),
+                 "transactions": b"".join(map(wire.pack_buffer, log))}
+        for kind, (name, data) in enumerate(kinds.items()):
+            write("zookeeper_files", f"{name}-3.{version[1]}", bytes([kind]) + data)
+
+
 def deployment():
     golden = ROOT / "test" / "golden" / "config"
     for path in sorted(golden.glob("*.yaml")):
@@ -391,6 +406,7 @@ def deployment():
 
 
 if __name__ == "__main__":
+    zookeeper_files()
     for make in (jute, frames, connection, journal, snapshot, transaction, server_files,
                  peer_greeting, peer_link, zab_message, election_notification, recipe_message,
                  native, deployment, tokens_file, packed_storage):

@@ -23,6 +23,8 @@ void journal(std::string_view input);
 void snapshot(std::string_view input);
 /// A key file, or a part of a compressed or encrypted file. The first byte chooses which.
 void packed_storage(std::string_view input);
+/// A snapshot or a log of ZooKeeper. The first byte chooses which, and the compression.
+void zookeeper_files(std::string_view input);
 /// The envelope of a transaction.
 void transaction(std::string_view input);
 /// The small files of a data directory: identity, epochs, the mark of a clean end.

@@ -27,7 +27,9 @@ class jute_output {
 public:
   explicit jute_output(sdk::file& file) : file_(file) {}
 
-  void int32(std::int64_t value) { append_big_endian(bytes_, static_cast<std::uint64_t>(value), 4); }
+  void int32(std::int64_t value) {
+    append_big_endian(bytes_, static_cast<std::uint64_t>(value), 4);
+  }
   void int64(std::int64_t value) { uint64(static_cast<std::uint64_t>(value)); }
   void uint64(std::uint64_t value) { append_big_endian(bytes_, value, 8); }
   void length(std::size_t size) { append_big_endian(bytes_, size, 4); }

@@ -46,8 +46,8 @@ public:
         replay(log->path);
     } catch (const read_error& problem) {
       if (invalid_.empty()) throw;
-      throw read_error{invalid_.front().error + ". The older files cannot replace this snapshot: " +
-                       problem.what()};
+      throw read_error{invalid_.front().error +
+                       ". The older files cannot replace this snapshot: " + problem.what()};
     }
     check_log_is_complete();
     check_digest(ignore_digest);
@@ -80,7 +80,8 @@ private:
             report_.progress(std::to_string(count) + " znodes read");
         });
       } catch (const read_error& problem) {
-        invalid_.push_back({file->at, place_in(file->path, input.offset()) + ": " + problem.what()});
+        invalid_.push_back(
+            {file->at, place_in(file->path, input.offset()) + ": " + problem.what()});
         continue;
       }
       result_.snapshot = file->path;
@@ -133,7 +134,8 @@ private:
     }
     log_end_ = place_in(path, log.offset());
     if (log.is_torn())
-      report_.warning(log_end_ + ": the last entry is incomplete, as after a crash, and is ignored");
+      report_.warning(log_end_ +
+                      ": the last entry is incomplete, as after a crash, and is ignored");
   }
 
   void check_log_is_complete() const {

@@ -1,0 +1,247 @@
+#!/usr/bin/python3
+"""A real ZooKeeper ensemble is replaced by Troupe while clients hold locks, and then comes back."""
+
+import contextlib
+import json
+import pathlib
+import select
+import shutil
+import subprocess
+import tempfile
+import unittest
+
+from kazoo.client import KazooClient
+from kazoo.protocol.states import KazooState
+from kazoo.retry import KazooRetry
+
+from support import servers, wire
+from support.case import Worker, main
+from support.ports import free_port
+from support.servers import four_letter, wait_until
+from support.zookeeper_files import read_tree
+from test_mixed_locks import CURATOR, JAVAC, curator_installed
+
+DEADLINE_S = 90
+CREDENTIALS = b"alice:secret"
+COMPRESSION = {1: "", 2: "gz", 3: "snappy"}
+JAVA = [servers.JAVA, *servers.JVM_FLAGS, "-Dorg.slf4j.simpleLogger.defaultLogLevel=warn"]
+
+
+class Member:
+    """One zoo.cfg with its ports and directories, which ZooKeeper or Troupe runs."""
+
+    def __init__(self, folder, number):
+        self.number = number
+        self.home = folder / str(number)
+        self.data_dir, self.log_dir = self.home / "data", self.home / "logs"
+        self.config, self.output = self.home / "zoo.cfg", self.home / "output"
+        self.address = ("127.0.0.1", free_port())
+        self.line = (f"server.{number}=127.0.0.1:{free_port()}:{free_port()}:participant;"
+                     f"127.0.0.1:{self.address[1]}")
+        self.process = None
+        self.data_dir.mkdir(parents=True)
+        (self.data_dir / "myid").write_text(f"{number}\n")
+
+    def configure(self, members):
+        self.config.write_text("\n".join([
+            f"dataDir={self.data_dir}", f"dataLogDir={self.log_dir}", "tickTime=1000",
+            "initLimit=30", "syncLimit=30", "maxSessionTimeout=60000", "snapCount=100",
+            "preAllocSize=1024", "admin.enableServer=false", "4lw.commands.whitelist=*",
+            "extendedTypesEnabled=true", *(member.line for member in members), ""]))
+
+    def start(self, *command):
+        with open(self.output, "ab") as output:
+            self.process = subprocess.Popen([*command, self.config], stdin=subprocess.DEVNULL,
+                                            stdout=output, stderr=output, cwd=self.home)
+
+    def start_zookeeper(self):
+        method = COMPRESSION.get(self.number, "")
+        self.start(*JAVA, f"-Dzookeeper.snapshot.compression.method={method}",
+                   "-cp", f"{servers.ZOOKEEPER_CLASSPATH}:/usr/share/java/snappy-java.jar",
+                   "org.apache.zookeeper.server.quorum.QuorumPeerMain")
+
+    def start_troupe(self):
+        self.start(servers.troupe_program(), "run")
+
+    def stop(self):
+        if self.process:
+            self.process.terminate()
+            self.process.wait(servers.STOP_DEADLINE_S)
+
+    def mode(self):
+        if self.process.poll() is not None:
+            raise AssertionError(f"member {self.number} has ended:\n{self.output.read_text()}")
+        with contextlib.suppress(OSError):
+            status = four_letter(self.address, "srvr", timeout_s=2)
+            return status.partition("Mode: ")[2].partition("\n")[0]
+        return ""
+
+    def client(self):
+        client = wire.Wire.open(self.address, timeout_ms=60_000)
+        client.call(wire.auth("digest", CREDENTIALS))
+        return client
+
+    def tree(self):
+        client = self.client()
+        client.call(wire.sync("/"))
+        tree = read_tree(client)
+        client.close()
+        return tree
+
+    def zookeeper_files(self):
+        return {path: path.read_bytes() for path in self.home.glob("*/version-2/*")}
+
+
+@unittest.skipUnless(servers.ZooKeeper.installed() and curator_installed(),
+                     "zookeeper, libcurator-recipes-java or javac is not installed")
+class Migration(unittest.TestCase):
+    """Each step is a method. `members` are the servers that run, `tree` is what they must serve."""
+
+    maxDiff = None
+
+    def test_from_zookeeper_to_troupe_and_back(self):
+        self.start_zookeeper()
+        self.take_locks()
+        self.write_data()
+        self.replace_zookeeper_with_troupe()
+        self.check_clients_and_tree()
+        self.hand_over_a_lock_and_write()
+        self.replace_troupe_with_zookeeper()
+        self.check_clients_and_tree()
+        self.assertEqual(self.holder.create("/queue/item-", sequence=True), "/queue/item-0000000302")
+
+    def new_member(self, number):
+        member = Member(self.folder, number)
+        self.addCleanup(member.stop)
+        return member
+
+    def wait_for_leader(self):
+        wait_until(lambda: all(member.mode() for member in self.members), "all members to serve",
+                   DEADLINE_S, poll_s=0.1)
+        return next(member for member in self.members if member.mode() == "leader")
+
+    def start_zookeeper(self):
+        self.folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        self.members = [self.new_member(number) for number in (1, 2, 3)]
+        for member in self.members:
+            member.configure(self.members)
+            member.start_zookeeper()
+        source = pathlib.Path(__file__).parent / "support" / "CuratorLock.java"
+        subprocess.run([JAVAC, "-J-XX:TieredStopAtLevel=1", "-cp", CURATOR, "-d", self.folder,
+                        source], check=True, timeout=DEADLINE_S)
+        self.wait_for_leader()
+
+    def kazoo(self, hosts):
+        client = KazooClient(hosts, timeout=60,
+                             connection_retry=KazooRetry(max_tries=-1, max_delay=0.2))
+        client.add_listener(self.kazoo_states.append)
+        client.start(DEADLINE_S)
+        self.addCleanup(client.close)
+        self.addCleanup(client.stop)
+        return client
+
+    def ask_curator(self, command):
+        print(command, file=self.curator.stdin, flush=True)
+        self.assertTrue(select.select([self.curator.stdout], [], [], DEADLINE_S)[0], command)
+        session, state = self.curator.stdout.readline().split()
+        self.assertEqual(state, "kept")
+        return int(session)
+
+    def take_locks(self):
+        hosts = ",".join("{}:{}".format(*member.address) for member in self.members)
+        self.curator = self.enterContext(subprocess.Popen(
+            [*JAVA, "-Dorg.slf4j.simpleLogger.defaultLogLevel=off", "-cp",
+             f"{CURATOR}:{self.folder}", "CuratorLock", hosts, "/locks/curator"],
+            stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True))
+        self.addCleanup(self.curator.kill)
+        self.kazoo_states = []
+        self.holder, self.waiter = self.kazoo(hosts), self.kazoo(hosts)
+        self.held = self.holder.Lock("/locks/kazoo", "holder")
+        self.held.acquire()
+        self.waiting = Worker(self.waiter.Lock("/locks/kazoo", "waiter").acquire)
+        wait_until(lambda: self.held.contenders() == ["holder", "waiter"], "the second contender")
+        self.sessions = (self.holder.client_id, self.waiter.client_id, self.ask_curator("acquire"))
+
+    def write_data(self):
+        """Enough writes for fuzzy snapshots. Member 1 misses the last ones."""
+        client, leaving = self.members[2].client(), self.members[2].client()
+        private = [wire.Acl(31, "auth", "")]
+        requests = [
+            wire.create("/queue"), wire.create("/null", None), wire.create("/größe", b"\0\xff"),
+            wire.create("/private", b"x", private), wire.set_acl("/null", private),
+            wire.create_container("/container"), wire.create_ttl("/ttl", 10**9),
+            wire.multi(wire.create("/multi"), wire.set_data("/multi", b"y" * 100_000))]
+        for number in range(300):
+            requests.append(wire.create("/queue/item-", b"%d" % number, flags=2))
+            if number % 3:
+                requests.append(wire.delete(f"/queue/item-{number:010}"))
+        for ticket in [client.submit(request) for request in requests]:
+            self.assertEqual(client.wait(ticket).err, 0)
+        client.call(wire.multi(wire.create("/failed"), wire.check("/missing")))
+        leaving.call(wire.create("/gone", flags=1))
+        leaving.close()
+        client.close()
+        self.assertNotEqual(self.members[0].mode(), "leader")
+        self.members[0].stop()
+        client = self.members[2].client()
+        client.call(wire.create("/queue/item-", flags=2))
+        client.close()
+        self.tree = self.members[2].tree()
+
+    def replace_zookeeper_with_troupe(self):
+        running = subprocess.run(
+            [servers.troupe_program(), "run", self.members[2].config], capture_output=True,
+            text=True, timeout=DEADLINE_S, check=False)
+        self.assertIn("stop ZooKeeper first", running.stderr)
+        for member in self.members:
+            member.stop()
+        files = [member.zookeeper_files() for member in self.members]
+        for member in self.members:
+            member.start_troupe()
+        self.wait_for_leader()
+        self.assertEqual([member.zookeeper_files() for member in self.members], files)
+        for member, suffix in zip(self.members, ("", r"\.gz", r"\.snappy")):
+            self.assertRegex(member.output.read_text(), rf'reading \S+/snapshot\.\w+{suffix}"')
+            self.assertRegex(member.output.read_text(), "import_finished .* digest=verified")
+
+    def check_clients_and_tree(self):
+        wait_until(lambda: self.holder.connected and self.waiter.connected, "kazoo", DEADLINE_S)
+        self.assertEqual((self.holder.client_id, self.waiter.client_id, self.ask_curator("status")),
+                         self.sessions)
+        self.assertNotIn(KazooState.LOST, self.kazoo_states)
+        for member in self.members:
+            self.assertEqual(member.tree(), self.tree)
+        owners = [stat.ephemeral_owner for path, (_, stat, _) in self.tree.items()
+                  if path.startswith("/locks/curator/")]
+        self.assertEqual(owners, [self.sessions[2]])
+
+    def hand_over_a_lock_and_write(self):
+        self.assertTrue(self.waiting.is_alive())
+        self.held.release()
+        self.assertTrue(self.waiting.finish())
+        self.ask_curator("release")
+        self.ask_curator("acquire")
+        self.assertEqual(self.holder.create("/queue/item-", sequence=True), "/queue/item-0000000301")
+
+    def replace_troupe_with_zookeeper(self):
+        leader = self.wait_for_leader()
+        self.tree = leader.tree()
+        for member in sorted(self.members, key=lambda member: member is leader):
+            member.stop()
+        exported = self.folder / "exported"
+        done = subprocess.run([servers.troupe_program(), "export", leader.data_dir / "troupe",
+                               "--zookeeper", exported, "--json"], capture_output=True, text=True,
+                              timeout=DEADLINE_S, check=False)
+        self.assertEqual(done.returncode, 0, done.stderr)
+        self.assertGreaterEqual(int(json.loads(done.stdout)["sessions"]), len(self.sessions))
+        for member in self.members:
+            for folder in member.home.glob("*/version-2"):
+                shutil.rmtree(folder)
+            shutil.copytree(exported / "version-2", member.data_dir / "version-2")
+            member.configure(self.members)
+            member.start_zookeeper()
+        self.wait_for_leader()
+
+
+if __name__ == "__main__":
+    main()
