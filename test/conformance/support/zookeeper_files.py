@@ -131,7 +131,7 @@ class History:
         node = self.nodes[path]
         node.data, node.mzxid, node.mtime = data, self.next_zxid, self.now
         node.version += 1
-        return 5, pack_string(path) + pack_buffer(data) + pack_int(node.version)
+        return 5, pack_string(path or "/") + pack_buffer(data) + pack_int(node.version)
 
     def set_acl(self, path, acl):
         node = self.nodes[path]
@@ -169,9 +169,9 @@ class History:
             return self.create(child, data, acl, choice([0, 0, session, *extended]))
         if leaves and self.random.random() < 0.6:
             return self.delete(choice(leaves))
-        if not path:
-            return 13, pack_string("/") + pack_int(0)
-        return self.set_data(path, data) if self.random.random() < 0.7 else self.set_acl(path, acl)
+        if path and self.random.random() < 0.3:
+            return self.set_acl(path, acl)
+        return self.set_data(path, data)
 
     def write_randomly(self, count, closes_sessions=True):
         for _ in range(count):
@@ -188,7 +188,8 @@ class History:
                 refused = pack_string("/failed") + pack_buffer(b"") + pack_int(0) + bytes(5)
                 self.log(self.multi((1, refused), (-1, pack_int(-103))), session)
             elif dice < 0.3:
-                self.log(self.multi(*(self.random_operation(session) for _ in range(3))), session)
+                operations = [self.random_operation(session) for _ in range(3)]
+                self.log(self.multi((13, pack_string("/") + pack_int(0)), *operations), session)
             else:
                 self.log(self.random_operation(session), session)
 
