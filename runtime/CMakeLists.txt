@@ -75,14 +75,23 @@ troupe_public_library(troupe_testing testing DEVELOPMENT)
 target_include_directories(troupe_testing PRIVATE "${PROJECT_SOURCE_DIR}")
 target_link_libraries(troupe_testing PUBLIC troupe)
 
+# The translation of ZooKeeper's configuration. Its tests and its fuzz target link it alone.
+sources_below(zoo_cfg_sources cli/zoo_cfg)
+list(FILTER zoo_cfg_sources EXCLUDE REGEX "/commands\\.cpp$")
+add_library(troupe_zoo_cfg STATIC ${zoo_cfg_sources})
+target_include_directories(troupe_zoo_cfg PUBLIC "${PROJECT_SOURCE_DIR}")
+target_link_libraries(troupe_zoo_cfg PUBLIC troupe)
+target_compile_options(troupe_zoo_cfg PRIVATE ${TROUPE_COLD_CODE_OPTIONS})
+
 # The command line and the offline tools. Only the program and its unit tests link them.
 sources_below(sources cli offline)
 set(program_sources "${CMAKE_CURRENT_SOURCE_DIR}/cli/main.cpp"
                     "${CMAKE_CURRENT_SOURCE_DIR}/cli/prompt.cpp")
-list(REMOVE_ITEM sources ${program_sources})
+list(REMOVE_ITEM sources ${program_sources} ${zoo_cfg_sources})
 add_library(troupe_cli STATIC ${sources})
 target_include_directories(troupe_cli PUBLIC "${PROJECT_SOURCE_DIR}")
 target_link_libraries(troupe_cli PUBLIC troupe troupe_commands PRIVATE CLI11::CLI11 absl::time)
+target_link_libraries(troupe_cli PRIVATE troupe_zoo_cfg)
 target_compile_options(troupe_cli PRIVATE ${TROUPE_COLD_CODE_OPTIONS})
 # Its own options keep it out of the groups, so that no other source is compiled with CLI11.
 set_source_files_properties(cli/parser.cpp PROPERTIES COMPILE_OPTIONS -g0)

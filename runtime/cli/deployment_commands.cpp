@@ -3,6 +3,7 @@
 
 #include "runtime/cli/commands.hpp"
 #include "runtime/cli/run.hpp"
+#include "runtime/cli/zoo_cfg/commands.hpp"
 #include "runtime/compose/graph.hpp"
 
 namespace troupe::cli {
@@ -13,6 +14,10 @@ namespace {
 /// @param contents of the file, which only `check` has read already: a pipe can be read only once.
 std::optional<compose::plan> load(const deployment_request& request, const surroundings& around,
                                   const std::optional<std::string>& contents = {}) {
+  if (auto translated = zoo_cfg::load(request, contents, around)) {
+    around.err << translated->errors;
+    return std::move(translated->value);
+  }
   auto result = contents ? compose::load_text(request.path, *contents, request.settings,
                                               around.variables, around.types, request.plugin_path,
                                               compose::named_files::check)

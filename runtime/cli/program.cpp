@@ -8,6 +8,7 @@
 #include "runtime/cli/commands.hpp"
 #include "runtime/cli/parser.hpp"
 #include "runtime/cli/security/init_security.hpp"
+#include "runtime/cli/zoo_cfg/commands.hpp"
 
 namespace troupe::cli {
 
@@ -33,7 +34,7 @@ void add_plugins(command_spec& command, plugin_request& request) {
 
 /// The arguments that name a deployment, the same for three commands.
 void add_deployment(command_spec& command, deployment_request& request) {
-  command.add_option("CONFIG", request.path, "Deployment file")->required();
+  command.add_option("CONFIG", request.path, "Deployment file, or ZooKeeper's zoo.cfg")->required();
   add_repeated(command, "--set", "PATH=VALUE", request.settings,
                "Set one value over the file: COMPONENT.OPTION=VALUE, node.id=..., "
                "node.data_dir=... or runtime.reactors=...; may be repeated");
@@ -179,6 +180,13 @@ int parse_and_do(int argc, const char* const* argv, const surroundings& around) 
   graph_command.callback([&] {
     refuse_tree_options(app, "graph");
     code = graph(deployment, graph_format, around);
+  });
+
+  zoo_cfg::convert_request conversion;
+  zoo_cfg::declare_convert(app, conversion).callback([&] {
+    refuse_tree_options(app, "convert", true);
+    const auto work = [&](auto& at) { return zoo_cfg::convert(conversion, at, around); };
+    code = work_standalone(tree, work, around);
   });
 
   add_describe(app, description, around, code);

@@ -7,6 +7,7 @@
 #include <sstream>
 
 #include "runtime/compose/plan_files.hpp"
+#include "runtime/compose/plan_from_tree.hpp"
 #include "runtime/config/home_paths.hpp"
 #include "runtime/config/overlay.hpp"
 #include <troupe/config/yaml_reader.hpp>
@@ -20,20 +21,6 @@ load_result refuse(const std::string& path, std::string message, std::string hin
   const auto source = errors.add_source({path, {}});
   errors.error({source, 0, 0, 0}, std::move(message), std::move(hint));
   return {std::nullopt, errors.text()};
-}
-
-/// Whether the text has a setting of ZooKeeper's zoo.cfg, and no key of a deployment.
-bool is_zoo_cfg(const std::string& text) {
-  bool has_setting = false;
-  std::istringstream lines{text};
-  for (std::string line; std::getline(lines, line);) {
-    std::string key;
-    std::istringstream{line.substr(0, line.find_first_of("=:"))} >> key;
-    if (key == "troupe" || key == "components") return false;
-    has_setting = has_setting || key == "tickTime" || key == "dataDir" || key == "clientPort" ||
-                  key == "initLimit" || key.starts_with("server.");
-  }
-  return has_setting;
 }
 
 /// What the plugins of a deployment add.
@@ -85,6 +72,19 @@ void report_missing_plugins(config::deployment_file& file, const plugin::search_
 
 }  // namespace
 
+bool is_zoo_cfg(const std::string& text) {
+  bool has_setting = false;
+  std::istringstream lines{text};
+  for (std::string line; std::getline(lines, line);) {
+    std::string key;
+    std::istringstream{line.substr(0, line.find_first_of("=:"))} >> key;
+    if (key == "troupe" || key == "components") return false;
+    has_setting = has_setting || key == "tickTime" || key == "dataDir" || key == "clientPort" ||
+                  key == "initLimit" || key.starts_with("server.");
+  }
+  return has_setting;
+}
+
 load_result load_text(const std::string& name, std::string text,
                       const std::vector<std::string>& settings,
                       const config::environment& variables, const sdk::catalog& types,
@@ -93,17 +93,23 @@ load_result load_text(const std::string& name, std::string text,
   const auto source = errors.add_source({name, std::move(text)});
   if (is_zoo_cfg(errors.source_at(source).text)) {
     return refuse(name, "this is ZooKeeper's configuration format (zoo.cfg), not a deployment file",
-                  "start from configs/single.yaml or configs/ensemble-3.yaml; dataDir becomes "
-                  "node.data_dir, and clientPort the port in `listen` of gateway.zookeeper");
+                  "`troupe convert FILE` prints the equivalent deployment file");
   }
   auto root = config::read_yaml(source, errors);
   if (!root) return {std::nullopt, errors.text()};
   // As in Docker Compose, these keys only hold anchors.
   std::erase_if(root->entries, [](const auto& entry) { return entry.key.text.starts_with("x-"); });
-  config::apply_overlays(*root, settings, errors);
-  config::expand_environment(*root, variables, errors);
-  config::expand_home_paths(*root, variables, errors);
-  auto file = config::read_deployment(*root, errors);
+  return load_tree(name, std::move(*root), errors, settings, variables, types, plugin_path, files);
+}
+
+load_result load_tree(const std::string& name, config::located_value root, config::report& errors,
+                      const std::vector<std::string>& settings,
+                      const config::environment& variables, const sdk::catalog& types,
+                      const std::vector<std::string>& plugin_path, named_files files) {
+  config::apply_overlays(root, settings, errors);
+  config::expand_environment(root, variables, errors);
+  config::expand_home_paths(root, variables, errors);
+  auto file = config::read_deployment(root, errors);
   const auto where = plugin::search_path::of_program(plugin_path, variables);
   auto brought = load_plugins(file, name, where, types, errors);
   const auto& known = brought.types ? *brought.types : types;

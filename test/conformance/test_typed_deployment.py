@@ -94,7 +94,7 @@ class TypedDeployment(unittest.TestCase):
     def test_zookeepers_format_is_recognised(self):
         for text in ("# The tick\ntickTime=2000\n# The data\ndataDir=/var/lib/zookeeper\n",
                      "clientPort = 2181\r\n", "server.1=a:2888:3888;2181\n"):
-            self.assertIn("ZooKeeper's configuration format", self.check(text, code=2))
+            self.assertRegex(self.check(text, code=2), "(dataDir|clientPort) is not set")
 
     def test_the_hint_names_a_missing_plugin(self):
         text = DEPLOYMENT + ("  local: { type: gateway.local }\n"

@@ -5,6 +5,7 @@
 set(fuzz_targets connection deployment election_notification frames http_api journal jute native
                  peer_greeting peer_link recipe_message server_files shell_line snapshot transaction
                  tokens_file zab_message sasl_config packed_storage)
+list(APPEND fuzz_targets zoo_cfg)
 file(GLOB target_sources CONFIGURE_DEPENDS "${CMAKE_CURRENT_SOURCE_DIR}/targets/*.cpp")
 set(support_sources client_world.cpp native_world.cpp wire_requests.cpp
                     "${PROJECT_SOURCE_DIR}/runtime/cli/shell/words.cpp")
@@ -33,6 +34,9 @@ if(TROUPE_FUZZ)
     "${PROJECT_SOURCE_DIR}/runtime/compose/plan.cpp"
     "${PROJECT_SOURCE_DIR}/runtime/compose/plan_[mow]*.cpp"
     "${PROJECT_SOURCE_DIR}/runtime/testing/sim_disk*.cpp")
+  file(GLOB zoo_cfg_sources CONFIGURE_DEPENDS "${PROJECT_SOURCE_DIR}/runtime/cli/zoo_cfg/*.cpp")
+  list(FILTER zoo_cfg_sources EXCLUDE REGEX "/commands\\.cpp$")
+  list(APPEND subjects ${zoo_cfg_sources})
   add_library(
     fuzz_subjects STATIC
     ${subjects} ${target_sources} ${support_sources}
@@ -66,7 +70,7 @@ if(NOT TARGET troupe)
   return()
 endif()
 add_executable(fuzz_replay replay.cpp targets.cpp ${target_sources} ${support_sources})
-target_link_libraries(fuzz_replay PRIVATE test_common)
+target_link_libraries(fuzz_replay PRIVATE test_common troupe_zoo_cfg)
 target_compile_options(fuzz_replay PRIVATE ${TROUPE_TEST_OPTIONS})
 add_dependencies(cpp_tests fuzz_replay)
 foreach(target IN LISTS fuzz_targets)

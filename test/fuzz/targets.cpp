@@ -23,6 +23,7 @@ std::span<const target> targets() noexcept {
       {"tokens_file", tokens_file},
       {"transaction", transaction},
       {"zab_message", zab_message},
+      {"zoo_cfg", zoo_cfg},
   };
   return all;
 }

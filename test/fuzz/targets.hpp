@@ -31,6 +31,8 @@ void server_files(std::string_view input);
 void deployment(std::string_view input);
 /// A SASL users file, auth_to_local rules, a Kerberos principal, or an entry of `super_users`.
 void sasl_config(std::string_view input);
+/// A zoo.cfg, and after zero bytes its myid, java.env, JAAS file and dynamic file.
+void zoo_cfg(std::string_view input);
 /// A line of `troupe shell`.
 void shell_line(std::string_view input);
 /// A request to the HTTP API: lines with the method, the target and eight header values; the body.

@@ -1,0 +1,121 @@
+#include "runtime/cli/zoo_cfg/commands.hpp"
+
+#include <filesystem>
+#include <ostream>
+#include <stdexcept>
+#include <utility>
+
+#include "runtime/cli/security/new_files.hpp"
+#include "runtime/cli/zoo_cfg/document.hpp"
+#include "runtime/cli/zoo_cfg/local_machine.hpp"
+#include "runtime/cli/zoo_cfg/text.hpp"
+#include "runtime/cli/zoo_cfg/translate.hpp"
+#include "runtime/compose/plan_from_tree.hpp"
+
+namespace troupe::cli::zoo_cfg {
+namespace {
+
+/// The name decides only if the text has no key of either format, as when it is UTF-16.
+bool is_zookeeper_file(const std::string& path, const std::string& contents) {
+  return compose::is_zoo_cfg(contents) ||
+         (path.ends_with(".cfg") && contents.find("components") == std::string::npos);
+}
+
+/// The id selects the server line, so the translation needs it before `--set` is applied.
+std::optional<std::int64_t> id_from_settings(const std::vector<std::string>& assignments) {
+  constexpr std::string_view prefix = "node.id=";
+  std::optional<std::int64_t> id;
+  for (const auto& assignment : assignments)
+    if (assignment.starts_with(prefix)) id = to_integer(assignment.substr(prefix.size()));
+  return id;
+}
+
+compose::load_result load_contents(const deployment_request& request, const std::string& contents,
+                                   const surroundings& around) {
+  local_machine host{around.variables};
+  diagnostics report;
+  auto root = translate(request.path, contents, id_from_settings(request.settings), host, report);
+  around.err << report.warnings_text();
+  if (!root) return {std::nullopt, report.errors().text()};
+  return compose::load_tree(request.path, std::move(*root), report.errors(), request.settings,
+                            around.variables, around.types, request.plugin_path,
+                            compose::named_files::check);
+}
+
+/// Creates the files that do not yet exist with the same contents.
+void write_secret_files(const local_machine& host, const std::string& directory) {
+  std::vector<security::new_file> files;
+  for (const auto& [name, contents] : host.secrets()) {
+    const auto existing = host.read(directory + '/' + name);
+    if (!existing || *existing != contents) files.push_back({name, {}, contents, true});
+  }
+  if (!files.empty()) security::create_files(directory, files);
+}
+
+}  // namespace
+
+std::optional<compose::load_result> load(const deployment_request& request,
+                                         std::optional<std::string> contents,
+                                         const surroundings& around) {
+  if (!contents) {
+    auto bytes = local_machine{around.variables}.read(request.path);
+    if (!bytes) return std::nullopt;
+    contents = std::move(*bytes);
+  }
+  if (!is_zookeeper_file(request.path, *contents)) return std::nullopt;
+  return load_contents(request, *contents, around);
+}
+
+command_spec& declare_convert(command_spec& program, convert_request& request) {
+  auto& command =
+      *program.add_subcommand("convert", "Print the deployment file that equals a zoo.cfg");
+  command.add_option("ZOO_CFG", request.deployment.path, "ZooKeeper's configuration file")
+      ->required();
+  command
+      .add_option("--secrets-dir", request.secrets_dir,
+                  "Write the password files that the deployment names here; none is overwritten")
+      ->type_name("DIR")
+      ->check([](const std::string& word) { return word.empty() ? "the name is empty" : ""; });
+  return command;
+}
+
+int convert(const convert_request& request, standalone_workplace& at, const surroundings& around) {
+  const auto& path = request.deployment.path;
+  const auto directory = request.secrets_dir.value_or("/etc/troupe/secrets");
+  local_machine host{around.variables, directory};
+  const auto contents = host.read(path);
+  if (!contents || !is_zookeeper_file(path, *contents)) {
+    at.err << "troupe: "
+           << (contents ? path + " is not a zoo.cfg: it has no setting such as dataDir"
+                        : contents.error().message)
+           << '\n';
+    return exit_usage;
+  }
+  if (const auto loaded = load_contents(request.deployment, *contents, around); !loaded.value) {
+    at.err << loaded.errors;
+    return exit_usage;
+  }
+  // The first translation has named files in memory, so that the check could read them.
+  diagnostics report;
+  const auto root = translate(path, *contents, std::nullopt, host, report);
+  if (!root) {
+    at.err << report.errors().text();
+    return exit_usage;
+  }
+  try {
+    if (request.secrets_dir) write_secret_files(host, directory);
+  } catch (const std::invalid_argument& conflict) {
+    at.err << "troupe: " << conflict.what() << " with other contents; remove it first\n";
+    return exit_usage;
+  }
+  if (!request.secrets_dir && !host.secrets().empty()) {
+    at.err << "troupe: warning: the deployment names password files in " << directory
+           << ", which were not written; add --secrets-dir " << directory << '\n';
+  }
+  at.show.text("yaml", "# Written by `troupe convert` from " + harmless(host.absolute(path)) +
+                           ".\n# `troupe describe TYPE` explains the options.\n\n" +
+                           to_yaml(*root));
+  return exit_ok;
+}
+
+}  // namespace troupe::cli::zoo_cfg

@@ -1,0 +1,15 @@
+/// The ports of a zoo.cfg: for clients, the AdminServer and Prometheus.
+#pragma once
+
+#include "runtime/cli/zoo_cfg/document.hpp"
+#include "runtime/cli/zoo_cfg/logins.hpp"
+#include "runtime/cli/zoo_cfg/membership.hpp"
+#include "runtime/cli/zoo_cfg/settings.hpp"
+
+namespace troupe::cli::zoo_cfg {
+
+/// Adds a gateway for each port that ZooKeeper opens, and Troupe's own gateways on loopback.
+void add_gateways(settings& from, const membership& members, const logins& access,
+                  located_value& components);
+
+}  // namespace troupe::cli::zoo_cfg

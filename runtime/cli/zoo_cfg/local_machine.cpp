@@ -1,0 +1,65 @@
+#include "runtime/cli/zoo_cfg/local_machine.hpp"
+
+#include <sys/mman.h>
+#include <unistd.h>
+
+#include <cerrno>
+#include <filesystem>
+#include <fstream>
+#include <system_error>
+#include <utility>
+
+#include <troupe/base/tls.hpp>
+
+namespace troupe::cli::zoo_cfg {
+
+local_machine::local_machine(config::environment variables, std::optional<std::string> secrets_dir)
+    : variables_(std::move(variables)), secrets_dir_(std::move(secrets_dir)) {}
+
+std::optional<std::string> local_machine::variable(const std::string& name) const {
+  return variables_(name);
+}
+
+std::string local_machine::absolute(const std::string& path) const {
+  // `..` stays, because the directory before it may be a symbolic link.
+  std::filesystem::path full;
+  for (const auto& part : std::filesystem::absolute(path.empty() ? "." : path))
+    if (!part.empty() && part != ".") full /= part;
+  return full.string();
+}
+
+bool local_machine::exists(const std::string& path) const {
+  std::error_code error;
+  return std::filesystem::status(path, error).type() != std::filesystem::file_type::not_found;
+}
+
+result<std::string> local_machine::read(const std::string& path) const {
+  // This reader takes only regular files of a bounded size, so a pipe cannot block the start.
+  const auto files = tls::read_files({.certificate = path});
+  if (!files) return files.error();
+  return files->contents.certificate;
+}
+
+bool local_machine::is_dual_stack() const {
+  int ipv6_only = 1;
+  std::ifstream{"/proc/sys/net/ipv6/bindv6only"} >> ipv6_only;
+  std::ifstream interfaces{"/proc/net/if_inet6"};
+  std::string address, index, prefix_length, scope, flags, name;
+  while (ipv6_only == 0 &&
+         interfaces >> address >> index >> prefix_length >> scope >> flags >> name)
+    if (scope == "00") return true;  // The global scope.
+  return false;
+}
+
+std::string local_machine::add_secret_file(const std::string& name, const std::string& contents) {
+  secrets_[name] = contents;
+  if (secrets_dir_) return absolute(*secrets_dir_ + '/' + name);
+  // The descriptor stays open, because the server reads the file again while it runs.
+  const int descriptor = ::memfd_create(name.c_str(), MFD_CLOEXEC);
+  if (descriptor < 0 || ::write(descriptor, contents.data(), contents.size()) !=
+                            static_cast<ssize_t>(contents.size()))
+    throw std::system_error(errno, std::generic_category(), "cannot keep " + name + " in memory");
+  return "/proc/self/fd/" + std::to_string(descriptor);
+}
+
+}  // namespace troupe::cli::zoo_cfg

@@ -1,0 +1,27 @@
+/// ZooKeeper's settings for authentication: JAAS, super users and enforced logins.
+#pragma once
+
+#include <optional>
+#include <set>
+#include <string>
+
+#include "runtime/cli/zoo_cfg/document.hpp"
+#include "runtime/cli/zoo_cfg/settings.hpp"
+
+namespace troupe::cli::zoo_cfg {
+
+struct logins {
+  located_value sasl;    ///< The `sasl_*` options of `gateway.zookeeper`; may be empty.
+  located_value policy;  ///< The options that `gateway.zookeeper` and `gateway.rpc` share.
+  located_value peers;   ///< The options of `peer.tcp` that replace SASL between members.
+  /// If set, a client must log in with one of these schemes.
+  std::optional<located<std::set<std::string>>> required_schemes;
+};
+
+logins read_logins(settings& from, bool is_ensemble);
+
+/// Reports a client port on which Troupe would admit other clients than ZooKeeper does.
+void check_required_schemes(const logins& access, bool has_client_certificates,
+                            diagnostics& report);
+
+}  // namespace troupe::cli::zoo_cfg

@@ -1,0 +1,27 @@
+/// What the translation of a zoo.cfg needs from the machine.
+#pragma once
+
+#include <optional>
+#include <string>
+
+#include <troupe/base/result.hpp>
+
+namespace troupe::cli::zoo_cfg {
+
+class machine {
+public:
+  virtual ~machine() = default;
+
+  [[nodiscard]] virtual std::optional<std::string> variable(const std::string& name) const = 0;
+  /// Resolves a path against the working directory.
+  [[nodiscard]] virtual std::string absolute(const std::string& path) const = 0;
+  /// False only if the file is known to be missing.
+  [[nodiscard]] virtual bool exists(const std::string& path) const = 0;
+  [[nodiscard]] virtual result<std::string> read(const std::string& path) const = 0;
+  /// Whether other hosts can reach the machine by IPv6, and `[::]` also accepts IPv4.
+  [[nodiscard]] virtual bool is_dual_stack() const = 0;
+  /// Troupe reads passwords from files of their own. Provides such a file, and returns its path.
+  virtual std::string add_secret_file(const std::string& name, const std::string& contents) = 0;
+};
+
+}  // namespace troupe::cli::zoo_cfg

@@ -1,0 +1,207 @@
+#include "runtime/cli/zoo_cfg/settings.hpp"
+
+#include <utility>
+
+#include "runtime/cli/zoo_cfg/text.hpp"
+
+namespace troupe::cli::zoo_cfg {
+namespace {
+
+using config::quoted;
+
+bool is_membership_key(std::string_view key) {
+  const auto dot = key.find('.');
+  const auto kind = key.substr(0, dot);
+  return dot != std::string_view::npos && (kind == "server" || kind == "group" || kind == "weight");
+}
+
+/// The key of a system property in the table, or nothing if ZooKeeper's server does not read it.
+std::optional<std::string> key_of_system_property(const std::string& name) {
+  constexpr std::string_view prefix = "zookeeper.";
+  if (name.starts_with(prefix)) {
+    auto key = name.substr(prefix.size());
+    // These are a client's Kerberos settings.
+    if (is_membership_key(key)) return std::nullopt;
+    return key;
+  }
+  for (const auto* start : {"jute.maxbuffer", "readonlymode.", "znode.container.", "javax.net.ssl.",
+                            "java.security.auth.login.", "java.security.krb5.", "jdk.tls.server.",
+                            "java.net.preferIPv4Stack"})
+    if (name.starts_with(start)) return name;
+  return std::nullopt;
+}
+
+std::string value_hint(const property& setting, std::string otherwise) {
+  if (setting.value.find('#') != std::string::npos) return "a comment needs a line of its own";
+  if (setting.value.find_first_of("\"'") != std::string::npos) return "remove the quotes";
+  return otherwise;
+}
+
+}  // namespace
+
+settings::settings(const std::string& path, std::string_view bytes, machine& host,
+                   diagnostics& report)
+    : host_(host), report_(report) {
+  const auto file = add_file(path, bytes);
+  if (!file) return;
+  source_ = file->source;
+  const auto absolute = host_.absolute(path);
+  add_jvm_flags(absolute.substr(0, absolute.rfind('/')));
+  // As in ZooKeeper, the file overrides the flags.
+  for (auto& definition : parse_properties(file->text, source_, report_))
+    add(std::move(definition));
+  add_dynamic_file();
+}
+
+std::optional<source_file> settings::add_file(const std::string& name, std::string_view bytes) {
+  auto text = normalise_text(bytes);
+  const auto source = report_.add_source(name, text ? *text : std::string{});
+  if (text) return source_file{std::move(*text), source};
+  report_.error(whole_source(source), text.error().message);
+  return std::nullopt;
+}
+
+std::optional<source_file> settings::read_file(const std::string& path, place named_at) {
+  const auto bytes = host_.read(path);
+  if (bytes) return add_file(path, *bytes);
+  report_.error(named_at, bytes.error().message, "Troupe needs read access to ZooKeeper's files");
+  return std::nullopt;
+}
+
+void settings::add_jvm_flags(const std::string& directory) {
+  jvm_flags flags{[this](const std::string& name) { return host_.variable(name); }, report_};
+  flags.define("ZOOCFGDIR", directory);
+  std::vector<std::string> scripts{directory + "/environment"};
+  // Debian's service also reads /etc/default/zookeeper.
+  if (constexpr std::string_view debian = "/zookeeper/conf"; directory.ends_with(debian))
+    scripts.push_back(directory.substr(0, directory.size() - debian.size()) + "/default/zookeeper");
+  scripts.insert(scripts.end(), {directory + "/zookeeper-env.sh", directory + "/java.env"});
+  for (const auto& script : scripts) {
+    // The system's /etc/environment is not ZooKeeper's.
+    if (script == "/etc/environment" || !host_.exists(script)) continue;
+    if (const auto file = read_file(script, whole_file()))
+      flags.read_script(file->text, file->source);
+  }
+  for (auto& [definition, is_certain] : flags.collect()) {
+    const auto key = key_of_system_property(definition.key);
+    if (!key) continue;
+    definition.key = *key;
+    entries_[*key] = {std::move(definition), is_certain};
+  }
+}
+
+void settings::add(property definition) {
+  definition.key = std::string{trim(definition.key)};
+  definition.value = std::string{trim(definition.value)};
+  const auto [found, is_new] = entries_.try_emplace(definition.key);
+  const auto& earlier = found->second.definition;
+  if (!is_new && earlier.value != definition.value) {
+    report_.warning(earlier.where, quoted(earlier.key) + " has no effect here, because line " +
+                                       std::to_string(definition.where.line) + " of " +
+                                       report_.errors().source_at(definition.where.source).name +
+                                       " sets it again");
+  }
+  found->second = {std::move(definition)};
+}
+
+void settings::add_dynamic_file() {
+  const auto dynamic = path("dynamicConfigFile");
+  if (!dynamic) return;
+  for (auto& [key, found] : entries_) {
+    if (!is_membership_key(key)) continue;
+    report_.error(found.definition.where, quoted(key) + " conflicts with dynamicConfigFile",
+                  "keep all server, group and weight lines in one of the two files");
+  }
+  const auto file = read_file(dynamic->value, dynamic->where);
+  if (!file) return;
+  for (auto& definition : parse_properties(file->text, file->source, report_)) {
+    if (is_membership_key(definition.key)) {
+      add(std::move(definition));
+    } else if (definition.key != "version") {
+      report_.error(definition.where, "a dynamic file has only server, group and weight lines",
+                    "move this line to zoo.cfg");
+    }
+  }
+}
+
+const property* settings::use(entry& found) {
+  if (!found.is_certain && !found.is_used) {
+    report_.error(found.definition.where,
+                  quoted(found.definition.key) +
+                      " depends on a condition, a command or an unset variable",
+                  "Troupe never runs this file; write the flag literally, or set it in zoo.cfg");
+  }
+  found.is_used = true;
+  return found.is_certain ? &found.definition : nullptr;
+}
+
+const property* settings::find(const std::string& key) {
+  requested_.insert(key);
+  const auto found = entries_.find(key);
+  return found == entries_.end() ? nullptr : use(found->second);
+}
+
+std::vector<const property*> settings::with_prefix(const std::string& prefix) {
+  requested_.insert(prefix + "1");
+  std::vector<const property*> found;
+  for (auto next = entries_.lower_bound(prefix);
+       next != entries_.end() && next->first.starts_with(prefix); ++next)
+    if (const auto* definition = use(next->second)) found.push_back(definition);
+  return found;
+}
+
+std::optional<located<std::int64_t>> settings::number(const std::string& key, std::int64_t min,
+                                                      std::int64_t max) {
+  const auto* setting = find(key);
+  if (setting == nullptr) return std::nullopt;
+  const auto value = to_integer(setting->value);
+  if (value && *value >= min && *value <= max) return {{*value, setting->where}};
+  report_.error(setting->where, key + " cannot be " + quoted(setting->value),
+                value_hint(*setting, "write a decimal number from " + std::to_string(min) + " to " +
+                                         std::to_string(max)));
+  return std::nullopt;
+}
+
+std::optional<located<bool>> settings::boolean(const std::string& key) {
+  const auto* setting = find(key);
+  if (setting == nullptr) return std::nullopt;
+  const auto value = lower_case(setting->value);
+  if (value == "true" || value == "false") return {{value == "true", setting->where}};
+  report_.error(setting->where, key + " cannot be " + quoted(setting->value),
+                value_hint(*setting, "write true or false"));
+  return std::nullopt;
+}
+
+const property* settings::enabled(const std::string& key) {
+  const auto setting = boolean(key);
+  return setting && setting->value ? find(key) : nullptr;
+}
+
+std::optional<located<std::string>> settings::path(const std::string& key) {
+  const auto* setting = find(key);
+  if (setting == nullptr) return std::nullopt;
+  const auto& value = setting->value;
+  if (value.empty()) {
+    report_.error(setting->where, key + " is empty", "write a path, or remove the line");
+    return std::nullopt;
+  }
+  const auto absolute = host_.absolute(value);
+  if (!value.starts_with('/')) {
+    report_.warning(setting->where, key + " is a relative path and means " + quoted(absolute) +
+                                        "; start Troupe in ZooKeeper's working directory");
+  }
+  if (value.find_first_of("#\"$") != std::string::npos) {
+    report_.warning(setting->where, key + " is taken literally, as in ZooKeeper: a value has no "
+                                          "comments, quotes or variables");
+  }
+  return {{absolute, setting->where}};
+}
+
+std::vector<const property*> settings::unused() const {
+  std::vector<const property*> found;
+  for (const auto& [key, candidate] : entries_)
+    if (!candidate.is_used) found.push_back(&candidate.definition);
+  return found;
+}
+
+}  // namespace troupe::cli::zoo_cfg

@@ -1,0 +1,16 @@
+/// ZooKeeper's `ssl.*` and `ssl.quorum.*` settings.
+#pragma once
+
+#include <string>
+
+#include "runtime/cli/zoo_cfg/document.hpp"
+#include "runtime/cli/zoo_cfg/settings.hpp"
+
+namespace troupe::cli::zoo_cfg {
+
+/// Returns the `tls_*` options, without `tls` itself.
+/// @param prefix `ssl.` or `ssl.quorum.`
+/// @param needed_by the setting that switches TLS on.
+located_value tls_file_options(settings& from, const std::string& prefix, place needed_by);
+
+}  // namespace troupe::cli::zoo_cfg

@@ -1,0 +1,213 @@
+#include "runtime/cli/zoo_cfg/translate.hpp"
+
+#include <algorithm>
+#include <utility>
+
+#include <troupe/config/scalars.hpp>
+
+#include "runtime/cli/zoo_cfg/gateways.hpp"
+#include "runtime/cli/zoo_cfg/tls_stores.hpp"
+#include "runtime/cli/zoo_cfg/unused_keys.hpp"
+
+namespace troupe::cli::zoo_cfg {
+namespace {
+
+using located_number = located<std::int64_t>;
+
+constexpr std::int64_t second_ms = 1000;
+constexpr std::int64_t hour_ms = 3600 * second_ms;
+constexpr std::int64_t max_setting = 0x7FFF'FFFF;
+
+/// The recipes of configs/single.yaml. The component `NAME` is mounted at `/troupe/NAME`.
+struct default_recipe {
+  const char* name;
+  const char* plugin;
+};
+constexpr default_recipe default_recipes[] = {
+    {"locks", "lock"},    {"tasks", "scheduler"},  {"queues", "queue"},
+    {"topics", "topic"},  {"triggers", "trigger"}, {"services", "discovery"},
+    {"config", "config"}, {"groups", "group"},     {"sync", "sync"}};
+
+void add_duration(settings& from, const std::string& key, located_value& options,
+                  const std::string& option) {
+  if (const auto millis = from.number(key, 0, max_setting))
+    put(options, option, duration_scalar(millis->value, millis->where));
+}
+
+void add_switch(settings& from, const std::string& key, located_value& options,
+                const std::string& option) {
+  if (const auto* setting = from.enabled(key)) put(options, option, scalar("true", setting->where));
+}
+
+located_value node_section(settings& from, const located<std::string>& data_dir,
+                           const located_number& id) {
+  const auto log_dir = from.path("dataLogDir");
+  const auto& parent = log_dir ? *log_dir : data_dir;
+  auto node = mapping(data_dir.where);
+  put(node, "id", scalar(id.value, id.where));
+  put(node, "data_dir", scalar(parent.value + "/troupe", parent.where));
+  put(node, "zookeeper_data_dir", scalar(data_dir.value, data_dir.where));
+  if (log_dir) put(node, "zookeeper_log_dir", scalar(log_dir->value, log_dir->where));
+  return node;
+}
+
+located_value log_component(settings& from) {
+  auto log = component("storage.wal", from.whole_file());
+  if (const auto count = from.number("snapCount", 2, 1'000'000'000))
+    put(log, "snapshot_transactions", scalar(count->value, count->where));
+  if (const auto kib = from.number("snapSizeLimitInKb", -1, 1 << 30); kib && kib->value > 0) {
+    const auto bytes = static_cast<std::uint64_t>(kib->value) * 1024;
+    put(log, "snapshot_log_bytes", scalar(config::format_size(bytes), kib->where));
+  }
+  if (const auto kept = from.number("autopurge.snapRetainCount", 0, 1000))
+    put(log, "snapshots_kept", scalar(std::max<std::int64_t>(kept->value, 3), kept->where));
+  add_duration(from, "fsync.warningthresholdms", log, "slow_sync");
+  return log;
+}
+
+located_value tree_component(settings& from) {
+  auto tree = component("tree.znode", from.whole_file());
+  add_switch(from, "extendedTypesEnabled", tree, "extended_types");
+  add_switch(from, "enforceQuota", tree, "enforce_quota");
+  add_duration(from, "znode.container.checkIntervalMs", tree, "reap_interval");
+  if (const auto rate = from.number("znode.container.maxPerMinute", 1, max_setting))
+    put(tree, "reap_max_per_minute", scalar(rate->value, rate->where));
+  add_duration(from, "znode.container.maxNeverUsedIntervalMs", tree, "container_never_used");
+  return tree;
+}
+
+/// `initLimit` or `syncLimit` in milliseconds.
+located_number tick_limit(settings& from, const std::string& key, const located_number& tick) {
+  if (from.find(key) == nullptr) {
+    from.report().error(from.whole_file(), "an ensemble needs " + key,
+                        "ZooKeeper's sample file has initLimit=10 and syncLimit=5");
+  }
+  const auto ticks = from.number(key, 1, max_setting).value_or(located_number{1, tick.where});
+  return {std::min(ticks.value * tick.value, hour_ms), ticks.where};
+}
+
+void add_replication(settings& from, const membership& members, const logins& access,
+                     const located_number& tick, located_value& components) {
+  const auto init_limit = tick_limit(from, "initLimit", tick);
+  const auto sync_limit = tick_limit(from, "syncLimit", tick);
+
+  auto peers = component("peer.tcp", members.servers.begin()->second.where);
+  put_all(peers, member_options(from, members));
+  // A link must not go down before the limit that the operator has chosen.
+  if (sync_limit.value > 2 * second_ms) {
+    put(peers, "silence",
+        duration_scalar(std::min(sync_limit.value, 600 * second_ms), sync_limit.where));
+  }
+  put_all(peers, access.peers);
+  const auto* required = from.enabled("sslQuorum");
+  const auto* unified = from.enabled("portUnification");
+  if (const auto* tls = unified != nullptr ? unified : required) {
+    put(peers, "tls", scalar(unified != nullptr ? "optional" : "required", tls->where));
+    put_all(peers, tls_file_options(from, "ssl.quorum.", tls->where));
+  }
+  put(components, "peers", std::move(peers));
+  put(components, "election", component("election.fast", from.whole_file()));
+
+  auto broadcast = component("broadcast.zab", from.whole_file());
+  put(broadcast, "init_limit", duration_scalar(init_limit.value, init_limit.where));
+  put(broadcast, "sync_limit", duration_scalar(sync_limit.value, sync_limit.where));
+  if (tick.value < 400)
+    put(broadcast, "ping_interval", duration_scalar((tick.value + 1) / 2, tick.where));
+  put(components, "broadcast", std::move(broadcast));
+}
+
+/// `minSessionTimeout` or `maxSessionTimeout`; -1 selects the default number of ticks.
+located_number session_limit(settings& from, const std::string& key, const located_number& tick,
+                             std::int64_t default_ticks) {
+  auto limit = from.number(key, -1, max_setting);
+  if (!limit || limit->value == -1) limit = {default_ticks * tick.value, tick.where};
+  if (limit->value > 24 * hour_ms) {
+    from.report().warning(limit->where, "Troupe lowers " + key + " to its maximum of 24 hours");
+    limit->value = 24 * hour_ms;
+  }
+  return *limit;
+}
+
+located_value session_component(settings& from, const located_number& min_timeout,
+                                const located_number& tick) {
+  const auto max_timeout = session_limit(from, "maxSessionTimeout", tick, 20);
+  auto timeout = mapping(min_timeout.where);
+  put(timeout, "min", duration_scalar(min_timeout.value, min_timeout.where));
+  put(timeout, "max", duration_scalar(max_timeout.value, max_timeout.where));
+  auto sessions = component("session.replicated", from.whole_file());
+  put(sessions, "timeout", std::move(timeout));
+  if (tick.value < 500) put(sessions, "tick", duration_scalar(tick.value, tick.where));
+  return sessions;
+}
+
+void add_recipes(const located_number& min_timeout, place where, located_value& components) {
+  auto local = component("gateway.local", where);
+  if (min_timeout.value < 3 * second_ms)
+    put(local, "touch_interval", duration_scalar((min_timeout.value + 2) / 3, min_timeout.where));
+  put(components, "local", std::move(local));
+  for (const auto& recipe : default_recipes) {
+    const std::string plugin = recipe.plugin;
+    auto options = component("recipe." + plugin, where);
+    put(options, "mount", scalar(std::string{"/troupe/"} + recipe.name, where));
+    if (plugin == "lock" || plugin == "scheduler")
+      put(options, "inherit_acl", scalar("true", where));
+    if (plugin == "trigger") put(options, "webhook_hosts", list_of({}, where));
+    put(components, recipe.name, std::move(options));
+  }
+}
+
+located_value components_section(settings& from, const membership& members) {
+  const auto where = from.whole_file();
+  const auto tick = from.number("tickTime", 1, hour_ms).value_or(located_number{3000, where});
+  const auto min_timeout = session_limit(from, "minSessionTimeout", tick, 2);
+  const auto access = read_logins(from, members.is_ensemble);
+  auto components = mapping(where);
+  put(components, "log", log_component(from));
+  put(components, "tree", tree_component(from));
+  if (members.is_ensemble) {
+    add_replication(from, members, access, tick, components);
+  } else {
+    put(components, "broadcast", component("broadcast.local", where));
+  }
+  put(components, "sessions", session_component(from, min_timeout, tick));
+  if (const auto* setting = from.enabled("audit.enable")) {
+    auto audit = component("audit.file", setting->where);
+    put(audit, "writes", scalar("true", setting->where));
+    put(components, "audit", std::move(audit));
+  }
+  add_gateways(from, members, access, components);
+  add_recipes(min_timeout, where, components);
+  return components;
+}
+
+}  // namespace
+
+std::optional<config::located_value> translate(const std::string& path, std::string_view bytes,
+                                               std::optional<std::int64_t> id, machine& host,
+                                               diagnostics& report) {
+  settings from{path, bytes, host, report};
+  if (report.has_errors()) return std::nullopt;
+  const auto where = from.whole_file();
+  const auto configured_dir = from.path("dataDir");
+  if (from.find("dataDir") == nullptr) {
+    report.error(where, "dataDir is not set",
+                 "add ZooKeeper's dataDir, as in dataDir=/var/lib/zookeeper");
+    id = 1;  // There is no myid to read, but the other settings can still be checked.
+  }
+  const auto data_dir = configured_dir.value_or(located<std::string>{{}, where});
+  const auto members = read_membership(from, data_dir, id);
+
+  std::vector<std::string> plugins;
+  for (const auto& recipe : default_recipes)
+    plugins.emplace_back(recipe.plugin);
+  auto root = mapping(where);
+  put(root, "troupe", scalar("1", where));
+  put(root, "node", node_section(from, data_dir, members.own_id));
+  put(root, "plugins", list_of(plugins, where));
+  put(root, "components", components_section(from, members));
+  report_unused_keys(from);
+  if (report.has_errors()) return std::nullopt;
+  return root;
+}
+
+}  // namespace troupe::cli::zoo_cfg
