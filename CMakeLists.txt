@@ -66,6 +66,8 @@ endif()
 
 install(DIRECTORY configs/ DESTINATION "${CMAKE_INSTALL_DATADIR}/troupe/configs"
         FILES_MATCHING PATTERN "*.yaml")
+install(DIRECTORY configs/kubernetes configs/monitoring USE_SOURCE_PERMISSIONS
+        DESTINATION "${CMAKE_INSTALL_DATADIR}/troupe/configs" PATTERN "*.yaml" EXCLUDE)
 if(PROJECT_IS_TOP_LEVEL)
   include(package)
 endif()

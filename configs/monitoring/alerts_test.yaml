@@ -1,0 +1,178 @@
+# Unit tests of alerts.yaml: promtool test rules alerts_test.yaml
+
+rule_files: [ alerts.yaml ]
+evaluation_interval: 1m
+
+tests:
+  - name: a healthy leader, a follower and another job's faults raise nothing
+    interval: 1m
+    input_series:
+      - series: 'up{job="troupe", instance="a"}'
+        values: 1x20
+      - series: 'troupe_broadcast_serving{job="troupe", instance="a"}'
+        values: 1x18 0 1
+      - series: 'troupe_broadcast_voters{job="troupe", instance="a"}'
+        values: 3x20
+      - series: 'troupe_broadcast_leading{job="troupe", instance="a"}'
+        values: 1x20
+      - series: 'troupe_broadcast_synced_followers{job="troupe", instance="a"}'
+        values: 2x20
+      - series: 'troupe_broadcast_epoch{job="troupe", instance="a"}'
+        values: 1x10 2x9
+      - series: 'troupe_broadcast_learner_lag_transactions{job="troupe", instance="a", server="2"}'
+        values: 50x20
+      - series: 'troupe_broadcast_writable{job="troupe", instance="a"}'
+        values: 1x20
+      - series: 'troupe_broadcast_logging{job="troupe", instance="a"}'
+        values: 1x20
+      - series: 'troupe_storage_free_bytes{job="troupe", instance="a"}'
+        values: 5e9x20
+      - series: 'troupe_tree_nearly_full{job="troupe", instance="a"}'
+        values: 0x20
+      - series: 'troupe_component_ready{job="troupe", instance="a", type="tree.znode"}'
+        values: 1x20
+      - series: 'troupe_component_restarts_total{job="troupe", instance="a"}'
+        values: 0x15 1x4
+      - series: 'troupe_component_answer_seconds{job="troupe", instance="a"}'
+        values: 0.01x20
+      - series: 'troupe_session_closed_total{job="troupe", instance="a", cause="expired"}'
+        values: 0+6x20
+      - series: 'troupe_zookeeper_rejected_total{job="troupe", instance="a"}'
+        values: 5x20
+      - series: 'troupe_build_info{job="troupe", instance="a"}'
+        values: 1x20
+      - series: 'process_max_fds{job="troupe", instance="a"}'
+        values: 1000x20
+      - series: 'process_open_fds{job="troupe", instance="a"}'
+        values: 100x20
+      - series: 'troupe_tls_expiry_seconds{job="troupe", instance="a"}'
+        values: 5000000x20
+      - series: 'troupe_tls_reload_failing{job="troupe", instance="a"}'
+        values: 0x20
+      - series: 'troupe_audit_lines_lost_total{job="troupe", instance="a"}'
+        values: 3x20
+      - series: 'troupe_storage_sync_seconds_bucket{job="troupe", instance="a", le="0.05"}'
+        values: 0+60x20
+      - series: 'troupe_storage_sync_seconds_bucket{job="troupe", instance="a", le="2"}'
+        values: 0+60x20
+      - series: 'troupe_storage_sync_seconds_bucket{job="troupe", instance="a", le="+Inf"}'
+        values: 0+60x20
+      - series: 'troupe_zookeeper_request_seconds_bucket{job="troupe", instance="a", le="0.05"}'
+        values: 0+60x20
+      - series: 'troupe_zookeeper_request_seconds_bucket{job="troupe", instance="a", le="2"}'
+        values: 0+60x20
+      - series: 'troupe_zookeeper_request_seconds_bucket{job="troupe", instance="a", le="+Inf"}'
+        values: 0+60x20
+      - series: 'troupe_broadcast_leading{job="troupe", instance="b"}'
+        values: 0x20
+      - series: 'troupe_broadcast_synced_followers{job="troupe", instance="b"}'
+        values: 0x20
+      - series: 'troupe_broadcast_voters{job="troupe", instance="b"}'
+        values: 3x20
+      - series: 'up{job="other", instance="x"}'
+        values: 0x20
+      - series: 'process_max_fds{job="other", instance="x"}'
+        values: 1000x20
+      - series: 'process_open_fds{job="other", instance="x"}'
+        values: 999x20
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples: []
+
+  - name: each fault of a server raises its alert
+    interval: 1m
+    input_series:
+      - series: 'up{job="troupe", instance="a"}'
+        values: 0x20
+      - series: 'troupe_broadcast_serving{job="troupe", instance="a"}'
+        values: 0x20
+      - series: 'troupe_broadcast_voters{job="troupe", instance="a"}'
+        values: 3x20
+      - series: 'troupe_broadcast_leading{job="troupe", instance="a"}'
+        values: 1x20
+      - series: 'troupe_broadcast_synced_followers{job="troupe", instance="a"}'
+        values: 1x20
+      - series: 'troupe_broadcast_epoch{job="troupe", instance="a"}'
+        values: 1+1x20
+      - series: 'troupe_broadcast_learner_lag_transactions{job="troupe", instance="a", server="2"}'
+        values: 200000x20
+      - series: 'troupe_broadcast_writable{job="troupe", instance="a"}'
+        values: 0x20
+      - series: 'troupe_broadcast_logging{job="troupe", instance="a"}'
+        values: 0x20
+      - series: 'troupe_storage_free_bytes{job="troupe", instance="a"}'
+        values: 5e8x20
+      - series: 'troupe_tree_nearly_full{job="troupe", instance="a"}'
+        values: 1x20
+      - series: 'troupe_component_ready{job="troupe", instance="a", type="tree.znode"}'
+        values: 0x20
+      - series: 'troupe_component_restarts_total{job="troupe", instance="a"}'
+        values: 0+1x20
+      - series: 'troupe_component_answer_seconds{job="troupe", instance="a"}'
+        values: NaN NaN NaN NaN NaN NaN NaN NaN NaN NaN NaN NaN NaN NaN NaN NaN NaN NaN NaN NaN NaN
+      - series: 'troupe_session_closed_total{job="troupe", instance="a", cause="expired"}'
+        values: 0+120x20
+      - series: 'troupe_zookeeper_rejected_total{job="troupe", instance="a"}'
+        values: 0+1x20
+      - series: 'troupe_build_info{job="troupe", instance="a"}'
+        values: 1x20
+      - series: 'process_max_fds{job="troupe", instance="a"}'
+        values: 1000x20
+      - series: 'process_open_fds{job="troupe", instance="a"}'
+        values: 900x20
+      - series: 'troupe_tls_expiry_seconds{job="troupe", instance="a"}'
+        values: 86400x20
+      - series: 'troupe_tls_reload_failing{job="troupe", instance="a"}'
+        values: 1x20
+      - series: 'troupe_audit_lines_lost_total{job="troupe", instance="a"}'
+        values: 0+1x20
+      - series: 'troupe_storage_sync_seconds_bucket{job="troupe", instance="a", le="0.05"}'
+        values: 0+30x20
+      - series: 'troupe_storage_sync_seconds_bucket{job="troupe", instance="a", le="2"}'
+        values: 0+60x20
+      - series: 'troupe_storage_sync_seconds_bucket{job="troupe", instance="a", le="+Inf"}'
+        values: 0+60x20
+      - series: 'troupe_zookeeper_request_seconds_bucket{job="troupe", instance="a", le="0.05"}'
+        values: 0+30x20
+      - series: 'troupe_zookeeper_request_seconds_bucket{job="troupe", instance="a", le="2"}'
+        values: 0+60x20
+      - series: 'troupe_zookeeper_request_seconds_bucket{job="troupe", instance="a", le="+Inf"}'
+        values: 0+60x20
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples:
+          - { labels: '{alertname="TroupeDown"}', value: 1 }
+          - { labels: '{alertname="TroupeMemberNotServing"}', value: 1 }
+          - { labels: '{alertname="TroupeVoterMissing"}', value: 1 }
+          - { labels: '{alertname="TroupeFrequentElections"}', value: 1 }
+          - { labels: '{alertname="TroupeMemberLagging"}', value: 1 }
+          - { labels: '{alertname="TroupeNotWritable"}', value: 1 }
+          - { labels: '{alertname="TroupeMemberNotLogging"}', value: 1 }
+          - { labels: '{alertname="TroupeDiskNearlyFull"}', value: 1 }
+          - { labels: '{alertname="TroupeSlowDisk"}', value: 1 }
+          - { labels: '{alertname="TroupeTreeNearlyFull"}', value: 1 }
+          - { labels: '{alertname="TroupeComponentDown"}', value: 1 }
+          - { labels: '{alertname="TroupeComponentRestarting"}', value: 1 }
+          - { labels: '{alertname="TroupeComponentStalled"}', value: 1 }
+          - { labels: '{alertname="TroupeSlowRequests"}', value: 1 }
+          - { labels: '{alertname="TroupeSessionsExpiring"}', value: 1 }
+          - { labels: '{alertname="TroupeClientsRejected"}', value: 1 }
+          - { labels: '{alertname="TroupeFileDescriptorsLow"}', value: 1 }
+          - { labels: '{alertname="TroupeCertificateExpiring"}', value: 1 }
+          - { labels: '{alertname="TroupeTlsReloadFailing"}', value: 1 }
+          - { labels: '{alertname="TroupeAuditEventsLost"}', value: 1 }
+
+  - name: an ensemble without a leader raises one alert
+    interval: 1m
+    input_series:
+      - series: 'troupe_broadcast_leading{job="troupe", instance="a"}'
+        values: 1x10 0x9
+      - series: 'troupe_broadcast_leading{job="troupe", instance="b"}'
+        values: 0x20
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples:
+          - { labels: '{alertname="TroupeNoLeader"}', value: 1 }

@@ -1,0 +1,108 @@
+#!/usr/bin/python3
+"""The alert rules and the dashboard in configs/monitoring, against promtool and real servers."""
+
+import json
+import pathlib
+import re
+import shutil
+import subprocess
+import tempfile
+import unittest
+
+import yaml
+
+from support import pki, servers
+from support.case import main
+from support.ensemble import Ensemble
+from support.http import Http
+from support.ports import free_port
+
+FOLDER = servers.ROOT / "configs/monitoring"
+(GROUP,) = yaml.safe_load((FOLDER / "alerts.yaml").read_text())["groups"]
+DASHBOARD = json.loads((FOLDER / "dashboard.json").read_text())
+PANEL_QUERIES = [target["expr"].replace("$__rate_interval", "1m")
+                 for panel in DASHBOARD["panels"] for target in panel["targets"]]
+VARIABLE_QUERIES = [re.fullmatch(r"label_values\((.*), \w+\)", variable["query"])[1]
+                    for variable in DASHBOARD["templating"]["list"] if variable["type"] == "query"]
+GROUPING = re.compile(r"\b(?:by|on) \(([^)]*)\)")
+MATCHER = re.compile(r'(\w+)(=~|!=|=)"([^"]*)"')
+# Prometheus adds these labels, and the series `up`.
+TARGET_LABELS = {"job", "instance"}
+
+
+def metric_names(query):
+    bare = re.sub(r"\{[^}]*\}|\[[^]]*\]", "", GROUPING.sub("()", query).replace(" ()", "()"))
+    return set(re.findall(r"\b[a-z_]\w*\b(?!\()", bare)) - {"and", "or", "up"}
+
+
+def scrape(http):
+    """The label sets of each series name."""
+    found = {}
+    for _, _, series in http.metrics().values():
+        for name, labels in series:
+            found.setdefault(name, []).append(dict(labels))
+    return found
+
+
+@unittest.skipUnless(shutil.which("promtool"), "promtool is not installed")
+class Promtool(unittest.TestCase):
+    def promtool(self, *words):
+        done = subprocess.run(["promtool", *words], cwd=FOLDER, capture_output=True, text=True,
+                              check=False)
+        self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
+
+    def test_every_alert_fires_in_a_unit_test(self):
+        self.promtool("check", "rules", "alerts.yaml")
+        self.promtool("test", "rules", "alerts_test.yaml")
+        tested = re.findall(r'alertname="(\w+)"', (FOLDER / "alerts_test.yaml").read_text())
+        self.assertEqual(set(tested), {rule["alert"] for rule in GROUP["rules"]})
+
+    def test_the_dashboards_queries_are_valid(self):
+        rules = [{"record": f"query_{number}", "expr": query}
+                 for number, query in enumerate(PANEL_QUERIES + VARIABLE_QUERIES)]
+        with tempfile.NamedTemporaryFile("w") as file:
+            yaml.safe_dump({"groups": [{"name": "dashboard", "rules": rules}]}, file)
+            file.flush()
+            self.promtool("check", "rules", file.name)
+
+
+class RealMetrics(unittest.TestCase):
+    def exported_series(self):
+        """Those of an ensemble's leader with TLS, and of a single server with an audit log."""
+        home = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        authority = pki.Authority(home, "ca")
+        member = authority.issue("member")
+        ensemble = Ensemble(settings=["peers.tls=required", f"peers.tls_certificate={member.pem}",
+                                      f"peers.tls_key={member.key_file}",
+                                      f"peers.tls_ca={authority.pem}"])
+        self.addCleanup(ensemble.remove)
+        leader = ensemble.start_all()
+        config, port = home / "audited.yaml", free_port()
+        config.write_text(pathlib.Path(servers.troupe_config("single.yaml")).read_text()
+                          + "  audit: { type: audit.file }\n")
+        with servers.Troupe(str(config), {"http.listen": f"127.0.0.1:{port}"}):
+            servers.wait_until(lambda: Http(port).answers("/health"), "a healthy server")
+            return {**scrape(Http(port)), **scrape(ensemble.http(leader))}
+
+    def test_every_metric_and_label_exists(self):
+        exported = self.exported_series()
+        uses = [(query, "") for query in VARIABLE_QUERIES]
+        uses += [(rule["expr"], rule["annotations"]["summary"]) for rule in GROUP["rules"]]
+        uses += zip(PANEL_QUERIES, (target.get("legendFormat", "") for panel in DASHBOARD["panels"]
+                                    for target in panel["targets"]))
+        for query, template in uses:
+            with self.subTest(query):
+                names = metric_names(query)
+                self.assertTrue(names or "up{" in query)
+                self.assertEqual(names - exported.keys(), set())
+                series = [labels for name in names for labels in exported[name]]
+                used = set(re.findall(r"\w+", " ".join(GROUPING.findall(query))))
+                used |= set(re.findall(r"\{\{ ?(?:\$labels\.)?(\w+)", template))
+                self.assertEqual(used - TARGET_LABELS - {key for one in series for key in one}, set())
+                for label, _, value in MATCHER.findall(query):
+                    if label not in TARGET_LABELS:
+                        self.assertIn(value, [labels.get(label) for labels in series])
+
+
+if __name__ == "__main__":
+    main()
