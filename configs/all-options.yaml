@@ -468,6 +468,9 @@ components:
     # Identities, as SCHEME:ID, that may use /status, /commands and the pages of recipes, and list
     # sessions on the native port. If the list is empty, every client may. (list of texts)
     admins: []
+    # Serve /status, /commands and the pages of recipes. Health, metrics and the API do not depend
+    # on it. (true or false)
+    admin_routes: true
     # Whether connections use TLS; optional accepts both plain and TLS connections on the one
     # port. If left out: off, and no TLS file may be named. (one of off, optional or required)
     # tls: required

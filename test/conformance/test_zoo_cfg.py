@@ -14,14 +14,15 @@ import urllib.request
 
 import yaml
 from kazoo.client import KazooClient
-from kazoo.exceptions import KazooException, NoAuthError
+from kazoo.exceptions import NoAuthError
 from kazoo.security import CREATOR_ALL_ACL
 
-from support import pki, servers
+from support import pki, servers, wire
 from support.case import main, together
 from support.ports import free_port
 
 AUTH = "org.apache.zookeeper.server.auth."
+AUTH_REQUIRED = -124
 STANDALONE = "clientPort=2181\nadmin.enableServer=false\n"
 ENSEMBLE = STANDALONE + "tickTime=2000\ninitLimit=10\nsyncLimit=5\n"
 THREE = "".join(f"server.{n}=zk{n}:2888:3888\n" for n in (1, 2, 3))
@@ -138,8 +139,10 @@ class Running(ZooCfgCase):
                 self.assertIn(line, servers.four_letter(server.address, "conf"))
             self.assertIsNone(json.loads(get(admin, "/commands/ruok"))["error"])
             self.assertIn("znode_count", get(metrics, "/metrics/zookeeper"))
-            with self.assertRaises(urllib.error.HTTPError):
-                get(admin, "/v1/nodes/kept")
+            for closed in ((admin, "/v1/tree/kept"), (metrics, "/commands/ruok"),
+                           (metrics, "/status")):
+                with self.assertRaises(urllib.error.HTTPError):
+                    get(*closed)
             from_zoo_cfg = options()
             client.stop()
         self.assertIn("/kept", (file.parent / "data/troupe/audit.log").read_text())
@@ -193,6 +196,7 @@ class Running(ZooCfgCase):
                 link.sendall(b"srvr")
                 if not link.recv(100):
                     raise ConnectionResetError
+            client.stop()
 
     def test_sasl_from_java_env_and_from_the_converted_files(self):
         port, native = free_port(), free_port()
@@ -218,13 +222,12 @@ class Running(ZooCfgCase):
                 ann, root = log_in("ann", 'a:b "c'), log_in("root", "pw-9")
                 path = ann.create("/private-", acl=CREATOR_ALL_ACL, sequence=True)
                 self.assertEqual(tuple(root.get_acls(path)[0][0].id), ("sasl", "ann"))
-                anonymous = self.client(port)
-                with self.assertRaises(KazooException):
-                    anonymous.get_children("/")
+                anonymous = wire.Wire.open(("127.0.0.1", port))
+                self.assertEqual(anonymous.call(wire.create("/anonymous")).err, AUTH_REQUIRED)
                 refused = troupe("--server", f"127.0.0.1:{native}", "ls", "/")
                 self.assertIn("authenticat", refused.stderr)
                 self.assertNotEqual(refused.returncode, 0)
-                for client in (ann, root, anonymous):
+                for client in (ann, root):
                     client.stop()
         (secrets / "sasl-users").write_text("edited:password\n")
         self.assertEqual(troupe("convert", file, "--secrets-dir", secrets).returncode, 2)
@@ -308,6 +311,16 @@ class Translation(ZooCfgCase):
                             JVMFLAGS=flags + " -Djava.security.krb5.conf=/none/krb5.conf")
         clients = self.convert(file, JVMFLAGS="-Djute.maxbuffer=0x400000")["clients"]
         self.assertEqual(clients["max_packet_bytes"], "4MiB")
+
+    def test_super_users(self):
+        digest = "D/InIHSb7yEEbrWz8b9l71RjZJU="
+        key = f"{STANDALONE}DigestAuthenticationProvider.superDigest="
+        self.assertEqual(self.convert(self.write(f"{key}super:{digest}"))["native"]["super_digest"],
+                         f"super:{digest}")
+        file = self.write(f"{key}ops:{digest}\nsuperUser.1=ann\n"
+                          "X509AuthenticationProvider.superUser=CN=bob,O=Example\n")
+        self.assertEqual(self.convert(file)["clients"]["super_users"],
+                         [f"digest:ops:{digest}", "sasl:ann", "x509:CN=bob,O=Example"])
 
     def test_set_applies_on_top(self):
         file = self.write(ENSEMBLE + THREE)

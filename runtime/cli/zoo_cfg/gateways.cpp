@@ -251,8 +251,8 @@ private:
     const auto port = from_.number("metricsProvider.httpPort", 0, max_port)
                           .value_or(located<std::int64_t>{7000, provider->where});
     auto gateway = http_gateway(listen_value(endpoint_of("metricsProvider.httpHost", port)));
-    // ZooKeeper serves only metrics on this port, so other hosts get no administrative route.
-    put(gateway, "admins", list_of({"ip:127.0.0.1"}, provider->where));
+    // ZooKeeper serves only metrics on this port.
+    put(gateway, "admin_routes", scalar("false", provider->where));
     put(components_, "metrics", std::move(gateway));
     from_.report().warning(provider->where, "/metrics has Troupe's metric names; scrape "
                                             "/metrics/zookeeper for ZooKeeper's");

@@ -176,14 +176,19 @@ located_value peer_secret_options(settings& from, const std::optional<jaas_file>
 }
 
 void add_super_users(settings& from, located_value& options) {
-  if (const auto* digest = from.find("DigestAuthenticationProvider.superDigest"))
-    put(options, "super_digest", scalar(digest->value, digest->where));
   auto users = list_of({}, from.whole_file());
   const auto add = [&](const char* scheme, const property* user) {
     if (user == nullptr) return;
     users.where = user->where;
     users.items.push_back(scalar(scheme + user->value, user->where));
   };
+  // ZooKeeper takes the digest of any user, but `super_digest` only that of the user `super`.
+  const auto* digest = from.find("DigestAuthenticationProvider.superDigest");
+  if (digest != nullptr && digest->value.starts_with("super:")) {
+    put(options, "super_digest", scalar(digest->value, digest->where));
+  } else {
+    add("digest:", digest);
+  }
   add("sasl:", from.find("superUser"));
   for (const auto* user : from.with_prefix("superUser."))
     add("sasl:", user);

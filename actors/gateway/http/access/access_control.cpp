@@ -67,7 +67,10 @@ std::vector<sdk::option_spec> access_options() {
                             "pages of recipes, and list sessions on the native port. If the list "
                             "is empty, every client may.")
               .by_default(std::vector<std::string>{})
-              .secret()};
+              .secret(),
+          option_spec::boolean("admin_routes", "Serve /status, /commands and the pages of recipes. "
+                                               "Health, metrics and the API do not depend on it.")
+              .by_default(true)};
 }
 
 std::vector<sdk::option_problem> check_access_options(const sdk::option_values& values) {
@@ -91,7 +94,7 @@ std::vector<sdk::option_problem> check_access_options(const sdk::option_values& 
 access_control::access_control(const sdk::option_values& options,
                                std::shared_ptr<sdk::auditor> audit)
     : tokens_file_(options.has("tokens_file") ? options.text("tokens_file") : ""),
-      audit_(std::move(audit)) {
+      serves_admin_routes_(options.boolean("admin_routes")), audit_(std::move(audit)) {
   for (const auto& text : options.list("admins"))
     admins_.push_back(parse_identity(text).value());
 }
@@ -151,6 +154,8 @@ void access_control::record_login(client_identity& client, const api_caller& cal
 std::optional<api_error> access_control::guard_page(client_identity& client,
                                                     const api_request& request) const {
   if (is_open_page(request.target.path)) return std::nullopt;
+  if (!serves_admin_routes_)
+    return api_error{403, "no_auth", "this port does not serve this route: admin_routes is false"};
   std::optional<api_error> error;
   auto caller = connection_caller(client);
   try {

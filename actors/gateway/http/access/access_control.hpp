@@ -25,7 +25,7 @@ struct client_identity {
   identities audited = {};
 };
 
-/// The options `tokens_file` and `admins`, and their check.
+/// The options `tokens_file`, `admins` and `admin_routes`, and their check.
 std::vector<sdk::option_spec> access_options();
 std::vector<sdk::option_problem> check_access_options(const sdk::option_values& values);
 
@@ -56,6 +56,7 @@ private:
   void record_login(client_identity& client, const api_caller& caller, const char* method) const;
 
   const std::string tokens_file_;  ///< Empty if the option is not set.
+  const bool serves_admin_routes_;
   const std::shared_ptr<sdk::auditor> audit_;
   std::vector<identity> admins_;  ///< Empty if the administrative routes are open.
   token_table tokens_;
