@@ -24,6 +24,7 @@ std::span<const target> targets() noexcept {
       {"transaction", transaction},
       {"zab_message", zab_message},
       {"zookeeper_files", zookeeper_files},
+      {"zoo_cfg", zoo_cfg},
   };
   return all;
 }
