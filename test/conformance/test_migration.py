@@ -229,7 +229,7 @@ class Migration(unittest.TestCase):
         for member in sorted(self.members, key=lambda member: member is leader):
             member.stop()
         exported = self.folder / "exported"
-        done = subprocess.run([servers.troupe_program(), "export", leader.data_dir / "troupe",
+        done = subprocess.run([servers.troupe_program(), "export", leader.log_dir / "troupe",
                                "--zookeeper", exported, "--json"], capture_output=True, text=True,
                               timeout=DEADLINE_S, check=False)
         self.assertEqual(done.returncode, 0, done.stderr)

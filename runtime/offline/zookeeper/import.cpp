@@ -46,7 +46,7 @@ std::optional<directory_position> read_note(const std::string& directory, const 
 
 server_id server_of(const import_options& options, const data_files& files) {
   if (options.server) return *options.server;
-  const auto myid = std::filesystem::path{files.snapshot_dir}.parent_path() / "myid";
+  const auto myid = std::filesystem::path{files.snapshot_dir} / ".." / "myid";
   const auto number = read_number_file(myid.string()).value_or(1);
   if (number < 1 || number > 254)
     throw read_error{myid.string() + " is not between 1 and 254; choose an id with --id"};

@@ -5,10 +5,12 @@ import pathlib
 import shutil
 import time
 
+from support import wire
+
 from .http_api import Figures
 from .paired import Timing
 from .servers import BenchError, ZooKeeper, binary
-from .single import figure, load_znodes
+from .single import figure
 
 ZNODES = 1_000_000
 MAX_SECONDS = 5
@@ -16,9 +18,13 @@ MAX_MEGABYTES = 600
 
 
 def import_million(folder: pathlib.Path, _timing: Timing, _kinds: list[str]) -> Figures:
-    """Imports the snapshots and logs that a real ZooKeeper has written."""
+    """Imports the snapshots and logs that a real ZooKeeper has written for znodes of 128 bytes."""
     with ZooKeeper(folder / "zookeeper") as zookeeper:
-        load_znodes(zookeeper, ZNODES)
+        client = wire.Wire.open(("127.0.0.1", zookeeper.port), timeout_ms=40_000, timeout_s=120)
+        for parent in range(ZNODES // 1000):
+            client.ok(wire.multi(wire.create(f"/p{parent:08}"), *(
+                wire.create(f"/p{parent:08}/n{child:08}", os.urandom(128))
+                for child in range(1000))))
         source = shutil.copytree(next(folder.rglob("version-2")), folder / "copy")
     program = binary("troupe")
     start = time.monotonic()
