@@ -7,6 +7,8 @@ troupe: 1                 # version of this format
 node:
   id: 1                   # number of this server, from 1 to 254
   data_dir: ./data        # where components keep their files, relative to the working directory
+  # zookeeper_data_dir: /var/lib/zookeeper    # ZooKeeper's dataDir, imported at the first start
+  # zookeeper_log_dir: /srv/zookeeper-log     # ZooKeeper's dataLogDir, if it has one
 
 runtime:
   reactors: 1             # threads that run components, from 1 to 256
@@ -469,6 +471,9 @@ components:
     # Identities, as SCHEME:ID, that may use /status, /commands and the pages of recipes, and list
     # sessions on the native port. If the list is empty, every client may. (list of texts)
     admins: []
+    # Serve /status, /commands and the pages of recipes. Health, metrics and the API do not depend
+    # on it. (true or false)
+    admin_routes: true
     # Whether connections use TLS; optional accepts both plain and TLS connections on the one
     # port. If left out: off, and no TLS file may be named. (one of off, optional or required)
     # tls: required

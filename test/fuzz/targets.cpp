@@ -24,6 +24,8 @@ std::span<const target> targets() noexcept {
       {"tokens_file", tokens_file},
       {"transaction", transaction},
       {"zab_message", zab_message},
+      {"zookeeper_files", zookeeper_files},
+      {"zoo_cfg", zoo_cfg},
   };
   return all;
 }

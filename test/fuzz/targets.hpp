@@ -23,6 +23,8 @@ void journal(std::string_view input);
 void snapshot(std::string_view input);
 /// A key file, or a part of a compressed or encrypted file. The first byte chooses which.
 void packed_storage(std::string_view input);
+/// A snapshot or a log of ZooKeeper. The first byte chooses which, and the compression.
+void zookeeper_files(std::string_view input);
 /// The envelope of a transaction.
 void transaction(std::string_view input);
 /// The small files of a data directory: identity, epochs, the mark of a clean end.
@@ -31,6 +33,8 @@ void server_files(std::string_view input);
 void deployment(std::string_view input);
 /// A SASL users file, auth_to_local rules, a Kerberos principal, or an entry of `super_users`.
 void sasl_config(std::string_view input);
+/// A zoo.cfg, and after zero bytes its myid, java.env, JAAS file and dynamic file.
+void zoo_cfg(std::string_view input);
 /// A line of `troupe shell`.
 void shell_line(std::string_view input);
 /// A request to the HTTP API: lines with the method, the target and eight header values; the body.
