@@ -99,6 +99,15 @@ interface Session {
   # Tells a receiver what is committed at and below a path, with its data, from a zxid on. It begins
   # behind every earlier write of the session.
   stream @6 (wish :StreamWish, receiver :StreamReceiver) -> (opening :StreamOpening);
+  # Begins an online backup (docs/backup.md): a snapshot file of `size` bytes with everything up to
+  # `zxid`, which includes every write that was acknowledged before this call.
+  backup @7 () -> (refused :Error, file :BackupFile, zxid :UInt64, size :UInt64);
+}
+
+# Dropping it ends the backup. So does a pause of 20 seconds between two calls.
+interface BackupFile {
+  # Returns the next bytes. Call it again after it has returned, until `size` bytes have come.
+  next @0 () -> (refused :Error, chunk :Data);
 }
 
 # Whom the server tells about watches. Given by the client.

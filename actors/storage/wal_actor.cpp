@@ -55,6 +55,9 @@ caf::behavior wal_actor::make_behavior() {
       [this](messages::snapshot_begin& m) { begin_snapshot(m); },
       [this](messages::snapshot_chunk& m) { add_to_snapshot(m); },
       [this](messages::snapshot_end&) { end_snapshot(); },
+      [this](role::backup::open& m) { open_backup(m); },
+      [this](role::backup::read& m) { backups_.read(m); },
+      [this](role::backup::close& m) { backups_.close(m); },
       [this](role::component::start&) { open(); }, [this](role::component::stop&) { stop(); },
       [this](role::component::report_status& m) { report(m.token); });
 }
@@ -69,6 +72,7 @@ void wal_actor::on_exit() {
   snapshot_client_.reset();
   history_client_.reset();
   readings_.clear();
+  backups_.shut_down();
   watch_.reset();
   lock_.reset();
 }
@@ -229,6 +233,7 @@ void wal_actor::stop() {
   if (stopping_) return;
   stopping_ = true;
   if (change_ == change::waiting) change_ = change::none;  // not begun, so the old history stays
+  backups_.abort("the server stops");
   if (snapshot_) give_snapshot_up("the server stops");
   abandon_installation();
   if (change_ == change::put_off) leave_change();

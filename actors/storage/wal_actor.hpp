@@ -15,6 +15,7 @@
 #include <troupe/sdk/actor.hpp>
 #include <troupe/sdk/ports.hpp>
 
+#include "actors/storage/backup_sender.hpp"
 #include "actors/storage/core/journal.hpp"
 #include "actors/storage/core/sync_pace.hpp"
 #include "actors/storage/directory_watch.hpp"
@@ -51,7 +52,7 @@ struct job_done {
 /// owns the log for life, the second makes segments and snapshots, the third reads. While the log
 /// rests, the second may change it otherwise than by appending. Only a small batch for a quick disk
 /// is written on the actor's own thread, if nobody else needs that (`worth_waiting_for`).
-class wal_actor final : public sdk::pinned_actor {
+class wal_actor final : public sdk::pinned_actor, public role::backup::participant {
 public:
   wal_actor(caf::actor_config& config, sdk::reactor_unit& home, std::uint32_t number,
             role::component::supervisor supervisor, sdk::ports& ports, wal_settings settings,
@@ -190,6 +191,8 @@ private:
   void use_snapshot_step(const sdk::io_status& status);
   void use_snapshot_finished(const sdk::io_status& status);
   void give_snapshot_up(const std::string& reason);
+  backup_sender::host backup_host();
+  void open_backup(role::backup::open& message);
 
   sdk::ports& ports_;
   const wal_settings settings_;
@@ -226,6 +229,7 @@ private:
   old_history_plan outgoing_;  ///< What becomes of the history that `incoming_` replaces.
   zxid replaced_up_to_;  ///< by the newest snapshot of another server that took the place of all
   std::map<std::uint64_t, std::shared_ptr<reading>> readings_;  ///< by token
+  backup_sender backups_{ports_, backup_host()};
 
   enum class change { none, waiting, under_way, put_off };
   change change_ = change::none;

@@ -72,6 +72,7 @@ void wal_actor::end_installation() {
 
 void wal_actor::complete_installation() {
   if (const auto bad = journal_->check_installation(incoming_base_.zxid)) return fail(bad->message);
+  backups_.abort("this member is loading a snapshot from the leader");
   if (snapshot_) give_snapshot_up("the history of another server takes the place of its own");
   void_readings();
   run<sdk::io_status>(

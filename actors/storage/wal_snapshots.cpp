@@ -90,6 +90,7 @@ void wal_actor::use_snapshot_finished(const sdk::io_status& status) {
   journal_->snapshot_finished(snapshot_->plain_bytes());
   snapshot_.reset();
   snapshot_client_.send(messages::snapshot_progress{.finished = true});
+  backups_.snapshot_finished();
   refresh_usage();
   drive();
 }
@@ -98,6 +99,7 @@ void wal_actor::give_snapshot_up(const std::string& reason) {
   metrics_.snapshots_failed.add();
   sdk::log::warning("snapshot_given_up", {{"zxid", to_text(snapshot_->at())}, {"reason", reason}});
   journal_->snapshot_failed();
+  backups_.snapshot_failed(reason);
   run<sdk::io_status>(
       file_lane_, [from = std::exchange(snapshot_, nullptr)] { return from->abandon(); },
       [this](sdk::io_status& bad) {
@@ -109,6 +111,32 @@ void wal_actor::give_snapshot_up(const std::string& reason) {
     journal_->retry_snapshot();
     drive();
   });
+}
+
+backup_sender::host wal_actor::backup_host() {
+  const auto run_on_files = [this](std::function<void()> job, std::function<void()> done) {
+    run<bool>(
+        file_lane_,
+        [job = std::move(job)] {
+          job();
+          return true;
+        },
+        [this, done = std::move(done)](bool&) {
+          done();
+          finish_if_idle();
+        });
+  };
+  return {run_on_files, [this] { return snapshot_ != nullptr; },
+          [this] { snapshot_client_.send(messages::snapshot_wanted{}); },
+          [this] { return self<handle<role::backup::read, role::backup::close>>(); }};
+}
+
+void wal_actor::open_backup(role::backup::open& message) {
+  if (recovered_all_ && !stopping_ && change_ == change::none)
+    return backups_.open(message, keeper_);
+  message.from.send(role::backup::reply{
+      message.token, error_code::not_leader,
+      "this member is stopping or synchronising; retry, or use another member"});
 }
 
 }  // namespace troupe::storage

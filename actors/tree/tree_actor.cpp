@@ -88,6 +88,7 @@ caf::behavior tree_actor::make_behavior() {
         snapshot_wanted_ = true;
         begin_snapshot_if_wanted();
       },
+      [this](role::backup::open& m) { open_backup(m); },
       [this](const reap_tick&) { reap(); }, [this](const list_step&) { advance_lists(); },
       [this](const snapshot_step& m) {
         if (snapshot_ && m.number == snapshots_begun_) write_snapshot();

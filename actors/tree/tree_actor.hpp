@@ -10,6 +10,7 @@
 #include <string>
 #include <variant>
 
+#include <troupe/roles/backup.hpp>
 #include <troupe/roles/storage.hpp>
 #include <troupe/roles/tree.hpp>
 #include <troupe/sdk/component_context.hpp>
@@ -41,7 +42,7 @@ struct list_step {};
 /// Translates between messages and the core, encodes what the core decided, and gives each lane
 /// what concerns it in one message per message handled. How much is in flight is bounded by those
 /// who send: gateways and the session component limit what they have outstanding.
-class tree_actor final : public sdk::pinned_actor {
+class tree_actor final : public sdk::pinned_actor, public role::backup::participant {
 public:
   tree_actor(caf::actor_config& config, sdk::reactor_unit& home, sdk::component_context& context);
 
@@ -62,6 +63,7 @@ private:
   void begin_snapshot_if_wanted();
   void snapshot_progress(const role::storage::snapshot_progress& message);
   void write_snapshot();
+  void open_backup(role::backup::open& message);
 
   void lead(role::tree::lead& message);
   void stop_leading(role::tree::stop_leading& message);

@@ -1,11 +1,13 @@
 // How the tree gets its state, from its own disk at the start and later from a leader's snapshot,
 // and how it writes snapshots itself.
+#include <algorithm>
 #include <utility>
 
 #include <troupe/base/session_password.hpp>
 #include <troupe/sdk/log.hpp>
 
 #include "actors/tree/codec/txn_codec.hpp"
+#include "actors/tree/core/state/access.hpp"
 #include "actors/tree/tree_actor.hpp"
 
 namespace troupe::tree {
@@ -24,6 +26,24 @@ std::uint64_t lineage_of(const std::string& secret) {
   for (const char byte : session_password(secret, session_id{}).substr(0, sizeof lineage))
     lineage = lineage << 8 | static_cast<unsigned char>(byte);
   return lineage;
+}
+
+/// Returns why the caller may not take a backup, or null.
+const char* backup_denial(const acl& root, const role::backup::open& request) {
+  using role::backup::requirement;
+  if (request.required == requirement::none) return nullptr;
+  for (std::int32_t bit = 1; bit < permission_all; bit <<= 1) {
+    if (!is_allowed(root, bit, request.caller))
+      return "a backup needs all permissions on /, because it contains every znode";
+  }
+  const bool is_open = (allowed_to_anyone(root) & permission_all) == permission_all;
+  const auto is_super = [](const identity& subject) { return subject.scheme == "super"; };
+  if (request.required == requirement::all || !is_open ||
+      std::ranges::any_of(*request.caller, is_super))
+    return nullptr;
+  return "a backup bypasses ACLs, so the open ACL of / permits it only to a local client of the "
+         "native port or the HTTP API. Set the option admins of gateway.http, or restrict / to "
+         "your identity";
 }
 
 }  // namespace
@@ -143,6 +163,23 @@ void tree_actor::write_snapshot() {
   } else {
     storage_.send(storage::snapshot_chunk{std::move(chunk)});
   }
+}
+
+void tree_actor::open_backup(role::backup::open& message) {
+  const auto refuse = [&](error_code error, const char* reason) {
+    message.from.send(role::backup::reply{message.token, error, reason});
+  };
+  if (!ready_ || loader_)
+    return refuse(error_code::not_leader, "this member is loading its tree; try again");
+  const auto& state = tree_.committed();
+  if (const auto* denial = backup_denial(*state.acl_of(state.nodes().root()).list, message))
+    return refuse(error_code::no_auth, denial);
+  const auto files = role::backup::receiver<role::backup::open>(storage_.pointer());
+  if (!files) return refuse(error_code::unimplemented, "a backup needs the component storage.wal");
+  if (state.applied() == zxid{})
+    return refuse(error_code::system_error, "this server has no transaction to back up yet");
+  message.at_least = state.applied();
+  files.send(std::move(message));
 }
 
 }  // namespace troupe::tree

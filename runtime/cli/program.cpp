@@ -5,6 +5,7 @@
 #include <troupe/config/diagnostic.hpp>
 #include <troupe/version.hpp>
 
+#include "runtime/cli/backup/commands.hpp"
 #include "runtime/cli/commands.hpp"
 #include "runtime/cli/parser.hpp"
 #include "runtime/cli/security/init_security.hpp"
@@ -199,6 +200,12 @@ int parse_and_do(int argc, const char* const* argv, const surroundings& around) 
     code = work_standalone(
         tree, [&](standalone_workplace& at) { return security::init_security(keys, at); }, around);
   });
+  backup::declare_commands(app,
+                           {[&](const job& wanted) { code = work_on_tree(tree, wanted, around); },
+                            [&](const std::string& command, const standalone_job& wanted) {
+                              refuse_tree_options(app, command, true);
+                              code = work_standalone(tree, wanted, around);
+                            }});
   add_tree_commands(app, tree, modules, around, code);
 
   try {

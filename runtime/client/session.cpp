@@ -37,6 +37,9 @@ kj::Promise<problem> session::authenticate(credential who) {
 kj::Promise<std::vector<identity>> session::identities() { return machine_->identities(); }
 kj::Promise<problem> session::close() { return machine_->close(); }
 kj::Promise<void> session::when_connected() { return machine_->when_connected(); }
+kj::Promise<answer> session::backup(backup_writer write) {
+  return machine_->backup(std::move(write));
+}
 
 session_state session::state() const noexcept { return machine_->state(); }
 const std::string& session::last_failure() const noexcept { return machine_->last_failure(); }

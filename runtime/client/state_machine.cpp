@@ -260,6 +260,22 @@ kj::Promise<void> session::state_machine::when_connected() {
   return kj::mv(promise.promise);
 }
 
+kj::Promise<answer> session::state_machine::backup(backup_writer write) {
+  return when_connected()
+      .then([this, write = std::move(write)]() -> kj::Promise<answer> {
+        if (state_ != session_state::connected) return backup(write);
+        return connection_->backup(write);
+      })
+      .catch_([](kj::Exception&& error) {
+        answer failed;
+        const bool is_old_server = error.getType() == kj::Exception::Type::UNIMPLEMENTED;
+        failed.why.what = is_old_server ? fault::unimplemented : fault::connection_lost;
+        failed.why.text = is_old_server ? "this server's release has no online backup"
+                                        : error.getDescription().cStr();
+        return failed;
+      });
+}
+
 kj::Promise<problem> session::state_machine::close() {
   if (over()) return problem{};
   closing_ = true;

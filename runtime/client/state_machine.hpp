@@ -42,6 +42,7 @@ public:
   kj::Promise<std::vector<identity>> identities();
   kj::Promise<problem> close();
   kj::Promise<void> when_connected();
+  kj::Promise<answer> backup(backup_writer write);
   capnp::Capability::Client recipe(std::string mount, capnp::InterfaceSchema interface) {
     return recipes_->mounted(std::move(mount), interface);
   }

@@ -76,7 +76,8 @@ result<stored_tree> stored_tree::load_backup(const std::string& file,
   const auto header = read_backup_header(disk, file);
   if (!header) return header.error();
   if (auto bad = check_key(disk, file, keys)) return *bad;
-  const auto reader = storage::snapshot_reader::open(disk, header->instance, header->zxid, file, keys);
+  const auto reader =
+      storage::snapshot_reader::open(disk, header->instance, header->zxid, file, keys);
   if (!reader) return reader.error();
   stored_tree loaded;
   if (auto bad = loaded.read_snapshot(**reader, file)) return *bad;

@@ -66,6 +66,9 @@ caf::behavior http_actor::make_behavior() {
                   role::admin::asker, role::recipe::caller, role::api::client>(
       [this](role::api::reply& m) { api_->host.on(m); },
       [this](role::api::changes& m) { api_->host.on(m); },
+      [this](role::backup::reply& m) {
+        if (snapshots_) snapshots_->on(m);
+      },
       [this](role::overview::report& m) { overview(m); },
       [this](role::admin::answer& m) {
         page_made(m.token, page{200, std::move(m.media_type), std::move(m.body)});
@@ -87,6 +90,7 @@ void http_actor::on_exit() {
   listener_.stop();
   clients_.clear();
   api_.reset();
+  snapshots_.reset();
   server_ = nullptr;
   questions_.clear();
   awaited_.clear();
@@ -116,9 +120,15 @@ void http_actor::start() {
     role::api::host{recipes_.pointer()}.send(role::api::set_admins{access_.admins()});
   if (auto error = access_.load_tokens(ports_.disk)) return fail(std::move(error->message));
   make_server();
+  // Requests are slower than one a nanosecond, so a restarted gateway reuses no number.
+  const auto first = static_cast<std::uint64_t>(now().since_start.count());
+  snapshots_ = std::make_unique<snapshot_route>(
+      snapshot_route::settings{
+          role::backup::receiver<role::backup::request>(recipes_.pointer()),
+          self<role::backup::client>(), first, request_timeout_,
+          api_settings_ ? std::optional{api_settings_->allowed_hosts} : std::nullopt},
+      ports_.kj_timer);
   if (api_settings_) {
-    // Requests are slower than one a nanosecond, so a restarted gateway reuses no number.
-    const auto first = static_cast<std::uint64_t>(now().since_start.count());
     api_.emplace(api_context{
         *api_settings_,
         ports_,

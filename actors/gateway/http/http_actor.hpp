@@ -92,6 +92,7 @@ private:
 
   void end_with_answer(bool ends) override { answer_is_last_ = ends; }
   api_context* api() override { return api_ ? &*api_ : nullptr; }
+  snapshot_route& snapshots() override { return *snapshots_; }
   [[nodiscard]] const access_control& access() const override { return access_; }
   bool shouldClose() override { return answer_is_last_; }
 
@@ -109,6 +110,7 @@ private:
   const std::optional<api_settings> api_settings_;  ///< Empty unless the option `api` is set.
   /// Exists from the start to the exit, if the API is switched on. It outlives `clients_`.
   std::optional<api_context> api_;
+  std::unique_ptr<snapshot_route> snapshots_;  ///< Exists from the start to the exit.
 
   const std::shared_ptr<sdk::auditor> audit_;  ///< Null without an audit log.
   access_control access_;

@@ -89,10 +89,23 @@ kj::Promise<void> http_client::serve_page(kj::HttpMethod method, kj::StringPtr u
   const bool head = method == kj::HttpMethod::HEAD;
   // `ask` rejects a target that does not parse.
   if (auto requested = parse_target({url.cStr(), url.size()})) {
-    const api_request request{
+    api_request request{
         kj::str(method).cStr(), *std::move(requested), read_api_headers(headers), {}};
+    const bool is_snapshot = is_snapshot_path(request.target.path);
+    if (is_snapshot) translate_digest_authorization(request.headers);
     if (const auto error = owner_.access().guard_page(identity_, request))
       return send(error_page(error->status, error->detail), head, *response_);
+    if (is_snapshot && (head || method == kj::HttpMethod::GET)) {
+      const auto send_error = [this, head](page error) {
+        return send(std::move(error), head, *response_);
+      };
+      try {
+        request.caller = identify(request.headers);
+      } catch (const api_error& error) {
+        return send_error(error_page(error.status, error.detail));
+      }
+      return owner_.snapshots().serve(*this, request, send_error);
+    }
   }
   return owner_.timer()
       .timeoutAfter(answer_timeout, owner_.ask(method, url))

@@ -14,6 +14,7 @@
 #include "actors/gateway/http/api/exchange.hpp"
 #include "actors/gateway/http/client_socket.hpp"
 #include "actors/gateway/http/pages.hpp"
+#include "actors/gateway/http/snapshot_route.hpp"
 
 namespace troupe::http {
 
@@ -36,6 +37,7 @@ public:
   virtual void end_with_answer(bool ends) = 0;
   /// Null unless the API is switched on.
   virtual api_context* api() = 0;
+  virtual snapshot_route& snapshots() = 0;
   [[nodiscard]] virtual const access_control& access() const = 0;
 };
 

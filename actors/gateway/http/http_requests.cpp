@@ -12,10 +12,9 @@ constexpr std::string_view commands = "/commands";
 /// With this argument a command runs even if it is disabled, so clients cannot pass it.
 constexpr const char* for_metrics = "for_metrics";
 
-/// Other unknown commands get status 200, as in ZooKeeper. A script would store that as a backup.
-bool is_backup_command(std::string_view path) {
-  return path == "/commands/snapshot" || path == "/commands/snap" || path == "/commands/restore" ||
-         path == "/commands/rest";
+/// Other unknown commands get status 200, as in ZooKeeper. A script would take that for success.
+bool is_restore_command(std::string_view path) {
+  return path == "/commands/restore" || path == "/commands/rest";
 }
 
 kj::Promise<page> at_once(page what) { return kj::Promise<page>{kj::mv(what)}; }
@@ -51,9 +50,9 @@ kj::Promise<page> http_actor::ask(kj::HttpMethod method, kj::StringPtr url) {
     });
   }
   std::erase_if(what->arguments, [](const auto& one) { return one.first == for_metrics; });
-  if (is_backup_command(path)) {
-    return at_once(error_page(501, "snapshot and restore are not supported over HTTP; copy the "
-                                   "data directory as docs/operations.md describes"));
+  if (is_restore_command(path)) {
+    return at_once(error_page(501, "restore is not supported over HTTP; stop the server and use "
+                                   "'troupe backup restore', as docs/backup.md describes"));
   }
   if (path == commands || path.starts_with("/commands/")) return ask_command(*what);
   return ask_recipe(path);

@@ -126,6 +126,8 @@ const char* reason_phrase(unsigned status) noexcept {
     return "Not Found";
   case 405:
     return "Method Not Allowed";
+  case 429:
+    return "Too Many Requests";
   case 431:
     return "Request Header Fields Too Large";
   case 501:

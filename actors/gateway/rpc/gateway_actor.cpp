@@ -112,7 +112,15 @@ caf::behavior gateway_actor::make_behavior() {
         api_.on(m);
         start_ticking();
       },
-      [this](role::api::set_admins& m) { desk_.set_admins(std::move(m.admins)); },
+      [this](role::api::set_admins& m) {
+        backups_.set_admins(m.admins);
+        desk_.set_admins(std::move(m.admins));
+      },
+      [this](role::backup::request& m) {
+        desk_.at(ports_.clock.now());
+        backups_.on(m);
+      },
+      [this](role::backup::reply& m) { backups_.on(m); },
       [this](const role::api::cancel& m) { api_.on(m); },
       [this](const role::api::changes_sent& m) { api_.on(m); },
       [this](const recipes_again&) { recipes_->retry(); },
@@ -130,6 +138,7 @@ void gateway_actor::on_exit() {
   listener_.stop();
   links_.clear();
   api_.abort_all("the gateway has stopped");
+  backups_.stop();
   recipes_->close();
   if (audit_) audit_->abandon_writes();
 }
@@ -141,6 +150,8 @@ void gateway_actor::start() {
   sessions_.send(role::session::attach_lane{number_, self<role::session::lane>()});
   broadcast_.send(role::broadcast::attach{self<role::broadcast::listener>()});
   failures_.send(role::failures::subscribe{number_, self<role::failures::listener>()});
+  backups_.start(self<role::backup::client>(),
+                 role::backup::receiver<role::backup::open>(tree_.pointer()));
   // Also without recipes: members that have some must hear that this one has none.
   attach_to_peers();
   if (accepts_connections_)

@@ -24,6 +24,7 @@
 #include <troupe/sdk/log_budget.hpp>
 
 #include "actors/gateway/rpc/api_host.hpp"
+#include "actors/gateway/rpc/backup_relay.hpp"
 #include "actors/gateway/rpc/desk.hpp"
 #include "actors/gateway/rpc/gateway_metrics.hpp"
 #include "actors/gateway/rpc/link.hpp"
@@ -43,7 +44,9 @@ struct listening_failed {
 };
 
 /// Serves the native protocol on one address.
-class gateway_actor final : public sdk::pinned_actor, private link_owner {
+class gateway_actor final : public sdk::pinned_actor,
+                            public role::backup::participant,
+                            private link_owner {
 public:
   gateway_actor(caf::actor_config& config, sdk::reactor_unit& home,
                 sdk::component_context& context);
@@ -74,6 +77,7 @@ private:
   [[nodiscard]] bool under_pressure() const noexcept override {
     return counters_.held_bytes > limits_.held_bytes / 2;
   }
+  backup_service* backups() override { return &backups_; }
 
   void schedule_turn();
   void take_turn();
@@ -122,6 +126,8 @@ private:
   desk desk_;
   std::shared_ptr<recipe_desk> recipes_ = std::make_shared<recipe_desk>(recipe_surroundings());
   api_host api_{desk_, *recipes_, limits_};
+  backup_relay backups_{desk_, limits_,
+                        static_cast<std::uint64_t>(ports_.clock.now().since_start.count())};
   std::uint64_t leader_question_ = 0;  ///< the newest; an answer to an older one is not taken
   sdk::timer retry_;
   gateway_metrics metrics_;

@@ -18,6 +18,7 @@
 
 namespace troupe::rpc {
 
+class backup_service;
 class link;
 
 /// Whom a link tells that it has something to do in the next turn. Called from the event loop; a
@@ -34,6 +35,8 @@ public:
   virtual std::span<std::uint64_t> answer_buffer() = 0;
   /// Whether all connections together hold so much that each has to be modest.
   [[nodiscard]] virtual bool under_pressure() const noexcept = 0;
+  /// Null if the owner offers no backups.
+  virtual backup_service* backups() { return nullptr; }
 
 protected:
   ~link_owner() = default;

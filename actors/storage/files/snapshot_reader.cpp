@@ -31,6 +31,22 @@ result<std::unique_ptr<snapshot_reader>> snapshot_reader::open(sdk::disk& disk,
                                                                std::uint64_t instance, zxid at,
                                                                const std::string& name,
                                                                const shared_keys& keys) {
+  auto reader = open_file(disk, name);
+  if (!reader) return reader;
+  const auto& header = (*reader)->header();
+  const auto& path = (*reader)->path_;
+  if (header.zxid != at) return failure{path + ": this is the snapshot of " + to_text(header.zxid)};
+  if (header.instance != instance) {
+    return failure{path + ": this snapshot belongs to another data directory"};
+  }
+  if (header.encrypted) {
+    if (auto bad = (*reader)->load_key(keys)) return *bad;
+  }
+  return reader;
+}
+
+result<std::unique_ptr<snapshot_reader>> snapshot_reader::open_file(sdk::disk& disk,
+                                                                    const std::string& name) {
   const auto path = disk.full_path(name);
   auto file = disk.open(name, sdk::disk::mode::read);
   if (!file) return failure{file.error().message};
@@ -42,18 +58,16 @@ result<std::unique_ptr<snapshot_reader>> snapshot_reader::open(sdk::disk& disk,
   bytes.resize(*got);
   const auto found = decode_snapshot_header(bytes);
   if (!found.header) return failure{path + ": " + found.problem};
-  if (found.header->zxid != at) {
-    return failure{path + ": this is the snapshot of " + to_text(found.header->zxid)};
-  }
-  if (found.header->instance != instance) {
-    return failure{path + ": this snapshot belongs to another data directory"};
-  }
-  std::unique_ptr<snapshot_reader> reader{
+  return std::unique_ptr<snapshot_reader>{
       new snapshot_reader{std::move(*file), path, *found.header, *size}};
-  if (found.header->encrypted) {
-    if (auto bad = reader->load_key(keys)) return *bad;
-  }
-  return reader;
+}
+
+result<snapshot_header> snapshot_reader::verify_checksums(sdk::disk& disk,
+                                                          const std::string& name) {
+  const auto reader = open_file(disk, name);
+  if (!reader) return reader.error();
+  if (auto bad = (*reader)->verify()) return *bad;
+  return (*reader)->header();
 }
 
 std::optional<failure> snapshot_reader::load_key(const shared_keys& keys) {

@@ -26,6 +26,8 @@ public:
   static result<std::unique_ptr<snapshot_reader>> open(sdk::disk& disk, std::uint64_t instance,
                                                        zxid at, const std::string& name,
                                                        const shared_keys& keys = {});
+  /// Checks the checksums of a snapshot of any server, which needs no key. Returns its header.
+  static result<snapshot_header> verify_checksums(sdk::disk& disk, const std::string& name);
   ~snapshot_reader();
 
   [[nodiscard]] const snapshot_header& header() const noexcept { return header_; }
@@ -40,6 +42,9 @@ private:
   struct decompressor;
   snapshot_reader(std::unique_ptr<sdk::file> file, std::string path, const snapshot_header& header,
                   std::uint64_t size);
+  /// Opens a file and decodes its header.
+  static result<std::unique_ptr<snapshot_reader>> open_file(sdk::disk& disk,
+                                                            const std::string& name);
   /// The next block, sound, header included; nothing at the end.
   result<std::optional<std::string_view>> next_block();
   /// Reads block 0 of an encrypted snapshot, and sets `cipher_`.

@@ -10,6 +10,7 @@
 #include <kj/debug.h>
 
 #include "runtime/client/codec/answers.hpp"
+#include "runtime/client/codec/backup.hpp"
 #include "runtime/client/codec/gathering_stream.hpp"
 #include "runtime/client/codec/refusal.hpp"
 #include "runtime/client/codec/requests.hpp"
@@ -154,6 +155,9 @@ public:
   kj::Promise<stream_opening> stream(const stream_wish& what,
                                      std::weak_ptr<stream_host> told) override {
     return open_stream(session_, what, std::move(told));
+  }
+  kj::Promise<answer> backup(backup_writer write) override {
+    return download_backup(session_, std::move(write));
   }
   kj::Promise<problem> close() override {
     return session_.closeRequest().send().then([](auto&& response) {

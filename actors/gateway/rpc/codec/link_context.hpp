@@ -18,6 +18,10 @@
 #include "actors/gateway/rpc/limits.hpp"
 #include "actors/gateway/rpc/recipe_desk.hpp"
 
+namespace troupe::rpc {
+class backup_service;
+}  // namespace troupe::rpc
+
 namespace troupe::rpc::codec {
 
 class session_server;
@@ -64,6 +68,7 @@ struct link_context : std::enable_shared_from_this<link_context> {
   releases dropped;             ///< of the leases, and of calls that were given up
 
   std::shared_ptr<recipe_desk> recipes;
+  backup_service* backups = nullptr;  ///< May be null. Valid as long as `board` is.
   std::span<std::uint64_t> answer_buffer;  ///< see link_owner
   std::uint64_t number = 0;
   std::string address;  ///< of the client, an identity

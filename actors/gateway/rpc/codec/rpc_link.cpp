@@ -47,6 +47,7 @@ rpc_link::rpc_link(const sdk::ports& ports, kj::Own<kj::AsyncIoStream> socket, l
   context_->board = &board;
   context_->recipes = std::move(recipes);
   context_->limits = &limits_;
+  context_->backups = owner.backups();
   context_->answer_buffer = owner.answer_buffer();
   context_->number = peer_.number;
   context_->dropped.on_lost = [this] { changed(); };

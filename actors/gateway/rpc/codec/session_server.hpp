@@ -10,6 +10,7 @@
 
 #include <troupe/base/identity_set.hpp>
 
+#include "actors/gateway/rpc/codec/backup_server.hpp"
 #include "actors/gateway/rpc/codec/link_context.hpp"
 #include "actors/gateway/rpc/codec/stream_server.hpp"
 
@@ -32,6 +33,9 @@ public:
   kj::Promise<void> recipe(RecipeContext context) override;
   kj::Promise<void> stream(StreamContext context) override {
     return open_stream(link_, number_, context);
+  }
+  kj::Promise<void> backup(BackupContext context) override {
+    return open_backup(link_, number_, context);
   }
 
   /// Does what was not called through the RPC system. The list stays with the caller.

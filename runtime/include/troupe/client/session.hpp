@@ -6,6 +6,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include <kj/async.h>
@@ -77,6 +78,9 @@ struct listener {
   std::function<void(const event&)> on_event = {};
 };
 
+/// Takes the next bytes of a backup file. Returns false to cancel the backup.
+using backup_writer = std::function<bool(std::string_view)>;
+
 /// A session with a deployment. It connects by itself, goes on with the same session when the
 /// connection is lost, also at another server, and tells by itself that the session is lost when no
 /// server was heard of for its timeout: earlier than the servers give it up. One thread.
@@ -108,6 +112,9 @@ public:
   kj::Promise<problem> close();
   /// When the session is connected; fails with the reason if it is lost before.
   kj::Promise<void> when_connected();
+  /// Passes an online backup (docs/backup.md) to `write`. The file is complete only if the answer
+  /// is ok, and contains everything up to the answer's zxid. A lost connection ends the backup.
+  kj::Promise<answer> backup(backup_writer write);
 
   [[nodiscard]] session_state state() const noexcept;
   /// Why the last attempt to connect failed, or why the session is lost; for people. Empty if

@@ -1,0 +1,22 @@
+/// Online backups, as a native connection sees them.
+#pragma once
+
+#include <functional>
+
+#include <troupe/roles/backup.hpp>
+
+namespace troupe::rpc {
+
+class backup_service {
+public:
+  /// Called once, possibly before the call that takes it returns.
+  using callback = std::function<void(role::backup::reply&&)>;
+
+  virtual void open(identities caller, session_id session, callback done) = 0;
+  virtual void read(const role::backup::file& file, callback done) = 0;
+
+protected:
+  ~backup_service() = default;
+};
+
+}  // namespace troupe::rpc

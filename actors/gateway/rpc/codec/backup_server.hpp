@@ -1,0 +1,18 @@
+/// The call `Session.backup`, and the capability that it returns.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+
+#include <coordination.capnp.h>
+
+#include "actors/gateway/rpc/codec/link_context.hpp"
+
+namespace troupe::rpc::codec {
+
+/// `session` is the desk's number of the caller.
+kj::Promise<void>
+open_backup(const std::shared_ptr<link_context>& link, std::uint64_t session,
+            capnp::CallContext<api::Session::BackupParams, api::Session::BackupResults> context);
+
+}  // namespace troupe::rpc::codec

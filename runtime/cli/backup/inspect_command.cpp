@@ -1,0 +1,210 @@
+// `troupe inspect`: verifies and describes a data directory.
+#include <array>
+#include <filesystem>
+#include <memory>
+#include <ostream>
+#include <variant>
+
+#include <troupe/commands/times.hpp>
+
+#include "runtime/cli/backup/commands.hpp"
+#include "runtime/cli/backup/support.hpp"
+#include "runtime/cli/shell/words.hpp"
+#include "runtime/offline/inspection.hpp"
+
+namespace troupe::cli::backup {
+namespace {
+
+struct inspect_options {
+  std::string directory;
+  std::string key_file;
+  bool transactions = false;
+  std::string from, to;  ///< Zxids; empty for the log's start and end.
+  std::uint32_t top = 10;
+  std::uint32_t depth = 3;
+};
+
+/// Describes one change of a transaction. The session secret is never shown.
+struct change_describer {
+  json operator()(const change::create_node& change) const {
+    static constexpr std::array kinds{"persistent", "ephemeral", "container", "ttl"};
+    json object{{"op", "create"},
+                {"path", change.path},
+                {"kind", kinds.at(static_cast<std::size_t>(change.kind))},
+                {"bytes", change.data.size()}};
+    if (change.kind == node_kind::ttl) object["ttl_ms"] = change.ttl_ms;
+    set_data_member(object, change.data);
+    object["acl"] = acl_json(change.acl);
+    return object;
+  }
+  json operator()(const change::delete_node& change) const {
+    return {{"op", "delete"}, {"path", change.path}};
+  }
+  json operator()(const change::set_data& change) const {
+    json object{{"op", "set"},
+                {"path", change.path},
+                {"version", change.version},
+                {"bytes", change.data.size()}};
+    set_data_member(object, change.data);
+    return object;
+  }
+  json operator()(const change::set_acl& change) const {
+    return {{"op", "set_acl"}, {"path", change.path}, {"acl", acl_json(change.acl)}};
+  }
+  json operator()(const change::checked& change) const {
+    return {{"op", "check"}, {"path", change.path}};
+  }
+  json operator()(const change::create_session& change) const {
+    return {{"op", "create_session"}, {"timeout_ms", change.timeout.count()}};
+  }
+  json operator()(const change::close_session& change) const {
+    return {{"op", "close_session"}, {"cause", to_string(change.cause)}};
+  }
+  json operator()(const change::set_secret&) const { return {{"op", "set_secret"}}; }
+  json operator()(const change::answered&) const { return {{"op", "record_reply"}}; }
+};
+
+/// Data and ACLs can be long, so only JSON has them.
+std::string change_text(const json& change) {
+  auto text = change.at("op").get<std::string>();
+  for (const auto& member : change.items()) {
+    const auto& key = member.key();
+    if (key == "op" || key == "acl" || key.starts_with("data")) continue;
+    text += (key == "path" ? " " : " " + key + "=") + value_text(member.value());
+  }
+  return text;
+}
+
+void print_transaction(printer& show, const txn& decided, bool is_committed) {
+  const auto prefix = to_string(decided.zxid) + (is_committed ? " " : "? ") +
+                      utc_text(decided.time.ms) + " " + to_string(decided.session) + " ";
+  auto changes = json::array();
+  std::string text;
+  for (const auto& change : decided.changes) {
+    changes.push_back(std::visit(change_describer{}, change));
+    text += prefix + change_text(changes.back()) + '\n';
+  }
+  show.record(json_line({{"zxid", to_string(decided.zxid)},
+                         {"time_ms", decided.time.ms},
+                         {"session", to_string(decided.session)},
+                         {"committed", is_committed},
+                         {"changes", std::move(changes)}}),
+              text.empty() ? prefix + "no change\n" : text);
+}
+
+/// A single server commits its whole log at the next start.
+zxid last_committed(const offline::stored_history& history) {
+  return history.epochs().shared ? history.log().committed : history.log().last.zxid;
+}
+
+int print_transactions(const offline::stored_history& history, const inspect_options& options,
+                       standalone_workplace& at) {
+  const auto from = read_zxid(options.from).value_or(zxid{});
+  const auto to = read_zxid(options.to).value_or(history.log().last.zxid);
+  if (!options.from.empty() && history.log_after() != zxid{} && from <= history.log_after())
+    at.err << "troupe: the log begins after " << to_string(history.log_after()) << '\n';
+  const auto print = [&](const txn& decided) -> result<bool> {
+    if (decided.zxid > to) return false;
+    print_transaction(at.show, decided, decided.zxid <= last_committed(history));
+    return !at.show.failed();
+  };
+  if (const auto bad = history.read_log({from.value == 0 ? 0 : from.value - 1}, print))
+    throw_failure(*bad);
+  return exit_ok;
+}
+
+int print_directory(const offline::stored_history& history, const inspect_options& options,
+                    standalone_workplace& at) {
+  const auto tree = value_or_throw(offline::stored_tree::load(history));
+  const auto check = offline::check_whole_history(history);
+  const auto& state = tree.state();
+  json summary{{"data_dir", options.directory},
+               {"server", history.identity().server.value},
+               {"ensemble_member", history.epochs().shared},
+               {"epoch", history.epochs().current},
+               {"clean_stop", history.stopped_cleanly()},
+               {"last_zxid", to_string(tree.last())},
+               {"committed_zxid", to_string(last_committed(history))},
+               {"log_after_zxid", to_string(history.log_after())},
+               {"log_segments", history.log().segments.size()},
+               {"transactions", check.transactions},
+               {"znodes", state.nodes().size()},
+               {"ephemerals", state.ephemeral_count()},
+               {"sessions", state.sessions().size()},
+               {"valid", check.corruption.empty()}};
+
+  auto snapshots = json::array(), subtrees = json::array();
+  for (const auto& snapshot : history.snapshots()) {
+    snapshots.push_back({{"zxid", to_string(snapshot.at)},
+                         {"bytes", snapshot.file_bytes},
+                         {"encrypted", snapshot.encrypted},
+                         {"valid", snapshot.corruption.empty()}});
+  }
+  for (const auto& subtree : offline::largest_subtrees(state, options.top, options.depth)) {
+    subtrees.push_back(
+        {{"path", subtree.path}, {"znodes", subtree.znodes}, {"data_bytes", subtree.data_bytes}});
+  }
+  const auto text = summary_text(summary) + table_text("Snapshots", snapshots) +
+                    table_text("Largest subtrees", subtrees);
+  summary["snapshots"] = std::move(snapshots);
+  summary["largest_subtrees"] = std::move(subtrees);
+  summary["corruption"] = check.corruption;
+  at.show.record(json_line(summary), text);
+
+  for (const auto& message : check.corruption)
+    at.err << "troupe: " << harmless(message) << "; the server can start without this file\n";
+  return check.corruption.empty() ? exit_ok : exit_failure;
+}
+
+int inspect_directory(const inspect_options& options, standalone_workplace& at) {
+  std::error_code ignored;
+  if (std::filesystem::is_regular_file(options.directory, ignored))
+    throw_failure({options.directory + " is a file; check a backup with 'troupe backup verify'"});
+  if (offline::is_in_use(options.directory)) {
+    throw_failure({"a server is using " + options.directory +
+                   ", so its files are changing; stop the server, or use 'troupe backup save'"});
+  }
+  const auto history = value_or_throw(offline::stored_history::open(
+      options.directory, value_or_throw(offline::read_keys(options.key_file))));
+  const bool wants_log = options.transactions || !options.from.empty() || !options.to.empty();
+  return wants_log ? print_transactions(history, options, at)
+                   : print_directory(history, options, at);
+}
+
+std::string zxid_argument_problem(const std::string& word) {
+  return read_zxid(word) ? "" : "write a zxid such as 0x100000007";
+}
+
+}  // namespace
+
+void declare_inspect(command_spec& program, const runners& run) {
+  const auto options = std::make_shared<inspect_options>();
+  auto& command =
+      *program.add_subcommand("inspect", "Verify and describe the data of a stopped server");
+  add_file_name(command, "DIR", options->directory, "The data directory; it is only read")
+      ->required();
+  add_key_file(command, options->key_file);
+  command.add_option("--top", options->top, "Show this many of the largest subtrees")
+      ->between(0, 1'000'000)
+      ->show_default();
+  command.add_option("--depth", options->depth, "Consider subtrees down to this level")
+      ->between(1, 100)
+      ->show_default();
+  command.add_flag("--transactions", options->transactions,
+                   "Print the log instead; --json includes data and ACLs");
+  command.add_option("--from", options->from, "Print the log from this transaction on")
+      ->type_name("ZXID")
+      ->check(zxid_argument_problem);
+  command.add_option("--to", options->to, "Print the log up to this transaction")
+      ->type_name("ZXID")
+      ->check(zxid_argument_problem);
+  command.callback([options, run] {
+    const auto to = read_zxid(options->to);
+    if (to && *to < read_zxid(options->from).value_or(zxid{}))
+      throw usage_error("--to", "this zxid is before --from");
+    run.offline("inspect",
+                [&](standalone_workplace& at) { return inspect_directory(*options, at); });
+  });
+}
+
+}  // namespace troupe::cli::backup

@@ -1,0 +1,37 @@
+/// A file that gets its name only when it is complete and durable.
+#pragma once
+
+#include <cstdint>
+#include <filesystem>
+#include <string>
+#include <string_view>
+
+namespace troupe::cli::backup {
+
+/// Only the owner can read the file. Until `commit` it has no name, so even a killed process leaves
+/// nothing behind. On a file system without O_TMPFILE it has a temporary name instead.
+/// Every function throws std::system_error on an I/O error.
+class pending_file {
+public:
+  explicit pending_file(std::filesystem::path target);
+  ~pending_file();
+  pending_file(const pending_file&) = delete;
+  pending_file& operator=(const pending_file&) = delete;
+
+  void append(std::string_view bytes);
+  [[nodiscard]] std::uint64_t size() const noexcept { return size_; }
+  /// A path under which this process can read the content.
+  [[nodiscard]] std::string readable_path() const;
+  /// Replaces the target atomically.
+  void commit();
+
+private:
+  [[noreturn]] void throw_errno() const;
+
+  const std::filesystem::path target_;  ///< Absolute.
+  std::string temporary_name_;          ///< Empty while the file has no temporary name.
+  int fd_ = -1;
+  std::uint64_t size_ = 0;
+};
+
+}  // namespace troupe::cli::backup

@@ -1,0 +1,29 @@
+/// A subtree as JSON lines: one znode per line, each after its parent (docs/backup.md).
+#pragma once
+
+#include <cstddef>
+#include <iosfwd>
+#include <string>
+#include <vector>
+
+#include <troupe/base/operation.hpp>
+#include <troupe/base/result.hpp>
+
+namespace troupe::cli::backup {
+
+/// Enough for the largest znode that a server accepts, with every byte escaped.
+inline constexpr std::size_t max_tree_line_bytes = 200 << 20;
+
+/// Returns the line without its line break.
+std::string format_tree_line(const create_op& znode);
+
+struct tree_line {
+  create_op znode;
+  bool has_children = false;
+};
+
+/// Reads at least one znode. The first is the top; every other follows its parent, and no path
+/// occurs twice. An error begins with the number of its line.
+result<std::vector<tree_line>> parse_tree_lines(std::istream& input);
+
+}  // namespace troupe::cli::backup

@@ -1,0 +1,13 @@
+/// Downloads an online backup over one connection.
+#pragma once
+
+#include <coordination.capnp.h>
+
+#include <troupe/client/session.hpp>
+
+namespace troupe::client::codec {
+
+/// As `session::backup`, but the promise fails if the connection is lost.
+kj::Promise<answer> download_backup(api::Session::Client from, backup_writer write);
+
+}  // namespace troupe::client::codec

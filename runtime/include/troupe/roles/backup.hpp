@@ -1,0 +1,112 @@
+/// Online backups. A request passes the native gateway, which syncs with the leader, and the tree,
+/// which checks the permission. Storage then serves a snapshot file, one chunk per `read`.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include <troupe/base/acl.hpp>
+#include <troupe/base/blob.hpp>
+#include <troupe/base/error_code.hpp>
+#include <troupe/base/ids.hpp>
+#include <troupe/roles/handle.hpp>
+
+namespace troupe::role::backup {
+
+class file;
+
+/// Answers `request`, `open` and `read`.
+struct reply {
+  std::uint64_t token = 0;
+  /// `no_auth` or `auth_failed`: not permitted. `throttled`: another backup is in progress.
+  /// `unimplemented`: the deployment stores no files. Any other error may pass.
+  error_code error = error_code::ok;
+  std::string reason = {};                        ///< Set with every error.
+  std::shared_ptr<const backup::file> file = {};  ///< The answer to `request` and `open`.
+  blob chunk = {};                                ///< The answer to `read`; never empty.
+};
+using client = handle<reply>;
+
+/// Asks for the next chunk. The client waits for the reply before it asks again.
+struct read {
+  client from;
+  std::uint64_t token = 0;
+  std::uint64_t transfer = 0;
+};
+struct close {
+  std::uint64_t transfer = 0;
+};
+
+/// A snapshot that storage keeps for one client, until this object is destroyed.
+class file {
+public:
+  file(handle<read, close> storage, std::uint64_t transfer, zxid last, std::uint64_t bytes)
+      : at(last), size(bytes), storage_(std::move(storage)), transfer_(transfer) {}
+  ~file() { storage_.send(close{transfer_}); }
+  file(const file&) = delete;
+  file& operator=(const file&) = delete;
+
+  void read_next(client from, std::uint64_t token) const {
+    storage_.send(read{std::move(from), token, transfer_});
+  }
+
+  const zxid at;             ///< The last transaction that the snapshot contains.
+  const std::uint64_t size;  ///< The sum of all chunks.
+
+private:
+  const handle<read, close> storage_;
+  const std::uint64_t transfer_;
+};
+
+/// What the ACL of `/` must say about a caller.
+enum class requirement : std::uint8_t {
+  none,            ///< The caller is an administrator.
+  all,             ///< The caller has all permissions.
+  exclusive_grant  ///< The caller has all permissions, and `world:anyone` does not.
+};
+
+/// From the native gateway to the tree, and from there to storage.
+struct open {
+  client from;
+  std::uint64_t token = 0;
+  identities caller;
+  requirement required = requirement::exclusive_grant;
+  zxid at_least = {};  ///< Set by the tree.
+};
+
+/// From the HTTP gateway to the native gateway. The identities are as in `api::request`.
+struct request {
+  client from;
+  std::uint64_t token = 0;
+  std::string address;
+  std::optional<std::string> digest;
+  std::vector<identity> verified;
+  /// Whether a loopback address counts as a client on this machine, rather than as a proxy.
+  bool trusts_loopback = false;
+};
+
+/// The base of an actor that handles the backup messages of its role. They are optional, so a
+/// component from a plugin need not know them.
+class participant {
+public:
+  virtual ~participant() = default;
+};
+
+/// Returns the component as a receiver of `Message`, or an empty handle if it is no `participant`.
+template <class Message>
+handle<Message> receiver(const caf::strong_actor_ptr& component) {
+  if (!component || dynamic_cast<participant*>(component->get()) == nullptr) return {};
+  return handle<Message>{component};
+}
+
+}  // namespace troupe::role::backup
+
+TROUPE_MESSAGE(troupe::role::backup::reply)
+TROUPE_MESSAGE(troupe::role::backup::read)
+TROUPE_MESSAGE(troupe::role::backup::close)
+TROUPE_MESSAGE(troupe::role::backup::open)
+TROUPE_MESSAGE(troupe::role::backup::request)

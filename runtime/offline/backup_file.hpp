@@ -1,0 +1,50 @@
+/// Checks a backup file, and restores a data directory from it.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+
+#include <troupe/base/ids.hpp>
+#include <troupe/base/result.hpp>
+
+namespace troupe::offline {
+
+/// A restore raises the epoch by this much. A deployment uses about one epoch per start or
+/// election, so the original has not got this far since the backup.
+inline constexpr std::uint32_t restore_epoch_gap = 10'000;
+/// ZooKeeper's clients compare zxids as signed numbers.
+inline constexpr std::uint32_t max_restore_epoch = 2'000'000'000;
+
+struct backup_info {
+  zxid last;
+  bool encrypted = false;
+  /// The remaining fields are 0 if only the checksums were checked.
+  std::uint64_t znodes = 0;
+  std::uint64_t sessions = 0;
+};
+
+/// Checks every checksum, with constant memory and without a key.
+result<backup_info> verify_backup_checksums(const std::string& file);
+
+/// Loads the tree and compares it with its digest. `key_file` is empty without encryption.
+result<backup_info> verify_backup(const std::string& file, const std::string& key_file);
+
+struct restore_options {
+  std::string file;
+  std::string directory;
+  std::string key_file;  ///< Decrypts the backup and encrypts the directory. May be empty.
+  server_id server{1};
+  std::uint32_t min_epoch = 0;
+};
+
+struct restored_backup {
+  backup_info backup;
+  std::uint32_t epoch = 0;  ///< Every new transaction has a later epoch.
+};
+
+/// Creates the directory of a server that has run alone, and so may found an ensemble. The tree
+/// gets a new session secret: no client can resume a session whose later writes are lost.
+result<restored_backup> restore_backup(const restore_options& options);
+
+}  // namespace troupe::offline
