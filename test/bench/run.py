@@ -10,6 +10,7 @@ import shutil
 import sys
 
 from runner import paired, tables
+from runner.backup import BACKUP
 from runner.catching_up import CATCHING_UP
 from runner.discovery import DISCOVERY
 from runner.http_api import HTTP_API
@@ -22,6 +23,7 @@ from runner.workloads import COMPARABLE, ENSEMBLE, PAIRED, disk_folder
 
 RESULTS = ROOT / "build" / "bench"
 SINGLE = {**ALONE, **NATIVE, **CATCHING_UP, **HTTP_API, **QUEUES, **DISCOVERY, **SECURITY}
+SINGLE |= BACKUP
 MOST_STOLEN = 0.02
 
 

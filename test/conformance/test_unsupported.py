@@ -23,10 +23,10 @@ class Unsupported(HttpCase):
         servers.wait_until(lambda: "SASL" in self.server.log_tail(1000), "the warning", 10)
         self.assertEqual(self.server.log_tail(1000).count("SASL"), 1)
 
-    def test_a_backup_script_gets_a_failing_status(self):
-        for name in ("snapshot", "snap", "restore", "rest", "snapshot?streaming=true"):
+    def test_a_restore_script_gets_a_failing_status(self):
+        for name in ("restore", "rest"):
             answer = self.http.json(f"/commands/{name}", status=501)
-            self.assertIn("data directory", answer["error"])
+            self.assertIn("troupe backup restore", answer["error"])
 
     def test_sighup_does_not_end_the_server(self):
         for count in (1, 2):

@@ -6,7 +6,10 @@ set(fuzz_targets connection deployment election_notification frames http_api jou
                  peer_greeting peer_link recipe_message server_files shell_line snapshot transaction
                  tokens_file zab_message sasl_config packed_storage)
 file(GLOB target_sources CONFIGURE_DEPENDS "${CMAKE_CURRENT_SOURCE_DIR}/targets/*.cpp")
+list(APPEND fuzz_targets tree_lines)
 set(support_sources client_world.cpp native_world.cpp wire_requests.cpp
+                    "${PROJECT_SOURCE_DIR}/runtime/cli/backup/tree_lines.cpp"
+                    "${PROJECT_SOURCE_DIR}/runtime/cli/shell/acl_words.cpp"
                     "${PROJECT_SOURCE_DIR}/runtime/cli/shell/words.cpp")
 
 if(TROUPE_FUZZ)

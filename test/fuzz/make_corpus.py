@@ -202,6 +202,14 @@ def peer_greeting():
     write("peer_greeting", "unknown_refusal", peer_refusal(99))
 
 
+def tree_lines():
+    write("tree_lines", "valid",
+          b'{"path":"/a","data":null,"kind":"container"}\r\n'
+          b'{"path":"/a/b","data_base64":"/w==","kind":"ttl","ttl_ms":5,'
+          b'"acl":[{"scheme":"digest","id":"u:h","permissions":"ra"}]}\n')
+    write("tree_lines", "orphan", b'{"path":"/","data":"x"}\n{"path":"/a/b"}')
+
+
 def tokens_file():
     write("tokens_file", "valid", b"\xef\xbb\xbf# ci\r\n0123456789abcdef sasl:ci\r\nsha256:"
           + b"ab" * 32 + b" x509:CN=A B")
@@ -393,5 +401,5 @@ def deployment():
 if __name__ == "__main__":
     for make in (jute, frames, connection, journal, snapshot, transaction, server_files,
                  peer_greeting, peer_link, zab_message, election_notification, recipe_message,
-                 native, deployment, tokens_file, packed_storage):
+                 native, deployment, tokens_file, packed_storage, tree_lines):
         make()

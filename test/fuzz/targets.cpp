@@ -22,6 +22,7 @@ std::span<const target> targets() noexcept {
       {"snapshot", snapshot},
       {"tokens_file", tokens_file},
       {"transaction", transaction},
+      {"tree_lines", tree_lines},
       {"zab_message", zab_message},
   };
   return all;

@@ -37,6 +37,8 @@ void shell_line(std::string_view input);
 void http_api(std::string_view input);
 /// The bearer tokens of `gateway.http`.
 void tokens_file(std::string_view input);
+/// The input of `troupe tree-import`.
+void tree_lines(std::string_view input);
 
 /// What one end of a connection between servers is sent: while they greet, by somebody who does not
 /// know the secret, or after it. Two bytes choose the end, which of the two, and how it is cut.

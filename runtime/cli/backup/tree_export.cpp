@@ -6,7 +6,6 @@
 
 #include "runtime/cli/backup/commands.hpp"
 #include "runtime/cli/backup/support.hpp"
-#include "runtime/cli/backup/tree_lines.hpp"
 #include "runtime/offline/stored_tree.hpp"
 
 namespace troupe::cli::backup {
@@ -21,6 +20,18 @@ struct export_options {
   std::string source;  ///< Empty for a running server.
   std::string key_file;
 };
+
+std::string format_tree_line(const create_op& znode) {
+  json object{{"path", znode.path}};
+  set_data_member(object, znode.data);
+  object["acl"] = acl_json(znode.acl);
+  if (znode.kind == node_kind::container) object["kind"] = "container";
+  if (znode.kind == node_kind::ttl) {
+    object["kind"] = "ttl";
+    object["ttl_ms"] = znode.ttl_ms;
+  }
+  return json_line(object);
+}
 
 /// Prints the lines, and counts what it leaves out. Both sources give the same order: all children
 /// of a znode by name, then their subtrees.

@@ -9,13 +9,16 @@
 #include <utility>
 
 #include <absl/strings/escaping.h>
+#include <nlohmann/json.hpp>
 
 #include <troupe/base/znode_path.hpp>
 
-#include "runtime/cli/backup/support.hpp"
 #include "runtime/cli/shell/acl_words.hpp"
 
 namespace troupe::cli::backup {
+
+using json = nlohmann::ordered_json;
+
 namespace {
 
 /// A line, its `acl` and an entry of that.
@@ -93,7 +96,8 @@ create_op parse_tree_line(const std::string& line) {
   check_members(object, {"path", "data", "data_base64", "acl", "kind", "ttl_ms"});
   create_op znode;
   znode.path = string_member(object, "path");
-  if (!is_valid_path(znode.path)) reject_line("\"path\": " + znode_path_problem(znode.path));
+  if (!is_valid_path(znode.path))
+    reject_line("\"path\" must be a znode path that begins with / and does not end with /");
   if (object.contains("data_base64") || (object.contains("data") && !object.at("data").is_null()))
     znode.data = blob{std::string_view{bytes_member(object, "data")}};
   znode.acl = acl_member(object);
@@ -116,18 +120,6 @@ bool read_bounded_line(std::istream& input, std::string& line) {
 }
 
 }  // namespace
-
-std::string format_tree_line(const create_op& znode) {
-  json object{{"path", znode.path}};
-  set_data_member(object, znode.data);
-  object["acl"] = acl_json(znode.acl);
-  if (znode.kind == node_kind::container) object["kind"] = "container";
-  if (znode.kind == node_kind::ttl) {
-    object["kind"] = "ttl";
-    object["ttl_ms"] = znode.ttl_ms;
-  }
-  return json_line(object);
-}
 
 result<std::vector<tree_line>> parse_tree_lines(std::istream& input) {
   std::vector<tree_line> lines;

@@ -1,4 +1,4 @@
-/// A subtree as JSON lines: one znode per line, each after its parent (docs/backup.md).
+/// Parses a subtree in JSON lines: one znode per line, each after its parent (docs/backup.md).
 #pragma once
 
 #include <cstddef>
@@ -13,9 +13,6 @@ namespace troupe::cli::backup {
 
 /// Enough for the largest znode that a server accepts, with every byte escaped.
 inline constexpr std::size_t max_tree_line_bytes = 200 << 20;
-
-/// Returns the line without its line break.
-std::string format_tree_line(const create_op& znode);
 
 struct tree_line {
   create_op znode;
