@@ -29,6 +29,7 @@ struct backup_sender::held_file {
   std::uint64_t offset = 0;  ///< The end of `chunk` in the file.
   blob chunk = {};
   std::string error = {};
+  bool has_reader = false;  ///< The client has asked for a chunk. Jobs do not use this.
 
   /// Leaves `held` empty if no snapshot is new enough.
   void open(sdk::disk& disk) {
@@ -120,6 +121,7 @@ void backup_sender::read(role::backup::read& message) {
   client_ = std::move(message.from);
   token_ = message.token;
   restart_timer();
+  file_->has_reader = true;
   run([file = file_] { file->read(); }, &backup_sender::use_chunk);
 }
 
@@ -134,7 +136,10 @@ void backup_sender::use_chunk() {
 }
 
 void backup_sender::close(const role::backup::close& message) {
-  if (message.transfer == transfer_ && stage_ == stage::sending) end();
+  if (message.transfer != transfer_ || stage_ != stage::sending) return;
+  // A client that only wanted a snapshot to be written reads nothing.
+  if (file_->has_reader) return abort("the client has disconnected, or was too slow");
+  end();
 }
 
 void backup_sender::abort(const std::string& reason) {

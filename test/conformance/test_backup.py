@@ -169,12 +169,11 @@ class Backup(BackupCase):
         (self.home / "notes").write_text("not a backup")
         good = contents(self.home)
         self.fill(server, 2)
-        for script, code in (("trap '' XFSZ;", 1), ("", -signal.SIGXFSZ)):
-            done = subprocess.run(
-                ["bash", "-c", f'{script} ulimit -c 0 -f 500; exec "$@"', "bash",
-                 servers.troupe_program(), "--server", self.native, "backup", "save", "b"],
-                cwd=self.home, capture_output=True, timeout=30, check=False)
-            self.assertEqual(done.returncode, code, done.stderr)
+        done = subprocess.run(
+            ["prlimit", "--fsize=500000", servers.troupe_program(), "--server", self.native,
+             "backup", "save", "b"], cwd=self.home, capture_output=True, timeout=30, check=False)
+        self.assertRegex(done.stderr, b"cannot write .*/b: File too large")
+        self.assertEqual(done.returncode, 1)
         for name in ("notes", ".", "-", ""):
             self.troupe("backup", "save", name, code=2)
         self.assertIn("missing/b", self.troupe("backup", "save", "missing/b", code=1).stderr)

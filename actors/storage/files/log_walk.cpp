@@ -52,8 +52,11 @@ sdk::io_status log_walk::leave() {
   if (auto bad = enter()) return bad;
   const auto found = segment_->header();
   if (!found) return found.error();
-  if (!found->header || found->header->previous_end != end ||
-      all_.segments[index_].before != place_.point)
+  if (found->header && found->header->previous_end != end) {
+    place_.at = end;  // The previous segment should go on here.
+    return lost("no sound record is");
+  }
+  if (!found->header || all_.segments[index_].before != place_.point)
     return lost("the segment does not continue the one before");
   return {};
 }
