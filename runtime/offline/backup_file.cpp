@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <filesystem>
 
+#include <troupe/base/membership.hpp>
+
 #include "actors/tree/codec/snapshot_stream.hpp"
 #include "runtime/offline/new_directory.hpp"
 #include "runtime/offline/stored_tree.hpp"
@@ -58,6 +60,10 @@ result<restored_backup> restore_backup(const restore_options& options) {
   }
   reactor::system_entropy entropy;
   tree->state().apply(change::set_secret{entropy.secret(32)});
+  // The deployment file sets the members of the restored history.
+  const tree::node* config = tree->state().find(config_path);
+  if (config != nullptr && config->version == config_stat_version)
+    tree->state().apply(change::set_data{std::string{config_path}, blob{""}, 0}, {}, {}, config);
 
   directory_plan plan;
   plan.server = options.server;

@@ -19,7 +19,9 @@ from support.case import Worker, main
 from support.ports import free_port
 from support.servers import four_letter, wait_until
 from support.zookeeper_files import read_tree
+from test_java_shell import Shell
 from test_mixed_locks import CURATOR, JAVAC, curator_installed
+from test_reconfig import LOGIN, SUPER, Writer
 
 DEADLINE_S = 90
 CREDENTIALS = b"alice:secret"
@@ -47,7 +49,9 @@ class Member:
             f"dataDir={self.data_dir}", f"dataLogDir={self.log_dir}", "tickTime=1000",
             "initLimit=30", "syncLimit=30", "maxSessionTimeout=60000", "snapCount=100",
             "preAllocSize=1024", "admin.enableServer=false", "4lw.commands.whitelist=*",
-            "extendedTypesEnabled=true", *(member.line for member in members), ""]))
+            "extendedTypesEnabled=true", "reconfigEnabled=true",
+            f"DigestAuthenticationProvider.superDigest={SUPER}",
+            *(member.line for member in members), ""]))
 
     def start(self, *command):
         with open(self.output, "ab") as output:
@@ -106,6 +110,7 @@ class Migration(unittest.TestCase):
         self.replace_zookeeper_with_troupe()
         self.check_clients_and_tree()
         self.hand_over_a_lock_and_write()
+        self.grow_to_five_and_shrink_to_three()
         self.replace_troupe_with_zookeeper()
         self.check_clients_and_tree()
         self.assertEqual(self.holder.create("/queue/item-", sequence=True), "/queue/item-0000000302")
@@ -222,6 +227,38 @@ class Migration(unittest.TestCase):
         self.ask_curator("release")
         self.ask_curator("acquire")
         self.assertEqual(self.holder.create("/queue/item-", sequence=True), "/queue/item-0000000301")
+
+    def grow_to_five_and_shrink_to_three(self):
+        """Members 1 and 2 leave, with the Java shell's reconfig and under write load."""
+        joiners = [self.new_member(number) for number in (4, 5)]
+        self.members += joiners
+        hosts = ",".join("{}:{}".format(*member.address) for member in self.members)
+        writer = Writer(self.kazoo(hosts))
+        writer.start()
+        self.addCleanup(setattr, writer, "stopping", True)
+        shell = Shell("{}:{}".format(*self.members[2].address))
+        self.addCleanup(shell.quit)
+        shell.run(f"addauth digest {LOGIN}")
+        for member in joiners:
+            member.configure(self.members)
+            member.start_troupe()
+        printed = shell.run("reconfig -add " + ",".join(member.line for member in joiners))
+        self.assertEqual(printed[1:-1], [member.line for member in self.members])
+        self.wait_for_leader()
+        writer.advance()
+
+        leaving, self.members = self.members[:2], self.members[2:]
+        version = printed[-1].removeprefix("version=")
+        lines = [member.line for member in self.members]
+        self.assertEqual(shell.run(f"reconfig -v {version} -members {','.join(lines)}")[1:-1], lines)
+        for member in leaving:
+            member.stop()
+        writer.advance()
+        writer.stopping = True
+        writer.join(DEADLINE_S)
+        self.assertLessEqual(writer.written, set(writer.client.get_children("/load")))
+        wait_until(lambda: self.holder.connected and self.waiter.connected, "kazoo", DEADLINE_S)
+        self.assertEqual(self.ask_curator("status"), self.sessions[2])
 
     def replace_troupe_with_zookeeper(self):
         leader = self.wait_for_leader()

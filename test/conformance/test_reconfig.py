@@ -171,6 +171,21 @@ class Reconfig(unittest.TestCase):
         self.assertEqual(self.ensemble.wait(), heir)
         self.assertEqual(self.client(1).get("/zookeeper/config")[0], b"")
 
+    def test_a_restored_backup_forgets_the_members(self):
+        self.start()
+        self.troupe("member", "add", 4, self.peer(4))
+        folder = self.ensemble.folder
+        self.troupe("backup", "save", f"{folder}/backup")
+        for number in self.ensemble.running:
+            self.ensemble.end(number)
+        os.rename(f"{folder}/data", f"{folder}/lost")
+        subprocess.run([servers.troupe_program(), "backup", "restore", f"{folder}/backup",
+                        "--data-dir", f"{folder}/data/ensemble-5/1"], check=True, timeout=60)
+        for number in (1, 2, 3):
+            self.ensemble.start(number)
+        self.ensemble.wait()
+        self.assertEqual(sorted(self.members()), [1, 2, 3])
+
     def test_a_survivor_forgets_the_members_and_founds_a_new_ensemble(self):
         self.start()
         self.troupe("member", "add", 4, self.peer(4))

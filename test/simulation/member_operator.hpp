@@ -16,7 +16,7 @@ struct operator_orders {
   member_list current;  ///< The newest list that any member has applied.
   /// Every machine has had the ensemble id. One that is removed earlier would be a foreigner.
   bool begun = false;
-  bool done = false;    ///< From now on they only add the missing machines as observers.
+  bool done = false;  ///< From now on they only add the missing machines as observers.
 };
 
 /// The component type `test.operator`. `orders` outlives the components.
