@@ -98,7 +98,7 @@ class RealMetrics(unittest.TestCase):
                 series = [labels for name in names for labels in exported[name]]
                 used = set(re.findall(r"\w+", " ".join(GROUPING.findall(query))))
                 used |= set(re.findall(r"\{\{ ?(?:\$labels\.)?(\w+)", template))
-                self.assertEqual(used - TARGET_LABELS - {key for one in series for key in one}, set())
+                self.assertEqual(used.difference(TARGET_LABELS, *series), set())
                 for label, _, value in MATCHER.findall(query):
                     if label not in TARGET_LABELS:
                         self.assertIn(value, [labels.get(label) for labels in series])

@@ -105,8 +105,8 @@ class ZooCfgCase(unittest.TestCase):
         if not shutil.which("keytool"):
             self.skipTest("keytool is not installed")
         subprocess.run(["keytool", "-importcert", "-noprompt", "-file", self.authority.pem,
-                        "-keystore", self.home / name, "-storetype", kind, "-storepass", "trust-pw"],
-                       check=True, capture_output=True)
+                        "-keystore", self.home / name, "-storetype", kind,
+                        "-storepass", "trust-pw"], check=True, capture_output=True)
         return self.home / name
 
 
@@ -252,8 +252,9 @@ class Translation(ZooCfgCase):
     def test_members_observers_groups_and_weights(self):
         file = self.write(
             ENSEMBLE + "server.1=[2001:db8::1]:2888:3888|b:2888:3888;2181\nserver.2=c:2888:3888\n"
-            "server.3=d:2888:3888:participant\nserver.4=e:2888:3888:observer\nserver.5=f:2888:3888\n"
-            "group.1=1:2:5\ngroup.2=3:4\nweight.1=3\nweight.2=1\nweight.5=0\npeerType=observer\n", 1)
+            "server.3=d:2888:3888:participant\nserver.4=e:2888:3888:observer\n"
+            "server.5=f:2888:3888\ngroup.1=1:2:5\ngroup.2=3:4\n"
+            "weight.1=3\nweight.2=1\nweight.5=0\npeerType=observer\n", 1)
         components = self.convert(file)
         peers = components["peers"]
         self.assertEqual(peers["members"], {1: "[2001:db8::1]:2888", 2: "c:2888", 3: "d:2888",
@@ -303,8 +304,8 @@ class Translation(ZooCfgCase):
 
     def test_the_environment_and_kerberos(self):
         file = self.write(STANDALONE + "kerberos.removeHostFromPrincipal=true\n", jaas_conf=(
-            'Server { com.sun.security.auth.module.Krb5LoginModule required keyTab="/none/zk.keytab"'
-            ' principal="zookeeper/zk1@EXAMPLE.COM"; };'))
+            'Server { com.sun.security.auth.module.Krb5LoginModule required'
+            ' keyTab="/none/zk.keytab" principal="zookeeper/zk1@EXAMPLE.COM"; };'))
         flags = f"-Djava.security.auth.login.config={file.parent}/jaas.conf"
         self.assert_refused(file, "jaas.conf:1:", "/none/zk.keytab", SERVER_JVMFLAGS=flags)
         self.assert_refused(file, "KRB5_CONFIG=/none/krb5.conf",
@@ -315,8 +316,8 @@ class Translation(ZooCfgCase):
     def test_super_users(self):
         digest = "D/InIHSb7yEEbrWz8b9l71RjZJU="
         key = f"{STANDALONE}DigestAuthenticationProvider.superDigest="
-        self.assertEqual(self.convert(self.write(f"{key}super:{digest}"))["native"]["super_digest"],
-                         f"super:{digest}")
+        native = self.convert(self.write(f"{key}super:{digest}"))["native"]
+        self.assertEqual(native["super_digest"], f"super:{digest}")
         file = self.write(f"{key}ops:{digest}\nsuperUser.1=ann\n"
                           "X509AuthenticationProvider.superUser=CN=bob,O=Example\n")
         self.assertEqual(self.convert(file)["clients"]["super_users"],
@@ -402,14 +403,16 @@ class Security(ZooCfgCase):
         for file, variables in (
                 (lambda: self.write(text + "ssl.keyStore.password=hunter2\n"), {}),
                 (lambda: self.write(text + "ssl.keyStore.pasword = hunter2\n"), {}),
-                (lambda: self.write(text), {"JVMFLAGS": "-Djavax.net.ssl.keyStorePassword=hunter2"}),
+                (lambda: self.write(text),
+                 {"JVMFLAGS": "-Djavax.net.ssl.keyStorePassword=hunter2"}),
                 (lambda: self.write(text, java_env=f"JVMFLAGS={flags}",
                                     jaas='Server { a.B required user_a="hunter2" };'), {})):
             self.assertNotIn("hunter2", self.assert_refused(file(), **variables))
 
     def test_a_shell_file_is_never_run(self):
         marker = self.home / "marker"
-        file = self.write(STANDALONE, java_env=f"touch {marker}\nJVMFLAGS=-Xloggc:$(touch {marker})")
+        file = self.write(STANDALONE,
+                          java_env=f"touch {marker}\nJVMFLAGS=-Xloggc:$(touch {marker})")
         self.convert(file)
         (file.parent / "zookeeper-env.sh").write_text(
             f"[ -f {marker} ] && SERVER_JVMFLAGS=-Dzookeeper.superUser=root\n")

@@ -109,7 +109,8 @@ class Pods(unittest.TestCase):
             for ordinal in ORDINALS))
 
     def passes(self, probe, ordinal):
-        self.assertIsNone(self.processes[ordinal].poll(), (self.home / f"{ordinal}.log").read_text())
+        log = (self.home / f"{ordinal}.log").read_text()
+        self.assertIsNone(self.processes[ordinal].poll(), log)
         request = CONTAINER[probe]["httpGet"]
         return Http(PORTS[request["port"]], self.host(ordinal)).answers(request["path"])
 
@@ -168,7 +169,8 @@ class Pods(unittest.TestCase):
         for name in ("troupe", "7", "troupe-", "troupe-254", "troupe-08", "troupe-5d4f-x2"):
             done = subprocess.run(["unshare", "--uts", "sh", "-c",
                                    'echo "$0" >/proc/sys/kernel/hostname && exec "$1" none.yaml',
-                                   name, entry_point()], capture_output=True, text=True, check=False)
+                                   name, entry_point()],
+                                  capture_output=True, text=True, check=False)
             self.assertEqual(done.returncode, 2, done.stderr)
             self.assertIn(f"the host name {name} does not end in an ordinal", done.stderr)
 
