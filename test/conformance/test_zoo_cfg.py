@@ -268,6 +268,16 @@ class Translation(ZooCfgCase):
         self.assertIn("zoo.cfg:7: warning: Troupe uses only the first address", self.warnings)
         self.assertIn("peerType has no effect", self.warnings)
 
+    def test_reconfig_and_read_only_mode(self):
+        text = ENSEMBLE + "server.1=a:2888:3888;2181\nserver.2=b:2888:3999\n"
+        components = self.convert(self.write(text + "reconfigEnabled=true\n", 1),
+                                  JVMFLAGS="-Dreadonlymode.enabled=true")
+        peers, clients = components["peers"], components["clients"]
+        self.assertEqual((peers["election_ports"], peers["client_addresses"]),
+                         ({1: 3888, 2: 3999}, {1: "0.0.0.0:2181"}))
+        self.assertEqual((components["broadcast"]["reconfig"], clients["read_only_mode"],
+                          clients["four_letter_words"]), (True, True, ["isro", "srvr"]))
+
     def test_one_server_line_is_standalone_unless_that_is_disabled(self):
         text = "initLimit=5\nsyncLimit=2\nserver.1=localhost:2888:3888;127.0.0.1:2185\n"
         components = self.convert(self.write(text))

@@ -117,8 +117,9 @@ private:
                                       "gtmk", "hash", "isro", "mntr", "ruok", "srst", "srvr",
                                       "stat", "stmk", "wchc", "wchp", "wchs"};
     const auto* setting = from_.find("4lw.commands.whitelist");
-    if (setting == nullptr) return list_of({"srvr"}, from_.whole_file());
     std::set<std::string> words{"srvr"};  // ZooKeeper always answers it.
+    if (from_.enabled("readonlymode.enabled") != nullptr) words.insert("isro");
+    if (setting == nullptr) return list_of({words.begin(), words.end()}, from_.whole_file());
     for (const auto part : split(setting->value, ",")) {
       const std::string word{trim(part)};
       if (known.contains(word)) {
@@ -148,6 +149,8 @@ private:
       put(options, "handshake_timeout", duration_scalar(timeout->value, timeout->where));
     if (const auto on = from_.boolean("clientTcpKeepAlive"))
       put(options, "tcp_keepalive", scalar(on->value ? "true" : "false", on->where));
+    if (const auto* read_only = from_.enabled("readonlymode.enabled"))
+      put(options, "read_only_mode", scalar("true", read_only->where));
     put(options, "four_letter_words", allowed_words());
     put_all(options, access_.sasl);
     put_all(options, access_.policy);

@@ -138,6 +138,19 @@ void add_groups(settings& from, const std::set<std::int64_t>& observers, located
   if (!groups.items.empty()) put(options, "groups", std::move(groups));
 }
 
+/// Adds the parts of the server lines that Troupe only publishes in /zookeeper/config.
+void add_published_ports(const membership& members, located_value& options) {
+  auto elections = mapping(options.where);
+  auto clients = mapping(options.where);
+  for (const auto& [id, line] : members.servers) {
+    put(elections, std::to_string(id), scalar(line.value.election_port, line.where));
+    if (const auto& client = line.value.client)
+      put(clients, std::to_string(id), scalar(sdk::to_string(*client), line.where));
+  }
+  put(options, "election_ports", std::move(elections));
+  if (!clients.entries.empty()) put(options, "client_addresses", std::move(clients));
+}
+
 /// As in ZooKeeper, the server line overrides `peerType`.
 void check_peer_type(settings& from, const membership& members) {
   const auto* setting = from.find("peerType");
@@ -217,6 +230,7 @@ located_value member_options(settings& from, const membership& members) {
   for (const auto& [id, line] : members.servers)
     put(addresses, std::to_string(id), scalar(sdk::to_string(line.value.quorum), line.where));
   put(options, "members", std::move(addresses));
+  add_published_ports(members, options);
 
   // A server with weight 0 counts in no quorum and cannot lead, which makes it an observer.
   auto observers = add_weights(from, members, options);

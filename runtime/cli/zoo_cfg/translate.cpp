@@ -113,6 +113,7 @@ void add_replication(settings& from, const membership& members, const logins& ac
   put(broadcast, "sync_limit", duration_scalar(sync_limit.value, sync_limit.where));
   if (tick.value < 400)
     put(broadcast, "ping_interval", duration_scalar((tick.value + 1) / 2, tick.where));
+  add_switch(from, "reconfigEnabled", broadcast, "reconfig");
   put(components, "broadcast", std::move(broadcast));
 }
 
