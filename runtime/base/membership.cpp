@@ -77,6 +77,10 @@ std::optional<std::string> find_problem(const member_list& list) {
   std::map<std::string, server_id> owners;
   for (const auto& [id, entry] : list.members) {
     const auto name = "server " + std::to_string(id.value);
+    if (entry.host == "0.0.0.0" || entry.host == "::") {
+      return name + " has the address " + entry.address() +
+             ", which other members cannot reach; give the whole list with reconfig -members";
+    }
     if (const auto [owner, is_new] = owners.emplace(entry.address(), id); !is_new) {
       return name + " and server " + std::to_string(owner->second.value) +
              " have the same address " + entry.address() + "; give each its own host or port";

@@ -127,6 +127,7 @@ class Reconfig(unittest.TestCase):
         leader = self.start()
         self.assertIn("super_users", self.troupe("member", "remove", 3, code=3, login=False))
         self.assertIn("a port must be", self.troupe("member", "add", 4, "nowhere", code=3))
+        self.assertIn("cannot reach", self.troupe("member", "add", 4, "0.0.0.0:2888", code=3))
         self.assertIn("same address", self.troupe("member", "add", 4, self.peer(1), code=3))
         self.assertIn("not a member", self.troupe("member", "remove", 9, code=3))
         self.troupe("member", "add", 4, self.peer(4), "--client-address", "example.org:2181")

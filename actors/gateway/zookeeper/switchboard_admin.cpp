@@ -132,7 +132,7 @@ std::string switchboard::do_at_once(std::string_view name, const role::admin::co
   } else if (name == "is_read_only") {
     shown["read_only"] = read_only();
   } else if (name == "initial_configuration") {
-    error = "there is no zoo.cfg; GET /status shows the composition";
+    error = "the configuration file is not shown; GET /status shows the composition";
   }
   if (room.truncated()) shown["truncated"] = true;
   return admin_text(std::move(shown), name, error);
