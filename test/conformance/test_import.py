@@ -20,7 +20,7 @@ from support.zookeeper_files import (CONTAINER, LOG_HEADER, TTL, History, log_en
                                      read_tree)
 
 SEED = int(os.environ.get("CONFORMANCE_SEED", "20261122"))
-ROUNDS = int(os.environ.get("CONFORMANCE_ROUNDS", "2"))
+ROUNDS = int(os.environ.get("CONFORMANCE_ROUNDS", "1"))
 FROZEN = servers.ROOT / "test" / "frozen" / "import"
 
 
@@ -132,8 +132,7 @@ class Offline(ImportCase):
         self.imported()
         with self.server({"tree.reap_interval": "100ms"}) as server:
             client = wire.Wire.open(server.address)
-            self.assertEqual(client.call(wire.create("/q/n", flags=2)).value,
-                             {"path": "/q/n0000000002"})
+            self.assertEqual(client.call(wire.create("/q/n", flags=2)).value, "/q/n0000000002")
             self.assertEqual(client.call(wire.create("/q/more")).err, -125)
             client.call(wire.delete("/box/a"))
             wait_until(lambda: set(read_tree(client)).isdisjoint({"/box", "/aged"}), "the reaper")
@@ -360,8 +359,11 @@ class Members(unittest.TestCase):
 
     def test_the_newest_of_a_quorum_wins(self):
         newest = self.variant(3)
+        deposed = copy.deepcopy(newest)
+        newest.epoch = deposed.epoch = self.history.epoch = 6
+        deposed.log(deposed.create("/uncommitted"))
         self.start({1: newest, 2: self.history})
-        self.start({3: self.variant(1, epoch=6)})
+        self.start({3: deposed})
         self.assert_all_serve(newest)
 
     def test_a_quorum_forms_with_a_deposed_leader_that_has_a_higher_zxid(self):

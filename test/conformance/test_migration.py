@@ -108,12 +108,15 @@ class Migration(unittest.TestCase):
         self.hand_over_a_lock_and_write()
         self.replace_troupe_with_zookeeper()
         self.check_clients_and_tree()
-        self.assertEqual(self.holder.create("/queue/item-", sequence=True), "/queue/item-0000000302")
+        self.assertEqual(self.next_item(), "/queue/item-0000000302")
 
     def new_member(self, number):
         member = Member(self.folder, number)
         self.addCleanup(member.stop)
         return member
+
+    def next_item(self):
+        return self.holder.create("/queue/item-", sequence=True)
 
     def wait_for_leader(self):
         wait_until(lambda: all(member.mode() for member in self.members), "all members to serve",
@@ -221,7 +224,7 @@ class Migration(unittest.TestCase):
         self.assertTrue(self.waiting.finish())
         self.ask_curator("release")
         self.ask_curator("acquire")
-        self.assertEqual(self.holder.create("/queue/item-", sequence=True), "/queue/item-0000000301")
+        self.assertEqual(self.next_item(), "/queue/item-0000000301")
 
     def replace_troupe_with_zookeeper(self):
         leader = self.wait_for_leader()

@@ -44,12 +44,12 @@ public:
     try {
       for (; log != logs.end(); ++log)
         replay(log->path);
+      check_log_is_complete();
     } catch (const read_error& problem) {
       if (invalid_.empty()) throw;
       throw read_error{invalid_.front().error +
                        ". The older files cannot replace this snapshot: " + problem.what()};
     }
-    check_log_is_complete();
     check_digest(ignore_digest);
     check_nothing_is_lost();
     try {

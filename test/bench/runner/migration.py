@@ -35,6 +35,7 @@ def import_million(folder: pathlib.Path, _timing: Timing, _kinds: list[str]) -> 
     if status != 0:
         raise BenchError("troupe import has failed; its message is above")
     return [figure("import of a million znodes", seconds, "s", MAX_SECONDS),
+            figure("processor time", usage.ru_utime + usage.ru_stime, "s"),
             figure("peak memory", usage.ru_maxrss * 1024 / 1e6, "MB", MAX_MEGABYTES)]
 
 
