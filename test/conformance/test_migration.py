@@ -113,12 +113,15 @@ class Migration(unittest.TestCase):
         self.grow_to_five_and_shrink_to_three()
         self.replace_troupe_with_zookeeper()
         self.check_clients_and_tree()
-        self.assertEqual(self.holder.create("/queue/item-", sequence=True), "/queue/item-0000000302")
+        self.assertEqual(self.next_item(), "/queue/item-0000000302")
 
     def new_member(self, number):
         member = Member(self.folder, number)
         self.addCleanup(member.stop)
         return member
+
+    def next_item(self):
+        return self.holder.create("/queue/item-", sequence=True)
 
     def wait_for_leader(self):
         wait_until(lambda: all(member.mode() for member in self.members), "all members to serve",
@@ -226,7 +229,7 @@ class Migration(unittest.TestCase):
         self.assertTrue(self.waiting.finish())
         self.ask_curator("release")
         self.ask_curator("acquire")
-        self.assertEqual(self.holder.create("/queue/item-", sequence=True), "/queue/item-0000000301")
+        self.assertEqual(self.next_item(), "/queue/item-0000000301")
 
     def grow_to_five_and_shrink_to_three(self):
         """Members 1 and 2 leave, with the Java shell's reconfig and under write load."""
