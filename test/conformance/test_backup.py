@@ -236,8 +236,8 @@ class Backup(BackupCase):
             found = [line for line in lines if '"backup"' in line]
             return len(found) == 2 and found
         denial, success = servers.wait_until(audited, "two audit records")
-        self.assertRegex(denial, "(?i)CN=app.*no_?auth")
-        self.assertRegex(success, "(?i)CN=admin.*ok")
+        self.assertRegex(denial, '"outcome":"denied".*CN=app')
+        self.assertRegex(success, '"outcome":"ok".*CN=admin')
 
         self.assertIn("--key-file", self.troupe("backup", "verify", file, code=1).stderr)
         (self.home / "other.key").write_text(secrets.token_hex(32))
