@@ -27,7 +27,8 @@ class Backup(BackupCase):
 
     def snapshot(self, path="/commands/snapshot", headers=None, method="GET"):
         """Returns the response, with its body in `data`."""
-        with contextlib.closing(http.client.HTTPConnection("127.0.0.1", self.http_port, 30)) as link:
+        link = http.client.HTTPConnection("127.0.0.1", self.http_port, 30)
+        with contextlib.closing(link):
             link.request(method, path, headers=headers or {})
             response = link.getresponse()
             response.data = response.read()

@@ -61,7 +61,7 @@ class Inspect(BackupCase):
                     error = self.troupe("inspect", server.data_dir, code=None)
                     flip(file, offset)
                     self.assertEqual(error.returncode, 1)
-                    self.assertRegex(error.stderr, r"/(log|snapshots)/\w{16}\.\w+: .*(offset|header)")
+                    self.assertRegex(error.stderr, r"/\w{16}\.(log|snapshot): .*(offset|header)")
                     self.assertIn(file.stem, error.stderr)
         self.assertTrue(self.json("inspect", server.data_dir)["clean_stop"])
         for wrong in (self.home, self.home / "missing", snapshots[0]):
