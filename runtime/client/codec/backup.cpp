@@ -3,8 +3,6 @@
 #include <cstdint>
 #include <utility>
 
-#include <kj/debug.h>
-
 #include "runtime/client/codec/answers.hpp"
 
 namespace troupe::client::codec {
@@ -26,8 +24,11 @@ kj::Promise<void> download_chunks(backup_download& state) {
           return kj::READY_NOW;
         }
         const auto chunk = response.getChunk().asChars();
-        KJ_REQUIRE(chunk.size() > 0 && chunk.size() <= state.missing_bytes,
-                   "the backup has another size than the server announced");
+        if (chunk.size() == 0 || chunk.size() > state.missing_bytes) {
+          state.result.why = {.what = fault::system_error,
+                              .text = "the backup has another size than the server announced"};
+          return kj::READY_NOW;
+        }
         state.missing_bytes -= chunk.size();
         if (state.write({chunk.begin(), chunk.size()})) return download_chunks(state);
         state.result.why = {.what = fault::system_error, .text = "the backup was cancelled"};
