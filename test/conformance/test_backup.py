@@ -27,7 +27,8 @@ class Backup(BackupCase):
 
     def snapshot(self, path="/commands/snapshot", headers=None, method="GET"):
         """Returns the response, with its body in `data`."""
-        with contextlib.closing(http.client.HTTPConnection("127.0.0.1", self.http_port, 30)) as link:
+        link = http.client.HTTPConnection("127.0.0.1", self.http_port, 30)
+        with contextlib.closing(link):
             link.request(method, path, headers=headers or {})
             response = link.getresponse()
             response.data = response.read()
@@ -236,8 +237,8 @@ class Backup(BackupCase):
             found = [line for line in lines if '"backup"' in line]
             return len(found) == 2 and found
         denial, success = servers.wait_until(audited, "two audit records")
-        self.assertRegex(denial, "(?i)CN=app.*no_?auth")
-        self.assertRegex(success, "(?i)CN=admin.*ok")
+        self.assertRegex(denial, '"outcome":"denied".*CN=app')
+        self.assertRegex(success, '"outcome":"ok".*CN=admin')
 
         self.assertIn("--key-file", self.troupe("backup", "verify", file, code=1).stderr)
         (self.home / "other.key").write_text(secrets.token_hex(32))
