@@ -60,6 +60,7 @@ result<restored_backup> restore_backup(const restore_options& options) {
   }
   reactor::system_entropy entropy;
   tree->state().apply(change::set_secret{entropy.secret(32)});
+  tree->state().forget_imported_passwords();
   // The deployment file sets the members of the restored history.
   const tree::node* config = tree->state().find(config_path);
   if (config != nullptr && config->version == config_stat_version)

@@ -41,7 +41,9 @@ public:
   }
   /// Makes the session exist, or gives it another timeout.
   void open(session_id session, milliseconds timeout) { sessions_[session].timeout = timeout; }
-  void mark_imported(session_id session) { sessions_.at(session).imported = true; }
+  void mark_imported(session_id session, bool imported = true) {
+    sessions_.at(session).imported = imported;
+  }
   /// The session has written through `server`. Unknown sessions are left alone.
   void wrote(session_id session, server_id server, zxid at) {
     if (const auto found = sessions_.find(session); found != sessions_.end())

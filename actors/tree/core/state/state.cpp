@@ -198,6 +198,13 @@ state::fault state::apply(const change::set_secret& c) {
   return nullptr;
 }
 
+void state::forget_imported_passwords() {
+  for (const auto& [id, session] : sessions_.all()) {
+    if (session.imported) digest_ -= imported_session_hash(id);
+    sessions_.mark_imported(id, false);
+  }
+}
+
 void state::remember(session_id session, remembered_request request) {
   auto* const window = sessions_.window(session);
   if (!window) return;

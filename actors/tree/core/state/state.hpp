@@ -45,6 +45,8 @@ public:
   fault apply(const change::create_session& c);
   fault apply(const change::close_session& c);
   fault apply(const change::set_secret& c);
+  /// Makes the passwords that ZooKeeper gave to imported sessions invalid.
+  void forget_imported_passwords();
   /// The session's client made a transaction through `server`.
   void note_write(session_id session, server_id server, zxid at) {
     sessions_.wrote(session, server, at);
