@@ -149,6 +149,12 @@ components:
     # Hierarchical quorum: more than half of the groups, each with more than half of its votes.
     # Each voter is in one group. (list of lists of server ids)
     # groups: [ [ 1, 2, 3 ], [ 4, 5, 6 ], [ 7, 8, 9 ] ]
+    # The members' ZooKeeper ports, to publish in /zookeeper/config. Curator replaces its connect
+    # string with them. (mapping from server id to host:port)
+    # client_addresses: { 1: "localhost:2181" }
+    # Ports to publish in /zookeeper/config, whose syntax demands them. Troupe does not use them.
+    # (mapping from server id to number, from 1 to 65535)
+    # election_ports: { 1: 3888 }
     # Where the other servers connect; if left out, the port of the own entry in members, on all
     # addresses. (host:port)
     # listen: "0.0.0.0:2888"
@@ -239,6 +245,9 @@ components:
 #    # short of processors, as when they share a machine; see docs/ensembles.md. (duration, from 0s
 #    # to 1s)
 #    commit_delay: 0s
+#    # Allows `troupe member` and ZooKeeper's reconfig to change the members while they run, and
+#    # publishes the members in /zookeeper/config. (true or false)
+#    reconfig: false
 #    # So much of the newest transactions is kept in memory for members that come back; older ones
 #    # are read from the log. (size, from 0B to 4GiB)
 #    keep_bytes: 256KiB

@@ -278,6 +278,13 @@ class FirstStart(ImportCase):
         wait_until(lambda: set(read_tree(client)) == {"/", f"/{kept:x}"}, "one session's expiry")
         self.assertTrue(resume(server.address, silent).expired)
 
+        # A restore ends all sessions, also those with ZooKeeper's passwords.
+        server.stop()
+        backup, self.target = max(self.target.glob("snapshots/*.snapshot")), self.home / "restored"
+        done = self.troupe("backup", "restore", backup, "--data-dir", self.target)
+        self.assertEqual(done.returncode, 0, done.stderr)
+        self.assertTrue(resume(self.server().start().address, kept).expired)
+
     def test_a_start_after_zookeeper_has_run_again_is_refused(self):
         history = busy_history()
         folder = history.save(self.source)
