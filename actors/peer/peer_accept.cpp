@@ -55,8 +55,10 @@ peer_actor::certified_members(const sdk::accepted_connection& incoming) const {
   const bool required = listener_.tls().client_certificates == tls::client_certificates::required;
   if (!required && incoming.subject().empty()) return std::nullopt;
   std::set<server_id> members;
-  for (const auto& [key, to] : routes_)
-    if (incoming.session->peer_matches(to.address.host)) members.insert(to.server);
+  for (const auto& [key, to] : routes_) {
+    for (const auto* address : {&to.address, &to.other_address})
+      if (incoming.session->peer_matches(address->host)) members.insert(to.server);
+  }
   return members;
 }
 

@@ -83,11 +83,14 @@ void peer_actor::set_routes(const member_list& members) {
   for (const auto& [server, entry] : members.members) {
     identity_.members.insert(server);
     if (server == identity_.self) continue;
+    const auto& file = file_members_.list.members;
+    const auto& in_file = file.contains(server) ? file.at(server) : entry;
     for (const auto on : role::peer::all_channels) {
       auto& made = routes_.emplace(std::pair{server, on}, dial_retry_).first->second;
       made.server = server;
       made.on = on;
       made.address = {entry.host, entry.port};
+      made.other_address = {in_file.host, in_file.port};
     }
     all_local_ = all_local_ && is_loopback(entry.host);
   }

@@ -58,6 +58,9 @@ private:
     monotonic_time up_since;
     // Of a server that is dialed from here:
     sdk::address address;
+    /// Each retry swaps it with `address`. The two differ if the stored member list and the
+    /// deployment file do.
+    sdk::address other_address;
     backoff pause;
     std::uint64_t dial = 0;  ///< the attempt that is being made; 0: none
     bool resolving = false;  ///< its name, in a thread that cannot be stopped

@@ -25,6 +25,7 @@ void peer_actor::dial_all(channel on) {
 void peer_actor::dial_later(route& to) {
   to.timer.reset();
   if (!may_dial(to)) return;
+  std::swap(to.address, to.other_address);
   const auto pause = to.pause.next(ports_.entropy.number());
   to.timer = ports_.timers.after(pause, [this, &to] {
     to.timer.reset();

@@ -260,6 +260,9 @@ class Migration(unittest.TestCase):
         writer.stopping = True
         writer.join(DEADLINE_S)
         self.assertLessEqual(writer.written, set(writer.client.get_children("/load")))
+        # ZooKeeper would not accept the password of this session, which Troupe has opened.
+        writer.client.remove_listener(self.kazoo_states.append)
+        writer.client.stop()
         wait_until(lambda: self.holder.connected and self.waiter.connected, "kazoo", DEADLINE_S)
         self.assertEqual(self.ask_curator("status"), self.sessions[2])
 

@@ -126,7 +126,7 @@ class Reconfig(unittest.TestCase):
     def test_the_member_commands(self):
         leader = self.start()
         self.assertIn("super_users", self.troupe("member", "remove", 3, code=3, login=False))
-        self.assertIn("a port must be", self.troupe("member", "add", 4, "nowhere", code=3))
+        self.assertIn("has no port", self.troupe("member", "add", 4, "nowhere", code=3))
         self.assertIn("cannot reach", self.troupe("member", "add", 4, "0.0.0.0:2888", code=3))
         self.assertIn("same address", self.troupe("member", "add", 4, self.peer(1), code=3))
         self.assertIn("not a member", self.troupe("member", "remove", 9, code=3))
@@ -148,6 +148,18 @@ class Reconfig(unittest.TestCase):
         self.assertIn("no quorum: server 2 is not in sync",
                       self.troupe("member", "remove", 3, code=3))
         self.assertEqual(sorted(self.members()), [2, 3, 4])
+
+    def test_the_files_make_up_for_wrong_stored_addresses(self):
+        self.start()
+        self.troupe("member", "transfer-leader", 3)
+        for number, unused in ((1, 4), (2, 5)):
+            self.troupe("reconfig", "-add", f"server.{number}={self.peer(unused)}")
+        for number in (1, 2, 3):
+            self.ensemble.end(number, signal.SIGTERM)
+        for number in (1, 2, 3):
+            self.ensemble.start(number)
+        self.ensemble.wait()
+        self.assertEqual(self.members("address")[1], self.peer(4))
 
     def test_zookeepers_errors(self):
         self.start()
@@ -181,7 +193,8 @@ class Reconfig(unittest.TestCase):
             self.ensemble.end(number)
         os.rename(f"{folder}/data", f"{folder}/lost")
         subprocess.run([servers.troupe_program(), "backup", "restore", f"{folder}/backup",
-                        "--data-dir", f"{folder}/data/ensemble-5/1"], check=True, timeout=60)
+                        "--data-dir", f"{folder}/data/ensemble-5/1"], check=True, timeout=60,
+                       capture_output=True)
         for number in (1, 2, 3):
             self.ensemble.start(number)
         self.ensemble.wait()

@@ -3,17 +3,11 @@
 # regression. `./dev fuzz` builds and runs the former.
 
 set(fuzz_targets connection deployment election_notification frames http_api journal jute native
-                 member_list
                  peer_greeting peer_link recipe_message server_files shell_line snapshot transaction
-                 tokens_file zab_message sasl_config packed_storage)
-list(APPEND fuzz_targets zookeeper_files)
-list(APPEND fuzz_targets zoo_cfg)
+                 tokens_file zab_message sasl_config packed_storage member_list tree_lines zoo_cfg
+                 zookeeper_files)
 file(GLOB target_sources CONFIGURE_DEPENDS "${CMAKE_CURRENT_SOURCE_DIR}/targets/*.cpp")
-list(APPEND fuzz_targets tree_lines)
-set(support_sources client_world.cpp native_world.cpp wire_requests.cpp
-                    "${PROJECT_SOURCE_DIR}/runtime/cli/backup/tree_lines.cpp"
-                    "${PROJECT_SOURCE_DIR}/runtime/cli/shell/acl_words.cpp"
-                    "${PROJECT_SOURCE_DIR}/runtime/cli/shell/words.cpp")
+set(support_sources client_world.cpp native_world.cpp wire_requests.cpp)
 
 if(TROUPE_FUZZ)
   # Only what the targets look at: the whole tree would take ten times as long to compile.
@@ -48,6 +42,9 @@ if(TROUPE_FUZZ)
   add_library(
     fuzz_subjects STATIC
     ${subjects} ${target_sources} ${support_sources}
+    "${PROJECT_SOURCE_DIR}/runtime/cli/backup/tree_lines.cpp"
+    "${PROJECT_SOURCE_DIR}/runtime/cli/shell/acl_words.cpp"
+    "${PROJECT_SOURCE_DIR}/runtime/cli/shell/words.cpp"
     "${PROJECT_SOURCE_DIR}/runtime/compose/catalog.cpp"
     "${PROJECT_SOURCE_DIR}/runtime/compose/declaration.cpp"
     "${PROJECT_SOURCE_DIR}/actors/gateway/http/access/token_table.cpp"

@@ -88,6 +88,7 @@ void change_members(workplace& at, const member_list& base, std::string members,
       ask_leader(at, {member_request::kind::update, std::move(members), std::move(leaving),
                       static_cast<std::int64_t>(base.version.value)});
   at.show.text("config", text);
+  at.err << "troupe: update `members` in every deployment file; no restart is needed\n";
 }
 
 void list_members(workplace& at, const member_arguments& /*arguments*/) {
@@ -102,6 +103,8 @@ void list_members(workplace& at, const member_arguments& /*arguments*/) {
 }
 
 void add_member(workplace& at, const member_arguments& arguments) {
+  if (arguments.address.find(':') == std::string::npos)
+    throw member_error{"the address " + arguments.address + " has no port; write HOST:PORT"};
   const auto current = stored_members(at);
   const auto id = std::to_string(arguments.id);
   if (current.members.contains({arguments.id}))
@@ -142,7 +145,7 @@ void transfer_leader(workplace& at, const member_arguments& arguments) {
   const auto id = static_cast<std::uint32_t>(std::stoul(heir));
   if (!leads(await_member(at, id, 10, leads)))
     throw member_error{"server " + heir + " has not become the leader; see `troupe member list`"};
-  at.show.number("leader", id);
+  at.show.record("{\"leader\":" + heir + "}", "server " + heir + " is the leader\n");
 }
 
 /// Takes the arguments of zkCli's command of this name.

@@ -68,6 +68,10 @@ outcome leader::tick() {
     // Whoever heard of this election joins at once. Those who did not need another one.
     if (phase_ == phase::discovery && shared_.now - began_ > shared_.fixed.sync_limit) {
       outdone_by_ = who_founds();
+      if (shared_.members.is_dynamic() && shared_.members.has_pending()) {
+        return give_up("no quorum joined within sync_limit; an unfinished change of the members "
+                       "needs a quorum of the old voters and one of the new voters");
+      }
       return give_up("no quorum joined within sync_limit");
     }
     if (shared_.now - began_ > shared_.fixed.init_limit)
