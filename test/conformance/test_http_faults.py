@@ -134,12 +134,12 @@ class FullDisk(HttpCase):
                              options=options, data_dir=home / "data") as server:
             http = Http(port)
             wait_until(lambda: http.answers("/health"), "a healthy server")
+            session = wire.Wire.open(server.address)
             ballast = home / "ballast"
             with open(ballast, "wb") as file, contextlib.suppress(OSError):
                 while True:
                     file.write(bytes(65536))
                     file.flush()
-            session = wire.Wire.open(server.address)
             number = 0
             while session.call(wire.create(f"/full{number}", bytes(60000))).err == 0:
                 number += 1

@@ -275,7 +275,8 @@ class FirstStart(ImportCase):
         self.assertTrue(resume(server.address, new.session_id).expired)
         self.assertFalse(resume(server.address, new.session_id, new.password).expired)
         client = resume(server.address, kept)
-        wait_until(lambda: set(read_tree(client)) == {"/", f"/{kept:x}"}, "one session's expiry")
+        wait_until(lambda: client.call(wire.exists(f"/{silent:x}")).err, "one session's expiry")
+        self.assertEqual(set(read_tree(client)), {"/", f"/{kept:x}"})
         self.assertTrue(resume(server.address, silent).expired)
 
         # A restore ends all sessions, also those with ZooKeeper's passwords.

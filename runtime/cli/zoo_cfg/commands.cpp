@@ -58,6 +58,9 @@ std::optional<compose::load_result> load(const deployment_request& request,
                                          std::optional<std::string> contents,
                                          const surroundings& around) {
   if (!contents) {
+    // A pipe can be read only once, and that is left to the reader of deployment files.
+    std::error_code ignored;
+    if (!std::filesystem::is_regular_file(request.path, ignored)) return std::nullopt;
     auto bytes = local_machine{around.variables}.read(request.path);
     if (!bytes) return std::nullopt;
     contents = std::move(*bytes);
