@@ -253,7 +253,8 @@ class Migration(unittest.TestCase):
         leaving, self.members = self.members[:2], self.members[2:]
         version = printed[-1].removeprefix("version=")
         lines = [member.line for member in self.members]
-        self.assertEqual(shell.run(f"reconfig -v {version} -members {','.join(lines)}")[1:-1], lines)
+        printed = shell.run(f"reconfig -v {version} -members {','.join(lines)}")
+        self.assertEqual(printed[1:-1], lines)
         for member in leaving:
             member.stop()
         writer.advance()
