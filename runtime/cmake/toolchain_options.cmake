@@ -66,7 +66,7 @@ endif()
 # optimisation than this, whose compilation takes an eighth less. Catch2 reports the line of a
 # failure without debug information.
 set(TROUPE_TEST_OPTIONS $<$<CONFIG:Release>:-O1> $<$<CONFIG:Release>:-g0>)
-if(TROUPE_SANITIZE MATCHES "address")
+if(TROUPE_SANITIZE MATCHES "address" AND NOT TROUPE_TEST_OBJECTS)
   set(TROUPE_TEST_OPTIONS -fno-sanitize=all -D__SANITIZE_ADDRESS__=1 -g0)
 endif()
 

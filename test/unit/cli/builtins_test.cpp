@@ -32,7 +32,7 @@ TEST_CASE("every configuration that comes with the program passes its checks", "
   const auto types = builtin_types();
   for (const auto* name : {"single", "memory", "all-options"}) {
     const auto path = std::string{"configs/"} + name + ".yaml";
-    const auto result = compose::load_file(path, {}, no_variables, types);
+    const auto result = compose::load_file(path, {}, no_variables, types, {TROUPE_PLUGINS});
     INFO(result.errors);
     CHECK(result.value);
   }
