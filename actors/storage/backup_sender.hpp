@@ -18,7 +18,7 @@ namespace troupe::storage {
 /// stays encrypted.
 class backup_sender {
 public:
-  /// What the sender needs of its actor.
+  /// The sender's interface to its actor.
   struct host {
     /// Runs `job` on the lane that owns the snapshot files, then `done` in a turn of the actor.
     std::function<void(std::function<void()> job, std::function<void()> done)> run;

@@ -1,4 +1,4 @@
-/// What `troupe inspect` finds out beyond the checks of a server's start.
+/// The findings of `troupe inspect` beyond the checks of a server's start.
 #pragma once
 
 #include <cstddef>

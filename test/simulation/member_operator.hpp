@@ -10,7 +10,7 @@ namespace troupe::test {
 /// Returns a request for any three or more voters out of `all`, with some others as observers.
 member_request random_members(const member_list& all, prng& random);
 
-/// What the operators of one run share.
+/// The shared state of one run's operators.
 struct operator_orders {
   member_list all;      ///< Every machine.
   member_list current;  ///< The newest list that any member has applied.

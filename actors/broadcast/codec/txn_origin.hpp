@@ -1,4 +1,4 @@
-/// What the broadcast needs to know of a transaction's content.
+/// Reads the origin and the member list from an encoded transaction.
 #pragma once
 
 #include <optional>

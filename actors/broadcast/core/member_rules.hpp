@@ -8,7 +8,7 @@
 
 namespace troupe::broadcast {
 
-/// What an established leader knows when a request arrives.
+/// The state of an established leader when a request arrives.
 struct leader_view {
   server_id self;
   const zab::roster& members;

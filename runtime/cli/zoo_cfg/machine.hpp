@@ -1,4 +1,4 @@
-/// What the translation of a zoo.cfg needs from the machine.
+/// The interface through which the translation of a zoo.cfg reads the machine.
 #pragma once
 
 #include <optional>

@@ -61,7 +61,7 @@ constexpr ignorable_keys ignorable[] = {
      "it tunes ZooKeeper's implementation"},
 };
 
-/// What follows `ssl.` or `ssl.quorum.` in a key that is used only if TLS is on.
+/// The suffixes after `ssl.` or `ssl.quorum.` of keys that are used only if TLS is on.
 constexpr const char* tls_suffixes =
     "keyStore.location keyStore.password keyStore.passwordPath keyStore.type trustStore.location "
     "trustStore.password trustStore.passwordPath trustStore.type protocol enabledProtocols "

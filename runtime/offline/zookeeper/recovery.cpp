@@ -178,7 +178,7 @@ private:
   recovered_tree result_;
   snapshot_info snapshot_;
   std::vector<invalid_snapshot> invalid_;  ///< Newer than the loaded snapshot, newest first.
-  std::optional<std::uint64_t> digest_;    ///< What ZooKeeper recorded for the present znodes.
+  std::optional<std::uint64_t> digest_;    ///< ZooKeeper's digest of the current znodes.
   std::string digest_file_;
   std::uint64_t digest_offset_ = 0;
   std::string log_end_;  ///< File and offset; empty before the first log.

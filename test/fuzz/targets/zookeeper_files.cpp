@@ -60,7 +60,7 @@ void zookeeper_files(std::string_view input) {
   const unsigned kind = static_cast<unsigned char>(input.front()) % 5U;
   const auto at = zxid::of(1, 1);
   importer::data_tree imported;
-  // What was read before an error must be a valid tree too.
+  // The znodes read before an error must be a valid tree too.
   is_accepted([&] { read_zookeeper_file(kind, input.substr(1), imported); });
   if (is_accepted([&] { imported.finish(at); })) check_that_a_server_loads(imported, at);
 }

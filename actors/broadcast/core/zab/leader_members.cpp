@@ -1,4 +1,4 @@
-// What a leader does when the members change.
+// A leader's reaction to a change of the members.
 #include "actors/broadcast/core/zab/leader.hpp"
 
 namespace troupe::broadcast::zab {

@@ -80,7 +80,7 @@ bool is_member_request(std::string_view path, std::int32_t version) noexcept;
 /// Returns nothing if `op` is an ordinary write.
 std::optional<member_request> to_member_request(const set_data_op& op);
 
-/// What the leader's broadcast has decided about a `member_request`. The tree adds the checks of
+/// The leading broadcast's decision about a `member_request`. The tree adds the checks of
 /// the session and the ACL, and gives the outcome its place among the transactions.
 struct member_ruling {
   enum class action : std::uint8_t {

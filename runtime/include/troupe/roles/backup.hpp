@@ -62,7 +62,7 @@ private:
   const std::uint64_t transfer_;
 };
 
-/// What the ACL of `/` must say about a caller.
+/// The permissions that the ACL of `/` must give a caller.
 enum class requirement : std::uint8_t {
   none,            ///< The caller is an administrator.
   all,             ///< The caller has all permissions.

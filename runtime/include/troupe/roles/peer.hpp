@@ -25,7 +25,7 @@ enum class channel : std::uint8_t { election, broadcast, recipes };
 inline constexpr std::array all_channels{channel::election, channel::broadcast, channel::recipes};
 inline constexpr std::size_t channels = all_channels.size();
 
-/// Who the servers are. Told on `attach`, before everything else, with the deployment file's
+/// The list of servers. Sent on `attach`, before everything else, with the deployment file's
 /// members. The other channels' clients receive it again when the broadcast changes the members.
 struct membership {
   server_id self;

@@ -45,7 +45,7 @@ struct loaded {
   /// Derived from the session secret, which a history gets once, with its first transactions. It is
   /// equal in all copies of that history, and 0 while the tree has no secret.
   std::uint64_t lineage = 0;
-  membership_record members = {};  ///< What `/zookeeper/config` says in the state so far.
+  membership_record members = {};  ///< The data of `/zookeeper/config` in the state so far.
 };
 /// To the broadcast: what the tree comes to after this transaction. Told of every 512th of an
 /// epoch, beginning with the first: the same ones on every member, so that they can be compared.
