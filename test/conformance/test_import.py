@@ -135,7 +135,8 @@ class Offline(ImportCase):
             self.assertEqual(client.call(wire.create("/q/n", flags=2)).value, "/q/n0000000002")
             self.assertEqual(client.call(wire.create("/q/more")).err, -125)
             client.call(wire.delete("/box/a"))
-            wait_until(lambda: set(read_tree(client)).isdisjoint({"/box", "/aged"}), "the reaper")
+            wait_until(lambda: all(client.call(wire.exists(path)).err == -101
+                                   for path in ("/box", "/aged")), "the reaper")
 
     def test_a_torn_last_entry_is_dropped(self):
         history = busy_history()
