@@ -50,7 +50,7 @@ recipe_actor::counters::counters(sdk::metrics& made_by, const std::string& mount
                                    {{"mount", mount}})) {}
 
 recipe_actor::recipe_actor(caf::actor_config& config, reactor_unit& home,
-                           component_context& context, blob schema)
+                           component_context& context, blob schema, blob console_page)
     : pinned_actor(config, home, context.number, context.supervisor), context_(context),
       mount_(context.options.text("mount")), title_(recipe_title(context)),
       max_calls_(count_of(context, "max_calls")),
@@ -59,8 +59,8 @@ recipe_actor::recipe_actor(caf::actor_config& config, reactor_unit& home,
       coordinator_(context.wire<coordinator::actor>("coordinator")),
       broadcast_(context.wire<role::broadcast::actor>("broadcast")),
       host_(context.wire<role::recipe::host>("host")), schema_(std::move(schema)),
-      counters_(*context.metrics, mount_), throttled_lines_(5, 1s), hung_(context.ports.disk),
-      watchdog_(recipe_watchdog(context)) {}
+      console_page_(std::move(console_page)), counters_(*context.metrics, mount_),
+      throttled_lines_(5, 1s), hung_(context.ports.disk), watchdog_(recipe_watchdog(context)) {}
 
 caf::behavior recipe_actor::make_behavior() {
   using namespace role;
@@ -122,9 +122,9 @@ void recipe_actor::attached(std::uint64_t client) {
   std::set<std::uint64_t> served;
   for (const auto& [method, how] : methods_)
     if (method.first != role::recipe::page_interface) served.insert(method.first);
-  host_.send(role::recipe::mounted{mount_, self<role::recipe::actor>(), context_.name,
-                                   context_.type, schema_,
-                                   std::vector<std::uint64_t>(served.begin(), served.end())});
+  host_.send(role::recipe::mounted{
+      mount_, self<role::recipe::actor>(), context_.name, context_.type, schema_,
+      std::vector<std::uint64_t>(served.begin(), served.end()), console_page_});
   report_ready();
 }
 

@@ -257,7 +257,8 @@ void recipe_desk::tick() {
 std::vector<role::recipe::mounted> recipe_desk::mounts() const {
   std::vector<role::recipe::mounted> all;
   for (const auto& [path, one] : mounts_)
-    all.push_back({path, one.recipe, one.component, one.type, one.schema, one.interfaces});
+    all.push_back(
+        {path, one.recipe, one.component, one.type, one.schema, one.interfaces, one.console_page});
   for (const auto& recipe : failed_.all())
     if (!is_mounted(recipe.mount)) all.push_back({recipe.mount, {}, recipe.component, recipe.type});
   return all;
@@ -266,8 +267,8 @@ std::vector<role::recipe::mounted> recipe_desk::mounts() const {
 void recipe_desk::on(const role::recipe::mounted& message) {
   failed_.started(message.mount);
   if (mounts_.contains(message.mount)) ++era_;
-  mounts_[message.mount] = {message.recipe, around_.random(), message.component,
-                            message.type,   message.schema,   message.interfaces};
+  mounts_[message.mount] = {message.recipe, around_.random(),   message.component,   message.type,
+                            message.schema, message.interfaces, message.console_page};
   // One that was made anew knows nothing of the calls before.
   std::vector<std::uint64_t> lost;
   for (const auto& [number, one] : guests_)

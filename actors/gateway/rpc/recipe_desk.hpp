@@ -113,6 +113,7 @@ private:
     std::string component = {}, type = {};
     blob schema = {};
     std::vector<std::uint64_t> interfaces = {};
+    blob console_page = {};
   };
   enum class place : std::uint8_t { nowhere, here, elsewhere };
   /// Of a client of this gateway. A release is a call without a method.

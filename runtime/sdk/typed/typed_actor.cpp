@@ -40,8 +40,9 @@ void run_all(const txn::actions& actions) {
 }  // namespace
 
 typed_actor::typed_actor(caf::actor_config& config, reactor_unit& home, component_context& context,
-                         const blob& schema, std::shared_ptr<const recipe::handlers> defined)
-    : recipe_actor(config, home, context, schema), handlers_(std::move(defined)),
+                         const blob& schema, const blob& console_page,
+                         std::shared_ptr<const recipe::handlers> defined)
+    : recipe_actor(config, home, context, schema, console_page), handlers_(std::move(defined)),
       tree_(context.wire<role::tree::actor>("tree")),
       remembered_bytes_(context.options.bytes("remembered_bytes")),
       private_root_(mount() + "/.sdk") {

@@ -23,7 +23,8 @@ namespace troupe::sdk::typed {
 class typed_actor final : public recipe_actor, private decider {
 public:
   typed_actor(caf::actor_config& config, reactor_unit& home, component_context& context,
-              const blob& schema, std::shared_ptr<const recipe::handlers> defined);
+              const blob& schema, const blob& console_page,
+              std::shared_ptr<const recipe::handlers> defined);
 
   caf::behavior make_behavior() override;
   void on_exit() override;

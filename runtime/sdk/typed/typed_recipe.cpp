@@ -140,7 +140,7 @@ void recipe::measure(std::vector<gauge> gauges,
   });
 }
 
-component_type recipe_type(recipe_description description, blob schema) {
+component_type recipe_type(recipe_description description, blob schema, blob console_page) {
   component_type type;
   type.name = description.name;
   type.summary = description.summary;
@@ -159,9 +159,9 @@ component_type recipe_type(recipe_description description, blob schema) {
   type.options.insert(type.options.end(), description.options.begin(), description.options.end());
   type.on_failure = failure_policy::dispensable;
   type.check = check_recipe_options;
-  type.factory = [description = std::move(description),
-                  schema = std::move(schema)](component_context& context) {
-    return component_instance{spawn_pinned<typed::typed_actor>(context.unit, context, schema,
+  type.factory = [description = std::move(description), schema = std::move(schema),
+                  page = std::move(console_page)](component_context& context) {
+    return component_instance{spawn_pinned<typed::typed_actor>(context.unit, context, schema, page,
                                                                handlers_of(description, context))};
   };
   return type;

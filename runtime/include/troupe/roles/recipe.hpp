@@ -91,6 +91,8 @@ struct mounted {
   /// The plugin's compiled schemas, for `sdk::recipe_schema`. Null if the plugin embeds none.
   blob schema = {};
   std::vector<std::uint64_t> interfaces = {};  ///< The ids of the interfaces that it serves.
+  /// The JavaScript module of the recipe's page in the web console. Null if it has none.
+  blob console_page = {};
 };
 /// To a host, from who shows documents to people and their tools: what does the recipe show at
 /// `path`, which is its mount or below it? Answered like a call, with JSON as plain text for

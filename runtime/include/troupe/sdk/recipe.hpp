@@ -22,6 +22,7 @@
 #include <troupe/roles/recipe.hpp>
 #include <troupe/sdk/component_context.hpp>
 #include <troupe/sdk/component_type.hpp>
+#include <troupe/sdk/embedded_page.hpp>
 #include <troupe/sdk/embedded_schema.hpp>
 #include <troupe/sdk/hung_calls.hpp>
 #include <troupe/sdk/log_budget.hpp>
@@ -81,8 +82,9 @@ class recipe_actor : public pinned_actor {
 public:
   /// @param schema the output of `capnp compile -o-`, from which hosts derive JSON calls. The
   ///        default is evaluated in the caller's library, so a plugin passes its own.
+  /// @param console_page the recipe's page in the web console, with the same kind of default.
   recipe_actor(caf::actor_config& config, reactor_unit& home, component_context& context,
-               blob schema = embedded_schema());
+               blob schema = embedded_schema(), blob console_page = embedded_page());
 
   caf::behavior make_behavior() override;
   void on_exit() override;
@@ -218,6 +220,7 @@ private:
   const role::broadcast::actor broadcast_;
   const role::recipe::host host_;
   const blob schema_;
+  const blob console_page_;
   std::shared_ptr<const mount_guard> guard_;
 
   std::map<std::pair<std::uint64_t, std::uint16_t>, served_method> methods_;

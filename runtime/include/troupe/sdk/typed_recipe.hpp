@@ -189,8 +189,9 @@ struct recipe_description {
   /// Registers the handlers. Runs once for each start of a mounted recipe.
   std::function<void(recipe&)> define = {};
 };
-/// The default of `schema` is evaluated in the caller's library, so a plugin passes its own.
-component_type recipe_type(recipe_description description, blob schema = embedded_schema());
+/// The defaults are evaluated in the caller's library, so a plugin passes its own schema and page.
+component_type recipe_type(recipe_description description, blob schema = embedded_schema(),
+                           blob console_page = embedded_page());
 
 template <class Client, class Params, class Results, class Handler>
 void recipe::serve(request_function<Client, Params, Results> method, Handler handler) {
