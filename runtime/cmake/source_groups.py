@@ -28,7 +28,7 @@ GROUP_SIZE = 14
 # With more changed sources than this, as after a pull, forming new groups is quicker.
 MAX_UNGROUPED = 24
 
-# For each group, the digests of its sources by path.
+# For each group, the digests of its sources by path, in the order in which it includes them.
 Groups = list[dict[str, str]]
 
 
@@ -63,11 +63,12 @@ def uses_caf(source: Path) -> bool:
 
 
 def form_groups(sources: list[Path]) -> Groups:
-    """Groups the sources. Those that use CAF never share a group with those that do not."""
+    """Groups the sources. In a large target, those that use CAF stay apart from the others."""
     groups: Groups = []
     for with_caf in (True, False):
         paths = {Source(path.relative_to(ROOT), path.read_text(encoding="utf-8")): path
-                 for path in sources if uses_caf(path) == with_caf}
+                 for path in sources
+                 if (len(sources) <= GROUP_SIZE or uses_caf(path)) == with_caf}
         groups += [{str(paths[each]): digest(paths[each]) for each in members}
                    for members in group(list(paths), GROUP_SIZE)]
     return groups
@@ -97,7 +98,7 @@ def files_to_compile(folder: Path, sources: list[Path]) -> list[str]:
     units = {path: [path] for path in sources if str(path) not in grouped}
     for number, members in enumerate(groups):
         if members:
-            paths = sorted(map(Path, members))
+            paths = list(map(Path, members))
             units[folder / f"group_{number}.cpp"] = paths
             write_if_changed(folder / f"group_{number}.cpp",
                              "".join(f'#include "{path}"\n' for path in paths))

@@ -1,6 +1,6 @@
 """Which sources can be compiled as one.
 
-No source of a group mentions what another one declares for itself, so everything means what it
+No source of a group mentions what an earlier one declares for itself, so everything means what it
 means if each is compiled alone.
 """
 
@@ -25,6 +25,8 @@ NAME = re.compile(r"(?<!::)\b(\w+)(?: final)? ?([({=;\[]|:(?!:))")
 WORDS = {"CHECK", "REQUIRE", "TEST_CASE", "TEST_CASE_METHOD", "bool", "char", "decltype", "int",
          "operator", "private", "public", "sizeof", "static_assert", "struct", "void"}
 ALIAS = re.compile(r"^(?:using|namespace) (?:(\w+) =[^;]*|[\w:]*::(\w+));", re.MULTILINE)
+# The name of a member or of something in std cannot mean another source's declaration.
+WORD = re.compile(r"(?<![^.]\.)(?<![^ ]->)(?<!\bstd::)\b\w+")
 DIRECTIVE = re.compile(r"^using namespace (?!std::).*;", re.MULTILINE)
 
 
@@ -49,7 +51,7 @@ class Source:
     def __init__(self, path, text):
         code = NOT_CODE.sub(blank, text)
         self.folders = Path(path).parent.parts
-        self.words = set(re.findall(r"\w+", code))
+        self.words = set(WORD.findall(code))
         self.aliases = {match[0]: match[1] or match[2] for match in ALIAS.finditer(code)}
         self.directives = set(DIRECTIVE.findall(code))
         self.in_namespace = re.search(r"^namespace \w", code, re.MULTILINE) is not None
@@ -71,15 +73,31 @@ class Source:
 
 
 def group(sources, size):
-    """Groups within a room. Those with the most to avoid choose first, and like their own folder."""
-    apart = {one: {other for other in sources if one is not other and
-                   (one.nearness(other) < 2 or one.disturbs(other) or other.disturbs(one))}
-             for one in sources}
+    """Returns groups of sources from one module each, in the order in which to include them.
+
+    Sources with the most conflicts choose first, and prefer their own folder.
+    """
+    near = {one: {other for other in sources if one is not other and one.nearness(other) >= 2}
+            for one in sources}
+    disturbed = {one: {other for other in near[one] if one.disturbs(other)} for one in sources}
+
+    def ordered(members):
+        """Puts each source behind those that it disturbs. None if there is a cycle."""
+        order, rest = [], list(members)
+        while ready := [one for one in rest if disturbed[one].isdisjoint(rest)]:
+            order += ready
+            rest = [one for one in rest if one not in ready]
+        return None if rest else order
+
+    def conflicts(one):
+        return sum((other in disturbed[one]) + (one in disturbed[other]) for other in near[one])
+
     groups = []
-    for one in sorted(sources, key=lambda source: -len(apart[source])):
-        free = [each for each in groups if len(each) < size and apart[one].isdisjoint(each)]
+    for one in sorted(sources, key=conflicts, reverse=True):
+        free = [each for each in groups
+                if len(each) < size and near[one].issuperset(each) and ordered([*each, one])]
         if free:
             max(free, key=lambda each: sum(map(one.nearness, each)) / len(each)).append(one)
         else:
             groups.append([one])
-    return groups
+    return [ordered(members) for members in groups]

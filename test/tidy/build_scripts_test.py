@@ -42,7 +42,13 @@ class SourceGroups(unittest.TestCase):
         self.source("a.cpp", '#include "actors/tree/actor.hpp"\n')
         self.source("b.cpp")
         self.source("c.cpp", "#include <caf/config.hpp>\n")
-        self.assertEqual(self.units(), [("caf", ["a"]), ("plain", ["b", "c"])])
+        with mock.patch.object(source_groups, "GROUP_SIZE", 2):
+            self.assertEqual(self.units(), [("caf", ["a"]), ("plain", ["b", "c"])])
+
+    def test_a_small_target_is_one_group(self):
+        self.source("a.cpp", "#include <caf/behavior.hpp>\n")
+        self.source("b.cpp")
+        self.assertEqual(self.units(), [("caf", ["a", "b"])])
 
     def test_an_edited_source_leaves_its_group_once(self):
         for name in "abc":

@@ -16,14 +16,19 @@ def unnamed(declarations):
 
 APART = [
     (unnamed("constexpr int most = 1;"), unnamed("constexpr int most = 2;")),
-    (unnamed("constexpr int least = 1,\n              most = 2;"), "int f(int most);\n"),
-    (unnamed("struct most final : base {"), unnamed("int f() { return a::most(); }")),
     (unnamed("[[noreturn]] void most(int x) {"), unnamed("using most = int;")),
     ("using most = int;\n", "using most = char;\n"),
-    ("using a::most;\n", "int f() { return most; }\n"),
     ("using namespace a;\n", "using namespace b;\n"),
 ]
+# The first of each pair would disturb the second, so it must come behind it.
+ORDERED = [
+    (unnamed("constexpr int least = 1,\n              most = 2;"), "int f(int most);\n"),
+    (unnamed("struct most final : base {"), unnamed("int f() { return a::most(); }")),
+    ("using a::most;\n", "int f() { return most; }\n"),
+    ("using a::most;\n", "template <class... T> void f(T...most);\n"),
+]
 TOGETHER = [
+    (unnamed("int x = a.y + b->y + std::y;"), unnamed("int y = a.x + b->x + std::x;")),
     (unnamed("int f(int most) {\n  return most;\n}"), unnamed("int g(int most) {\n  return 1;\n}")),
     (unnamed("constexpr int most = 1;"), 'const char* text = "most";  // most\n'),
     (unnamed("using most = int;"), unnamed("using most = int;")),
@@ -49,6 +54,17 @@ class Groups(unittest.TestCase):
             for pair in (texts, texts[::-1]):
                 with self.subTest(pair):
                     self.assertEqual(groups_of(pair), 1)
+
+    def test_order(self):
+        for texts in ORDERED:
+            late, early = (Source("runtime/base/a.cpp", text) for text in texts)
+            for pair in ([late, early], [early, late]):
+                with self.subTest(texts):
+                    self.assertEqual(group(pair, 2), [[early, late]])
+
+    def test_a_cycle_of_three_is_split(self):
+        texts = [unnamed(f"int {own} = {used};") for own, used in ("xy", "yz", "zx")]
+        self.assertEqual(groups_of(texts, ("runtime/base",) * 3, size=3), 2)
 
     def test_limits(self):
         self.assertEqual(groups_of(("", ""), ("runtime/base", "runtime/cli")), 2)
