@@ -53,7 +53,9 @@ void lane_outputs::add_one(effect::session_opened& e) {
 }
 
 void lane_outputs::add_one(effect::session_closed& e) {
-  sessions_.changes.emplace_back(role::tree::session_changes::closed{e.session, e.cause});
+  if (e.to_sessions)
+    sessions_.changes.emplace_back(role::tree::session_changes::closed{e.session, e.cause});
+  if (!e.to_lanes) return;
   for (const auto& [number, lane] : lanes_)
     put(number, role::tree::session_ended{e.session, e.cause});
 }

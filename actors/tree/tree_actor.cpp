@@ -73,7 +73,7 @@ tree_actor::tree_actor(caf::actor_config& config, sdk::reactor_unit& home,
 
 caf::behavior tree_actor::make_behavior() {
   return handlers<role::tree::actor, role::component::actor, storage::snapshot_client,
-                  handle<reap_tick, snapshot_step, list_step>>(
+                  handle<reap_tick, snapshot_step, list_step, session_end_step>>(
       [this](role::tree::read& m) { read(m); }, [this](role::tree::prepare& m) { prepare(m); },
       [this](role::tree::deliver& m) { deliver(m); },
       [this](role::tree::watcher_identities& m) {
@@ -90,6 +90,7 @@ caf::behavior tree_actor::make_behavior() {
       },
       [this](role::backup::open& m) { open_backup(m); },
       [this](const reap_tick&) { reap(); }, [this](const list_step&) { advance_lists(); },
+      [this](const session_end_step&) { continue_session_end(); },
       [this](const snapshot_step& m) {
         if (snapshot_ && m.number == snapshots_begun_) write_snapshot();
       },
@@ -123,6 +124,7 @@ caf::behavior tree_actor::make_behavior() {
 void tree_actor::on_exit() {
   reap_timer_.reset();
   list_timer_.reset();
+  session_end_timer_.reset();
   snapshot_.reset();
   // Backward handles; keeping them would keep a cycle of actors alive.
   sequencer_.reset();
@@ -138,14 +140,10 @@ void tree_actor::lead(role::tree::lead& message) {
   tree_.lead(message.epoch, std::move(message.secret), message.ensemble);
   tree_.preparing().deadline().set(message.max_prepare_time, [this] { return clock_.now(); });
   // At once: ZooKeeper's clients may have seen a zxid that is above the last imported one.
-  if (auto decided = tree_.preparing().complete_import(clock_.wall())) {
-    role::tree::prepared first;
-    first.epoch = message.epoch;
-    first.unasked = true;
-    first.proposals.push_back(propose(*std::move(decided)));
-    sequencer_.send(std::move(first));
-  }
+  if (auto decided = tree_.preparing().complete_import(clock_.wall()))
+    propose_unasked(*std::move(decided));
   schedule_reap();
+  schedule_session_end();
 }
 
 void tree_actor::stop_leading(role::tree::stop_leading& message) {
@@ -182,6 +180,14 @@ role::tree::proposal tree_actor::propose(txn decided) {
   auto encoded = codec::encode(decided);
   own_.push_back({encoded.body, std::move(decided)});
   return encoded;
+}
+
+void tree_actor::propose_unasked(txn decided) {
+  role::tree::prepared message;
+  message.epoch = tree_.preparing().epoch();
+  message.unasked = true;
+  message.proposals.push_back(propose(std::move(decided)));
+  sequencer_.send(std::move(message));
 }
 
 void tree_actor::prepare(role::tree::prepare& message) {
@@ -240,6 +246,20 @@ void tree_actor::reap() {
   schedule_reap();
 }
 
+/// A timer runs after the sockets have had their turn; a message to this actor would not.
+void tree_actor::schedule_session_end() {
+  if (session_end_timer_ || !tree_.preparing().session_end_due()) return;
+  session_end_timer_ = timers_.after(
+      nanoseconds{0}, [me = self<handle<session_end_step>>()] { me.send(session_end_step{}); });
+}
+
+void tree_actor::continue_session_end() {
+  session_end_timer_.reset();
+  if (!tree_.preparing().session_end_due()) return;
+  propose_unasked(tree_.preparing().continue_session_end(clock_.wall()));
+  tell_complaints();
+}
+
 // ------------------------------------------------------------------- apply
 
 void tree_actor::deliver(role::tree::deliver& message) {
@@ -257,6 +277,7 @@ void tree_actor::deliver(role::tree::deliver& message) {
       tell_digest_if_due();
   }
   flush();
+  schedule_session_end();
   begin_snapshot_if_wanted();
 }
 
@@ -354,15 +375,17 @@ void tree_actor::tell_everything() {
   role::tree::session_changes imported;
   imported.reset = true;
   for (const auto& [id, session] : tree_.committed().sessions().all()) {
-    if (session.imported)
+    if (session.imported && !session.ending())
       imported.changes.emplace_back(role::tree::session_changes::opened{id, session.timeout});
   }
   if (!imported.changes.empty()) sessions_.send(std::move(imported));
   role::tree::session_changes all;
   all.reset = true;
   all.secret = tree_.committed().secret();
-  for (const auto& [id, session] : tree_.committed().sessions().all())
-    all.changes.emplace_back(role::tree::session_changes::opened{id, session.timeout});
+  for (const auto& [id, session] : tree_.committed().sessions().all()) {
+    if (!session.ending())
+      all.changes.emplace_back(role::tree::session_changes::opened{id, session.timeout});
+  }
   sessions_.send(std::move(all));
 }
 

@@ -38,6 +38,8 @@ struct snapshot_step {
 
 /// To itself: go on with long lists of children.
 struct list_step {};
+/// To itself: delete more ephemeral znodes of a session that has ended.
+struct session_end_step {};
 
 /// Translates between messages and the core, encodes what the core decided, and gives each lane
 /// what concerns it in one message per message handled. How much is in flight is bounded by those
@@ -73,7 +75,10 @@ private:
                                          const member_ruling* ruling);
   void reap();
   void schedule_reap();
+  void schedule_session_end();
+  void continue_session_end();
   role::tree::proposal propose(txn decided);
+  void propose_unasked(txn decided);
 
   void deliver(role::tree::deliver& message);
   bool deliver_one(const encoded_txn& committed);
@@ -111,6 +116,7 @@ private:
   std::map<std::uint32_t, role::tree::lane> lanes_;
   sdk::timer reap_timer_;
   sdk::timer list_timer_;
+  sdk::timer session_end_timer_;
 
   /// Prepared here and not delivered yet, so that applying them needs no decoding.
   struct own_proposal {
@@ -141,3 +147,4 @@ private:
 TROUPE_MESSAGE(troupe::tree::reap_tick)
 TROUPE_MESSAGE(troupe::tree::snapshot_step)
 TROUPE_MESSAGE(troupe::tree::list_step)
+TROUPE_MESSAGE(troupe::tree::session_end_step)

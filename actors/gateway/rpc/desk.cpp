@@ -93,8 +93,8 @@ void desk::start_all(std::uint64_t session, Operations& all, std::unique_ptr<pen
     slot expected;
     expected.of = &made;
     expected.index = i;
-    if (from->ended)
-      settle(*from, expected, {applied_, ended_as(*from->ended)});
+    if (from->ended || from->closing != 0)
+      settle(*from, expected, {applied_, ended_as(from->ended.value_or(session_end::client))});
     else
       start(*from, std::move(expected), all[i]);
   }
@@ -173,6 +173,7 @@ void desk::write(member& from, slot&& expected, write_op&& op, std::uint64_t req
   ++counters_.writes;
   expected.sequence = next_sequence();
   from.newest_write = expected.sequence;
+  if (std::holds_alternative<close_session_op>(op)) from.closing = expected.sequence;
   routes_.emplace(expected.sequence, &from);
   expect_as_many(turn_.writes.requests, last_turn_.writes);
   turn_.writes.requests.push_back(

@@ -176,6 +176,9 @@ private:
     session_id session;
     identities who;
     std::uint64_t newest_write = 0;  ///< write or sync, unfinished
+    /// The sequence of an unanswered close, or zero. The tree may hold that reply for seconds, so
+    /// later operations must not reach the tree.
+    std::uint64_t closing = 0;
     std::optional<session_end> ended;
     bool dropped = false;  ///< gone when its batches are answered
     fifo<slot> slots;

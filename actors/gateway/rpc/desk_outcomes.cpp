@@ -134,6 +134,7 @@ void desk::deliver(role::tree::write_reply& item) {
   routes_.erase(found);
   const auto expected = take_slot(from, item.sequence);
   if (from.newest_write == item.sequence) from.newest_write = 0;
+  if (from.closing == item.sequence) from.closing = 0;
   const bool moved = std::any_of(item.results.begin(), item.results.end(), [](const auto& one) {
     return one.error == error_code::session_moved;
   });

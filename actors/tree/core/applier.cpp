@@ -145,7 +145,7 @@ applier::fault applier::apply_one(const change::answered& c) {
 
 applier::fault applier::apply_one(const change::create_session& c) {
   if (const auto wrong = state_.apply(c)) return wrong;
-  effects_.emplace_back(effect::session_opened{c.session, c.timeout});
+  if (!ending_cause(c.timeout)) effects_.emplace_back(effect::session_opened{c.session, c.timeout});
   return nullptr;
 }
 

@@ -57,6 +57,8 @@ struct session_opened {
 struct session_closed {
   session_id session;
   close_cause cause = close_cause::client;
+  /// The lanes are notified later than the session component if the reply to the close is held.
+  bool to_sessions = true, to_lanes = true;
 };
 /// The key of passwords is another one now.
 struct secret_changed {};

@@ -33,9 +33,12 @@ struct tree_options {
   /// What a transaction may have, about. Every link between servers carries twice as much, so what
   /// is in the history can be told to everybody.
   std::size_t transaction_bytes = 128 << 20;
-  /// What the end of a session may have, which deletes all its ephemeral nodes in one transaction.
-  /// So far below the other, because nobody else is served while it is decided and applied.
+  /// Limits the ephemeral znodes of one session, so that one transaction could delete them all.
   std::size_t session_end_bytes = 32 << 20;
+  /// A session with more ephemeral znodes ends in steps, because no other request is served while
+  /// one transaction is prepared or applied.
+  std::size_t atomic_session_end = 10'000;
+  std::size_t session_end_step = 1'000;  ///< The znodes that one such step deletes.
   /// How often a decision, a script or a guard may look at the tree or change it.
   std::size_t decision_accesses = 20'000;
   /// Of memory for the newest changes, for those who follow the tree; zero: none are kept.

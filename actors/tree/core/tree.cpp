@@ -35,19 +35,52 @@ std::string tree::replay(const txn& decided) {
 
 void tree::deliver(const txn& decided) {
   const bool ours = is_ours(decided.origin);
+  const bool closes = decided.kind == txn_kind::close_session;
+  const bool was_ending = closes && state_.sessions().ending().contains(decided.session);
   std::vector<write_result> results;
   applier apply{state_, watches_, changes_, effects_};
   const auto wrong = ours ? apply.apply(decided, results) : apply.apply(decided);
   TROUPE_CHECK(wrong.empty(), wrong);
   preparer_.applied(decided.zxid);
   if (ours) answer(decided, std::move(results));
-  for (const auto& change : decided.changes)
-    if (const auto* closed = std::get_if<change::close_session>(&change))
-      effects_.emplace_back(effect::session_closed{closed->session, closed->cause});
+  if (was_ending) {
+    release_close(decided);
+  } else if (closes) {
+    announce_close(decided, ours);
+  }
   // Reads behind this write see it, but nothing after it.
   if (is_ours(decided.origin) && decided.kind != txn_kind::create_session)
     write_resolved(decided.origin);
   release_due();
+}
+
+/// A session ends with its first closing transaction. The client that has closed it gets the reply
+/// when its ephemeral znodes are gone, as it would from ZooKeeper.
+void tree::announce_close(const txn& decided, bool answered) {
+  const auto* const session = state_.sessions().find(decided.session);
+  const auto cause = session ? session->ending() : std::nullopt;
+  if (!cause) {
+    for (const auto& change : decided.changes)
+      if (const auto* closed = std::get_if<change::close_session>(&change))
+        effects_.emplace_back(effect::session_closed{closed->session, closed->cause});
+    return;
+  }
+  effect::session_closed closed{decided.session, *cause};
+  if (answered && cause == close_cause::client) {
+    held_closes_.emplace(decided.session, std::get<effect::write_outcome>(effects_.back()));
+    effects_.pop_back();
+    closed.to_lanes = false;
+  }
+  effects_.emplace_back(closed);
+}
+
+void tree::release_close(const txn& last_step) {
+  auto held = held_closes_.extract(last_step.session);
+  if (held.empty()) return;
+  held.mapped().zxid = last_step.zxid;
+  effects_.emplace_back(std::move(held.mapped()));
+  effects_.emplace_back(effect::session_closed{
+      .session = last_step.session, .cause = close_cause::client, .to_sessions = false});
 }
 
 void tree::answer(const txn& decided, std::vector<write_result> results) {

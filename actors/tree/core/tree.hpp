@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <deque>
+#include <map>
 #include <string>
 #include <variant>
 #include <vector>
@@ -63,6 +64,7 @@ public:
     parking_.reset(lane);
     watches_.remove_lane(lane);
     listings_.drop_lane(lane);
+    std::erase_if(held_closes_, [lane](const auto& held) { return held.second.lane == lane; });
   }
   /// Runs a read, or parks it. The result becomes an effect.
   void read(std::uint32_t lane, read_request request);
@@ -103,6 +105,8 @@ public:
 private:
   [[nodiscard]] bool is_ours(const origin& from) const noexcept;
   void answer(const txn& decided, std::vector<write_result> results);
+  void announce_close(const txn& decided, bool answered);
+  void release_close(const txn& last_step);
   void release(verdict refusal);
   void repeat(const verdict& retry);
   void release_due();
@@ -117,6 +121,8 @@ private:
   preparer preparer_{state_, options_};
   read_parking parking_;
   std::deque<verdict> held_;  ///< ours, waiting for their `after`
+  /// Replies to the close requests of sessions that are ending in steps.
+  std::map<session_id, effect::write_outcome> held_closes_;
   std::vector<effect::any> effects_;
   change_window changes_{options_.change_window_bytes};
   server_id server_;

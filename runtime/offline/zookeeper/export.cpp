@@ -114,8 +114,9 @@ sdk::io_status write_snapshot(sdk::file& file, const tree::state& state) {
   out.length(state.sessions().size());
   for (const auto& [id, session] : state.sessions().all()) {
     out.uint64(id.value);
-    out.int32(
-        std::min<std::int64_t>(session.timeout.count(), std::numeric_limits<std::int32_t>::max()));
+    // ZooKeeper expires a session that is ending, whose timeout is negative here.
+    out.int32(std::clamp<std::int64_t>(session.timeout.count(), 1,
+                                       std::numeric_limits<std::int32_t>::max()));
   }
   write_acls(out, state);
   write_nodes(out, state);

@@ -89,7 +89,8 @@ bool overlay::is_open(session_id session) const {
   if (!sessions_.empty())
     if (const auto found = sessions_.find(session); found != sessions_.end())
       return found->second.open;
-  return committed_.sessions().find(session) != nullptr;
+  const auto* const known = committed_.sessions().find(session);
+  return known && !known->ending();
 }
 
 std::vector<std::string> overlay::ephemerals_of(session_id session) const {

@@ -43,6 +43,7 @@ void preparer::lead(std::uint32_t epoch, std::string secret, bool ensemble) {
   epoch_ = epoch;
   last_ = zxid::of(epoch, 0);
   last_proposed_ = committed_.applied();
+  session_end_step_ = {};
   secret_ = committed_.secret().empty() ? std::move(secret) : std::string{};
 }
 

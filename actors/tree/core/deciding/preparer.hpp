@@ -70,6 +70,11 @@ public:
   /// after everything in flight.
   std::optional<txn> reap(const std::string& path, wall_time now);
 
+  /// Whether a session is ending in steps, and its previous step is applied.
+  [[nodiscard]] bool session_end_due() const noexcept;
+  /// Deletes the next ephemeral znodes of that session. The last step removes the session.
+  txn continue_session_end(wall_time now);
+
   /// A transaction that only sets the key of passwords, if the tree has a history but no key. Only
   /// an import from ZooKeeper leaves such a tree.
   std::optional<txn> complete_import(wall_time now);
@@ -111,6 +116,8 @@ private:
 
   // preparer_sessions.cpp
   outcome close_session(session_id session, close_cause cause, txn& into);
+  void delete_ephemerals(session_id session, close_cause cause, std::vector<std::string> ephemerals,
+                         txn& into);
   struct remains;
   [[nodiscard]] std::vector<remains> remains_of(session_id session,
                                                 const std::vector<std::string>& ephemerals);
@@ -139,6 +146,7 @@ private:
   zxid last_;           ///< the last zxid given, or (epoch, 0)
   zxid last_proposed_;  ///< what verdicts come after
   std::string secret_;  ///< to be set by the next transaction, or empty
+  zxid session_end_step_;  ///< The newest result of `continue_session_end` in this epoch.
   bool lingers_ = false;
   /// What scripts that came together have looked at, and were refused then.
   struct {

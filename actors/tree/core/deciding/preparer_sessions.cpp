@@ -4,6 +4,8 @@
 #include <string_view>
 #include <utility>
 
+#include <troupe/base/check.hpp>
+
 #include "actors/tree/core/deciding/checks.hpp"
 #include "actors/tree/core/deciding/decision_run.hpp"
 #include "actors/tree/core/deciding/preparer.hpp"
@@ -27,7 +29,49 @@ struct preparer::remains {
 
 preparer::outcome preparer::close_session(session_id session, close_cause cause, txn& into) {
   if (!overlay_.is_open(session)) return error_code::session_expired;
-  auto ephemerals = overlay_.ephemerals_of(session);
+  const auto* const known = committed_.sessions().find(session);
+  if (known && known->ephemerals.size() > options_.atomic_session_end) {
+    into.changes.emplace_back(change::create_session{session, ending_timeout(cause)});
+  } else {
+    delete_ephemerals(session, cause, overlay_.ephemerals_of(session), into);
+    into.changes.emplace_back(change::close_session{session, cause});
+  }
+  overlay_.close(session);
+  owners_.closed(session);
+  return error_code::ok;
+}
+
+bool preparer::session_end_due() const noexcept {
+  return leading() && !committed_.sessions().ending().empty() &&
+         session_end_step_ <= committed_.applied() && !exhausted();
+}
+
+txn preparer::continue_session_end(wall_time now) {
+  TROUPE_CHECK(session_end_due(), "the previous step of a session's end is applied");
+  const auto session = *committed_.sessions().ending().begin();
+  // The mark is committed and no later write of the session succeeds, so this list is complete.
+  const auto& ending = *committed_.sessions().find(session);
+  const bool is_last = ending.ephemerals.size() <= options_.session_end_step;
+  auto decided = begin({}, is_last ? txn_kind::close_session : txn_kind::reap, now);
+  std::vector<std::string> paths;
+  for (const auto& path : ending.ephemerals) {
+    if (paths.size() == options_.session_end_step) break;
+    // A write in flight may have deleted or replaced the znode.
+    if (const auto view = overlay_.look(path); view.exists && view.owner == session)
+      paths.push_back(path);
+  }
+  delete_ephemerals(session, *ending.ending(), std::move(paths), decided);
+  if (is_last) {
+    decided.session = session;
+    decided.changes.emplace_back(change::close_session{session, *ending.ending()});
+  }
+  finish(decided);
+  session_end_step_ = decided.zxid;
+  return decided;
+}
+
+void preparer::delete_ephemerals(session_id session, close_cause cause,
+                                 std::vector<std::string> ephemerals, txn& into) {
   std::vector<remains> left;
   if (cause == close_cause::expired && !guards_.empty()) left = remains_of(session, ephemerals);
   for (auto& path : ephemerals) {
@@ -35,10 +79,6 @@ preparer::outcome preparer::close_session(session_id session, close_cause cause,
     into.changes.emplace_back(change::delete_node{std::move(path)});
   }
   if (!left.empty()) leave(std::move(left), into);
-  overlay_.close(session);
-  owners_.closed(session);
-  into.changes.emplace_back(change::close_session{session, cause});
-  return error_code::ok;
 }
 
 /// Everything is still there while the guards are asked. All is one transaction, and no link to

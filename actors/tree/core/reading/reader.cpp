@@ -103,6 +103,7 @@ public:
         break;
       }
       const auto& [id, session] = *one;
+      if (session.ending()) continue;
       result.sessions.push_back({id, session.timeout,
                                  static_cast<std::uint32_t>(session.ephemerals.size()),
                                  session.newest.server, session.newest.at});

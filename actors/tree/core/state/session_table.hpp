@@ -3,15 +3,18 @@
 
 #include <cstddef>
 #include <memory>
+#include <optional>
 #include <string>
 
 #include <absl/container/btree_map.h>
+#include <absl/container/btree_set.h>
 
 #include <troupe/base/ids.hpp>
 #include <troupe/base/time.hpp>
 
 #include "actors/tree/core/state/path_set.hpp"
 #include "actors/tree/core/state/request_window.hpp"
+#include "actors/tree/core/state/session_end.hpp"
 
 namespace troupe::tree {
 
@@ -33,6 +36,11 @@ public:
     last_write newest;
     std::unique_ptr<request_window> requests;  ///< null: none was ever remembered
     bool imported = false;  ///< ZooKeeper opened it, so its client has ZooKeeper's password.
+
+    /// The cause, if the session has ended and only its ephemeral znodes are left to delete.
+    [[nodiscard]] std::optional<close_cause> ending() const noexcept {
+      return ending_cause(timeout);
+    }
   };
 
   [[nodiscard]] const entry* find(session_id session) const {
@@ -40,7 +48,13 @@ public:
     return found == sessions_.end() ? nullptr : &found->second;
   }
   /// Makes the session exist, or gives it another timeout.
-  void open(session_id session, milliseconds timeout) { sessions_[session].timeout = timeout; }
+  void open(session_id session, milliseconds timeout) {
+    sessions_[session].timeout = timeout;
+    if (ending_cause(timeout))
+      ending_.insert(session);
+    else
+      ending_.erase(session);
+  }
   void mark_imported(session_id session, bool imported = true) {
     sessions_.at(session).imported = imported;
   }
@@ -58,7 +72,10 @@ public:
     return requests.get();
   }
   /// Forgets the session. Its ephemeral nodes are deleted before.
-  void close(session_id session) { sessions_.erase(session); }
+  void close(session_id session) {
+    sessions_.erase(session);
+    ending_.erase(session);
+  }
 
   /// False if there is no such session.
   bool own(session_id session, std::string path) {
@@ -73,10 +90,16 @@ public:
 
   [[nodiscard]] const absl::btree_map<session_id, entry>& all() const noexcept { return sessions_; }
   [[nodiscard]] std::size_t size() const noexcept { return sessions_.size(); }
-  void clear() { sessions_.clear(); }
+  /// The sessions for which `entry::ending` holds.
+  [[nodiscard]] const absl::btree_set<session_id>& ending() const noexcept { return ending_; }
+  void clear() {
+    sessions_.clear();
+    ending_.clear();
+  }
 
 private:
   absl::btree_map<session_id, entry> sessions_;
+  absl::btree_set<session_id> ending_;
 };
 
 }  // namespace troupe::tree
