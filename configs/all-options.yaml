@@ -61,7 +61,7 @@ components:
     snapshot_log_bytes: 128MiB
     # A snapshot is written after half to all of this many transactions, at random, under the same
     # condition. (number of transactions, from 2 to 1000000000)
-    snapshot_transactions: 100000
+    snapshot_transactions: 1000000
     # So many sound snapshots are kept, with all of the log after the oldest. (number of
     # snapshots, from 1 to 1000)
     snapshots_kept: 3

@@ -36,7 +36,7 @@ std::vector<sdk::option_spec> wal_options() {
       spec::integer("snapshot_transactions",
                     "A snapshot is written after half to all of this many transactions, at random, "
                     "under the same condition.")
-          .by_default(100'000)
+          .by_default(1'000'000)
           .between(2, 1'000'000'000)
           .counted_in("transactions"),
       spec::integer("snapshots_kept",

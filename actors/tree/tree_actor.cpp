@@ -176,7 +176,7 @@ std::optional<verdict> tree_actor::withdrawn(const encoded_txn& proposed) {
       decided.kind};
 }
 
-role::tree::proposal tree_actor::propose(txn decided) {
+role::tree::proposal tree_actor::propose(txn&& decided) {
   auto encoded = codec::encode(decided);
   own_.push_back({encoded.body, std::move(decided)});
   return encoded;
@@ -294,6 +294,7 @@ bool tree_actor::deliver_one(const encoded_txn& committed) {
     own_.pop_front();
   if (!own_.empty() && own_.front().body == committed.body) {
     tree_.deliver(own_.front().decided);
+    tree_.preparing().recycle(std::move(own_.front().decided));
     own_.pop_front();
     return true;
   }

@@ -77,7 +77,7 @@ private:
   void schedule_reap();
   void schedule_session_end();
   void continue_session_end();
-  role::tree::proposal propose(txn decided);
+  role::tree::proposal propose(txn&& decided);
   void propose_unasked(txn decided);
 
   void deliver(role::tree::deliver& message);

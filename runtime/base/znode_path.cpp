@@ -51,11 +51,11 @@ bool is_valid_path(std::string_view path) noexcept {
   std::size_t start = 1;  // of a component
   for (std::size_t at = 1; at < path.size();) {
     const auto byte = static_cast<unsigned char>(path[at]);
-    if (byte == '/') {
+    if (byte > '/' && byte < 0x7f) [[likely]] {
+      ++at;
+    } else if (byte == '/') {
       if (!is_valid_component(path.substr(start, at - start))) return false;
       start = ++at;
-    } else if (byte > 0x1f && byte < 0x7f) {
-      ++at;
     } else if (is_refused(next_character(path, at))) {
       return false;
     }

@@ -15,6 +15,7 @@ void local_order::start_after(zxid last) {
 }
 
 void local_order::proposed(std::vector<proposal> proposals, std::uint64_t round) {
+  if (appends_.empty()) appends_.reserve(proposals.size());
   for (auto& one : proposals) {
     if (const auto* txn = std::get_if<encoded_txn>(&one)) {
       TROUPE_CHECK(follows(last_proposed_, txn->zxid), "proposals have no gap");
@@ -60,11 +61,13 @@ std::size_t local_order::waiting_syncs() const {
 std::vector<encoded_txn> local_order::take_appends() { return std::exchange(appends_, {}); }
 
 std::vector<local_order::proposal> local_order::take_deliveries() {
+  const auto end = std::find_if_not(waiting_.begin(), waiting_.end(),
+                                    [this](const waiting& entry) { return may_leave(entry); });
   std::vector<proposal> deliveries;
-  while (!waiting_.empty() && may_leave(waiting_.front())) {
-    deliveries.push_back(std::move(waiting_.front().what));
-    waiting_.pop_front();
-  }
+  deliveries.reserve(static_cast<std::size_t>(end - waiting_.begin()));
+  for (auto entry = waiting_.begin(); entry != end; ++entry)
+    deliveries.push_back(std::move(entry->what));
+  waiting_.erase(waiting_.begin(), end);
   return deliveries;
 }
 

@@ -99,6 +99,7 @@ void journal::begin_segment(batch& first) {
 
 void journal::fill(batch& next, std::uint64_t room) {
   std::uint64_t used = mark_size + settings_.batch_overhead;
+  next.txns.reserve(std::min(pending_.size(), batch_bytes / record_size(0)));
   while (!pending_.empty() && used < batch_bytes) {
     const auto size = size_in_log(pending_.front());
     if (used + size > room) break;

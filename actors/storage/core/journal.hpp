@@ -20,7 +20,7 @@ struct journal_settings {
   std::uint64_t first_segment_bytes = 1024 * 1024;
   std::uint64_t segment_bytes = 64 * 1024 * 1024;
   std::uint64_t snapshot_log_bytes = 128 * 1024 * 1024;
-  std::uint64_t snapshot_transactions = 100'000;
+  std::uint64_t snapshot_transactions = 1'000'000;
   /// Space that each batch may need beyond its mark and the `size_in_log` of its transactions.
   std::uint64_t batch_overhead = 0;
 };

@@ -10,6 +10,8 @@ namespace troupe::storage {
 
 template <class T>
 void put(char* to, T value) noexcept {
+  // Unrolled, the bytes become one store.
+#pragma GCC unroll 8
   for (std::size_t i = 0; i < sizeof(T); ++i)
     to[i] = static_cast<char>(value >> (8 * i));
 }
@@ -25,6 +27,7 @@ void append(std::string& to, T value) {
 template <class T>
 T get(std::string_view from, std::size_t offset) noexcept {
   T value = 0;
+#pragma GCC unroll 8
   for (std::size_t i = 0; i < sizeof(T); ++i) {
     value |=
         static_cast<T>(static_cast<T>(static_cast<unsigned char>(from[offset + i])) << (8 * i));

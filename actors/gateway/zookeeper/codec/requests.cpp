@@ -126,29 +126,37 @@ set_data_op decode_reconfig(jute_reader& in) {
   return to_operation(request);
 }
 
-std::optional<write_op> decode_write(opcode op, jute_reader& in) {
+/// False if the opcode is not that of a write. Each operation is moved once, to its final place.
+bool decode_write(opcode op, jute_reader& in, write_op& into) {
   switch (op) {
   case opcode::create:
   case opcode::create2:
   case opcode::create_container:
   case opcode::create_ttl:
-    return decode_create(op, in);
+    into = decode_create(op, in);
+    return true;
   case opcode::remove: {
     auto path = in.string();
-    return delete_op{std::move(path), in.int32()};
+    into = delete_op{std::move(path), in.int32()};
+    return true;
   }
   case opcode::set_data:
-    return decode_set_data(in);
+    into.emplace<set_data_op>(decode_set_data(in));
+    return true;
   case opcode::set_acl:
-    return decode_set_acl(in);
+    into = decode_set_acl(in);
+    return true;
   case opcode::reconfig:
-    return decode_reconfig(in);
+    into = decode_reconfig(in);
+    return true;
   case opcode::sync:
-    return sync_op{in.string_or_empty()};
+    into = sync_op{in.string_or_empty()};
+    return true;
   case opcode::close_session:
-    return close_session_op{};
+    into = close_session_op{};
+    return true;
   default:
-    return std::nullopt;
+    return false;
   }
 }
 
@@ -173,6 +181,18 @@ std::optional<read_op> decode_read(opcode op, jute_reader& in) {
   default:
     return std::nullopt;
   }
+}
+
+std::optional<operation> decode_single(opcode op, jute_reader& in) {
+  std::optional<operation> decoded{std::in_place};
+  if (!decode_write(op, in, std::get<write_op>(decoded->op))) {
+    if (auto read = decode_read(op, in))
+      decoded->op = *std::move(read);
+    else
+      decoded.reset();
+  }
+  if (!in.ok()) decoded.reset();
+  return decoded;
 }
 
 }  // namespace
@@ -235,14 +255,7 @@ bool is_known(opcode op) noexcept {
 std::optional<operation> decode_operation(opcode op, jute_reader& in) {
   if (op == opcode::multi) return decode_multi(in);
   if (op == opcode::multi_read) return decode_multi_read(in);
-  std::optional<operation> decoded;
-  if (auto write = decode_write(op, in)) {
-    decoded.emplace(operation{std::move(*write), {}});
-  } else if (auto read = decode_read(op, in)) {
-    decoded.emplace(operation{std::move(*read), {}});
-  }
-  if (!in.ok()) decoded.reset();
-  return decoded;
+  return decode_single(op, in);
 }
 
 std::string_view operation_tag(opcode op) noexcept {

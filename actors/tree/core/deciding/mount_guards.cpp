@@ -18,10 +18,18 @@ constexpr const char* no_exception = "it threw something that is no exception";
 void mount_guards::set(std::string mount, std::shared_ptr<const mount_guard> guard) {
   if (!guard) {
     guards_.erase(mount);
-    return;
+  } else {
+    auto elsewhere = guard->elsewhere();
+    guards_[std::move(mount)] = {std::move(guard), std::move(elsewhere)};
   }
-  auto elsewhere = guard->elsewhere();
-  guards_[std::move(mount)] = {std::move(guard), std::move(elsewhere)};
+  common_prefix_ = guards_.empty() ? std::string{} : guards_.begin()->first;
+  const auto include = [this](const std::string& path) {
+    common_prefix_.erase(std::ranges::mismatch(common_prefix_, path).in1, common_prefix_.end());
+  };
+  for (const auto& [guarded, its] : guards_) {
+    include(guarded);
+    std::ranges::for_each(its.elsewhere, include);
+  }
 }
 
 void mount_guards::complain(complaint about) {
@@ -60,6 +68,7 @@ auto mount_guards::answer_of(const mount_guard& guard, session_id session, std::
 }
 
 error_code mount_guards::ask(const mount_guard::write& what) {
+  if (!what.path.starts_with(common_prefix_)) return error_code::ok;
   for (const auto& [mount, one] : guards_) {
     const bool concerned =
         is_at_or_below(what.path, mount) ||

@@ -76,6 +76,7 @@ private:
   const tree_options& options_;
   overlay& pending_;
   std::map<std::string, entry, std::less<>> guards_;
+  std::string common_prefix_;  ///< Every guarded path begins with it.
   std::vector<complaint> complaints_;
 };
 

@@ -40,25 +40,20 @@ bool overlay::exists(std::string_view path) const {
 }
 
 overlay::pending_node& overlay::hold(std::string_view path, node_view&& view) {
-  if (const auto found = nodes_.find(path); found != nodes_.end()) {
-    auto& known = **found;
-    befores_.push_back(std::exchange(known.view, std::move(view)));
-    draft_.push_back({&known, false});
-    return known;
-  }
-  pending_pointer made;
-  if (spare_.empty()) {
-    made = std::make_unique<pending_node>();
-  } else {
-    made = std::move(spare_.back());
+  const hashed_path key{path, text_hash{}(path)};
+  if (spare_.empty()) spare_.push_back(std::make_unique<pending_node>());
+  bool is_new = false;
+  auto& held = **nodes_.lazy_emplace(key, [&](const auto& construct) {
+    spare_.back()->path = path;
+    spare_.back()->hash = key.hash;
+    spare_.back()->at = {};
+    construct(std::move(spare_.back()));
     spare_.pop_back();
-  }
-  made->path = path;
-  made->view = std::move(view);
-  made->at = {};
-  draft_.push_back({made.get(), true});
-  auto& held = *made;
-  nodes_.insert(std::move(made));
+    is_new = true;
+  });
+  if (!is_new) befores_.push_back(std::move(held.view));
+  held.view = std::move(view);
+  draft_.push_back({&held, is_new});
   return held;
 }
 
@@ -147,7 +142,7 @@ void overlay::remove(pending_node& which) {
   if (which.parent) unlink(which);
   while (which.first_child)
     unlink(*which.first_child);
-  auto gone = std::move(nodes_.extract(nodes_.find(std::string_view{which.path})).value());
+  auto gone = std::move(nodes_.extract(nodes_.find(hashed_path{which.path, which.hash})).value());
   gone->view.own_acl.reset();
   if (!gone->view.data.is_null()) gone->view.data = {};
   if (spare_.size() < most_spare) spare_.push_back(std::move(gone));

@@ -127,6 +127,7 @@ public:
 private:
   struct pending_node {
     std::string path;
+    std::size_t hash = 0;  ///< Of `path`, so that the path is hashed once while it is in flight.
     node_view view;
     zxid at;  ///< the newest that changes it; what a draft alone made has none
     /// Children in flight that begin or end to exist are in a list of their parent. As long as
@@ -135,14 +136,20 @@ private:
     pending_node *next_sibling = nullptr, *previous_sibling = nullptr;
   };
   using pending_pointer = std::unique_ptr<pending_node>;
+  struct hashed_path {
+    std::string_view path;
+    std::size_t hash = 0;
+  };
   struct pending_hash : text_hash {
     using text_hash::operator();
-    std::size_t operator()(const pending_pointer& p) const noexcept { return (*this)(p->path); }
+    std::size_t operator()(const pending_pointer& p) const noexcept { return p->hash; }
+    std::size_t operator()(const hashed_path& key) const noexcept { return key.hash; }
   };
   struct pending_equal {
     using is_transparent = void;
     static std::string_view key(std::string_view text) noexcept { return text; }
     static std::string_view key(const pending_pointer& p) noexcept { return p->path; }
+    static std::string_view key(const hashed_path& hashed) noexcept { return hashed.path; }
     template <class A, class B>
     bool operator()(const A& a, const B& b) const noexcept {
       return key(a) == key(b);

@@ -13,6 +13,8 @@ namespace troupe::tree {
 namespace {
 
 constexpr std::size_t uninterrupted_operations = 16;
+/// The change lists that are kept for reuse take less than a megabyte.
+constexpr std::size_t max_spare_lists = 2048, max_spare_capacity = 2;
 
 template <class... Fs>
 struct overloaded : Fs... {
@@ -64,6 +66,13 @@ void preparer::applied(zxid at) {
   budget_.applied(at);
 }
 
+void preparer::recycle(txn&& applied) {
+  if (applied.changes.capacity() > max_spare_capacity || spare_changes_.size() == max_spare_lists)
+    return;
+  applied.changes.clear();
+  spare_changes_.push_back(std::move(applied.changes));
+}
+
 std::variant<txn, verdict> preparer::prepare(write_request request, wall_time now) {
   TROUPE_CHECK(leading(), "only a leader prepares");
   lingers_ = false;
@@ -94,21 +103,18 @@ std::variant<txn, verdict> preparer::prepare(write_request request, wall_time no
 
   auto decided = begin(request, kind, now);
   const auto before = decided.changes.size();
-  auto op = std::move(request.op);
+  auto& op = request.op;
   auto error = prepare_op(request, decided, op);
   if (error != error_code::ok) {
     if (error == error_code::limit_exceeded) error = refuse_too_long(request);
     overlay_.drop();
-    request.op = std::move(op);
     // Native clients expect a timeout in the first result.
     const bool of_all = error == error_code::operation_timeout;
     return refuse(request, error, of_all ? 0 : decided.changes.size() - before, kind);
   }
   // A session must be able to end, although guards may leave nodes in its place.
-  if (is_remembered(op) && !has_room(request, size_budget::writer::client)) {
-    request.op = std::move(op);
+  if (is_remembered(op) && !has_room(request, size_budget::writer::client))
     return refuse_for_size(request, kind);
-  }
   if (decided.request_id != 0 && is_remembered(op))
     decided.changes.emplace_back(change::answered{{}, true});
   finish(decided);
@@ -118,6 +124,10 @@ std::variant<txn, verdict> preparer::prepare(write_request request, wall_time no
 txn preparer::begin(const write_request& request, txn_kind kind, wall_time now) {
   overlay_.begin(last_.next(), now);
   txn decided;
+  if (!spare_changes_.empty()) {
+    decided.changes = std::move(spare_changes_.back());
+    spare_changes_.pop_back();
+  }
   decided.session = request.session;
   decided.origin = request.origin;
   decided.request_id = request.session ? request.request_id : 0;

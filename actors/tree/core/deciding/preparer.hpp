@@ -86,6 +86,8 @@ public:
 
   /// Transactions up to `at` are in the committed state.
   void applied(zxid at);
+  /// Keeps the memory of an applied transaction for a later one.
+  void recycle(txn&& applied);
 
   /// For tests of limits: the last zxid given in this epoch was `counter`.
   void skip_to(std::uint32_t counter) noexcept { last_ = zxid::of(epoch_, counter); }
@@ -142,6 +144,7 @@ private:
   prepare_deadline deadline_;
   kept_replies replies_;
   session_owners owners_;
+  std::vector<std::vector<txn_change>> spare_changes_;  ///< All are empty.
   std::uint32_t epoch_ = 0;
   zxid last_;           ///< the last zxid given, or (epoch, 0)
   zxid last_proposed_;  ///< what verdicts come after

@@ -20,6 +20,7 @@ template <std::size_t N>
 void put(std::string& to, const std::array<std::uint64_t, N>& numbers) {
   char bytes[10 * N];
   char* end = bytes;
+#pragma GCC unroll 16
   for (auto number : numbers) {
     for (; number >= 0x80; number >>= 7)
       *end++ = static_cast<char>(number | 0x80);
@@ -111,7 +112,7 @@ void change_window::begin_after(zxid at) {
 void change_window::begin_txn(zxid at, wall_time time) {
   at_ = at;
   time_ = time;
-  draft_.assign(sizeof(length), '\0');
+  draft_.resize(sizeof(length));
   put<2>(draft_, {at.value, static_cast<std::uint64_t>(time.ms)});
 }
 

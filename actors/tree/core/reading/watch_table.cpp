@@ -53,6 +53,7 @@ std::string_view watch_table::place::path() const noexcept {
 }
 
 watch_table::handle watch_table::find(std::string_view path) const {
+  if (places_by_length_[path.size() % length_classes] == 0) return slab_memory::none;
   const auto found = paths_.find(path);
   return found == paths_.end() ? slab_memory::none : *found;
 }
@@ -70,20 +71,23 @@ watch_table::handle watch_table::make_place(std::string_view path) {
   }
   path.copy(text, path.size());
   paths_.insert(made);
+  ++places_by_length_[path.size() % length_classes];
   return made;
 }
 
 void watch_table::remove_place(handle which) {
   auto& gone = at(which);
   paths_.erase(which);
+  --places_by_length_[gone.path_size % length_classes];
   if (gone.path_size > most_inline_path) delete[] gone.path().data();
   std::destroy_at(&gone);
   memory_.release(which);
 }
 
 watch_table::~watch_table() {
-  while (!paths_.empty())
-    remove_place(*paths_.begin());
+  // Erasing keeps the other iterators valid, whereas each `begin` would scan the emptied slots.
+  for (auto next = paths_.begin(); next != paths_.end();)
+    remove_place(*next++);
 }
 
 // ---------------------------------------------------------------- watchers

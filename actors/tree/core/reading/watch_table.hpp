@@ -1,6 +1,7 @@
 /// Who watches what.
 #pragma once
 
+#include <array>
 #include <cstddef>
 #include <cstdint>
 #include <limits>
@@ -125,6 +126,10 @@ private:
   slab_memory memory_;
   absl::flat_hash_set<handle, place_hash, place_equal> paths_{0, place_hash{&memory_},
                                                               place_equal{&memory_}};
+  /// Every write looks for watches at its path and at each ancestor. These counts answer most of
+  /// those lookups without hashing the path.
+  static constexpr std::size_t length_classes = 128;
+  std::array<std::uint32_t, length_classes> places_by_length_{};
   absl::flat_hash_map<watcher_id, std::uint32_t> numbers_;
   std::vector<connection> watchers_;  ///< by number
   std::vector<std::uint32_t> free_numbers_;

@@ -12,7 +12,10 @@ namespace {
 /// A list of so few is gone through sooner than it is looked up.
 constexpr std::size_t few_entries = 8;
 
-bool is_world(const identity& who) { return who.scheme == "world" && who.id == "anyone"; }
+// A comparison with a view is inlined; one with a C string is a call.
+using namespace std::string_view_literals;
+
+bool is_world(const identity& who) { return who.scheme == "world"sv && who.id == "anyone"sv; }
 
 std::size_t entry_bytes(const identity& who) noexcept {
   constexpr std::size_t without_texts = 16;
@@ -33,7 +36,7 @@ bool is_allowed(const acl& list, std::int32_t wanted, const identities& who) {
   if (list.empty()) return true;
   const auto& ids = who ? *who : nobody;
   for (const auto& one : ids)
-    if (one.scheme == "super") return true;
+    if (one.scheme == "super"sv) return true;
   return std::any_of(list.begin(), list.end(), [&](const acl_entry& entry) {
     return (entry.permissions & wanted) != 0 && lets_in(entry.who, ids);
   });
