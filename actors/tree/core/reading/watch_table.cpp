@@ -6,7 +6,6 @@
 #include <new>
 
 #include <troupe/base/check.hpp>
-#include <troupe/base/znode_path.hpp>
 
 namespace troupe::tree {
 namespace {
@@ -231,8 +230,8 @@ std::vector<watcher_id> watch_table::take_data(std::string_view path) {
   auto recipients = consume(path, watch_data | watch_persistent | watch_recursive, watch_data);
   if (recursive_ == 0) return recipients;
   const auto direct = recipients.size();
-  for (auto above = path; above.size() > 1;) {
-    above = parent_path(above);
+  for (std::size_t end = 0; path.size() > 1 && end != path.npos; end = path.find('/', end + 1)) {
+    const auto above = path.substr(0, std::max<std::size_t>(end, 1));
     if (const auto where = find(above); where != slab_memory::none)
       for (const auto one : at(where).watchers)
         if ((one & watch_recursive) != 0) recipients.push_back(watchers_[one >> kind_bits].id);
