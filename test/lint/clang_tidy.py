@@ -1,6 +1,6 @@
 """Runs clang-tidy with flags derived from the compile_commands.json of a GCC build.
 
-Most of clang-tidy's time goes into the library headers. Sources with the same flags and no clashing
+Most of clang-tidy's time goes into parsing library headers. Sources with the same flags and no clashing
 names are therefore checked in one run, through a temporary file that includes them.
 """
 
@@ -18,6 +18,9 @@ from pathlib import Path
 
 from lint_files import LintError
 
+# Older versions also run their checks on the system headers, which takes twice as long.
+PROGRAM = "clang-tidy-22"
+PRELUDE = Path(__file__).resolve().with_name("capnp_prelude.hpp")
 FLAGS_WITH_VALUE = {"-D", "-U", "-I", "-isystem", "-iquote", "-idirafter", "-include"}
 # The flags that change what the parser sees. All others are dropped.
 PARSER_FLAG = re.compile(r"-[DUI].+|-std=.+|-O\w?|-pthread|-fPI[CE]|-f(no-)?(exceptions|rtti)")
@@ -107,9 +110,9 @@ def _run(root: Path, reported: list[Path], unit: Unit, files: list[Path]) -> Out
             main = Path(folder, "group.cpp")
             main.write_text("".join(f'#include "{file}"  // NOLINT\n' for file in files), "utf-8")
         done = subprocess.run(
-            ["clang-tidy", "--quiet", f"--config-file={root / '.clang-tidy'}",
+            [PROGRAM, "--quiet", f"--config-file={root / '.clang-tidy'}",
              "--warnings-as-errors=*", f"--header-filter=^({names})$", str(main), "--",
-             *unit.flags, "-fsized-deallocation", "-w", "-H"],
+             "-include", str(PRELUDE), *unit.flags, "-fsized-deallocation", "-w", "-H"],
             cwd=unit.directory, capture_output=True, text=True, errors="replace", check=False)
     system = tuple(f"{value}/" for flag, value in zip(unit.flags, unit.flags[1:])
                    if flag == "-isystem")
@@ -124,7 +127,7 @@ def _run(root: Path, reported: list[Path], unit: Unit, files: list[Path]) -> Out
 def _groups(root: Path, files: list[Path]) -> list[list[Path]]:
     sources = {UNITY["Source"](file.relative_to(root), file.read_text("utf-8", "replace")): file
                for file in files}
-    return [sorted(sources[source] for source in members)
+    return [[sources[source] for source in members]
             for members in UNITY["group"](list(sources), MAX_GROUP_SIZE)]
 
 

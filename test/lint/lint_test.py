@@ -72,7 +72,7 @@ class Tree(unittest.TestCase):
         return output
 
 
-@needs("clang-format", "clang-tidy", "flake8", "mypy", "shellcheck")
+@needs("clang-format", "clang-tidy-22", "flake8", "mypy", "shellcheck")
 class Findings(Tree):
 
     def test_clean_files_pass_all_five_linters(self):
