@@ -9,11 +9,14 @@ import platform
 import shutil
 import sys
 
-from runner import paired, tables
+from runner import page, paired, tables
 from runner.backup import BACKUP
 from runner.catching_up import CATCHING_UP
 from runner.discovery import DISCOVERY
+from runner.envelope import ENVELOPE
+from runner.ephemerals import EPHEMERALS
 from runner.http_api import HTTP_API
+from runner.instructions import INSTRUCTIONS
 from runner.migration import MIGRATION
 from runner.native import NATIVE
 from runner.queues import QUEUES
@@ -24,7 +27,7 @@ from runner.workloads import COMPARABLE, ENSEMBLE, PAIRED, disk_folder
 
 RESULTS = ROOT / "build" / "bench"
 SINGLE = {**ALONE, **NATIVE, **CATCHING_UP, **HTTP_API, **QUEUES, **DISCOVERY, **SECURITY}
-SINGLE |= MIGRATION | BACKUP
+SINGLE |= MIGRATION | BACKUP | INSTRUCTIONS | EPHEMERALS | ENVELOPE
 MOST_STOLEN = 0.02
 
 
@@ -35,26 +38,34 @@ def say(text):
 def arguments():
     names = ", ".join([*COMPARABLE, *SINGLE])
     parser = argparse.ArgumentParser(
-        prog="./dev bench", description="Measures Troupe beside ZooKeeper, or by itself.",
-        epilog=f"Workloads: {names}. Without any: all that must hold beside ZooKeeper "
+        prog="./dev bench",
+        description="Measures Troupe beside ZooKeeper and a bare server, or by itself.",
+        epilog=f"Workloads: {names}. Without any: the comparisons on one server "
                f"({', '.join(PAIRED)}); `all`: these and those of Troupe alone; `recipes`: the "
                "native protocol, locks and the scheduler; `ensemble`: three members of each; "
                "`http` compares the HTTP API with etcd's JSON gateway; `queue` compares work "
                "queues with ZooKeeper's queue recipe and Redis Streams; `pick` and "
                "`service-watchers` measure service discovery; `tls` and `encryption` measure "
-               "the cost of security.")
+               "the cost of security; `instructions` counts instructions with callgrind; "
+               "`close-ephemerals` closes a session with 400,000 ephemeral znodes; "
+               "`envelope` measures ten million znodes; `shares`: those that --update-docs needs.")
     parser.add_argument("workloads", nargs="*", metavar="WORKLOAD")
     parser.add_argument("--rounds", type=int, help="paired rounds (default 5; quick: 2)")
+    parser.add_argument("--duration", type=float, metavar="SECONDS",
+                        help="length of a round (default 3; quick: 1)")
     parser.add_argument("--quick", action="store_true", help="short rounds, for a first look")
     parser.add_argument("--only", action="append", choices=sorted(KINDS),
                         help="measure only this server (can be given more than once)")
     parser.add_argument("--limit", action="store_true",
-                        help="measure the bare servers too, which show what the machine can do")
+                        help="also measure the bare server on KJ's event loop")
     parser.add_argument("--data", default=str(RESULTS), help="folder on a real disk for the "
                         "servers' data (default build/bench)")
     parser.add_argument("--results", default=str(RESULTS), help="folder for WORKLOAD.json")
     parser.add_argument("--markdown", action="store_true",
                         help="measure nothing; print the results that are there as markdown")
+    parser.add_argument("--update-docs", action="store_true",
+                        help="measure nothing; write the saved results of `shares` into "
+                             "docs/performance.md and its chart")
     return parser.parse_args()
 
 
@@ -64,6 +75,8 @@ def chosen(names):
         return list(PAIRED)
     if names == ["all"]:
         return [*PAIRED, *ALONE]
+    if names == ["shares"]:
+        return list(page.WORKLOADS)
     if names == ["recipes"]:
         return list(NATIVE)
     if names == ["ensemble"]:
@@ -151,8 +164,9 @@ def show(comparable, single, markdown):
     parts = []
     if comparable:
         parts.append(tables.paired_table(comparable, markdown))
-        if any("ratios" in result for result in comparable):
-            parts.append(("" if markdown else "Troupe as a multiple of ZooKeeper:\n") +
+        if any("checks" in result for result in comparable):
+            parts.append(("" if markdown else "Troupe as a share of the bare server, and as a "
+                          "multiple of ZooKeeper:\n") +
                          tables.ratio_table(comparable, markdown))
     if single:
         parts.append(tables.single_table(single, markdown))
@@ -167,14 +181,18 @@ def all_hold(comparable, single):
 def main():
     wishes = arguments()
     results = pathlib.Path(wishes.results)
+    if wishes.update_docs:
+        page.update(ROOT / "docs" / "performance.md", list(kept(results)))
+        return 0
     if wishes.markdown:
         there = list(kept(results))
         show([r for r in there if "medians" in r], [r for r in there if "figures" in r], True)
         return 0
     names = chosen(wishes.workloads)
     bare = ["bare-epoll", "bare-kj"] if wishes.limit else []
-    kinds = list(dict.fromkeys([*(wishes.only or ["troupe", "zookeeper"]), *bare]))
-    timing = paired.Timing(wishes.quick, wishes.rounds)
+    kinds = list(dict.fromkeys([*(wishes.only or ["troupe", "zookeeper", "bare-epoll"]),
+                                *bare]))
+    timing = paired.Timing(wishes.quick, wishes.rounds, wishes.duration)
     folder = disk_folder(wishes.data)
     ticks = processor_ticks()
     try:

@@ -6,16 +6,19 @@ usage: test_mode.py NAME, where NAME is one of the functions below without `test
 
 import json
 import pathlib
+import shutil
+import signal
 import socket
 import subprocess
 import sys
 import tempfile
+from xml.etree import ElementTree
 
 from lying_proxy import LyingProxy
-from runner import (catching_up, discovery, http_api, native, paired, queues, security, single,
-                    snapshots, tables)
-from runner.ensembles import TroupeEnsemble
-from runner.servers import BareEpoll, BareKj, BenchError, Troupe, binary
+from runner import (catching_up, discovery, envelope, ephemerals, http_api, native, page, paired,
+                    queues, security, single, snapshots, tables)
+from runner.ensembles import BareEnsemble, TroupeEnsemble
+from runner.servers import ROOT, BareEpoll, BareKj, BenchError, Troupe, binary
 from runner.workloads import COMPARABLE, run_load
 from support.ports import FIRST_OUTGOING, free_port
 
@@ -105,6 +108,14 @@ def test_bare(folder):
             for load in (("read",), ("write",), ("sessions",), ("watch",)):
                 reading = run_load(server, (*load, "--connections", 8), keep=True, **TINY)
                 expect(reading["operations"] > 0, f"{kind.kind} {load}: no operation")
+    with BareEnsemble(folder / "ensemble") as ensemble:
+        first, second, leader = ensemble.members
+        first.process.send_signal(signal.SIGSTOP)
+        run_load(ensemble, ("write", "--root", "/replicated"), keep=True, **TINY)
+        logs = [(member.data / "log").read_bytes() for member in (second, leader)]
+        expect(logs[0] == logs[1] and b"/replicated" in logs[0], "the follower lacks the log")
+        second.process.send_signal(signal.SIGSTOP)
+        expect_refusal("does not answer", lambda: run_load(ensemble, ("write",), stall=0.2))
 
 
 def test_runner(folder):
@@ -182,16 +193,10 @@ def test_ensemble(folder):
                    for name in ("ensemble-write-64x16", "ensemble-sessions")]
     of = results[0]["medians"]["troupe"]
     expect(of["resident_mb"] > 10 and of["per_second"] > 0, f"three members are less: {of}")
-    bare = paired.make_servers(["bare-epoll"], folder, "ensemble")
-    with bare[0]:
-        limit = paired.measure(COMPARABLE["ensemble-read-64"], bare, timing, print)
-        none = paired.measure(COMPARABLE["ensemble-watchers-1000"], bare, timing, print)
-    expect(limit["medians"]["bare-epoll"]["per_second"] > 0 and not none["readings"],
-           "three bare servers read, and know nothing of each other")
-    check = paired.checks(COMPARABLE["ensemble-write-1"], {
-        "ratios": {"per_second": 2, "p99_us": 9, "cpu_us": 0.3},
-        "medians": {"troupe": {"resident_mb": 40}}})
-    expect([one["holds"] for one in check] == [True, False, True], f"checks: {check}")
+    for share, holds in ((0.74, False), (0.76, True)):
+        check = paired.checks(COMPARABLE["ensemble-write-1"],
+                              {"share": share, "medians": {"troupe": {"resident_mb": 40}}})
+        expect([one["holds"] for one in check] == [holds, True], f"checks: {check}")
 
 
 def test_ports(folder):
@@ -215,6 +220,34 @@ def test_catching_up(folder):
     for figures in (catching_up.ensemble_return(folder, timing, ["troupe"], 2000),
                     catching_up.ensemble_join(folder, timing, ["troupe"], 20_000)):
         expect(all(one["value"] > 0 for one in figures), f"a figure is nothing: {figures}")
+
+
+def test_envelope(folder):
+    """The measurements of large states, with small ones."""
+    figures = ephemerals.close_ephemerals(folder, Tiny(), ["troupe"], 2500)
+    envelope.OPTIONS.update({"log.segment_bytes": "64KiB", "log.first_segment_bytes": "64KiB"})
+    figures += envelope.envelope(folder, Tiny(), ["troupe"], 20_000)
+    expect(all(one["value"] > 0 for one in figures if one["unit"] == "s"), f"a time is zero: {figures}")
+
+
+def test_page(folder):
+    """Saved results become the table and the chart of the performance page."""
+    def compared(name):
+        medians = {kind: {"per_second": rate, "p99_us": 1000, "resident_mb": 1}
+                   for kind, rate in zip(page.SERVERS, (500, 100, 1000))}
+        result = {"workload": name, "rounds": 3, "duration_s": 2, "medians": medians, "share": 0.5,
+                  "ratios": {"per_second": 5}, "machine": {"processors": 2, "processor": "P"}}
+        return {**result, "checks": paired.checks(COMPARABLE[name], result)}
+    file = pathlib.Path(shutil.copy(ROOT / "docs" / "performance.md", folder))
+    saved = [compared(name) for name in page.COMPARED]
+    expect_refusal("no complete results for instructions", lambda: page.update(file, saved))
+    counts = [single.figure("write", 7001, "", 7000), single.figure("read", 1, "")]
+    page.update(file, [*saved, {"workload": "instructions", "figures": counts}])
+    for words in ("| `write-64x16` | 500 | 100 | 1,000 | 50% | 35%, met | 5.0 |",
+                  "| 50% | 75%, missed |", "7,000, missed", "## Tuning"):
+        expect(words in file.read_text("utf-8"), f"the page lacks '{words}'")
+    labels = [node.text for node in ElementTree.parse(file.with_suffix(".svg")).iter()]
+    expect(set(page.COMPARED) <= set(labels), f"the chart lacks a workload: {labels}")
 
 
 def test_micro(_folder):

@@ -1,4 +1,5 @@
-/// bare_epoll PORT [LOG]: the bare answers on epoll, one thread, one log write per turn.
+/// bare_epoll PORT [LOG [FOLLOWER_PORT...]]: the bare answers on epoll, one thread, one log write
+/// per turn. With followers, the answers wait until a majority has synced that write.
 
 #include <netinet/in.h>
 #include <netinet/tcp.h>
@@ -15,6 +16,7 @@
 
 #include "answers.hpp"
 #include "log_file.hpp"
+#include "replication.hpp"
 
 namespace {
 
@@ -43,8 +45,9 @@ int listen_on(int port) {
 
 class server {
 public:
-  server(int port, const char* log_path)
+  server(int port, const char* log_path, bare::followers followers)
       : poll_(::epoll_create1(EPOLL_CLOEXEC)), listener_(listen_on(port)), log_(log_path),
+        followers_(std::move(followers)),
         buffer_(std::make_unique_for_overwrite<char[]>(buffer_bytes)) {
     watch(listener_, nullptr, EPOLL_CTL_ADD, EPOLLIN);
   }
@@ -62,7 +65,9 @@ public:
         receive(*c);
       }
     }
+    followers_.send(answers_.log());
     log_.append(answers_.log());
+    followers_.await_majority();
     for (auto* c : std::exchange(answers_.touched(), {})) {
       c->touched = false;
       flush(*static_cast<connection*>(c));
@@ -125,6 +130,7 @@ private:
   int poll_;
   int listener_;
   bare::log_file log_;
+  bare::followers followers_;
   bare::answers answers_;
   std::unique_ptr<char[]> buffer_;
   /// Whether any connection ever waited for room; most runs have none.
@@ -135,11 +141,15 @@ private:
 
 int main(int argc, char** argv) {
   if (argc < 2) {
-    std::fprintf(stderr, "usage: bare_epoll PORT [LOG]\n");
+    std::fprintf(stderr, "usage: bare_epoll PORT [LOG [FOLLOWER_PORT...]]\n");
     return 2;
   }
   try {
-    server here{std::atoi(argv[1]), argc > 2 ? argv[2] : nullptr};
+    bare::followers followers;
+    for (int i = 3; i < argc; ++i) {
+      followers.add(std::atoi(argv[i]));
+    }
+    server here{std::atoi(argv[1]), argc > 2 ? argv[2] : nullptr, std::move(followers)};
     for (;;) {
       here.turn();
     }

@@ -7,8 +7,8 @@ import time
 
 from support.ports import free_port
 
-from .servers import (ROOT, START_DEADLINE_S, BareEpoll, BenchError, Server, Troupe, ZooKeeper,
-                      binary)
+from .servers import (ROOT, START_DEADLINE_S, BareEpoll, BareFollower, BenchError, Server, Troupe,
+                      ZooKeeper, binary)
 
 MEMBERS = (1, 2, 3)
 
@@ -91,10 +91,6 @@ class Ensemble:
             member.wait_for_service(deadline, self.members)
         return self
 
-    def can(self, _load):
-        """Whether it can be measured by this workload of the load generator."""
-        return True
-
     def leader(self):
         """The member that leads."""
         for member in self.members:
@@ -140,17 +136,27 @@ class ZooKeeperEnsemble(Ensemble):
 
 
 class BareEnsemble(Ensemble):
-    """Three bare servers that do not know of each other: what the machine can do at most."""
+    """A bare leader that serves all clients, sends its log to two followers and waits for one."""
 
     kind = "bare-epoll"
 
-    @staticmethod
-    def member_type(folder, _number, _peers, **options):
-        return BareEpoll(folder, **options)
+    def __init__(self, folder):
+        self.folder = folder
+        followers = [BareFollower(folder / str(number)) for number in MEMBERS[:-1]]
+        self.members = [*followers, BareEpoll(folder / str(MEMBERS[-1]), followers=followers)]
 
-    def can(self, load):
-        """What is written at one of them is not seen at the others."""
-        return load[0] != "watch"
+    @property
+    def hosts(self):
+        return self.leader().hosts
+
+    def leader(self):
+        return self.members[-1]
+
+    def start(self):
+        """The leader starts last, because it connects to its followers only once."""
+        for member in self.members:
+            member.start()
+        return self
 
 
 ENSEMBLES = {kind.kind: kind for kind in (TroupeEnsemble, ZooKeeperEnsemble, BareEnsemble)}

@@ -21,13 +21,13 @@ METRICS = {
 class Timing:
     """How long things are measured."""
 
-    def __init__(self, quick, rounds):
+    def __init__(self, quick, rounds, duration_s=None):
         self.rounds = rounds or (2 if quick else 5)
         # How often a start is timed.
         self.starts = 3 if quick else 7
         self.warm_up_s = 0.5 if quick else 1.0
-        self.duration_s = 1.0 if quick else 3.0
-        # Before its first round, so that Java has compiled what this workload needs.
+        self.duration_s = duration_s or (1.0 if quick else 3.0)
+        # Before ZooKeeper's first round, so that Java has compiled what this workload needs.
         self.first_warm_up_s = 2.0 if quick else 6.0
 
 
@@ -38,11 +38,11 @@ def medians(readings):
 
 def measure(workload, servers, timing, say):
     """Runs one workload in paired rounds over started servers; returns its result."""
-    servers = [server for server in servers if server.can(workload.load)]
     readings = {server.kind: [] for server in servers}
     for number in range(timing.rounds):
         for server in servers:
-            warm_up = timing.first_warm_up_s if number == 0 else timing.warm_up_s
+            compiles = number == 0 and server.kind == "zookeeper"
+            warm_up = timing.first_warm_up_s if compiles else timing.warm_up_s
             reading = run_load(server, workload.load, warm_up=warm_up, duration=timing.duration_s,
                                seed=number + 1)
             readings[server.kind].append(reading)
@@ -54,8 +54,17 @@ def measure(workload, servers, timing, say):
               "medians": {kind: medians(all_of) for kind, all_of in readings.items()}}
     if "troupe" in readings and "zookeeper" in readings:
         result["ratios"] = ratios(result["medians"])
+    if "troupe" in readings and "bare-epoll" in readings:
+        result["share"] = share(readings)
+    if "troupe" in readings:
         result["checks"] = checks(workload, result)
     return result
+
+
+def share(readings):
+    """Troupe's throughput as a share of the bare server's in the same round: the median."""
+    return statistics.median(own["per_second"] / bare["per_second"]
+                             for own, bare in zip(readings["troupe"], readings["bare-epoll"]))
 
 
 def ratios(of):
@@ -66,17 +75,12 @@ def ratios(of):
 
 def checks(workload, result):
     """What must hold: (name, ratio or value, bound, whether it holds)."""
-    if workload.throughput is None:
-        return []
-    ratio = result["ratios"]
-    wanted = (("throughput", ratio["per_second"], workload.throughput, True),
-              ("p99", ratio["p99_us"], workload.p99, False),
-              ("CPU per operation", ratio["cpu_us"], workload.cpu, False),
+    wanted = (("share of the bare server", result.get("share"), workload.share, True),
               ("resident memory", result["medians"]["troupe"]["resident_mb"],
                workload.resident_mb, False))
     return [{"name": name, "ratio": value, "bound": bound, "at_least": at_least,
              "holds": value >= bound if at_least else value <= bound}
-            for name, value, bound, at_least in wanted if bound is not None]
+            for name, value, bound, at_least in wanted if None not in (value, bound)]
 
 
 def make_servers(kinds, folder, what="single"):

@@ -61,10 +61,6 @@ class Server:
     def data(self):
         return self.folder / "data"
 
-    def can(self, _load):
-        """Whether it can be measured by this workload of the load generator."""
-        return True
-
     def command(self):
         """The argument list that starts the server."""
         raise NotImplementedError
@@ -214,7 +210,15 @@ class BareEpoll(Server):
     says_nothing_to_words = True
 
     def command(self):
-        return [binary(self.program), str(self.port), str(self.data / "log")]
+        return [binary(self.program), str(self.port), str(self.data / "log"),
+                *(str(follower.port) for follower in self.options.get("followers", ()))]
+
+
+class BareFollower(BareEpoll):
+    """Syncs and acknowledges the log of a BareEpoll. It serves no clients."""
+
+    kind = "bare-follower"
+    program = "bare_follower"
 
 
 class BareKj(BareEpoll):

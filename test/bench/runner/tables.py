@@ -19,12 +19,6 @@ def amount(value):
     return f"{value:,.0f}" if abs(value) >= 100 else f"{value:.3g}"
 
 
-def verdict(check):
-    sign = "≥" if check["at_least"] else "≤"
-    return (f"{check['name']} {check['ratio']:.2f}× ({sign} {check['bound']:.2f}) "
-            f"{'holds' if check['holds'] else 'FAILS'}")
-
-
 def paired_table(results, markdown=False):
     """One row per workload and server."""
     rows = []
@@ -38,34 +32,36 @@ def paired_table(results, markdown=False):
 
 
 def ratio_table(results, markdown=False):
-    """One row per workload: Troupe's figures as multiples of ZooKeeper's."""
+    """One row per workload: the share of the bare server, and multiples of ZooKeeper's figures."""
     rows = []
     for result in results:
-        if "ratios" not in result:
-            continue
-        ratio = result["ratios"]
-        bounds = {check["name"]: check for check in result["checks"]}
-        rows.append((result["workload"], *(
-            cell(ratio[name], bounds.get(title)) for name, title in
-            (("per_second", "throughput"), ("p99_us", "p99"), ("cpu_us", "CPU per operation"))),
-            memory_cell(ratio["resident_mb"], bounds.get("resident memory"))))
-    return grid(("workload", "throughput", "p99", "server CPU per op", "RSS"), rows, markdown)
+        ratio = result.get("ratios", {})
+        bounds = {check["name"]: check for check in result.get("checks", ())}
+        rows.append((result["workload"],
+                     share_cell(result.get("share"), bounds.get("share of the bare server")),
+                     *(cell(ratio.get(name)) for name in ("per_second", "p99_us", "cpu_us")),
+                     memory_cell(ratio.get("resident_mb"), bounds.get("resident memory"))))
+    return grid(("workload", "share of bare", "throughput", "p99", "server CPU per op", "RSS"),
+                rows, markdown)
 
 
-def cell(value, check):
-    if value is None:
+def cell(value):
+    return "-" if value is None else f"{value:.2f}×"
+
+
+def share_cell(share, check):
+    if share is None:
         return "-"
     if check is None:
-        return f"{value:.2f}×"
-    sign = "≥" if check["at_least"] else "≤"
-    return f"{value:.2f}× ({sign} {check['bound']:.2f} {'ok' if check['holds'] else 'FAILS'})"
+        return f"{share:.0%}"
+    return f"{share:.0%} (≥ {check['bound']:.0%} {'ok' if check['holds'] else 'FAILS'})"
 
 
 def memory_cell(ratio, check):
     """The ratio; where there is a bound, that is one for the megabytes."""
     if check is None:
-        return f"{ratio:.2f}×"
-    return (f"{ratio:.2f}× ({check['ratio']:.0f} MB ≤ {check['bound']:.0f} "
+        return cell(ratio)
+    return (f"{cell(ratio)} ({check['ratio']:.0f} MB ≤ {check['bound']:.0f} "
             f"{'ok' if check['holds'] else 'FAILS'})")
 
 

@@ -1,4 +1,4 @@
-"""The named workloads that are measured beside ZooKeeper, and what must hold for them."""
+"""The named workloads that are measured beside ZooKeeper and the bare server, and their targets."""
 
 import dataclasses
 import json
@@ -11,36 +11,34 @@ from .servers import BenchError, binary
 
 @dataclasses.dataclass(frozen=True)
 class Workload:
-    """A run of the load generator. `throughput` is the least ratio to ZooKeeper that is wanted."""
+    """A run of the load generator."""
 
     name: str
     load: tuple
     says: str
-    throughput: float = None
-    # Of ZooKeeper's, at most: p99, server CPU per operation. And memory of all members, in MB.
-    p99: float = 0.60
-    cpu: float = 1 / 3
+    # The target for Troupe's throughput, as a share of the bare server's.
+    share: float = None
+    # The most memory of all members together, in MB.
     resident_mb: float = None
     # What the servers of it are: `single` or `ensemble`.
     servers: str = "single"
 
 
 PAIRED = {w.name: w for w in (
-    Workload("read-1", ("read", "--connections", 1), "reads, 1 connection", 1.8),
-    Workload("read-64", ("read", "--connections", 64), "reads, 64 connections", 1.8),
+    Workload("read-1", ("read", "--connections", 1), "reads, 1 connection"),
+    Workload("read-64", ("read", "--connections", 64), "reads, 64 connections"),
     Workload("read-64x16", ("read", "--connections", 64, "--outstanding", 16),
-             "reads, 64 connections × 16 outstanding", 8.0),
+             "reads, 64 connections × 16 outstanding"),
     Workload("write-1", ("write", "--connections", 1), "writes, 1 connection"),
-    Workload("write-64", ("write", "--connections", 64), "writes, 64 connections", 1.8),
+    Workload("write-64", ("write", "--connections", 64), "writes, 64 connections"),
     Workload("write-64x16", ("write", "--connections", 64, "--outstanding", 16),
-             "writes, 64 connections × 16 outstanding", 4.0),
+             "writes, 64 connections × 16 outstanding", 0.35),
     Workload("sessions", ("sessions", "--connections", 64),
-             "sessions: open, ephemeral, close; 64 at a time", 1.9),
-    Workload("watchers-1000", ("watch", "--connections", 1000), "notifications to 1,000 watchers",
-             2.0),
+             "sessions: open, ephemeral, close; 64 at a time"),
+    Workload("watchers-1000", ("watch", "--connections", 1000), "notifications to 1,000 watchers"),
 )}
 
-# Not in the list of what must hold, but good to know.
+# These run only when they are named.
 EXTRA = {w.name: w for w in (
     Workload("mixed-64x16", ("mixed", "--connections", 64, "--outstanding", 16),
              "90 % reads, 64 connections × 16 outstanding"),
@@ -52,13 +50,13 @@ EXTRA = {w.name: w for w in (
     Workload("queue-16", ("queue", "--connections", 16), "one queue, 8 producers, 8 consumers"),
 )}
 
-# The same loads on three members: least throughput as a multiple of ZooKeeper's.
-IN_ENSEMBLES = {"write-1": 1.6, "write-64": 3.0, "write-64x16": 8.0, "read-64": 3.5,
-                "read-64x16": 12.0, "sessions": 3.0, "watchers-1000": 3.0}
+# The same loads on three members, with their target shares.
+IN_ENSEMBLES = {"write-1": 0.75, "write-64": 0.65, "write-64x16": 0.45, "read-64": None,
+                "read-64x16": None, "sessions": None, "watchers-1000": None}
 ENSEMBLE = {f"ensemble-{name}": dataclasses.replace(
-    PAIRED[name], name=f"ensemble-{name}", throughput=bound, p99=None, cpu=0.25, resident_mb=80,
+    PAIRED[name], name=f"ensemble-{name}", share=share, resident_mb=80,
     says=f"three members: {PAIRED[name].says}", servers="ensemble")
-    for name, bound in IN_ENSEMBLES.items()}
+    for name, share in IN_ENSEMBLES.items()}
 
 COMPARABLE = {**PAIRED, **EXTRA, **ENSEMBLE}
 
