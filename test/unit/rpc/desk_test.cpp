@@ -127,3 +127,29 @@ TEST_CASE("native desk: a session whose client left while it was made is closed"
   CHECK(request.session == session_id{7});
   CHECK(std::holds_alternative<close_session_op>(request.op));
 }
+
+TEST_CASE("native desk: operations behind an unanswered close do not reach the tree") {
+  struct counted_batch final : pending_batch {
+    explicit counted_batch(int& counter) : finished(counter) {}
+    void done(std::unique_ptr<pending_batch>) override { ++finished; }
+    int& finished;
+  };
+  desk_world world;
+  world.hear({6}, desk_world::made(world.ask()));
+  int finished = 0;
+  const auto submit = [&](write_op op) {
+    std::vector<rpc::operation> batch(1);
+    batch.front().what = std::move(op);
+    world.board.submit(world.session, std::move(batch), std::make_unique<counted_batch>(finished));
+    return world.board.take_turn().writes.requests;
+  };
+  const auto close = submit(close_session_op{});
+  CHECK(submit(delete_op{"/a"}).empty());
+  CHECK(finished == 1);
+
+  role::tree::write_reply refused;
+  refused.sequence = close.at(0).origin.sequence;
+  refused.results.push_back({error_code::not_read_only, {}, {}});
+  world.hear({6}, refused);
+  CHECK(submit(delete_op{"/a"}).size() == 1);
+}

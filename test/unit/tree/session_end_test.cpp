@@ -62,6 +62,12 @@ std::int32_t ephemerals_seen_by(testing::sim_client& reader) {
 
 }  // namespace
 
+// The stored format.
+static_assert(ending_cause(milliseconds{-1}) == close_cause::client &&
+              ending_cause(milliseconds{-2}) == close_cause::expired &&
+              ending_cause(milliseconds{-3}) == close_cause::administrator &&
+              !ending_cause(milliseconds{0}) && !ending_cause(milliseconds{-4}));
+
 TEST_CASE("session end: a session at the limit ends in one transaction") {
   large_session server;
   server.write(delete_op{"/e/0"});
