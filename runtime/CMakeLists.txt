@@ -108,7 +108,7 @@ install(DIRECTORY cli/skeleton DESTINATION "${CMAKE_INSTALL_DATADIR}/troupe"
         COMPONENT development)
 
 install(DIRECTORY include/ DESTINATION "${CMAKE_INSTALL_INCLUDEDIR}" COMPONENT development
-        FILES_MATCHING PATTERN "*.hpp" PATTERN "*.h")
+        FILES_MATCHING PATTERN "*.hpp" PATTERN "*.h" PATTERN "*.d.ts")
 install(FILES "${PROJECT_BINARY_DIR}/include/troupe/version.hpp" "${sdk_abi_header}"
         DESTINATION "${CMAKE_INSTALL_INCLUDEDIR}/troupe" COMPONENT development)
 
@@ -127,6 +127,7 @@ install(EXPORT TroupeTargets NAMESPACE Troupe:: DESTINATION "${package_folder}"
         COMPONENT development)
 install(FILES cmake/FindCAF.cmake cmake/TroupePlugin.cmake cmake/plugin_exports.map
               cmake/command_exports.map cmake/TroupeTestCases.cmake cmake/embed_schemas.cmake
+              cmake/embed_files.cmake
               "${CMAKE_CURRENT_BINARY_DIR}/TroupeConfig.cmake"
               "${CMAKE_CURRENT_BINARY_DIR}/TroupeConfigVersion.cmake"
         DESTINATION "${package_folder}" COMPONENT development)

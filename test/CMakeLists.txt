@@ -72,7 +72,7 @@ if(NOT TROUPE_FUZZ)
   add_subdirectory(json)
 endif()
 foreach(folder audit sasl_security sdk storage_security tls conformance plugins embedded package
-               bench robustness compat lint docs zoo_cfg)
+               bench robustness compat lint docs zoo_cfg console)
   if(EXISTS "${CMAKE_CURRENT_SOURCE_DIR}/${folder}/CMakeLists.txt")
     add_subdirectory(${folder})
   endif()

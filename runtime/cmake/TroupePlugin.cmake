@@ -1,5 +1,5 @@
 # troupe_add_plugin(NAME SOURCES ... [SCHEMAS ...] [LIBRARIES ...] [TESTS ...]
-#                   [COMMANDS ...] [COMMAND_LIBRARIES ...])
+#                   [COMMANDS ...] [COMMAND_LIBRARIES ...] [CONSOLE_PAGE FILE])
 #
 # Makes libtroupe_NAME.so, a plugin that exports nothing but its constant, from SOURCES and the
 # Cap'n Proto SCHEMAS, linked with LIBRARIES. The same in Troupe's own tree and, after
@@ -12,6 +12,9 @@
 # They become troupe_NAME_commands.so beside the plugin, linked with COMMAND_LIBRARIES, and may call
 # the code in SOURCES. Target: plugin_NAME_commands.
 #
+# CONSOLE_PAGE is a TypeScript or JavaScript module with the page of the plugin's recipes in the web
+# console (troupe/console.d.ts). esbuild bundles it with its imports, and the library embeds it.
+#
 # TESTS are Catch2 sources that become the program plugin_NAME_tests, with SOURCES linked in, and
 # one ctest entry per case. Targets: plugin_NAME, plugin_NAME_code (the objects), plugin_NAME_tests.
 #
@@ -20,11 +23,12 @@
 # headers to precompile for each plugin, worth their time from some ten sources on.
 
 function(troupe_add_plugin name)
-  cmake_parse_arguments(PARSE_ARGV 1 arg "" ""
+  cmake_parse_arguments(PARSE_ARGV 1 arg "" "CONSOLE_PAGE"
                         "SOURCES;SCHEMAS;LIBRARIES;TESTS;COMMANDS;COMMAND_LIBRARIES")
   if(arg_UNPARSED_ARGUMENTS OR NOT arg_SOURCES)
     message(FATAL_ERROR "usage: troupe_add_plugin(NAME SOURCES ... [SCHEMAS ...] "
-                        "[LIBRARIES ...] [TESTS ...] [COMMANDS ...] [COMMAND_LIBRARIES ...])")
+                        "[LIBRARIES ...] [TESTS ...] [COMMANDS ...] [COMMAND_LIBRARIES ...] "
+                        "[CONSOLE_PAGE FILE])")
   endif()
   if(NOT name MATCHES "^[a-z][a-z0-9_-]*$")
     message(FATAL_ERROR "troupe_add_plugin: \"${name}\" is not a plugin's name; "
@@ -49,6 +53,11 @@ function(troupe_add_plugin name)
   endif()
   _troupe_add_module(plugin_${name} libtroupe_${name} plugin_exports.map ${code})
   _troupe_embed_schemas(plugin_${name} ${arg_SCHEMAS})
+  if(arg_CONSOLE_PAGE)
+    set(page "${CMAKE_CURRENT_BINARY_DIR}/generated/${name}_page.js")
+    _troupe_bundle("${arg_CONSOLE_PAGE}" "${page}")
+    _troupe_embed_files(plugin_${name} troupe_embedded_page "${page}")
+  endif()
 
   if(arg_COMMANDS)
     set(commands plugin_${name}_commands)
@@ -190,6 +199,42 @@ function(_troupe_embed_schemas target)
             "-DSCHEMAS=${schemas}" "-DOUTPUT=${source}" -P "${script}"
     DEPENDS ${schemas} "${script}"
     COMMENT "Embedding the schemas of ${target}"
+    VERBATIM)
+  set_source_files_properties("${source}" PROPERTIES LANGUAGE CXX)
+  target_sources(${target} PRIVATE "${source}")
+endfunction()
+
+# Bundles the script or style sheet ENTRY into OUTPUT. A change to any such file in or below the
+# folder of ENTRY repeats that.
+function(_troupe_bundle entry output)
+  find_program(ESBUILD_EXECUTABLE esbuild)
+  if(NOT ESBUILD_EXECUTABLE)
+    message(FATAL_ERROR "esbuild is needed to bundle ${entry}; install the package esbuild")
+  endif()
+  cmake_path(ABSOLUTE_PATH entry NORMALIZE)
+  cmake_path(GET entry PARENT_PATH folder)
+  file(GLOB_RECURSE inputs CONFIGURE_DEPENDS "${folder}/*.ts" "${folder}/*.js" "${folder}/*.css")
+  # The build folder may lie below that of ENTRY.
+  list(FILTER inputs EXCLUDE REGEX "/generated/[^/]*$")
+  add_custom_command(
+    OUTPUT "${output}"
+    COMMAND "${ESBUILD_EXECUTABLE}" "${entry}" --bundle --minify --format=esm --target=es2020
+            --log-level=warning "--outfile=${output}"
+    DEPENDS "${entry}" ${inputs}
+    COMMENT "Bundling ${entry}"
+    VERBATIM)
+endfunction()
+
+# Defines in TARGET one function per entry of SYMBOLS, which returns that entry of FILES.
+function(_troupe_embed_files target symbols files)
+  set(script "${CMAKE_CURRENT_FUNCTION_LIST_DIR}/embed_files.cmake")
+  set(source "${CMAKE_CURRENT_BINARY_DIR}/generated/${target}_embedded_files.c++")
+  add_custom_command(
+    OUTPUT "${source}"
+    COMMAND "${CMAKE_COMMAND}" "-DSYMBOLS=${symbols}" "-DFILES=${files}" "-DOUTPUT=${source}"
+            -P "${script}"
+    DEPENDS ${files} "${script}"
+    COMMENT "Embedding the console files of ${target}"
     VERBATIM)
   set_source_files_properties("${source}" PROPERTIES LANGUAGE CXX)
   target_sources(${target} PRIVATE "${source}")
