@@ -5,6 +5,7 @@
 #include <utility>
 
 #include <troupe/sdk/gateway_auditor.hpp>
+#include <troupe/sdk/log.hpp>
 #include <troupe/sdk/sockets.hpp>
 
 namespace troupe::http {
@@ -161,7 +162,11 @@ void http_actor::finish_if_silent() {
 
 void http_actor::listen() {
   listener_.start({
-      .ready = [this] { report_ready(); },
+      .ready =
+          [this] {
+            if (api_) log_console_address();
+            report_ready();
+          },
       .failed =
           [this](std::string reason) {
             self<handle<listening_failed>>().send(listening_failed{std::move(reason)});
@@ -172,6 +177,14 @@ void http_actor::listen() {
             if (audit_) audit_->handshake_failed(audit_protocol::http, peer.address);
           },
   });
+}
+
+void http_actor::log_console_address() const {
+  auto bound = listener_.bound();
+  if (bound.host == "127.0.0.1" || bound.host == "0.0.0.0" || bound.host == "::")
+    bound.host = "localhost";
+  const std::string scheme = listener_.tls().mode == sdk::tls_mode::off ? "http://" : "https://";
+  sdk::log::info("web_console", {{"url", scheme + sdk::to_string(bound) + "/ui/"}});
 }
 
 /// Whether there is room for one more connection. A client that dawdles over its request loses its

@@ -66,6 +66,7 @@ private:
   void stop();
   void finish_if_silent();
   void listen();
+  void log_console_address() const;
   void accepted(sdk::accepted_connection incoming);
   bool make_room(const kj::AsyncIoStream& socket);
   void refuse(kj::AsyncIoStream& socket);
@@ -73,6 +74,7 @@ private:
 
   // http_requests.cpp
   kj::Promise<page> ask(kj::HttpMethod method, kj::StringPtr url) override;
+  kj::Promise<zookeeper_clients> ask_zookeeper_clients(bool privileged) override;
   kj::Promise<page> ask_overview(bool metrics, page_maker make);
   kj::Promise<page> ask_command(const target& what);
   kj::Promise<page> ask_recipe(const std::string& path);

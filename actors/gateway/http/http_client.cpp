@@ -10,6 +10,8 @@
 #include <absl/strings/match.h>
 #include <absl/strings/str_split.h>
 
+#include "actors/gateway/http/console/assets.hpp"
+
 namespace troupe::http {
 namespace {
 
@@ -44,7 +46,10 @@ kj::Promise<void> send_page(page what, bool head, client_owner& owner,
   auto headers = owner.new_headers();
   headers.set(kj::HttpHeaderId::CONTENT_TYPE, kj::str(what.media_type.c_str()));
   if (what.status == 405) headers.set(owner.allow_header(), kj::str("GET, HEAD"));
-  if (what.status == 401) {
+  if (what.location) headers.add("Location", what.location);
+  if (what.status == 401 && what.for_script) {
+    headers.add("WWW-Authenticate", script_challenge);
+  } else if (what.status == 401) {
     headers.add("WWW-Authenticate", R"(Basic realm="troupe", charset="UTF-8")");
     if (const auto* bearer = owner.access().bearer_challenge())
       headers.add("WWW-Authenticate", bearer);
@@ -91,10 +96,15 @@ kj::Promise<void> http_client::serve_page(kj::HttpMethod method, kj::StringPtr u
   if (auto requested = parse_target({url.cStr(), url.size()})) {
     api_request request{
         kj::str(method).cStr(), *std::move(requested), read_api_headers(headers), {}};
+    if (owner_.api() && is_browser_at_root(request))
+      return send({302, "text/plain", "The console is at /ui/\n", "ui/"}, head, *response_);
     const bool is_snapshot = is_snapshot_path(request.target.path);
     if (is_snapshot) translate_digest_authorization(request.headers);
-    if (const auto error = owner_.access().guard_page(identity_, request))
-      return send(error_page(error->status, error->detail), head, *response_);
+    if (const auto error = owner_.access().guard_page(identity_, request)) {
+      auto refusal = error_page(error->status, error->detail);
+      refusal.for_script = request.headers.requested_with.has_value();
+      return send(std::move(refusal), head, *response_);
+    }
     if (is_snapshot && (head || method == kj::HttpMethod::GET)) {
       const auto send_error = [this, head](page error) {
         return send(std::move(error), head, *response_);
@@ -113,6 +123,18 @@ kj::Promise<void> http_client::serve_page(kj::HttpMethod method, kj::StringPtr u
         return error_page(504, "no answer in time: a component is stuck or overloaded");
       })
       .then([this, head](page&& what) { return send(kj::mv(what), head, *response_); });
+}
+
+void http_client::require_admin(const api_request& request) {
+  if (auto error = owner_.access().guard_page(identity_, request))
+    throw api_error{*std::move(error)};
+}
+
+kj::Promise<zookeeper_clients> http_client::ask_zookeeper_clients(bool privileged) {
+  // The sessions are worth showing even if the ZooKeeper gateway is stuck.
+  return owner_.ask_zookeeper_clients(privileged)
+      .exclusiveJoin(
+          owner_.timer().afterDelay(answer_timeout).then([] { return zookeeper_clients{}; }));
 }
 
 kj::Promise<void> http_client::send(page what, bool head, Response& response) {

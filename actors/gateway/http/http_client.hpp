@@ -26,6 +26,7 @@ public:
   virtual ~client_owner() = default;
   /// The page for a request. Fails only if the gateway ends.
   virtual kj::Promise<page> ask(kj::HttpMethod method, kj::StringPtr url) = 0;
+  virtual kj::Promise<zookeeper_clients> ask_zookeeper_clients(bool privileged) = 0;
   /// An answer has left, or its client has.
   virtual void answered(http_client& by, unsigned status) = 0;
   virtual kj::Timer& timer() = 0;
@@ -73,6 +74,9 @@ private:
   api_caller identify(const api_headers& headers) override {
     return owner_.access().identify(identity_, headers);
   }
+  [[nodiscard]] const access_control& access() const override { return owner_.access(); }
+  void require_admin(const api_request& request) override;
+  kj::Promise<zookeeper_clients> ask_zookeeper_clients(bool privileged) override;
   [[nodiscard]] bool is_http_1_0() const override { return is_http_1_0_; }
   kj::HttpHeaders new_headers() override { return owner_.new_headers(); }
   kj::Promise<void> send_continue() override;

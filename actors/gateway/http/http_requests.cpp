@@ -105,6 +105,17 @@ kj::Promise<page> http_actor::ask_command(const target& what) {
   return await_page(number);
 }
 
+kj::Promise<zookeeper_clients> http_actor::ask_zookeeper_clients(bool privileged) {
+  target connections{"/commands/connections", {}};
+  if (privileged) connections.arguments.emplace_back(for_metrics, "");
+  auto watches = ask_command(target{"/commands/watches", connections.arguments});
+  return ask_command(connections).then([watches = kj::mv(watches)](page&& first) mutable {
+    return watches.then([first = std::move(first)](page&& second) {
+      return zookeeper_clients{first.body, std::move(second.body)};
+    });
+  });
+}
+
 /// Whatever has no page here may be below a recipe's mount.
 kj::Promise<page> http_actor::ask_recipe(const std::string& path) {
   if (!recipes_) return at_once(nothing_page());

@@ -116,6 +116,8 @@ const char* reason_phrase(unsigned status) noexcept {
   switch (status) {
   case 200:
     return "OK";
+  case 302:
+    return "Found";
   case 400:
     return "Bad Request";
   case 401:

@@ -14,6 +14,8 @@ struct page {
   unsigned status = 200;
   std::string media_type = "application/json";
   std::string body;
+  const char* location = nullptr;  ///< The target of status 302.
+  bool for_script = false;         ///< Status 401 must not open the browser's password prompt.
 };
 
 /// `{"error": text}` with this status.

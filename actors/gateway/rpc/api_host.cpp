@@ -82,6 +82,15 @@ bool wants_temporary_session(const role::api::request& request) {
   return call && call->temporary_session && !request.session;
 }
 
+bool may_change_state(const role::api::action& action) {
+  if (const auto* ask = std::get_if<role::api::ask_leader>(&action))
+    return ask->request.what != member_request::kind::list;
+  if (const auto* manage = std::get_if<role::api::manage_sessions>(&action))
+    return manage->what == role::api::manage_sessions::kind::close;
+  return std::holds_alternative<role::api::write>(action) ||
+         std::holds_alternative<role::api::call>(action);
+}
+
 class ignored_batch final : public pending_batch {
 public:
   void done(std::unique_ptr<pending_batch>) override {}
@@ -223,6 +232,7 @@ void api_host::granted(request_key key, granted_session&& session) {
   desk_.release(session.number);
   auto* const request = find(key);
   if (!request) return;
+  admin_.note_http_client(session.session, request->request.address);
   const auto& action = request->request.action;
   const bool opens = std::holds_alternative<role::api::open_session>(action);
   const bool cancelled = !request->request.from;
@@ -255,6 +265,13 @@ void api_host::execute(pending& request, session_id session) {
     return start_watch(request, *watch);
   if (const auto* call = std::get_if<role::api::call>(&action))
     return start_call(request, *call, session);
+  if (const auto* ask = std::get_if<role::api::ask_leader>(&action))
+    return submit(request, {}, {write_op{to_operation(ask->request)}, {}, 0});
+  if (const auto* manage = std::get_if<role::api::manage_sessions>(&action)) {
+    return admin_.execute(*manage, request.caller, [this, key = request.request.key](reply&& made) {
+      finish(key, std::move(made));
+    });
+  }
   if (std::holds_alternative<role::api::list_mounts>(action))
     return finish(request.request.key, value_reply(recipes_.mounts()));
   finish(request.request.key, error_reply(error_code::session_expired));
@@ -361,8 +378,7 @@ void api_host::tick(monotonic_time now) {
 void api_host::abort_all(const char* reason) {
   while (!requests_.empty()) {
     const auto& [key, request] = *requests_.begin();
-    const bool may_change = std::holds_alternative<role::api::write>(request.request.action) ||
-                            std::holds_alternative<role::api::call>(request.request.action);
+    const bool may_change = may_change_state(request.request.action);
     // A cancellation could reach the leader after the client's retry on another member.
     if (request.call != 0) recipes_.forget(request.call);
     finish(key, error_reply(may_change ? error_code::operation_timeout : error_code::not_leader,

@@ -13,6 +13,7 @@
 #include "actors/gateway/rpc/desk.hpp"
 #include "actors/gateway/rpc/limits.hpp"
 #include "actors/gateway/rpc/recipe_desk.hpp"
+#include "actors/gateway/rpc/session_admin.hpp"
 
 namespace troupe::rpc {
 
@@ -25,8 +26,8 @@ inline constexpr std::uint64_t api_link = 0;
 class api_host {
 public:
   /// The arguments outlive the host.
-  api_host(desk& sessions, recipe_desk& recipes, const link_limits& limits)
-      : desk_(sessions), recipes_(recipes), limits_(limits) {}
+  api_host(desk& sessions, recipe_desk& recipes, const link_limits& limits, session_admin& admin)
+      : desk_(sessions), recipes_(recipes), limits_(limits), admin_(admin) {}
 
   void on(role::api::request& message);
   void on(const role::api::cancel& message);
@@ -77,6 +78,7 @@ private:
   desk& desk_;
   recipe_desk& recipes_;
   const link_limits& limits_;
+  session_admin& admin_;
   std::map<request_key, pending> requests_;
   std::set<std::pair<session_id, request_key>> calls_by_session_;
   std::size_t bytes_ = 0;  ///< The sum of `request.bytes` over `requests_`.

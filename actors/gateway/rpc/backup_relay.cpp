@@ -2,12 +2,12 @@
 
 #include <algorithm>
 #include <memory>
-#include <string_view>
 #include <variant>
 
 #include <troupe/base/identity_set.hpp>
 
 #include "actors/gateway/rpc/api_host.hpp"
+#include "actors/gateway/rpc/core/loopback.hpp"
 
 namespace troupe::rpc {
 namespace {
@@ -15,12 +15,6 @@ namespace {
 constexpr std::size_t max_unanswered_backups = 16;
 constexpr const char* backup_needs_leader =
     "this member is starting or has no leader; retry, or use another member";
-
-bool is_loopback_identity(const identity& subject) {
-  const std::string_view address = subject.id;
-  return subject.scheme == "ip" &&
-         (address.starts_with("127.") || address == "::1" || address == "0:0:0:0:0:0:0:1");
-}
 
 /// Passes a request to the tree once its sync has succeeded, and fails the request otherwise.
 class backup_sync final : public pending_batch {

@@ -61,7 +61,7 @@ zxid desk::touch(std::uint64_t session) {
 }
 
 void desk::heard(const member& one) {
-  if (one.ended || !one.session) return;
+  if (one.ended || one.passive || !one.session) return;
   hint_.heard(one.link, now_);
   expect_as_many(turn_.touches.sessions, last_turn_.touches);
   turn_.touches.sessions.push_back(one.session);
@@ -157,7 +157,8 @@ bool desk::may_list_sessions(const member& caller) const {
   const bool permitted =
       admins_.empty() ||
       (caller.who && std::ranges::find_first_of(*caller.who, admins_) != caller.who->end());
-  if (auto* const audit = settings_.audit)
+  // Passive members belong to the HTTP gateway, which has recorded the request.
+  if (auto* const audit = settings_.audit; audit && !caller.passive)
     audit->admin(audit_protocol::native, caller.who, caller.session, "list_sessions", "",
                  permitted);
   return permitted;

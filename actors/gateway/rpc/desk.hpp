@@ -89,6 +89,8 @@ public:
   /// Adds a member without a handshake, and returns its number. The member acts in `session`, which
   /// may be zero, but does not hold it: the caller has verified the session.
   std::uint64_t join(std::uint64_t link, identities who, session_id session);
+  /// As `join`, but the member's operations do not restart the session's timeout.
+  std::uint64_t join_passively(std::uint64_t link, identities who, session_id session);
   /// Moves from the operations; their list stays with the caller.
   void submit(std::uint64_t session, std::vector<operation>&& operations,
               std::unique_ptr<pending_batch> asked);
@@ -112,6 +114,11 @@ public:
   void close_stream(std::uint64_t stream);
   /// From now on, only a caller with one of these identities may list the sessions.
   void set_admins(std::vector<identity> admins) { admins_ = std::move(admins); }
+  [[nodiscard]] const std::vector<identity>& admins() const noexcept { return admins_; }
+  /// `observer` is called for every session that ends, on any member.
+  void observe_session_ends(std::function<void(const role::tree::session_ended&)> observer) {
+    end_observer_ = std::move(observer);
+  }
   /// Called now and then. `modest`: all clients together hold too much.
   void tick(bool modest);
 
@@ -135,6 +142,8 @@ public:
   /// Whose it is and who that is; nothing if it has ended, or is not there yet.
   [[nodiscard]] std::optional<std::pair<session_id, identities>>
   client(std::uint64_t session) const;
+  /// Returns the identities of the connection that holds the session, or null.
+  [[nodiscard]] identities holder_of(session_id session) const;
   /// How it ended here, as long as the client has its capability; nothing if it has not.
   [[nodiscard]] std::optional<session_end> end_of(std::uint64_t session) const;
   /// Returns the connection of a member's number, or of the sequence number of an unanswered write.
@@ -178,6 +187,7 @@ private:
     std::uint64_t newest_write = 0;  ///< write or sync, unfinished
     std::optional<session_end> ended;
     bool dropped = false;  ///< gone when its batches are answered
+    bool passive = false;  ///< Its operations do not count as signs of life.
     fifo<slot> slots;
     std::vector<std::unique_ptr<pending_batch>> batches;  ///< in no order
     std::size_t held = 0;                                 ///< bytes of what is not complete
@@ -263,6 +273,7 @@ private:
   std::vector<std::uint64_t> with_events_;                          ///< members
 
   std::vector<identity> admins_;  ///< Empty if every caller may list the sessions.
+  std::function<void(const role::tree::session_ended&)> end_observer_;  ///< May be null.
   streams streams_;
   listing_cache listings_;
   barriers barriers_;

@@ -52,6 +52,17 @@ std::uint64_t desk::join(std::uint64_t link, identities who, session_id session)
   return number;
 }
 
+std::uint64_t desk::join_passively(std::uint64_t link, identities who, session_id session) {
+  const auto number = join(link, std::move(who), session);
+  find(number)->passive = true;
+  return number;
+}
+
+identities desk::holder_of(session_id session) const {
+  const auto found = holders_.find(session);
+  return found == holders_.end() ? nullptr : found->second->who;
+}
+
 void desk::forget_handshake(member& one) {
   if (one.handshake == 0) return;
   routes_.erase(one.handshake);
@@ -223,6 +234,7 @@ void desk::deliver(role::tree::session_reply& item) {
 }
 
 void desk::deliver(role::tree::session_ended& item) {
+  if (end_observer_) end_observer_(item);
   // The session component may have said yes to a client before it heard of the end; that answer
   // comes by another way than this, and must find nobody.
   for (auto one = resuming_.lower_bound({item.session, 0});

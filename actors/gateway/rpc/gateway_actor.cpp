@@ -174,6 +174,7 @@ void gateway_actor::serving_changed(const role::broadcast::serving_changed& mess
   leader_wait_.update(message.serving);
   if (audit_ && message.replaced) audit_->abandon_writes();
   take(message);
+  if (message.replaced) session_admin_.forget_http_clients();
   if (message.serving && message.replaced) api_.abort_all("this member has loaded a snapshot");
   recipes_->applied_is(desk_.applied());
   find_leader();

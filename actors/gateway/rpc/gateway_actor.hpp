@@ -125,7 +125,8 @@ private:
 
   desk desk_;
   std::shared_ptr<recipe_desk> recipes_ = std::make_shared<recipe_desk>(recipe_surroundings());
-  api_host api_{desk_, *recipes_, limits_};
+  session_admin session_admin_{desk_, limits_, ports_.clock};
+  api_host api_{desk_, *recipes_, limits_, session_admin_};
   backup_relay backups_{desk_, limits_,
                         static_cast<std::uint64_t>(ports_.clock.now().since_start.count())};
   std::uint64_t leader_question_ = 0;  ///< the newest; an answer to an older one is not taken

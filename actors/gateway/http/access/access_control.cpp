@@ -151,6 +151,11 @@ void access_control::record_login(client_identity& client, const api_caller& cal
   audit_->login(audit_protocol::http, caller.all, {}, method, true);
 }
 
+bool access_control::is_admin(const api_caller& caller) const {
+  return serves_admin_routes_ &&
+         (admins_.empty() || std::ranges::find_first_of(*caller.all, admins_) != caller.all->end());
+}
+
 std::optional<api_error> access_control::guard_page(client_identity& client,
                                                     const api_request& request) const {
   if (is_open_page(request.target.path)) return std::nullopt;
@@ -164,8 +169,7 @@ std::optional<api_error> access_control::guard_page(client_identity& client,
     // Without these options, the header may be meant for a proxy in front of the gateway.
     if (!admins_.empty() || !tokens_file_.empty()) error = std::move(invalid);
   }
-  if (!error && !admins_.empty() &&
-      std::ranges::find_first_of(*caller.all, admins_) == caller.all->end()) {
+  if (!error && !is_admin(caller)) {
     error = {caller.has_credentials() ? 403U : 401U, "no_auth",
              "this route needs an identity from the option admins of gateway.http; send a bearer "
              "token, a user and password, or a client certificate"};

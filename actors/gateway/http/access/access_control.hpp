@@ -29,6 +29,9 @@ struct client_identity {
 std::vector<sdk::option_spec> access_options();
 std::vector<sdk::option_problem> check_access_options(const sdk::option_values& values);
 
+/// The challenge for a request with X-Requested-With. `Basic` would open the browser's own prompt.
+inline constexpr const char* script_challenge = R"(Bearer realm="troupe")";
+
 class access_control {
 public:
   /// `options` have passed `check_access_options`. `audit` may be null.
@@ -45,6 +48,9 @@ public:
   /// page but health and metrics is administrative.
   [[nodiscard]] std::optional<api_error> guard_page(client_identity& client,
                                                     const api_request& request) const;
+
+  /// Whether `guard_page` admits the caller. Records nothing.
+  [[nodiscard]] bool is_admin(const api_caller& caller) const;
 
   /// The value of WWW-Authenticate for bearer tokens; null if there are no tokens.
   [[nodiscard]] const char* bearer_challenge() const noexcept {

@@ -44,6 +44,8 @@ constexpr error_mapping error_mappings[] = {
 constexpr std::pair<unsigned, const char*> status_texts[] = {{200, "OK"},
                                                              {201, "Created"},
                                                              {204, "No Content"},
+                                                             {302, "Found"},
+                                                             {304, "Not Modified"},
                                                              {400, "Bad Request"},
                                                              {401, "Unauthorized"},
                                                              {403, "Forbidden"},

@@ -12,6 +12,7 @@
 #include "actors/gateway/http/api/errors.hpp"
 #include "actors/gateway/http/api/headers.hpp"
 #include "actors/gateway/http/api/routes.hpp"
+#include "actors/gateway/http/console/assets.hpp"
 
 namespace troupe::http {
 namespace {
@@ -34,6 +35,8 @@ constexpr std::pair<const char*, std::optional<std::string> api_headers::*> head
     {"Idempotency-Key", &api_headers::idempotency_key},
     {"If-Match", &api_headers::if_match},
     {"If-None-Match", &api_headers::if_none_match},
+    {"Accept", &api_headers::accept},
+    {"X-Requested-With", &api_headers::requested_with},
     {"Last-Event-ID", &api_headers::last_event_id}};
 
 /// Owns the state of one request, from its body to the end of its response.
@@ -130,8 +133,14 @@ private:
 
   kj::Promise<void> fail(api_error error) {
     auto response = problem_response(std::move(error), request_.caller.has_credentials());
-    if (response.status == 401 && context_.bearer_challenge)
+    if (response.status == 401 && request_.headers.requested_with) {
+      std::erase_if(response.headers, [](const auto& header) {
+        return std::string_view{header.first} == "WWW-Authenticate";
+      });
+      response.headers.emplace_back("WWW-Authenticate", script_challenge);
+    } else if (response.status == 401 && context_.bearer_challenge) {
       response.headers.emplace_back("WWW-Authenticate", context_.bearer_challenge);
+    }
     return respond(std::move(response));
   }
 
@@ -144,7 +153,13 @@ private:
     }
     return guarded([this] {
       check_origin(request_, context_.settings.allowed_hosts);
+      if (is_console_asset(request_.target.path)) return respond(console_asset(request_));
       request_.caller = connection_.identify(request_.headers);
+      if (request_.target.path == "/v1/identity") {
+        const auto& access = connection_.access();
+        return respond(identity_response(request_, !access.admins().empty(),
+                                         access.is_admin(request_.caller)));
+      }
       if (!context_.host.has_host()) {
         throw api_error{501, "unimplemented",
                         "the API needs a gateway.rpc component; add one to the deployment"};
@@ -172,6 +187,7 @@ private:
 
   kj::Promise<void> execute(api_plan plan) {
     plan_ = std::move(plan);
+    if (plan_.administrative) connection_.require_admin(request_);
     const bool is_watch = std::holds_alternative<role::api::watch>(plan_.action);
     if (is_watch && connection_.is_http_1_0())
       throw api_error{505, "http_version", "a watch needs HTTP/1.1"};
@@ -220,6 +236,13 @@ private:
       return send_events();
     }
     const auto& reply = successful_reply();
+    if (plan_.render_sessions) {
+      const auto& report = std::get<role::api::session_report>(reply.value);
+      return connection_.ask_zookeeper_clients(report.privileged)
+          .then([this, &report](const zookeeper_clients& clients) {
+            return respond(plan_.render_sessions(report, clients));
+          });
+    }
     auto response = plan_.render(reply);
     if (reply.zxid != zxid{})
       response.headers.emplace_back("Troupe-Zxid", std::to_string(reply.zxid.value));
@@ -251,7 +274,7 @@ private:
   void send_head(const api_response& response, kj::Maybe<std::uint64_t> size) {
     auto headers = connection_.new_headers();
     if (response.status != 204) headers.set(kj::HttpHeaderId::CONTENT_TYPE, response.media_type);
-    headers.add("Cache-Control", "no-store");
+    headers.add("Cache-Control", response.cache_control);
     // These keep a foreign page from loading a znode as a script or an image.
     headers.add("X-Content-Type-Options", "nosniff");
     headers.add("Cross-Origin-Resource-Policy", "same-origin");

@@ -10,6 +10,7 @@
 
 #include <troupe/sdk/ports.hpp>
 
+#include "actors/gateway/http/access/access_control.hpp"
 #include "actors/gateway/http/api/host_calls.hpp"
 #include "actors/gateway/http/api/message.hpp"
 #include "actors/gateway/http/api/recipe_catalog.hpp"
@@ -40,6 +41,11 @@ public:
   [[nodiscard]] virtual const std::string& peer_address() const = 0;
   /// Throws `api_error` for invalid credentials.
   virtual api_caller identify(const api_headers& headers) = 0;
+  [[nodiscard]] virtual const access_control& access() const = 0;
+  /// Throws `api_error` unless the caller may use an administrative route.
+  virtual void require_admin(const api_request& request) = 0;
+  /// With `privileged`, the commands run even if `four_letter_words` disables them.
+  virtual kj::Promise<zookeeper_clients> ask_zookeeper_clients(bool privileged) = 0;
   [[nodiscard]] virtual bool is_http_1_0() const = 0;
   virtual kj::HttpHeaders new_headers() = 0;
   /// Sends the interim response 100.

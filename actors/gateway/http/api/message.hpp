@@ -32,7 +32,7 @@ struct api_limits {
 /// The values of the headers that the API reads.
 struct api_headers {
   std::optional<std::string> host, origin, content_type, authorization, session, idempotency_key,
-      if_match, if_none_match, last_event_id;
+      if_match, if_none_match, last_event_id, accept, requested_with;
 };
 
 /// The identities of a request, from `access_control::identify`.
@@ -57,6 +57,7 @@ struct api_response {
   std::string body = {};
   const char* media_type = "application/json";
   std::vector<std::pair<const char*, std::string>> headers = {};
+  const char* cache_control = "no-store";
 };
 
 /// The API throws this for a request that fails. It becomes an `application/problem+json` response.
@@ -73,14 +74,25 @@ struct api_error {
   std::string allow = {};  ///< The allowed methods, with status 405.
 };
 
+/// The documents of the admin commands `connections` and `watches`. One that is not available has
+/// no such list.
+struct zookeeper_clients {
+  std::string connections;
+  std::string watches;
+};
+
 /// What the host must do for a request, and how its reply becomes the response.
 struct api_plan {
   role::api::action action;
   /// Takes a reply without an error, and may throw `api_error`. Null for a watch.
   std::function<api_response(const role::api::reply&)> render;
-  std::string path = {};   ///< The znode that an error is about.
-  milliseconds wait{0};    ///< How long a recipe call may block.
-  bool recursive = false;  ///< A watch reports the whole subtree.
+  std::string path = {};        ///< The znode that an error is about.
+  milliseconds wait{0};         ///< How long a recipe call may block.
+  bool recursive = false;       ///< A watch reports the whole subtree.
+  bool administrative = false;  ///< The options `admins` and `admin_routes` apply.
+  /// Replaces `render` if the response also describes the clients of the ZooKeeper port.
+  std::function<api_response(const role::api::session_report&, const zookeeper_clients&)>
+      render_sessions = {};
 };
 
 }  // namespace troupe::http

@@ -40,6 +40,11 @@ constexpr const char* openapi_paths = R"({
       "parameters": ["path", "recursive", "after", "Last-Event-ID"],
       "responses": {"200": null}}},
   "/v1/sessions": {
+    "get": {
+      "operationId": "list_sessions",
+      "summary": "Lists a page of the open sessions, in id order. Administrative.",
+      "parameters": ["after", "limit"],
+      "responses": {"200": "Sessions"}},
     "post": {
       "operationId": "open_session",
       "summary": "Opens a session whose token works on every member.",
@@ -54,6 +59,38 @@ constexpr const char* openapi_paths = R"({
       "operationId": "keepalive",
       "summary": "Restarts the session's timeout.",
       "responses": {"200": "Session"}}},
+  "/v1/sessions/ended": {
+    "get": {
+      "operationId": "list_ended_sessions",
+      "summary": "Lists the last 100 sessions that expired or were closed. Administrative.",
+      "responses": {"200": "EndedSessions"}}},
+  "/v1/sessions/{id}": {
+    "get": {
+      "operationId": "describe_session",
+      "summary": "Describes a session with its ephemeral znodes and watches. Administrative.",
+      "parameters": ["id"],
+      "responses": {"200": "OpenSession"}},
+    "delete": {
+      "operationId": "close_other_session",
+      "summary": "Ends another client's session. Administrative.",
+      "parameters": ["id"],
+      "responses": {"204": null}}},
+  "/v1/members": {
+    "get": {
+      "operationId": "list_members",
+      "summary": "Lists the members of the ensemble as the leader sees them.",
+      "responses": {"200": "Members"}}},
+  "/v1/members/transfer-leader": {
+    "post": {
+      "operationId": "transfer_leader",
+      "summary": "Starts to hand the leadership to another voter. Administrative.",
+      "body": "Transfer",
+      "responses": {"200": "Transfer"}}},
+  "/v1/identity": {
+    "get": {
+      "operationId": "identity",
+      "summary": "Returns the caller's identities, and whether it may use administrative routes.",
+      "responses": {"200": "Caller"}}},
   "/v1/recipes": {
     "get": {
       "operationId": "list_recipes",
@@ -75,12 +112,13 @@ struct openapi_parameter {
 
 constexpr openapi_parameter openapi_parameters[] = {
     {"path", "path", "string", "The znode's path without its leading slash."},
+    {"id", "path", "string", "A session's id, in decimal or with 0x."},
     {"stat", "query", "boolean", "Selects the znode's stat."},
     {"acl", "query", "boolean", "Selects the znode's ACL."},
     {"children", "query", "boolean", "Selects a page of children, in name order."},
     {"prefix", "query", "string", "Lists only the children with this prefix."},
-    {"after", "query", "string", "The name after which a page begins, or the zxid of a watch."},
-    {"limit", "query", "integer", "The most children in a page; at most 1000."},
+    {"after", "query", "string", "The name or id before a page, or the zxid of a watch."},
+    {"limit", "query", "integer", "The most entries in a page; at most 1000."},
     {"consistency", "query", "string", "linearizable (the default) or local."},
     {"parents", "query", "boolean", "Also creates missing ancestors."},
     {"ephemeral", "query", "boolean", "Creates a znode that ends with the session."},
@@ -116,6 +154,18 @@ constexpr const char* openapi_objects = R"({
   "TxnResults": {"zxid": "string", "results": "Result[]"},
   "SessionOptions": {"timeout_ms": "integer"},
   "Session": {"id": "string", "token": "string", "timeout_ms": "integer"},
+  "OpenSession": {"id": "string", "timeout_ms": "integer", "ephemeral_count": "integer",
+                  "member": "integer", "protocol": "string", "address": "string",
+                  "watch_count": "integer", "ephemerals": "string[]", "watches": "string[]"},
+  "Sessions": {"sessions": "OpenSession[]", "more": "boolean", "privileged": "boolean"},
+  "EndedSession": {"id": "string", "cause": "string", "time_ms": "integer"},
+  "EndedSessions": {"sessions": "EndedSession[]"},
+  "Member": {"id": "integer", "role": "string", "state": "string", "lag": "integer",
+             "address": "string", "client_address": "string"},
+  "Members": {"members": "Member[]"},
+  "Transfer": {"id": "integer"},
+  "Identity": {"scheme": "string", "id": "string"},
+  "Caller": {"identities": "Identity[]", "admin": "boolean", "has_admins": "boolean"},
   "Problem": {"status": "integer", "title": "string", "code": "string", "detail": "string",
               "path": "string", "field": "string", "operation": "integer", "limit": "integer",
               "size": "integer"}

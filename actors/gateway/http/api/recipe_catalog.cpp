@@ -14,6 +14,7 @@
 #include "actors/gateway/http/api/json.hpp"
 #include "actors/gateway/http/api/openapi.hpp"
 #include "actors/gateway/http/api/routes.hpp"
+#include "actors/gateway/http/console/assets.hpp"
 
 namespace troupe::http {
 namespace {
@@ -71,7 +72,8 @@ std::uint64_t request_id_for_key(const api_request& request, const std::string& 
 
 bool recipe_catalog::serves(const api_request& request) {
   const auto& path = request.target.path;
-  return path == "/v1/recipes" || path == "/v1/openapi.json" || path.starts_with(call_prefix);
+  return path == "/v1/recipes" || path == "/v1/openapi.json" || path.starts_with(call_prefix) ||
+         path.starts_with(console_pages_prefix);
 }
 
 bool recipe_catalog::lacks_component(const api_request& request) const {
@@ -85,7 +87,8 @@ void recipe_catalog::update(const std::vector<role::recipe::mounted>& mounts) {
     if (!recipe.recipe || components_.contains(recipe.component)) continue;
     components_.emplace(recipe.component,
                         entry{recipe.type, recipe.mount,
-                              sdk::recipe_schema::load(recipe.schema, recipe.interfaces)});
+                              sdk::recipe_schema::load(recipe.schema, recipe.interfaces),
+                              recipe.console_page});
   }
 }
 
@@ -93,10 +96,10 @@ api_plan recipe_catalog::plan(const api_request& request, std::uint64_t random) 
   allow_parameters(request, {});
   if (request.target.path.starts_with(call_prefix)) return plan_call(request, random);
   allow_methods(request, "GET, HEAD");
-  return {role::api::list_mounts{},
-          [this, lists = request.target.path == "/v1/recipes"](const role::api::reply& reply) {
+  return {role::api::list_mounts{}, [this, &request](const role::api::reply& reply) {
             update(std::get<std::vector<role::recipe::mounted>>(reply.value));
-            return lists ? listing() : openapi();
+            if (request.target.path.starts_with(console_pages_prefix)) return console_page(request);
+            return request.target.path == "/v1/recipes" ? listing() : openapi();
           }};
 }
 
@@ -143,6 +146,14 @@ api_plan recipe_catalog::plan_call(const api_request& request, std::uint64_t ran
           milliseconds{params->wait_ms}};
 }
 
+api_response recipe_catalog::console_page(const api_request& request) const {
+  for (const auto& [component, recipe] : components_) {
+    if (recipe.console_page.size() > 0 && request.target.path == console_page_path(component))
+      return console_file(request, recipe.console_page.view(), javascript_type);
+  }
+  throw api_error{404, "unknown_route", "no running recipe has this page; /v1/recipes lists them"};
+}
+
 api_response recipe_catalog::listing() const {
   auto recipes = json::array();
   for (const auto& [component, recipe] : components_) {
@@ -152,6 +163,7 @@ api_response recipe_catalog::listing() const {
          {"mount", recipe.mount},
          {"doc", recipe.schema ? recipe.schema->doc() : recipe.schema.error().message},
          {"methods", json::parse(recipe.schema ? recipe.schema->methods_json() : "[]")}});
+    if (recipe.console_page.size() > 0) recipes.back()["page"] = console_page_path(component);
   }
   return json_response({{"recipes", std::move(recipes)}});
 }

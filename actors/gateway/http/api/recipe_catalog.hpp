@@ -12,8 +12,8 @@
 
 namespace troupe::http {
 
-/// Plans `/v1/recipes` and `/v1/openapi.json`. It keeps the loaded schemas, which do not change
-/// while the process runs.
+/// Plans `/v1/recipes`, `/v1/openapi.json` and `/ui/pages`. It keeps the loaded schemas, which do
+/// not change while the process runs.
 class recipe_catalog {
 public:
   [[nodiscard]] static bool serves(const api_request& request);
@@ -22,7 +22,7 @@ public:
   void update(const std::vector<role::recipe::mounted>& mounts);
 
   /// `random` becomes the request id of a call without an Idempotency-Key. The plan must not
-  /// outlive the catalog. Throws `api_error`.
+  /// outlive the catalog or the request. Throws `api_error`.
   api_plan plan(const api_request& request, std::uint64_t random);
 
 private:
@@ -30,9 +30,11 @@ private:
     std::string type;
     std::string mount;
     result<sdk::recipe_schema> schema;  ///< A plugin need not embed its schema.
+    blob console_page;                  ///< Null if the plugin has no page.
   };
 
   [[nodiscard]] api_plan plan_call(const api_request& request, std::uint64_t random) const;
+  [[nodiscard]] api_response console_page(const api_request& request) const;
   [[nodiscard]] api_response listing() const;
   [[nodiscard]] api_response openapi() const;
 

@@ -115,10 +115,14 @@ api_plan plan_request(const api_request& request, const api_limits& limits) {
   if (route == "/v1/txn") return plan_txn(request, limits);
   if (route == "/v1/sessions/keepalive") return plan_keep_alive(request);
   if (route == "/v1/sessions") {
-    allow_methods(request, "POST, DELETE");
+    allow_methods(request, "GET, HEAD, POST, DELETE");
+    if (request.method == "GET") return plan_session_admin(request);
     allow_parameters(request, {});
     return request.method == "POST" ? plan_open_session(request) : plan_close_session(request);
   }
+  if (route.starts_with("/v1/sessions/")) return plan_session_admin(request);
+  if (route == "/v1/members" || route == "/v1/members/transfer-leader")
+    return plan_members(request);
   throw api_error{404, "unknown_route", "there is no such route; /v1/openapi.json lists them"};
 }
 

@@ -21,6 +21,12 @@ std::string change_events(const role::api::changes& changes, const api_plan& pla
 
 api_plan plan_tree(const api_request& request, const std::string& path, const api_limits& limits);
 api_plan plan_txn(const api_request& request, const api_limits& limits);
+/// Plans `/v1/members` and the routes below it.
+api_plan plan_members(const api_request& request);
+/// Plans `GET /v1/sessions` and the routes that inspect or close other clients' sessions.
+api_plan plan_session_admin(const api_request& request);
+/// Answers `/v1/identity`.
+api_response identity_response(const api_request& request, bool has_admins, bool is_admin);
 
 /// `methods` has the form of the Allow header.
 void allow_methods(const api_request& request, std::string_view methods);

@@ -9,6 +9,7 @@
 #include <variant>
 #include <vector>
 
+#include <troupe/base/membership.hpp>
 #include <troupe/base/operation.hpp>
 #include <troupe/roles/handle.hpp>
 #include <troupe/roles/recipe.hpp>
@@ -71,8 +72,45 @@ struct call {
 };
 /// Gives the mounted recipes.
 struct list_mounts {};
+/// Gives one `write_result`, whose path is the leader's answer or the reason of its error.
+struct ask_leader {
+  member_request request;
+};
+/// Inspects or ends other clients' sessions. Gives a `session_report`.
+struct manage_sessions {
+  enum class kind : std::uint8_t {
+    list,        ///< Reports up to `limit` sessions with ids above `session`.
+    list_ended,  ///< Reports the sessions that have recently ended against their client's will.
+    describe,    ///< Reports `session` with its ephemerals. Needs the privilege.
+    close        ///< Ends `session`. Needs the privilege.
+  };
+  kind what = kind::list;
+  session_id session = {};
+  std::uint32_t limit = 0;
+};
 
-using action = std::variant<list_mounts, open_session, keep_alive, write, read, list, watch, call>;
+using action = std::variant<list_mounts, open_session, keep_alive, write, read, list, watch, call,
+                            ask_leader, manage_sessions>;
+
+struct session_report {
+  struct open {
+    session_facts facts;
+    /// "native" or "http" if the session's client uses this host; otherwise both are empty.
+    std::string protocol = {};
+    std::string address = {};
+  };
+  struct ended {
+    session_id session;
+    close_cause cause = close_cause::expired;
+    wall_time at;
+  };
+  std::vector<open> sessions = {};
+  bool more = false;
+  /// The caller may describe and close sessions.
+  bool privileged = false;
+  std::vector<std::string> ephemerals = {};  ///< At most `manage_sessions::limit`.
+  std::vector<ended> recently_ended = {};    ///< The newest is first.
+};
 
 struct child_page {
   std::vector<std::string> names;
@@ -91,7 +129,7 @@ struct reply {
   bool overrun = false;
   troupe::zxid zxid = {};  ///< The state that the reply shows; zero if it shows none.
   std::variant<std::monostate, session_token, std::vector<write_result>, read_result, child_page,
-               blob, std::vector<recipe::mounted>>
+               blob, std::vector<recipe::mounted>, session_report>
       value = {};
 };
 /// Whole transactions of a watch. The first message has no changes and tells where the watch

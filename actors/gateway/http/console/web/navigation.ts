@@ -1,0 +1,94 @@
+// The sidebar: links to all views, the user, and the colour scheme.
+import type { Child } from "troupe/console";
+import { credentials } from "./api";
+import { Identity } from "./identity";
+import { Recipe } from "./recipes";
+import { h, icon, redraw } from "./toolkit/dom";
+import { Visit, href } from "./visit";
+
+const icons = {
+  overview: "M3 12h4l3-8 4 16 3-8h4",
+  components: "M3 9h6v6H3zM15 3h6v6h-6zM15 15h6v6h-6zM9 12h3m3-6h-3v12h3",
+  tree: "M4 4h8v4H4zM7 8v10h6M7 12h6m0-2h7v4h-7zm0 6h7v4h-7z",
+  sessions: "M9 11a3.5 3.5 0 1 0 0-7 3.5 3.5 0 0 0 0 7m-6 9a6 6 0 0 1 12 0" +
+    "m1-15.7a3.5 3.5 0 0 1 0 6.4m2 4a6 6 0 0 1 3 5.3",
+  api: "m8 7-5 5 5 5m8-10 5 5-5 5",
+  recipe: "m12 3 8 4.5v9L12 21l-8-4.5v-9zM4 7.5l8 4.5 8-4.5M12 12v9",
+  theme: "M20 14.5A8 8 0 0 1 9.5 4 8 8 0 1 0 20 14.5",
+  menu: "M4 6h16M4 12h16M4 18h16",
+};
+const themeKey = "troupe.theme";
+const prefersDark = matchMedia("(prefers-color-scheme: dark)");
+
+function applyTheme(): void {
+  document.documentElement.dataset.theme =
+    localStorage.getItem(themeKey) ?? (prefersDark.matches ? "dark" : "light");
+}
+
+/** Choosing the system's scheme makes the console follow the system again. */
+function toggleTheme(): void {
+  const dark = document.documentElement.dataset.theme !== "dark";
+  if (dark === prefersDark.matches) localStorage.removeItem(themeKey);
+  else localStorage.setItem(themeKey, dark ? "dark" : "light");
+  applyTheme();
+}
+
+const links = h("div", { class: "links", id: "links" });
+const menu = h("button", { class: "plain menu", "aria-label": "Menu", "aria-controls": "links",
+                           onclick: () => setMenu(!links.classList.contains("open")) },
+icon(icons.menu));
+
+function setMenu(open: boolean): void {
+  links.classList.toggle("open", open);
+  menu.setAttribute("aria-expanded", String(open));
+}
+
+export function createSidebar(): HTMLElement {
+  applyTheme();
+  prefersDark.addEventListener("change", applyTheme);
+  return h("aside", null,
+    h("div", { class: "brand" },
+      h("a", { href: "#/" }, h("img", { src: "icon.svg", alt: "" }), "Troupe"),
+      h("button", { class: "plain", "aria-label": "Switch between light and dark",
+                    title: "Switch between light and dark", onclick: toggleTheme },
+      icon(icons.theme)),
+      menu),
+    links);
+}
+
+function recipeTitle({ module, component }: Recipe): string {
+  return module?.title ?? component.charAt(0).toUpperCase() + component.slice(1);
+}
+
+export function updateSidebar(visit: Visit, identity: Identity | undefined, recipes: Recipe[],
+                              signOut: () => void): void {
+  const entry = (title: string, path: string, ...route: string[]): Child => {
+    const current = route[0] === visit.section && (route.length < 2 || route[1] === visit.route[0]);
+    return h("a", { href: href(...route), "aria-current": current && "page" }, icon(path), title);
+  };
+  const recipeEntry = (recipe: Recipe): Child => {
+    const title = recipeTitle(recipe);
+    const isUnique = recipes.filter(other => recipeTitle(other) === title).length === 1;
+    return entry(isUnique ? title : `${title} (${recipe.component})`,
+      recipe.module?.icon ?? icons.recipe, "recipes", recipe.component);
+  };
+  const ordered = [...recipes].sort((a, b) =>
+    Number(!a.module) - Number(!b.module) || recipeTitle(a).localeCompare(recipeTitle(b)));
+  setMenu(false);
+  redraw(links, [
+    h("nav", { "aria-label": "Views" }, identity && identity.login !== "required" && [
+      h("h2", null, "Server"),
+      entry("Overview", icons.overview, "overview"),
+      identity.admin && entry("Components", icons.components, "components"),
+      entry("Tree", icons.tree, "tree"),
+      identity.admin && entry("Sessions", icons.sessions, "sessions"),
+      recipes.length > 0 && [
+        h("h2", null, "Recipes"), ordered.map(recipeEntry), entry("All methods", icons.api, "api")],
+    ]),
+    h("div", { class: "account" },
+      h("span", { class: "muted" }, identity?.name ?? "Not signed in"),
+      credentials.get() ? h("button", { onclick: signOut }, "Sign out")
+        : visit.section !== "login" &&
+          h("a", { href: "#/login?next=" + encodeURIComponent(location.hash) }, "Sign in")),
+  ]);
+}

@@ -1,0 +1,130 @@
+// The members of the ensemble, and the health and load of this server.
+import type { Child, Tone } from "troupe/console";
+import { json } from "../api";
+import { Health, loadHealth } from "../health";
+import { Identity } from "../identity";
+import { ui } from "../toolkit/index";
+import { mono, muted } from "../toolkit/widgets";
+import { Visit } from "../visit";
+import { chart } from "./chart";
+import { Sample, loadSample, meanMs, perSecond } from "./metrics";
+
+interface Member {
+  id: number;
+  role: string;
+  state: string;
+  lag?: number;
+  address: string;
+  client_address?: string;
+}
+
+const { h, format } = ui;
+const historyMs = 300000;
+/** The history outlasts navigation. */
+let samples: Sample[] = [];
+
+async function addSample(signal: AbortSignal): Promise<number> {
+  const sample = await loadSample(signal);
+  // A refresh can follow a poll at once, and a rate over milliseconds is only noise.
+  if (samples.length === 0 || sample.atMs - samples[samples.length - 1].atMs > 500)
+    samples = [...samples.filter(({ atMs }) => sample.atMs - atMs < historyMs), sample];
+  return sample.atMs;
+}
+
+function current(name: string): number | undefined {
+  return samples[samples.length - 1].values.get(name);
+}
+
+function summary(health: Health): Child {
+  const count = (name: string): string => format.count(current(name) ?? 0);
+  const serving = health.status === "serving";
+  const started = 1000 * (current("process_start_time_seconds") ?? 0);
+  return [
+    health.warnings?.map(warning => ui.notice("warn", warning)),
+    ui.stats([
+      ["Health", health.status === "starting" ? "no quorum" : health.status.replace("_", "-"),
+        serving ? "good" : "bad"],
+      ["Role", health.mode === "starting" ? "–" : health.mode ?? "–"],
+      ["Znodes", count("troupe_tree_znodes")],
+      ["Sessions", count("troupe_tree_sessions")],
+      ["Watches", count("troupe_tree_watches")],
+      ["Uptime", format.duration(Math.max(1, Math.round((Date.now() - started) / 1000)) * 1000)],
+    ]),
+  ];
+}
+
+function memoryCard(): Child {
+  const used = current("troupe_tree_size_bytes") ?? 0;
+  const limit = current("troupe_tree_max_bytes") ?? 0;
+  const bytes = (name: string): string => {
+    const value = current(name);
+    return value === undefined ? "–" : format.bytes(value);
+  };
+  return ui.card("Memory and disk", [
+    h("div", null, "The tree takes ", h("strong", null, format.bytes(used)),
+      limit > 0 ? ` of ${format.bytes(limit)} (${Math.round(100 * used / limit)} %)`
+        : ", without a limit"),
+    limit > 0 && ui.meter(used, limit, current("troupe_tree_nearly_full") ? "bad" : "info"),
+    ui.properties([["Resident memory", bytes("process_resident_memory_bytes")],
+      ["Transaction log", bytes("troupe_storage_log_bytes")],
+      ["Free disk space", bytes("troupe_storage_free_bytes")]]),
+  ]);
+}
+
+function charts(): Child {
+  const rate = (value: number): string => `${format.count(Number(value.toPrecision(3)))}/s`;
+  return h("div", { class: "columns pairs" },
+    chart("Requests", samples, [["ZooKeeper", perSecond("troupe_zookeeper_requests_total")],
+      ["Native and HTTP", perSecond("troupe_rpc_operations_total")]], rate),
+    chart("Latency", samples, [["ZooKeeper request", meanMs("troupe_zookeeper_request_seconds")],
+      ["Disk sync", meanMs("troupe_storage_sync_seconds")]], format.duration),
+    chart("Disk syncs", samples, [["Syncs", perSecond("troupe_storage_sync_seconds_count")],
+      ["Transactions", perSecond("troupe_storage_transactions_total")]], rate),
+    memoryCard());
+}
+
+function transferTo({ id }: Member): Promise<boolean> {
+  return ui.form({
+    title: `Make member ${id} the leader?`,
+    body: "Writes pause briefly during the handover. This needs the credentials of a super user.",
+    action: "Transfer", danger: true,
+  }, [], async () => {
+    await json("/v1/members/transfer-leader", { body: { id } });
+    ui.toast(`The leader is handing over to member ${id}`);
+  });
+}
+
+function membersTable(members: Member[], identity: Identity): Child {
+  const tones: Record<string, Tone> = { synced: "good", unreachable: "bad" };
+  const canLead = (member: Member): boolean =>
+    identity.admin && member.role === "follower" && member.state === "synced";
+  return ui.table<Member>([
+    ["Member", member => h("strong", null, member.id)],
+    ["Role", member => ui.badge(member.role, member.role === "leader" ? "info" : "neutral")],
+    ["State", member => ui.badge(member.state.replace("_", " "), tones[member.state] ?? "warn")],
+    ["Peer address", member => mono(member.address)],
+    ["Lag (transactions)", ({ lag }) => (lag === undefined ? muted("–") : format.count(lag)),
+      "right"],
+    ["", member => canLead(member) && ui.button("Make leader", () => transferTo(member)), "right"],
+  ], members, ["This server runs alone. To try three members, run ", mono("./dev run ensemble"),
+    "."]);
+}
+
+export function overviewView(visit: Visit, identity: Identity): Child {
+  const { signal } = visit;
+  let health: Health | undefined;
+  // Both live elements share one request for each sample.
+  let sampling: Promise<number> | undefined;
+  const sample = (): Promise<number> => (sampling ??= addSample(signal).finally(() => {
+    setTimeout(() => (sampling = undefined), 500);
+  }));
+  const loadMembers = async (): Promise<Member[]> => (health?.mode === "standalone" ? []
+    : (await json<{ members: Member[] }>("/v1/members", { signal })).members);
+  return [
+    ui.header("Overview", { subtitle: `The server at ${location.host}` }),
+    visit.live(() => Promise.all([loadHealth(signal), sample()]),
+      ([loaded]) => summary((health = loaded)), 1000),
+    ui.card("Members", visit.live(loadMembers, members => membersTable(members, identity), 1000)),
+    visit.live(sample, charts, 1000),
+  ];
+}

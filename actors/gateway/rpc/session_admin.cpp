@@ -1,0 +1,167 @@
+#include "actors/gateway/rpc/session_admin.hpp"
+
+#include <algorithm>
+#include <cstddef>
+#include <memory>
+#include <utility>
+#include <variant>
+
+#include "actors/gateway/rpc/api_host.hpp"
+#include "actors/gateway/rpc/core/loopback.hpp"
+
+namespace troupe::rpc {
+namespace {
+
+using session_task = role::api::manage_sessions::kind;
+
+constexpr std::size_t max_ended_sessions = 100;
+constexpr const char* privilege_required =
+    "describing or closing a session needs an identity from the option admins of gateway.http; "
+    "without that option, a super user, or a loopback address while the ACL of / is open";
+
+class batch_callback final : public pending_batch {
+public:
+  explicit batch_callback(std::function<void(std::vector<outcome>&)> callback)
+      : callback_(std::move(callback)) {}
+  void done(std::unique_ptr<pending_batch> /*self*/) override { callback_(result.outcomes); }
+
+private:
+  const std::function<void(std::vector<outcome>&)> callback_;
+};
+
+operation local_read(read_op op) { return {std::move(op), {}, 0}; }
+
+bool is_open_to_everybody(const outcome& root_acl) {
+  const auto* node = std::get_if<read_result>(&root_acl.what);
+  const acl_entry open{permission_all, {"world", "anyone"}};
+  return node != nullptr && std::ranges::find(node->acl, open) != node->acl.end();
+}
+
+role::api::reply failed_read(const outcome& failed) {
+  const auto& cause = std::get<problem>(failed.what);
+  return {0, cause.error == error_code::ok ? error_code::limit_exceeded : cause.error, cause.text};
+}
+
+role::api::reply unknown_session() {
+  return {0, error_code::no_node, "there is no open session with this id"};
+}
+
+role::api::reply report_reply(role::api::session_report report) {
+  role::api::reply made;
+  made.value = std::move(report);
+  return made;
+}
+
+}  // namespace
+
+session_admin::session_admin(desk& sessions, const link_limits& limits, const sdk::clock& clock)
+    : desk_(sessions), limits_(limits), clock_(clock) {
+  desk_.observe_session_ends([this](const role::tree::session_ended& event) { ended(event); });
+}
+
+void session_admin::execute(role::api::manage_sessions action, identities caller, completion done) {
+  if (action.what == session_task::list_ended)
+    return done(report_reply({.recently_ended = {ended_.begin(), ended_.end()}}));
+  task request{action, std::move(caller), std::move(done)};
+  const auto& subjects = *request.caller;
+  if (!desk_.admins().empty()) {
+    request.privileged = std::ranges::find_first_of(subjects, desk_.admins()) != subjects.end();
+    return run(request);
+  }
+  request.privileged = std::ranges::count(subjects, "super", &identity::scheme) > 0;
+  if (request.privileged || std::ranges::none_of(subjects, is_loopback_identity))
+    return run(request);
+  submit(request.caller, {}, {local_read(get_acl_op{"/"})},
+         [this, request](std::vector<outcome>& outcomes) mutable {
+           request.privileged = is_open_to_everybody(outcomes.front());
+           run(request);
+         });
+}
+
+void session_admin::run(const task& request) {
+  if (request.action.what == session_task::list) return list(request);
+  const bool closes = request.action.what == session_task::close;
+  if (limits_.audit && (closes || !request.privileged)) {
+    limits_.audit->admin(audit_protocol::http, request.caller, request.action.session,
+                         closes ? "close_session" : "describe_session", "", request.privileged);
+  }
+  if (!request.privileged) return request.done({0, error_code::no_auth, privilege_required});
+  if (closes)
+    close(request);
+  else
+    describe(request);
+}
+
+void session_admin::list(const task& request) {
+  submit(request.caller, {},
+         {local_read(list_sessions_op{request.action.session, request.action.limit})},
+         [this, request](std::vector<outcome>& outcomes) {
+           const auto* page = std::get_if<read_result>(&outcomes.front().what);
+           if (!page) return request.done(failed_read(outcomes.front()));
+           role::api::session_report report{{}, page->number != 0, request.privileged};
+           for (const auto& facts : page->sessions)
+             report.sessions.push_back(with_client(facts));
+           request.done(report_reply(std::move(report)));
+         });
+}
+
+void session_admin::describe(const task& request) {
+  const auto session = request.action.session;
+  submit(request.caller, session,
+         {local_read(list_sessions_op{{session.value - 1}, 1}), local_read(get_ephemerals_op{"/"})},
+         [this, request, session](std::vector<outcome>& outcomes) {
+           const auto* page = std::get_if<read_result>(&outcomes.front().what);
+           if (!page || page->sessions.empty() || page->sessions.front().session != session)
+             return request.done(unknown_session());
+           const auto* paths = std::get_if<read_result>(&outcomes.back().what);
+           if (!paths) return request.done(failed_read(outcomes.back()));
+           role::api::session_report report{{with_client(page->sessions.front())}, false, true};
+           for (const auto path : paths->names) {
+             if (report.ephemerals.size() == request.action.limit) break;
+             report.ephemerals.emplace_back(path);
+           }
+           request.done(report_reply(std::move(report)));
+         });
+}
+
+void session_admin::close(const task& request) {
+  submit(request.caller, request.action.session,
+         {operation{write_op{close_session_op{close_cause::administrator}}, {}, 0}},
+         [request](std::vector<outcome>& outcomes) {
+           const auto* results = std::get_if<std::vector<write_result>>(&outcomes.front().what);
+           if (!results) return request.done(failed_read(outcomes.front()));
+           const auto error = results->empty() ? error_code::ok : results->front().error;
+           if (error == error_code::session_expired) return request.done(unknown_session());
+           request.done({0, error});
+         });
+}
+
+void session_admin::submit(const identities& caller, session_id session,
+                           std::vector<operation> operations,
+                           std::function<void(std::vector<outcome>&)> done) {
+  const auto member = desk_.join_passively(api_link, caller, session);
+  desk_.submit(member, std::move(operations), std::make_unique<batch_callback>(std::move(done)));
+  desk_.release(member);  // The desk keeps the member until it has answered.
+}
+
+role::api::session_report::open session_admin::with_client(const session_facts& facts) const {
+  if (const auto holder = desk_.holder_of(facts.session); holder && !holder->empty())
+    return {facts, "native", holder->front().id};
+  if (const auto found = http_addresses_.find(facts.session); found != http_addresses_.end())
+    return {facts, "http", found->second};
+  return {facts};
+}
+
+void session_admin::note_http_client(session_id session, const std::string& address) {
+  http_addresses_.insert_or_assign(session, address);
+}
+
+void session_admin::ended(const role::tree::session_ended& event) {
+  http_addresses_.erase(event.session);
+  // A member that does not serve is replaying older transactions, whose time is not now.
+  if (event.cause == close_cause::client || !desk_.server().serving) return;
+  ended_.push_front({event.session, event.cause, clock_.wall()});
+  if (ended_.size() > max_ended_sessions) ended_.pop_back();
+}
+
+}  // namespace troupe::rpc

@@ -1,0 +1,62 @@
+/// Lets an operator inspect and close the sessions of other clients.
+#pragma once
+
+#include <deque>
+#include <functional>
+#include <map>
+#include <string>
+#include <vector>
+
+#include <troupe/roles/api.hpp>
+#include <troupe/sdk/ports.hpp>
+
+#include "actors/gateway/rpc/desk.hpp"
+#include "actors/gateway/rpc/limits.hpp"
+
+namespace troupe::rpc {
+
+/// Describing and closing a session bypass ACLs, so they need a privilege. If the deployment has
+/// admins, only they have it. Otherwise super users have it, and so do loopback clients while the
+/// root znode is open to everybody.
+class session_admin {
+public:
+  using completion = std::function<void(role::api::reply&&)>;
+
+  /// The arguments outlive this object.
+  session_admin(desk& sessions, const link_limits& limits, const sdk::clock& clock);
+  session_admin(const session_admin&) = delete;
+  session_admin& operator=(const session_admin&) = delete;
+
+  /// Calls `done` once, perhaps before it returns; never if the desk releases the API's link first.
+  void execute(role::api::manage_sessions action, identities caller, completion done);
+  /// Remembers the address until the session ends.
+  void note_http_client(session_id session, const std::string& address);
+  /// A snapshot has replaced the tree, so sessions may have ended without notice.
+  void forget_http_clients() { http_addresses_.clear(); }
+
+private:
+  struct task {
+    role::api::manage_sessions action;
+    identities caller;
+    completion done;
+    bool privileged = false;
+  };
+
+  void run(const task& request);
+  void list(const task& request);
+  void describe(const task& request);
+  void close(const task& request);
+  /// Submits the operations in `session` without keeping that session alive.
+  void submit(const identities& caller, session_id session, std::vector<operation> operations,
+              std::function<void(std::vector<outcome>&)> done);
+  [[nodiscard]] role::api::session_report::open with_client(const session_facts& facts) const;
+  void ended(const role::tree::session_ended& event);
+
+  desk& desk_;
+  const link_limits& limits_;
+  const sdk::clock& clock_;
+  std::map<session_id, std::string> http_addresses_;    ///< Has only open sessions.
+  std::deque<role::api::session_report::ended> ended_;  ///< Bounded; the newest is first.
+};
+
+}  // namespace troupe::rpc
