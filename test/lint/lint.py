@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Runs clang-format, clang-tidy, flake8, mypy and shellcheck on the files added since 0.1.0.
+"""Runs the linters for C++, Python, shell and TypeScript on the files added since 0.1.0.
 
 The files in test/lint/released_files.txt and below test/frozen are exempt. The last line of output
 is `N passed, N failed` and counts the linters that had files to check. The exit code is 0 when all
@@ -15,6 +15,7 @@ from pathlib import Path
 
 import clang_tidy
 import lint_files
+import typescript
 from lint_files import LintError
 
 MYPY_CONFIG = Path(__file__).resolve().parent / "mypy.ini"
@@ -52,6 +53,10 @@ def run_linter(name: str, root: Path, build: Path | None, paths: list[str], jobs
     try:
         if name == "mypy":
             return run_mypy(root, build, paths)
+        if name == "tsc":
+            return typescript.check_types(root, paths, run)
+        if name == "eslint":
+            return typescript.check_style(root, paths, run)
         if name != "clang-tidy":
             return run(root, COMMANDS[name] + paths)
         if build is None:
@@ -83,12 +88,15 @@ def select_files(root: Path, requested: list[Path]) -> list[str]:
 
 def assign_linters(root: Path, paths: list[str]) -> dict[str, list[str]]:
     """Maps each linter that has work to its files, with the slowest linter last."""
-    cpp, python, shell = ([path for path in paths if lint_files.language(root, path) == language]
-                          for language in ("c++", "python", "shell"))
+    cpp, python, shell, scripts = (
+        [path for path in paths if lint_files.language(root, path) == language]
+        for language in ("c++", "python", "shell", "typescript"))
     work = {
         "clang-format": cpp,
         "flake8": python,
         "shellcheck": shell,
+        "eslint": [path for path in scripts if not path.endswith(".d.ts")],
+        "tsc": scripts,
         "mypy": [path for path in python if not lint_files.is_python_test(path)],
         "clang-tidy": cpp,
     }

@@ -13,7 +13,8 @@ LIST_HEADER = """\
 # After moving or deleting one of them, run: test/lint/lint.py . --update
 """
 
-LANGUAGES = {".cpp": "c++", ".hpp": "c++", ".h": "c++", ".py": "python", ".sh": "shell"}
+LANGUAGES = {".cpp": "c++", ".hpp": "c++", ".h": "c++", ".py": "python", ".sh": "shell",
+             ".ts": "typescript"}
 SHELL_SHEBANG = re.compile(rb"#!.*\b(ba|da)?sh\b")
 IGNORED_FOLDERS = {"build", "data", "test/frozen"}
 TEST_SUPPORT_FOLDERS = {"support", "harness", "steps"}
@@ -24,7 +25,7 @@ class LintError(Exception):
 
 
 def language(root: Path, path: str) -> str | None:
-    """Returns "c++", "python" or "shell", or None for a file that no linter reads."""
+    """Returns a value of LANGUAGES, or None for a file that no linter reads."""
     file = root / path
     if not file.is_file():
         return None

@@ -72,6 +72,19 @@ class Tree(unittest.TestCase):
         return output
 
 
+@needs("tsc", "esbuild", "eslint")
+class TypeScript(Tree):
+
+    def test_type_errors_and_html_from_strings_are_found(self):
+        self.write("plugins/a/console/page.ts", 'import type { Page } from "troupe/console";\n'
+                   "export const page: Page = { title: 1, render: () => null };\n"
+                   "document.body.innerHTML = page.title;\n")
+        output = self.lint(expect=1)
+        self.assertRegex(output, r"page\.ts\(2,\d+\): error TS2322")
+        self.assertRegex(output, r"plugins/a/console/page\.js:.*innerHTML")
+        self.assertRegex(output, r"\n0 passed, 2 failed\n\Z")
+
+
 @needs("clang-format", "clang-tidy", "flake8", "mypy", "shellcheck")
 class Findings(Tree):
 

@@ -11,7 +11,7 @@ from unity_groups import NOT_CODE, blank  # noqa: E402
 
 TEXT_SUFFIXES = {
     ".cpp", ".hpp", ".h", ".py", ".sh", ".cmake", ".txt", ".md", ".yaml", ".yml", ".capnp",
-    ".in", ".json", ".java", ".c", ".go", ".mjs", ".service",
+    ".in", ".json", ".java", ".c", ".go", ".mjs", ".service", ".ts", ".css", ".html",
 }
 TEXT_NAMES = {"dev", "run", "LICENSE", ".clang-format", ".clang-tidy", ".gitignore"}
 SKIPPED_FOLDERS = {"build", "data", "__pycache__"}

@@ -41,7 +41,7 @@ FORBIDDEN_TEXT = (
 
 
 def check_length(file):
-    if file.suffix in {".cpp", ".hpp", ".h", ".py", ".sh", ".cmake"} or file.path == "dev":
+    if file.suffix in {".cpp", ".hpp", ".h", ".py", ".sh", ".cmake", ".ts"} or file.path == "dev":
         if len(file.lines) > MAX_FILE_LINES:
             yield MAX_FILE_LINES + 1, f"{len(file.lines)} lines; at most {MAX_FILE_LINES}"
 

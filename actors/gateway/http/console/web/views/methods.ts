@@ -86,7 +86,7 @@ function methodForm(visit: Visit, recipe: Recipe, method: Method): Child {
     event.preventDefault();
     redraw(result, null);
     whileDisabled(accept, submit).catch(error => redraw(result,
-      isError(error) && !isError(error, "no_auth", "auth_failed")
+      isError(error) && ![401, 403].includes(error.status)
         ? ui.notice("bad", mono(error.code), ": ", error.message) : errorNotice(error)))
       .finally(() => result.scrollIntoView({ block: "nearest" }));
   });
