@@ -185,7 +185,7 @@ class Pages(SingleServerCase):
         self.browser.fill(queue="mail", data=HOSTILE, priority="5")
         self.browser.click("Call")
         self.browser.confirm("Call method")
-        self.browser.see('"id"', within=".result")
+        self.browser.see('"ids"', within=".result")
         self.browser.screenshot("method")
         taken = self.api.call("queues", "take", queue="mail").ok().json
         self.assertEqual(taken["messages"][0]["data"], HOSTILE)
@@ -223,7 +223,7 @@ class Login(SingleServerCase):
         super().setUpClass()
         tokens = pathlib.Path(cls.enterClassContext(tempfile.TemporaryDirectory()), "tokens")
         tokens.write_text(f"{ADMIN_TOKEN} sasl:ops\n")
-        cls.start_server(**{"http.tokens_file": tokens, "http.admins": '["sasl:ops"]'})
+        cls.start_server(**{"http.tokens_file": tokens, "http.admins": "sasl:ops"})
 
     def test_each_identity_sees_its_own(self):
         self.kazoo().create("/payroll", b"secret figures", acl=[

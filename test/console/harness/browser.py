@@ -24,7 +24,7 @@ HOSTILE = "<script>alert(1)<img src=x onerror=alert(2)>"
 
 FLAGS = ["--headless", "--disable-gpu", "--disable-quic", "--no-first-run",
          "--disable-background-networking", "--disable-component-update", "--disable-sync",
-         "--disable-dev-shm-usage", "--no-proxy-server",
+         "--disable-dev-shm-usage", "--no-proxy-server", "--hide-scrollbars",
          "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1, EXCLUDE localhost"]
 WIDE, NARROW = (1360, 860), (400, 800)
 

@@ -22,6 +22,7 @@ interface Slot extends Box {
 }
 
 const rowGap = 14;
+const maxLayerGap = 170;
 
 /** Returns each node's layer. A cycle is broken at the node with the fewest unplaced sources. */
 function assignLayers(count: number, edges: [number, number][]): number[] {
@@ -120,7 +121,10 @@ export function layOut(sizes: { width: number; height: number }[], edges: [numbe
   for (const layer of layers) {
     const width = layer.reduce((widest, slot) => Math.max(widest, slot.width), 0);
     layer.forEach(slot => Object.assign(slot, { x, width, y: slot.y - top }));
-    x += width + layerGap;
+    // Steep edges need more room to be told apart.
+    const rise = layer.flatMap(slot => slot.right.map(next => Math.abs(next.y - top - slot.y)))
+      .reduce((steepest, height) => Math.max(steepest, height), 0);
+    x += width + Math.max(layerGap, Math.min(maxLayerGap, rise / 2));
   }
   return { boxes, routes };
 }
