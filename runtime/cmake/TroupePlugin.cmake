@@ -215,7 +215,7 @@ function(_troupe_bundle entry output)
   cmake_path(GET entry PARENT_PATH folder)
   file(GLOB_RECURSE inputs CONFIGURE_DEPENDS "${folder}/*.ts" "${folder}/*.js" "${folder}/*.css")
   # The build folder may lie below that of ENTRY.
-  list(FILTER inputs EXCLUDE REGEX "/generated/[^/]*$")
+  list(FILTER inputs EXCLUDE REGEX "/CMakeFiles/|/generated/[^/]*$")
   add_custom_command(
     OUTPUT "${output}"
     COMMAND "${ESBUILD_EXECUTABLE}" "${entry}" --bundle --minify --format=esm --target=es2020

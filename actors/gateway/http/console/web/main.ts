@@ -95,6 +95,7 @@ async function navigate(): Promise<void> {
   leave = new AbortController();
   const current = (visit = new Visit(location.hash, leave.signal));
   closeDialogs();
+  const isRetry = viewIsMissing;
   viewIsMissing = false;
   let content: Child;
   try {
@@ -110,7 +111,7 @@ async function navigate(): Promise<void> {
   main.replaceChildren();
   redraw(main, content);
   drawSidebar();
-  main.focus({ preventScroll: true });
+  if (!isRetry) main.focus({ preventScroll: true });
   if (!recipes) await updateRecipes();
 }
 

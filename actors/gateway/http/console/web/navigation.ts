@@ -46,6 +46,8 @@ function setMenu(open: boolean): void {
 export function createSidebar(): HTMLElement {
   applyTheme();
   prefersDark.addEventListener("change", applyTheme);
+  setMenu(false);
+  links.addEventListener("click", () => setMenu(false));
   return h("aside", null,
     h("div", { class: "brand" },
       h("a", { href: "#/" }, h("img", { src: "icon.svg", alt: "" }), "Troupe"),
@@ -74,7 +76,6 @@ export function updateSidebar(visit: Visit, identity: Identity | undefined, reci
   };
   const ordered = [...recipes].sort((a, b) =>
     Number(!a.module) - Number(!b.module) || recipeTitle(a).localeCompare(recipeTitle(b)));
-  setMenu(false);
   redraw(links, [
     h("nav", { "aria-label": "Views" }, identity && identity.login !== "required" && [
       h("h2", null, "Server"),

@@ -51,7 +51,7 @@ export function loginView(visit: Visit, identity: Identity, done: (next: string)
       .then(() => done(next), error => redraw(problem, ui.notice("bad", messageOf(error))));
   });
   return h("div", { class: "login stack" },
-    ui.header("Sign in", { subtitle: `The console shows what your identity may see.` }),
+    ui.header("Sign in", { subtitle: "The console shows what your identity may see." }),
     !isSecureContext && ui.notice("warn", "This connection is not encrypted."),
     ui.card(null, [
       ui.tabs([["Password", here], ["Token", here + "&token"]], withToken ? "Token" : "Password"),

@@ -12,6 +12,11 @@ const { h } = ui;
 /** A schema does not say which methods change something, so all but these ask first. */
 const readingMethod = /^(get|list|describe|read|peek|stats|status|history|diff|claims)(_|$)/;
 
+/** Shows the `quoted` words of a doc comment as code. */
+function prose(doc: string): Child {
+  return doc.split("`").map((part, index) => (index % 2 === 1 ? h("code", null, part) : part));
+}
+
 function isJson({ type }: Parameter): boolean {
   return type === "object" || (type.startsWith("list of ") && type !== "list of string");
 }
@@ -25,7 +30,8 @@ function exampleOf({ type, fields = [] }: Parameter): unknown {
 }
 
 function fieldFor(parameter: Parameter): Field {
-  const { name, type, doc } = parameter;
+  const { name, type } = parameter;
+  const doc = parameter.doc.replace(/`/g, "");
   const field = { name, label: name, help: doc };
   if (isJson(parameter)) {
     return { ...field, kind: "multiline",
@@ -92,7 +98,7 @@ function methodForm(visit: Visit, recipe: Recipe, method: Method): Child {
   });
   return h("div", { class: "stack" },
     ui.card(method.name, [
-      method.doc && h("p", null, method.doc),
+      method.doc && h("p", null, prose(method.doc)),
       method.needs_session && ui.notice("info",
         "This call runs in a session that ends when you leave this view, with all that it holds."),
       form]),
@@ -106,7 +112,7 @@ export function methodsView(visit: Visit, recipe: Recipe): Child {
       trail: [["All methods", href("api")]],
       subtitle: [mono(recipe.type), " at ", ui.link(treeHref(recipe.mount), mono(recipe.mount))],
     }),
-    recipe.doc && h("p", { class: "muted" }, recipe.doc),
+    recipe.doc && h("p", { class: "muted" }, prose(recipe.doc)),
     !method ? ui.card(null, ui.empty("This recipe describes no methods"))
       : h("div", { class: "sidebar-and-body" },
         ui.card("Methods", h("ul", { class: "list scroll mono" }, recipe.methods.map(({ name }) =>

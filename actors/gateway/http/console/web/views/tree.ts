@@ -1,9 +1,10 @@
 // Browses the znodes. The URL holds the path, the page of children and the format of the data.
 import type { Child, Stat } from "troupe/console";
-import { json, treeReader, treeRoute, unlessMissing } from "../api";
+import { isError, isOutage, json, treeReader, treeRoute, unlessMissing } from "../api";
+import { redraw } from "../toolkit/dom";
 import { ui } from "../toolkit/index";
 import { refreshAll } from "../toolkit/live";
-import { mono, muted } from "../toolkit/widgets";
+import { errorNotice, mono, muted } from "../toolkit/widgets";
 import { Visit, sessionHref, treeHref } from "../visit";
 import { asIndentedJson, asText, hexDump } from "./bytes";
 import { AclEntry, childPath, createChild, deleteNode, editData } from "./tree_actions";
@@ -84,7 +85,7 @@ function dataCard(visit: Visit, path: string): Child {
 
 function statList(stat: Stat): Child {
   const change = (ms: number, zxid: string): Child =>
-    [ms > 0 && format.date(ms) + " ", muted(mono(`zxid ${format.hex(zxid)}`))];
+    [ms > 0 && format.date(ms) + " ", muted(mono(`zxid\u00a0${format.hex(zxid)}`))];
   const owner = stat.ephemeral_owner;
   return ui.properties([
     ["Created", change(stat.ctime_ms, stat.czxid)],
@@ -112,22 +113,31 @@ export function treeView(visit: Visit): Child {
   const path = "/" + names.join("/");
   const trail = names.map((_, depth): [string, string] =>
     [names[depth - 1] ?? "Tree", treeHref(names.slice(0, depth).join("/"))]);
-  const missing = ui.card(null, ui.empty("This znode does not exist",
-    "It appears here as soon as a client creates it."));
+  const problem = h("div", { hidden: true });
   const actions = h("div", { class: "row" },
     ui.button("New child", () => createChild(path), "primary"),
     path !== "/" && ui.button("Delete", () => deleteNode(path), "danger"));
+  // One message replaces all panels of a znode that is missing or unreadable.
+  const drawStat = (stat: Stat | Error | null): Child => {
+    const isReadable = stat !== null && !(stat instanceof Error);
+    actions.hidden = stat === null;
+    panels.hidden = !isReadable;
+    problem.hidden = isReadable;
+    if (isReadable) return statList(stat);
+    redraw(problem, stat ? errorNotice(stat) : ui.card(null,
+      ui.empty("This znode does not exist", "It appears here as soon as a client creates it.")));
+    return null;
+  };
+  const loadStat = (): Promise<Stat | Error | null> =>
+    treeReader(visit.signal).stat(path).catch(error => {
+      if (!isError(error) || isOutage(error)) throw error;
+      return error;
+    });
   const panels = h("div", { class: "columns" }, childrenCard(visit, path),
     h("div", { class: "stack" }, dataCard(visit, path),
-      ui.card("Stat", visit.live(() => treeReader(visit.signal).stat(path), stat => {
-        panels.hidden = actions.hidden = stat === null;
-        missing.hidden = stat !== null;
-        return stat && statList(stat);
-      })),
-      aclCard(visit, path)));
-  missing.hidden = true;
+      ui.card("Stat", visit.live(loadStat, drawStat)), aclCard(visit, path)));
   return [
     ui.header(names[names.length - 1] ?? "Tree", { trail, subtitle: mono(path), actions }),
-    missing, panels,
+    problem, panels,
   ];
 }
