@@ -48,7 +48,8 @@ set_target_properties(c_entry PROPERTIES C_STANDARD 11 C_EXTENSIONS OFF)
 target_include_directories(c_entry PRIVATE
                            $<TARGET_PROPERTY:Troupe::troupe,INTERFACE_INCLUDE_DIRECTORIES>)
 target_compile_options(c_entry PRIVATE -Wall -Wextra -Wpedantic -Werror)
-troupe_add_plugin(plain SOURCES plain.cpp SCHEMAS parcel.capnp COMMANDS greeter_commands.cpp)
+troupe_add_plugin(plain SOURCES plain.cpp SCHEMAS parcel.capnp COMMANDS greeter_commands.cpp
+                  CONSOLE_PAGE page.ts)
 troupe_add_plugin(checked SOURCES checked.cpp)
 target_compile_definitions(plugin_checked_code PRIVATE _GLIBCXX_ASSERTIONS)
 foreach(sanitizer address thread)
@@ -143,6 +144,8 @@ def test_headers(build, work):
     (source / "CMakeLists.txt").write_text(HEADERS_PROJECT)
     (source / "entry.c").write_text("#include <troupe/sdk/plugin.h>\n"
                                     "extern const struct troupe_plugin_info troupe_plugin;\n")
+    (source / "page.ts").write_text('import type { Page } from "troupe/console";\n'
+                                    'export default { title: "Parcels" } as Page;\n')
     (source / "parcel.capnp").write_text(SCHEMA)
     (source / "plain.cpp").write_text(PLUGIN % '#include "schemas/parcel.capnp.h"')
     shutil.copy(ROOT / "test/plugins/libraries/greeter_commands.cpp", source)
@@ -153,6 +156,8 @@ def test_headers(build, work):
     plugins = source / "build" / "plugins"
     check(exported(plugins / "libtroupe_plain.so") == ["troupe_plugin"],
           "a plugin exports its constant and nothing else")
+    check(b'{title:"Parcels"}' in (plugins / "libtroupe_plain.so").read_bytes()
+          and (include / "troupe" / "console.d.ts").is_file(), "a plugin embeds its console page")
     troupe = prefix / "bin" / "troupe"
     text = run(troupe, "version", "--plugin", "plain", "--plugin-path", plugins)
     check("plugin plain       3.2.1  A toy" in text, "a plugin with a schema is loaded")
