@@ -279,6 +279,16 @@ class Failover(BrowserCase):
         self.assertEqual(ensemble.wait(), heir)
         self.browser.screenshot("overview")
 
+        # A follower closes a session that belongs to another member.
+        remote = Api(ensemble.http(first).port).session()
+        remote.put("/tree/held?ephemeral").ok()
+        self.browser.click("Sessions")
+        self.browser.click("Close", row=f"member {first}")
+        self.browser.confirm("Close session")
+        self.browser.see("An administrator closed it")
+        self.assertEqual(remote.post("/sessions/keepalive").outcome, (410, "session_expired"))
+        self.browser.click("Overview")
+
         ensemble.end(heir, signal.SIGKILL)
         see_member(heir, "follower", "unreachable")
         see_member(ensemble.wait(), "leader")

@@ -24,20 +24,26 @@ interface Slot extends Box {
 const rowGap = 14;
 const maxLayerGap = 170;
 
-/** Returns each node's layer. A cycle is broken at the node with the fewest unplaced sources. */
+/** Returns each node's layer. A cycle is broken at the node that is most like a source. */
 function assignLayers(count: number, edges: [number, number][]): number[] {
   const targets = Array.from({ length: count }, (): number[] => []);
+  const sources = Array.from({ length: count }, (): number[] => []);
   const waiting = new Array<number>(count).fill(0);
   for (const [from, to] of edges.filter(([a, b]) => a !== b)) {
     targets[from].push(to);
+    sources[to].push(from);
     waiting[to]++;
   }
   const layers = new Array<number>(count).fill(0);
   const unplaced = new Set(layers.keys());
   const ready = [...unplaced].filter(node => waiting[node] === 0);
+  const inflow = (node: number): number => waiting[node] - targets[node].length;
   while (unplaced.size > 0) {
-    const node = ready.pop() ?? [...unplaced].reduce((a, b) => (waiting[b] < waiting[a] ? b : a));
+    const node = ready.pop() ?? [...unplaced].reduce((a, b) => (inflow(b) < inflow(a) ? b : a));
     unplaced.delete(node);
+    // The edges from these sources will point to the left.
+    for (const source of sources[node].filter(other => unplaced.has(other)))
+      layers[source] = Math.max(layers[source], layers[node] + 1);
     for (const target of targets[node].filter(other => unplaced.has(other))) {
       layers[target] = Math.max(layers[target], layers[node] + 1);
       if (--waiting[target] === 0) ready.push(target);
