@@ -104,8 +104,8 @@ class DefaultServer(ApiCase):
                          (403, "no_auth"))
         for headers, challenge in (({}, "Basic"), ({"X-Requested-With": "console"}, "Bearer")):
             refused = self.api.delete(f"/sessions/{session}", headers)
-            self.assertEqual([one.split()[0] for one in refused.headers.get_all("WWW-Authenticate")],
-                             [challenge])
+            offered = refused.headers.get_all("WWW-Authenticate")
+            self.assertEqual([one.split()[0] for one in offered], [challenge])
         root.delete(f"/sessions/{session}").ok()
 
 

@@ -55,6 +55,7 @@ class Pages(SingleServerCase):
 
         def charts_show_load():
             client.create("/load-", sequence=True, ephemeral=True)
+            self.api.get("/tree/").ok()
             values = self.browser.texts(".legend strong")
             return len(values) == 6 and not {"–", "0/s"} & set(values)
         self.browser.wait(charts_show_load, "values in all charts")
