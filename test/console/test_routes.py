@@ -5,13 +5,14 @@ import contextlib
 import http.client
 import json
 import re
+import subprocess
 import unittest
 
 import harness  # noqa: F401
 from support.api import ApiCase, Response
 from support.case import main
 from support.secure import SecureServer
-from support.servers import SUPER_DIGEST, wait_until
+from support.servers import SUPER_DIGEST, troupe_program, wait_until
 
 MAX_ASSET_BYTES = 300_000
 
@@ -82,6 +83,19 @@ class DefaultServer(ApiCase):
         wait_until(lambda: self.api.get(f"/sessions/{session}").status == 404, "the expiry")
         ended = self.api.get("/sessions/ended").json["sessions"]
         self.assertIn((session, "expired"), [(one["id"], one["cause"]) for one in ended])
+
+    def test_closing_a_native_session_ends_its_lock_and_its_command(self):
+        holder = self.enterContext(subprocess.Popen(
+            [troupe_program(), "--server", f"127.0.0.1:{self.fact('native', 'port')}",
+             "lock", "backup", "--", "cat"], stdin=subprocess.PIPE))
+        self.addCleanup(holder.kill)
+        wait_until(lambda: self.api.claims("/troupe/locks/backup"), "the lock")
+        [session] = [one for one in self.api.get("/sessions").json["sessions"]
+                     if one.get("protocol") == "native"]
+        self.assertEqual((session["address"], session["ephemeral_count"]), ("127.0.0.1", 1))
+        self.api.delete(f"/sessions/{session['id']}").ok()
+        self.assertNotEqual(holder.wait(30), 0)
+        self.assertEqual(self.api.claims("/troupe/locks/backup"), [])
 
     def test_only_the_last_ended_sessions_are_kept(self):
         closed = [self.open_session() for _ in range(101)]
