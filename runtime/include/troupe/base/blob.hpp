@@ -29,7 +29,9 @@ public:
     std::swap(block_, other.block_);
     return *this;
   }
-  ~blob() { release(); }
+  ~blob() {
+    if (block_) release();
+  }
 
   [[nodiscard]] bool is_null() const noexcept { return block_ == nullptr; }
   [[nodiscard]] std::size_t size() const noexcept { return block_ ? block_->size : 0; }
