@@ -74,6 +74,11 @@ interface Locks {
   signToken @12 (path :Text, token :UInt64) -> (signedToken :Text, refused :LockRefusal)
       $Recipe.needsSession;
   # Returns the sole holder's token with a signature that an external store can verify.
+
+  list @13 (path :Text) -> (locks :List(LockStatus), truncated :Bool, refused :LockRefusal)
+      $Recipe.sessionless;
+  # Lists the locks and semaphores in use at and below `path`, or in the whole mount, that the caller
+  # may read. `truncated` reports more than about 3,000 claims. Data above 256 bytes is left out.
 }
 
 enum LockKind {
@@ -177,6 +182,16 @@ struct Claim {
   ghost @8 :Bool;
   # The holder's session has expired, and the mount's `lock_delay` keeps the lock unavailable.
   # `revoke` with `force` ends the delay.
+  party @9 :Text;              # The same for all claims of one party.
+  deadlocked @10 :Bool;        # The waiter is part of a cycle. Only `list` sets it.
+}
+
+struct LockStatus {
+  path @0 :Text;
+  semaphore @1 :Bool;          # Each holding claim is one permit.
+  permits @2 :UInt32;          # Of a semaphore. Zero if only its clients know the number.
+  claims @3 :List(Claim);      # The holders and waiters, in order.
+  problem @4 :Text;            # Why calls for this lock fail. Empty if they do not.
 }
 
 enum RefusalKind {

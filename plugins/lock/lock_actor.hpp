@@ -71,6 +71,7 @@ private:
   void resize(const troupe::sdk::recipe_call& call);
   void proclaim(const troupe::sdk::recipe_call& call);
   void list_claims(const troupe::sdk::recipe_call& call);
+  void list_locks(const troupe::sdk::recipe_call& call);
   void sign_token(const troupe::sdk::recipe_call& call);
   void show(const troupe::sdk::recipe_call& call);
   // lock_observe.cpp: those that wait for news of an election.

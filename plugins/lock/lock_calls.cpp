@@ -35,6 +35,7 @@ void lock_actor::serve_all() {
   on(method::await_revoke, "await_revoke", &lock_actor::await_revoke);
   on(method::await_loss, "await_loss", &lock_actor::await_loss);
   on(method::sign_token, "sign_token", &lock_actor::sign_token);
+  on(method::list, "list", &lock_actor::list_locks);
   serve_page([this](const recipe_call& call) { show(call); });
 }
 
@@ -214,6 +215,22 @@ void lock_actor::list_claims(const recipe_call& call) {
         if (reply.value == nullptr) return refuse(number, reply.error, reply.why);
         answer(number, reply.value->ok() ? write_claims(reply.value->value())
                                          : write_refused(method::claims, reply.value->error()));
+      });
+}
+
+void lock_actor::list_locks(const recipe_call& call) {
+  auto path = read_list(call);
+  if (path.empty()) path = rules_.path;
+  if (const auto wrong = check_path(rules_, path); wrong && path != rules_.path)
+    return answer(call.number, write_refused(method::list, *wrong));
+  transact(
+      "list",
+      [rules = rules_, path, rights = call.who](decision_tree& tree) {
+        return survey_for(tree, rules, path, rights);
+      },
+      [this, path, number = call.number](const decided<survey>& reply) {
+        if (reply.value == nullptr) return refuse(number, reply.error, reply.why);
+        answer(number, write_locks(*reply.value, path));
       });
 }
 

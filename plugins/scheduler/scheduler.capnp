@@ -74,6 +74,40 @@ interface Scheduler {
   describeTask @12 (job :Text, run :Text, task :Text) -> (details :TaskDetails $Recipe.jsonInline)
       $Recipe.sessionless;
   # Returns a task's inputs and its result. Fails once the run has moved to the history.
+
+  listJobs @13 (after :Text) -> (jobs :List(JobFacts), next :Text, allPaused :Bool)
+      $Recipe.sessionless;
+  # Lists up to 100 jobs that the caller may read, each with its ten newest runs. Pass `next` as
+  # `after` for the next page; `next` is empty on the last one.
+
+  describeJob @14 (job :Text, revision :UInt32) -> (summary :JobFacts, definition :Job)
+      $Recipe.sessionless;
+  # Returns a job with its 100 newest runs, and the current definition or that of `revision`.
+
+  listWorkers @15 (after :Text) -> (workers :List(WorkerFacts), next :Text) $Recipe.sessionless;
+  # Lists up to 100 registered workers that the caller may read. Pages as in `list_jobs`.
+}
+
+struct JobFacts {
+  job @0 :Text;
+  revision @1 :UInt32;          # Of the current definition.
+  paused @2 :Bool;
+  quarantined @3 :Bool;         # A znode of the job is corrupt. Only the name is set.
+  schedule @4 :Text;
+  timezone @5 :Text;
+  tasks @6 :UInt32;
+  nextMs @7 :Int64;             # The next fire time.
+  activeRuns @8 :UInt32;
+  runs @9 :List(RunFacts);      # The newest first.
+}
+
+struct WorkerFacts {
+  worker @0 :Text;
+  settings @1 :WorkerSettings $Recipe.jsonInline;
+  session @2 :UInt64;
+  sinceMs @3 :Int64;            # The time of the registration.
+  tasks @4 :UInt32;             # The assigned tasks.
+  assignments @5 :List(Text);   # The first 20 of them, as JOB.RUN.TASK.
 }
 
 struct RunFacts {
@@ -85,6 +119,7 @@ struct RunFacts {
   tasks @5 :UInt32;
   overdue @6 :Bool;             # The run has missed its SLA.
   job @7 :Text;                 # Set only in a list of runs.
+  revision @8 :UInt32;          # Of the job's definition that the run uses.
 }
 
 struct TaskFacts {

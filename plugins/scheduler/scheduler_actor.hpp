@@ -84,6 +84,9 @@ private:
   void describe_run(const troupe::sdk::recipe_call& call);
   void describe_task(const troupe::sdk::recipe_call& call);
   void list_runs(const troupe::sdk::recipe_call& call);
+  void list_jobs(const troupe::sdk::recipe_call& call);
+  void describe_job(const troupe::sdk::recipe_call& call);
+  void list_workers(const troupe::sdk::recipe_call& call);
   void run_once(const troupe::sdk::recipe_call& call);
   void register_caller(const troupe::sdk::recipe_call& call);
   void poll(const troupe::sdk::recipe_call& call);

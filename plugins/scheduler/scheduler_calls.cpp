@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "codec/overview_codec.hpp"
 #include "decisions/calls/control.hpp"
 #include "decisions/calls/native.hpp"
 #include "decisions/runs/deleting.hpp"
@@ -121,6 +122,9 @@ void scheduler_actor::serve_all() {
   on(10, "run_once", &scheduler_actor::run_once);
   on(11, "delete_pool", &scheduler_actor::delete_pool);
   on(12, "describe_task", &scheduler_actor::describe_task);
+  on(13, "list_jobs", &scheduler_actor::list_jobs);
+  on(14, "describe_job", &scheduler_actor::describe_job);
+  on(15, "list_workers", &scheduler_actor::list_workers);
 }
 
 void scheduler_actor::handle(const recipe_call& call, method how) {
@@ -220,6 +224,35 @@ void scheduler_actor::list_runs(const recipe_call& call) {
   decide(
       "list_runs", {call.number, call.who, right::to_look}, {},
       [ask = std::move(ask)](book& with) { return scheduler::list_runs(with, ask); }, write_runs);
+}
+
+void scheduler_actor::list_jobs(const recipe_call& call) {
+  decide(
+      "list_jobs", {call.number, call.who, right::to_look}, {},
+      [after = read_list_jobs(call), rights = call.who](book& with) {
+        return scheduler::list_jobs(with, after, rights);
+      },
+      write_jobs);
+}
+
+void scheduler_actor::describe_job(const recipe_call& call) {
+  const auto wanted = read_describe_job(call);
+  check_name("the job", wanted.job);
+  decide(
+      "describe_job", {call.number, call.who, right::to_look}, {},
+      [wanted, rights = call.who](book& with) {
+        return scheduler::describe_job(with, wanted.job, wanted.revision, rights);
+      },
+      write_job);
+}
+
+void scheduler_actor::list_workers(const recipe_call& call) {
+  decide(
+      "list_workers", {call.number, call.who, right::to_look}, {},
+      [after = read_list_workers(call), rights = call.who](book& with) {
+        return scheduler::list_workers(with, after, rights);
+      },
+      write_workers);
 }
 
 void scheduler_actor::run_once(const recipe_call& call) {

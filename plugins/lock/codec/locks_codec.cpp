@@ -1,7 +1,9 @@
 #include "codec/locks_codec.hpp"
 
 #include <limits>
+#include <set>
 
+#include <troupe/base/znode_path.hpp>
 #include <troupe/sdk/recipe_codec.hpp>
 
 #include "schemas/lock.capnp.h"
@@ -143,6 +145,33 @@ troupe::blob released(bool now) {
   return encoded<Results>([&](auto root, auto&) { root.initOutcome().setDone(now); }).bytes;
 }
 
+void set(api::Claim::Builder into, const listed_claim& claim) {
+  into.setNode(claim.node);
+  into.setKind(kind_of(claim.kind));
+  into.setHolds(claim.holds);
+  into.setToken(claim.token.value);
+  into.setSession(claim.session.value);
+  const auto data = claim.data.view();
+  into.setData({reinterpret_cast<const kj::byte*>(data.data()), data.size()});
+  into.setSinceMs(claim.since_ms);
+  into.setNative(claim.native);
+  into.setGhost(claim.ghost);
+  into.setParty(claim.owner);
+}
+
+void set(api::LockStatus::Builder into, const std::string& path, const used_lock& lock,
+         const std::set<std::string>& deadlocked) {
+  into.setPath(path);
+  into.setSemaphore(lock.is_semaphore);
+  into.setPermits(static_cast<std::uint32_t>(lock.permits));
+  into.setProblem(lock.problem);
+  auto claims = into.initClaims(static_cast<unsigned>(lock.claims.size()));
+  for (unsigned i = 0; i < claims.size(); ++i) {
+    set(claims[i], lock.claims[i]);
+    claims[i].setDeadlocked(deadlocked.contains(lock.claims[i].node));
+  }
+}
+
 }  // namespace
 
 std::uint64_t locks_interface_id() { return capnp::typeId<api::Locks>(); }
@@ -255,6 +284,11 @@ std::string read_claims(const recipe_call& call) {
       call.params, [&](auto params) { return text(params.getPath()); });
 }
 
+std::string read_list(const recipe_call& call) {
+  return troupe::sdk::read_params<api::Locks::ListParams>(
+      call.params, [&](auto params) { return text(params.getPath()); });
+}
+
 release_ask read_sign_token(const recipe_call& call) {
   return troupe::sdk::read_params<api::Locks::SignTokenParams>(call.params, [&](auto params) {
     return release_of(call, params.getPath(), params.getToken());
@@ -304,6 +338,8 @@ troupe::blob write_refused(method of, const refusal& why) {
     return refused_plainly<Locks::AwaitLossResults>(why);
   case method::sign_token:
     return refused_plainly<Locks::SignTokenResults>(why);
+  case method::list:
+    return refused_plainly<Locks::ListResults>(why);
   }
   return {};
 }
@@ -359,20 +395,25 @@ troupe::blob write_term(const std::string& path, const election::news& news) {
 troupe::blob write_claims(const std::vector<listed_claim>& claims) {
   return encoded<api::Locks::ClaimsResults>([&](auto root, auto&) {
            auto list = root.initClaims(static_cast<unsigned>(claims.size()));
-           for (unsigned i = 0; i < list.size(); ++i) {
-             const auto& one = claims[i];
-             auto into = list[i];
-             into.setNode(one.node);
-             into.setKind(kind_of(one.kind));
-             into.setHolds(one.holds);
-             into.setToken(one.token.value);
-             into.setSession(one.session.value);
-             const auto data = one.data.view();
-             into.setData({reinterpret_cast<const kj::byte*>(data.data()), data.size()});
-             into.setSinceMs(one.since_ms);
-             into.setNative(one.native);
-             into.setGhost(one.ghost);
-           }
+           for (unsigned i = 0; i < list.size(); ++i)
+             set(list[i], claims[i]);
+         })
+      .bytes;
+}
+
+troupe::blob write_locks(const survey& seen, const std::string& path) {
+  std::set<std::string> deadlocked;
+  for (const auto& cycle : find_rings(seen, path))
+    for (const auto& wait : cycle)
+      deadlocked.insert(below(wait.path, wait.waiter));
+  std::vector<const decltype(seen.locks)::value_type*> locks;
+  for (const auto& entry : seen.locks)
+    if (troupe::is_at_or_below(entry.first, path)) locks.push_back(&entry);
+  return encoded<api::Locks::ListResults>([&](auto root, auto&) {
+           root.setTruncated(!seen.complete);
+           auto list = root.initLocks(static_cast<unsigned>(locks.size()));
+           for (unsigned i = 0; i < list.size(); ++i)
+             set(list[i], locks[i]->first, locks[i]->second, deadlocked);
          })
       .bytes;
 }

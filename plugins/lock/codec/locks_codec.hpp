@@ -11,6 +11,7 @@
 #include "core/listing.hpp"
 #include "core/losses.hpp"
 #include "core/observers.hpp"
+#include "core/survey.hpp"
 
 namespace locks {
 
@@ -29,6 +30,7 @@ enum class method : std::uint16_t {
   await_revoke,
   await_loss,
   sign_token,
+  list,
 };
 /// Cap'n Proto's id of the interface.
 std::uint64_t locks_interface_id();
@@ -70,6 +72,7 @@ timed<release_ask> read_await_revoke(const troupe::sdk::recipe_call& call);
 /// The newest loss that the caller knows.
 timed<std::uint64_t> read_await_loss(const troupe::sdk::recipe_call& call);
 std::string read_claims(const troupe::sdk::recipe_call& call);
+std::string read_list(const troupe::sdk::recipe_call& call);
 release_ask read_sign_token(const troupe::sdk::recipe_call& call);
 
 /// Bytes, and the numbers of the capabilities in them.
@@ -93,6 +96,8 @@ troupe::blob write_revoke_request(troupe::session_id by, std::int64_t left_ms);
 troupe::blob write_losses(const std::vector<losses::loss>& lost);
 troupe::blob write_term(const std::string& path, const election::news& news);
 troupe::blob write_claims(const std::vector<listed_claim>& claims);
+/// Writes the locks at and below `path`.
+troupe::blob write_locks(const survey& seen, const std::string& path);
 troupe::blob write_signed_token(const std::string& token);
 
 }  // namespace locks

@@ -1,12 +1,14 @@
 #include "core/lock_walk.hpp"
 
 #include <algorithm>
+#include <utility>
 
 namespace locks {
 
 lock_walk::lock_walk(troupe::tree_view& tree, const mount_rules& rules, const std::string& first,
-                     std::size_t accesses, scope visits)
-    : tree_(tree), rules_(rules), first_(first), scope_(visits), folders_{first}, left_(accesses) {
+                     std::size_t accesses, scope visits, troupe::identities reader)
+    : tree_(tree), rules_(rules), first_(first), scope_(visits), reader_(std::move(reader)),
+      folders_{first}, left_(accesses) {
   if (first != rules.path) folders_.push_back(rules.path);
 }
 
@@ -23,8 +25,8 @@ std::optional<lock_walk::line> lock_walk::next() {
   while (!folders_.empty() && affords(1)) {
     auto path = std::move(folders_.front());
     folders_.pop_front();
-    if (scope_ == scope::world_readable &&
-        !(affords(1) && tree_.allows(path, troupe::permission_read, nullptr)))
+    if (scope_ == scope::readable &&
+        !(affords(1) && tree_.allows(path, troupe::permission_read, reader_)))
       continue;
     const auto folder = tree_.node(path);
     if (!folder || !affords(1 + static_cast<std::size_t>(folder->stat.num_children))) continue;

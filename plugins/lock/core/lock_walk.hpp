@@ -22,12 +22,13 @@ public:
     bool permits = false;
   };
 
-  /// `world_readable` skips each znode that an anonymous client cannot read, and its subtree.
-  enum class scope : std::uint8_t { all, world_readable };
+  /// `readable` skips each znode that the reader cannot read, and its subtree.
+  enum class scope : std::uint8_t { all, readable };
 
   /// @param first the mount, or what is to be looked at before all others
+  /// @param reader the identities for `scope::readable`; null for an anonymous client
   lock_walk(troupe::tree_view& tree, const mount_rules& rules, const std::string& first,
-            std::size_t accesses, scope visits = scope::all);
+            std::size_t accesses, scope visits = scope::all, troupe::identities reader = nullptr);
 
   /// Nothing: that was all, or the accesses are used up.
   std::optional<line> next();
@@ -41,6 +42,7 @@ private:
   const mount_rules& rules_;
   const std::string first_;
   const scope scope_;
+  const troupe::identities reader_;
   std::deque<std::string> folders_;
   std::size_t left_;
   bool complete_ = true;

@@ -5,6 +5,7 @@
 
 #include <troupe/base/znode_path.hpp>
 
+#include "core/access.hpp"
 #include "core/holding.hpp"
 #include "core/lock_walk.hpp"
 #include "core/semaphore.hpp"
@@ -145,10 +146,10 @@ private:
 }  // namespace
 
 survey look_around(troupe::decision_tree& tree, const mount_rules& rules, const std::string& path,
-                   std::size_t accesses) {
+                   std::size_t accesses, const troupe::identities& reader) {
   survey seen;
   seen.now = tree.now();
-  lock_walk walk{tree, rules, path, accesses, lock_walk::scope::world_readable};
+  lock_walk walk{tree, rules, path, accesses, lock_walk::scope::readable, reader};
   while (const auto one = walk.next()) {
     if (!walk.affords(line_overhead + accesses_per_claim * one->size)) continue;
     if (one->permits)
@@ -157,6 +158,21 @@ survey look_around(troupe::decision_tree& tree, const mount_rules& rules, const 
       add_line(tree, rules, one->path, seen);
   }
   seen.complete = walk.complete();
+  return seen;
+}
+
+survey survey_for(troupe::decision_tree& tree, const mount_rules& rules, const std::string& path,
+                  const troupe::identities& caller) {
+  // One more access for each claim's ACL still fits a decision.
+  constexpr std::size_t accesses = 15'000, max_data_bytes = 256;
+  demand(tree, path, troupe::permission_read, caller);
+  auto seen = look_around(tree, rules, path, accesses, caller);
+  for (auto& [at, lock] : seen.locks)
+    for (auto& claim : lock.claims)
+      if (const auto size = claim.data.view().size();
+          size > max_data_bytes ||
+          (size > 0 && !tree.allows(claim.node, troupe::permission_read, caller)))
+        claim.data = troupe::blob{std::string_view{}};
   return seen;
 }
 

@@ -30,7 +30,12 @@ struct survey {
 
 /// Looks at everything below the mount, and first at what is at and below `path`. Changes nothing.
 survey look_around(troupe::decision_tree& tree, const mount_rules& rules, const std::string& path,
-                   std::size_t accesses = 16'000);
+                   std::size_t accesses = 16'000, const troupe::identities& reader = nullptr);
+
+/// The same for a caller, which needs READ at `path`. Leaves out the data of a claim if it is large
+/// or the caller may not read it.
+survey survey_for(troupe::decision_tree& tree, const mount_rules& rules, const std::string& path,
+                  const troupe::identities& caller);
 
 /// Rings of claims, each of which waits for the next: those because of which somebody waits for
 /// ever for a lock at or below `path`. Who waits for permits is taken to go on.

@@ -143,6 +143,7 @@ void put_run(const run_facts& run, wire::RunFacts::Builder to) {
   to.setTasks(run.tasks);
   to.setOverdue(run.overdue);
   to.setJob(text_of(run.job));
+  to.setRevision(run.revision);
 }
 
 void put_task(const task_details& task, wire::TaskDetails::Builder to) {

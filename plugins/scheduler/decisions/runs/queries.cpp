@@ -47,6 +47,14 @@ bool fits(const run_query& query, const run_facts& run) {
          run.due <= query.until;
 }
 
+/// Decodes a run's record, or its text in the history.
+std::optional<run_facts> read(bool record, const std::string& name, std::string_view bytes) {
+  if (!record) return facts_in(bytes);
+  run_record run;
+  if (!decode(bytes, run)) return std::nullopt;
+  return run_facts{name, run.state, run.due, run.begun, run.ended, run.tasks, run.overdue, {}, run.revision};
+}
+
 class lister {
 public:
   lister(book& with, const run_query& query)
@@ -116,14 +124,6 @@ private:
     return true;
   }
 
-  static std::optional<run_facts> read(bool record, const std::string& name,
-                                       std::string_view bytes) {
-    if (!record) return facts_in(bytes);
-    run_record run;
-    if (!decode(bytes, run)) return std::nullopt;
-    return run_facts{name, run.state, run.due, run.begun, run.ended, run.tasks, run.overdue};
-  }
-
   book& with_;
   const run_query& query_;
   const std::string first_day_;  ///< of the history
@@ -158,6 +158,7 @@ std::optional<run_facts> facts_in(std::string_view outcome) {
   facts.begun = number_in(line, " begun=");
   facts.ended = number_in(line, " ended=");
   facts.tasks = static_cast<std::uint32_t>(number_in(line, " tasks="));
+  facts.revision = static_cast<std::uint32_t>(number_in(line, " revision="));
   facts.overdue = number_in(line, " overdue=") != 0;
   return facts;
 }
@@ -167,6 +168,38 @@ run_page list_runs(book& with, const run_query& query) {
     refuse(error_code::no_node, "there is no job " + query.job);
   }
   return lister{with, query}.list();
+}
+
+std::vector<run_facts> newest_runs(book& with, const std::string& job, std::size_t count,
+                                   std::size_t& accesses) {
+  std::vector<run_facts> runs;
+  // Runs of a schedule sort by time, and come first. A key says nothing about the time, so keyed
+  // runs are all read, up to a limit.
+  const auto add = [&](const std::string& parent, bool records) {
+    const auto names = with.tree().children(parent);
+    accesses += 1 + names.size();
+    std::size_t scheduled = 0, keyed = 0;
+    for (auto name = names.rbegin(); name != names.rend(); ++name) {
+      if (due_of(*name) ? ++scheduled > count : ++keyed > most_looked_at) continue;
+      ++accesses;
+      const auto node = with.tree().node(parent + "/" + *name);
+      if (auto run = node ? read(records, *name, node->data.view()) : std::nullopt)
+        runs.push_back(std::move(*run));
+    }
+  };
+  add(with.paths().runs(job), true);
+  if (runs.size() < count) {
+    const auto history = with.paths().history(job);
+    const auto days = with.tree().children(history);
+    accesses += 1 + days.size();
+    for (auto name = days.rbegin(); name != days.rend() && runs.size() < count; ++name)
+      add(history + "/" + *name, false);
+  }
+  std::stable_sort(runs.begin(), runs.end(), [](const run_facts& left, const run_facts& right) {
+    return left.begun > right.begun;
+  });
+  runs.resize(std::min(runs.size(), count));
+  return runs;
 }
 
 std::string find_outcome(book& with, const std::string& job, const std::string& run) {

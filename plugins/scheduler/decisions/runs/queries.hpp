@@ -26,6 +26,7 @@ struct run_facts {
   std::uint32_t tasks = 0;
   bool overdue = false;  ///< later than its job promises
   std::string job = {};
+  std::uint32_t revision = 0;  ///< The revision of the definition that the run uses.
 };
 
 struct run_page {
@@ -40,6 +41,11 @@ run_page list_runs(book& with, const run_query& query);
 
 /// What the first line of an outcome in the history says; nothing for other texts.
 std::optional<run_facts> facts_in(std::string_view outcome);
+
+/// Returns up to `count` runs of a job, from the history too, with the latest start first. Adds the
+/// number of znodes that it reads to `accesses`: about 16,000 at most.
+std::vector<run_facts> newest_runs(book& with, const std::string& job, std::size_t count,
+                                   std::size_t& accesses);
 
 /// The outcome of a run, also from the history; or why there is none for an instant. Refuses other
 /// names of runs that are not there. Without a run: how the job stands, and when it did not run.

@@ -1,0 +1,114 @@
+#include "decisions/calls/overview.hpp"
+
+#include "core/text.hpp"
+#include "decisions/runs/runs.hpp"
+#include "decisions/runs/triggers.hpp"
+
+namespace scheduler {
+
+namespace {
+
+constexpr std::size_t page_size = 100;
+constexpr std::size_t runs_in_list = 10, runs_in_details = 100, max_assignments = 20;
+/// A page of jobs ends after this many accesses, so that one more job still fits the decision.
+constexpr std::size_t page_accesses = 3'000;
+
+bool may_read(book& with, const std::string& path, const troupe::identities& caller) {
+  return with.tree().allows(path, troupe::permission_read, caller);
+}
+
+void require_read(book& with, const std::string& path, const troupe::identities& caller) {
+  if (may_read(with, path, caller)) return;
+  refuse(troupe::error_code::no_auth,
+         "this call needs the permission READ at " + path + ": see its access control list");
+}
+
+const job_record* live_job(book& with, const std::string& job) {
+  const auto* const record = with.job(job);
+  return record == nullptr || record->deleted || record->revision == 0 ? nullptr : record;
+}
+
+job_status status_of(book& with, const std::string& job, const job_record& record) {
+  const auto& definition = with.definition(job, record.revision).job;
+  job_status status{
+      job, false, record.paused, record.revision, definition.schedule, definition.zone};
+  status.tasks = static_cast<std::uint32_t>(definition.tasks.size());
+  if (const auto* const trigger = with.trigger(job)) {
+    status.active_runs = static_cast<std::uint32_t>(trigger->active.size());
+    status.next = trigger->next;
+  }
+  return status;
+}
+
+}  // namespace
+
+job_page list_jobs(book& with, const std::string& after, const troupe::identities& caller) {
+  job_page page;
+  page.all_paused = !with.aside().has(with.paths().pool(all_tasks)) && all_are_paused(with);
+  const auto names = with.tree().children_after(with.paths().folder("jobs"), after, page_size + 1);
+  std::size_t accesses = 0;
+  for (std::size_t i = 0; i < names.size(); ++i) {
+    if (i == page_size || accesses > page_accesses) {
+      page.next = names[i - 1];
+      break;
+    }
+    const auto& job = names[i];
+    if (with.aside().has_job(with.paths(), job)) {
+      page.jobs.push_back({job, true});
+      continue;
+    }
+    const auto* const record = live_job(with, job);
+    if (record == nullptr ||
+        !may_read(with, with.paths().definition(job, record->revision), caller))
+      continue;
+    page.jobs.push_back(status_of(with, job, *record));
+    page.jobs.back().runs = newest_runs(with, job, runs_in_list, accesses);
+  }
+  return page;
+}
+
+job_details describe_job(book& with, const std::string& job, std::uint32_t revision,
+                         const troupe::identities& caller) {
+  const auto* const record = live_job(with, job);
+  if (record == nullptr) refuse(troupe::error_code::no_node, "there is no job " + job);
+  require_read(with, with.paths().definition(job, record->revision), caller);
+  if (revision == 0) revision = record->revision;
+  const auto path = with.paths().definition(job, revision);
+  if (!with.tree().node(path)) {
+    refuse(troupe::error_code::no_node,
+           "job " + job + " has no revision " + std::to_string(revision));
+  }
+  require_read(with, path, caller);
+  job_details details{status_of(with, job, *record), with.definition(job, revision).job};
+  std::size_t accesses = 0;
+  details.status.runs = newest_runs(with, job, runs_in_details, accesses);
+  return details;
+}
+
+worker_page list_workers(book& with, const std::string& after, const troupe::identities& caller) {
+  const auto parent = with.paths().folder("workers");
+  require_read(with, parent, caller);
+  worker_page page;
+  auto names = with.tree().children_after(parent, after, page_size + 1);
+  if (names.size() > page_size) {
+    names.pop_back();
+    page.next = names.back();
+  }
+  for (const auto& name : names) {
+    const auto path = with.paths().worker(name);
+    const auto node = with.tree().node(path);
+    if (!node || !is_name(name) || !may_read(with, path, caller)) continue;
+    const auto settings = read_worker(node->data.view());
+    if (!settings) continue;
+    auto& worker = page.workers.emplace_back(
+        worker_status{name, *settings, node->stat.ephemeral_owner, node->stat.ctime_ms});
+    const auto inbox = with.paths().inbox(name);
+    if (with.aside().has(inbox)) continue;
+    if (const auto* const holding = with.holding(name)) worker.tasks = holding->tasks;
+    if (may_read(with, inbox, caller))
+      worker.assignments = with.tree().children_after(inbox, {}, max_assignments);
+  }
+  return page;
+}
+
+}  // namespace scheduler

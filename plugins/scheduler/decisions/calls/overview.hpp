@@ -1,0 +1,60 @@
+/// Lists of jobs and workers, for callers that cannot decode the scheduler's records.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "decisions/nodes/book.hpp"
+#include "decisions/runs/queries.hpp"
+
+namespace scheduler {
+
+struct job_status {
+  std::string job;
+  bool quarantined = false;  ///< If set, the following fields are empty.
+  bool paused = false;
+  std::uint32_t revision = 0;  ///< Of the current definition.
+  std::string schedule = {}, zone = {};
+  std::uint32_t tasks = 0, active_runs = 0;
+  instant next = 0;                  ///< The next fire time; 0 if there is none.
+  std::vector<run_facts> runs = {};  ///< The newest first.
+};
+
+struct job_page {
+  std::vector<job_status> jobs;
+  std::string next;  ///< The name after which the next page begins; empty on the last page.
+  bool all_paused = false;
+};
+
+struct job_details {
+  job_status status;
+  job_definition definition;
+};
+
+struct worker_status {
+  std::string worker;
+  worker_record settings;
+  troupe::session_id session;
+  instant since = 0;
+  std::uint32_t tasks = 0;
+  std::vector<std::string> assignments = {};  ///< The first few, if the caller may read the inbox.
+};
+
+struct worker_page {
+  std::vector<worker_status> workers;
+  std::string next;  ///< The name after which the next page begins; empty on the last page.
+};
+
+/// Leaves out deleted jobs, and jobs whose definition `caller` may not read.
+job_page list_jobs(book& with, const std::string& after, const troupe::identities& caller);
+
+/// Refuses if the job or the revision does not exist, or if `caller` may not read the definition.
+/// @param revision 0 for the current one
+job_details describe_job(book& with, const std::string& job, std::uint32_t revision,
+                         const troupe::identities& caller);
+
+/// Refuses unless `caller` may list the workers. Leaves out workers whose znode it may not read.
+worker_page list_workers(book& with, const std::string& after, const troupe::identities& caller);
+
+}  // namespace scheduler
