@@ -13,6 +13,7 @@ troupe_add_plugin(
   config
   SOURCES component.cpp key_store.cpp methods.cpp core/json_schema.cpp
   SCHEMAS "${TROUPE_SCHEMA_DIR}/recipe.capnp" "${schema}"
+  CONSOLE_PAGE console/page.ts
   LIBRARIES nlohmann_json::nlohmann_json valijson
   COMMANDS commands/config_commands.cpp commands/value_files.cpp core/line_diff.cpp
   COMMAND_LIBRARIES nlohmann_json::nlohmann_json

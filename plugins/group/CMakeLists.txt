@@ -12,6 +12,7 @@ troupe_add_plugin(
   group
   SOURCES component.cpp methods.cpp group_store.cpp core/assignment.cpp
   SCHEMAS "${TROUPE_SCHEMA_DIR}/recipe.capnp" "${schema}"
+  CONSOLE_PAGE console/page.ts
   COMMANDS commands/group_commands.cpp
   COMMAND_LIBRARIES nlohmann_json::nlohmann_json
   TESTS test/group_test.cpp)

@@ -12,6 +12,7 @@ troupe_add_plugin(
   queue
   SOURCES component.cpp methods.cpp queue_store.cpp upkeep.cpp core/curator_frame.cpp
   SCHEMAS "${TROUPE_SCHEMA_DIR}/recipe.capnp" "${schema}"
+  CONSOLE_PAGE console/page.ts
   COMMANDS commands/consumer.cpp commands/queue_commands.cpp
   COMMAND_LIBRARIES nlohmann_json::nlohmann_json
   TESTS test/queue_test.cpp test/queue_faults_test.cpp test/curator_frame_test.cpp

@@ -27,6 +27,7 @@ troupe_add_plugin(
   scheduler
   SOURCES ${sources}
   SCHEMAS "${TROUPE_SCHEMA_DIR}/recipe.capnp" "${schema}"
+  CONSOLE_PAGE console/page.ts
   LIBRARIES absl::time nlohmann_json::nlohmann_json
   COMMANDS ${commands}
   COMMAND_LIBRARIES yaml-cpp

@@ -12,6 +12,7 @@ troupe_add_plugin(
   topic
   SOURCES component.cpp methods.cpp topic_store.cpp
   SCHEMAS "${TROUPE_SCHEMA_DIR}/recipe.capnp" "${schema}"
+  CONSOLE_PAGE console/page.ts
   COMMANDS commands/topic_commands.cpp
   COMMAND_LIBRARIES nlohmann_json::nlohmann_json
   TESTS test/topic_test.cpp)

@@ -52,7 +52,8 @@ std::optional<run_facts> read(bool record, const std::string& name, std::string_
   if (!record) return facts_in(bytes);
   run_record run;
   if (!decode(bytes, run)) return std::nullopt;
-  return run_facts{name, run.state, run.due, run.begun, run.ended, run.tasks, run.overdue, {}, run.revision};
+  return run_facts{name, run.state, run.due, run.begun, run.ended, run.tasks,
+                   run.overdue, {}, run.revision};
 }
 
 class lister {

@@ -1,0 +1,86 @@
+// The results of the scheduler's methods (scheduler.capnp), and the colours of states.
+
+import type { Child, Context, Tone } from "troupe/console";
+
+export interface Run {
+  run: string;
+  state: string;
+  due_ms: number;
+  started_ms: number;
+  ended_ms: number;
+  tasks: number;
+  overdue: boolean;
+  revision: number;
+}
+
+export interface Job {
+  job: string;
+  revision: number;
+  paused: boolean;
+  quarantined: boolean;
+  schedule: string;
+  timezone: string;
+  tasks: number;
+  next_ms: number;
+  active_runs: number;
+  runs: Run[];
+}
+
+export interface TaskDefinition {
+  name: string;
+  command: string;
+  depends_on: string[];
+  for_each: string;
+  shards: number;
+  max_attempts: number;
+  labels?: string[];
+}
+
+export interface JobDetails {
+  summary: Job;
+  definition: { tasks: TaskDefinition[]; overlap: string; follows: string[] };
+}
+
+export interface Attempt {
+  attempt: number;
+  worker: string;
+  assigned_ms: number;
+  started_ms: number;
+  ended_ms: number;
+  reason: string;
+  error: string;
+  log: string;
+}
+
+export interface Task {
+  task: string;
+  state: string;
+  reason: string;
+  ready_ms: number;
+  overdue: boolean;
+  attempts: Attempt[];
+}
+
+const TONES: Record<string, Tone> = {
+  active: "info", assigned: "info", running: "info", succeeded: "good", failed: "bad", dead: "bad",
+  ready: "warn", retry_wait: "warn", lost: "warn", paused: "warn", cancelling: "warn",
+};
+
+/** Returns the colour of a run's or task's state. */
+export const toneOf = (state: string): Tone => TONES[state] ?? "neutral";
+
+/** Turns an identifier such as `retry_wait` into words. */
+export const words = (identifier: string): string => identifier.replace(/_/g, " ");
+
+export function stateBadge({ ui }: Context, { state, overdue }: Run | Task): Child {
+  return [ui.badge(words(state), toneOf(state)), overdue && [" ", ui.badge("overdue", "warn")]];
+}
+
+/** Returns the time between two moments, or a dash unless both have passed. */
+export function elapsed({ ui }: Context, fromMs: number, untilMs: number): string {
+  return fromMs > 0 && untilMs > 0 ? ui.format.duration(Math.max(0, untilMs - fromMs)) : "–";
+}
+
+export function runHref(context: Context, job: string, run: string, task?: string): string {
+  return context.href("job", job, run, ...task ? [task] : []);
+}

@@ -1,0 +1,89 @@
+// One run: its graph, timeline and tasks.
+
+import type { Child, Context } from "troupe/console";
+import { runButton } from "./actions";
+import { runGraph } from "./dag";
+import { Attempt, JobDetails, Run, Task, TaskDefinition, elapsed, runHref, stateBadge, toneOf,
+  words } from "./model";
+import { loadTask, taskCard } from "./task_card";
+import { timeline } from "./timeline";
+
+const MAX_ROWS = 200;
+
+interface Outcome {
+  text: string;
+  summary?: Run;
+  tasks?: Task[];
+}
+
+/** Returns null if the revision is no longer kept, or the caller may not read it. */
+async function loadDefinition(context: Context, job: string, revision: number) {
+  try {
+    return (await context.call<JobDetails>("describe_job", { job, revision })).definition.tasks;
+  } catch (error) {
+    if (context.ui.isError(error, "no_node", "no_auth")) return null;
+    throw error;
+  }
+}
+
+function taskTable(context: Context, tasks: Task[], href: (task: string) => string): Child {
+  const { ui } = context;
+  const last = (cell: (attempt: Attempt) => Child) => ({ attempts }: Task): Child =>
+    attempts.length > 0 ? cell(attempts[attempts.length - 1]) : "–";
+  const isDone = (task: Task) => Number(task.state === "succeeded");
+  const shown = tasks.length <= MAX_ROWS ? tasks
+    : [...tasks].sort((left, right) => isDone(left) - isDone(right)).slice(0, MAX_ROWS);
+  const title = shown === tasks ? "Tasks" : `${MAX_ROWS} tasks, the succeeded ones last`;
+  return ui.card(title, ui.table([
+    ["Task", ({ task }) => ui.link(href(task), task)],
+    ["State", task => stateBadge(context, task)],
+    ["Worker", last(attempt => attempt.worker)],
+    ["Error", last(attempt => attempt.error || "–")],
+    ["Attempts", last(attempt => attempt.attempt), "right"],
+    ["Duration", last(attempt => elapsed(context, attempt.assigned_ms, attempt.ended_ms)), "right"],
+  ], shown));
+}
+
+export function runView(context: Context, job: string, run: string, selected?: string): Child {
+  const { ui } = context;
+  const href = (task: string) => runHref(context, job, run, task);
+  let definition: TaskDefinition[] | null | undefined;
+  const load = async () => {
+    const { text, summary, tasks = [] } = await context.call<Outcome>("describe_run", { job, run });
+    if (summary && definition === undefined) {
+      definition = await loadDefinition(context, job, summary.revision);
+    }
+    const task = tasks.find(one => one.task === selected);
+    return {
+      summary, tasks, task,
+      explanation: summary ? "" : text,
+      details: task && await loadTask(context, job, run, task.task),
+      nowMs: summary?.state === "active" ? Date.now() : 0,
+    };
+  };
+  return [
+    ui.header(run, { trail: [["Jobs", context.href()], [job, context.href("job", job)]] }),
+    context.live(load, ({ summary, tasks, task, explanation, details, nowMs }) => {
+      if (!summary) return ui.card(null, ui.empty("There is no such run", explanation));
+      const succeeded = tasks.filter(one => one.state === "succeeded").length;
+      return [
+        ui.stats([
+          ["State", words(summary.state), toneOf(summary.state)],
+          ["Tasks succeeded", `${succeeded} of ${summary.tasks}`],
+          ["Started", ui.time(summary.started_ms)],
+          ["Duration", elapsed(context, summary.started_ms, summary.ended_ms || nowMs),
+            summary.overdue ? "warn" : undefined],
+        ]),
+        tasks.length < summary.tasks && ui.notice("info",
+          `This run is large, so the page covers only its first ${tasks.length} tasks.`),
+        ui.card("Graph", definition ? runGraph(context, definition, tasks, href, selected)
+          : ui.empty(`Revision ${summary.revision} of the job is not available`),
+        runButton(context, job, summary)),
+        task && details ? taskCard(context, task, details)
+          : selected && ui.notice("warn", `This run has no task ${selected}.`),
+        ui.card("Timeline", timeline(context, summary, tasks, nowMs)),
+        taskTable(context, tasks, href),
+      ];
+    }, 1000),
+  ];
+}

@@ -1,0 +1,52 @@
+// The selected task of a run: its inputs, attempts, and result or error.
+
+import type { Child, Context } from "troupe/console";
+import { Task, elapsed, stateBadge, words } from "./model";
+
+type Bytes = "payload" | "item" | "parameters" | "progress" | "result";
+
+export type TaskDetails =
+  { command: string; error: string } & { [Name in Bytes | `${Bytes}_base64`]?: string };
+
+/** Returns the reason instead if the run is in the history or the caller may not read the task. */
+export async function loadTask(context: Context, job: string, run: string,
+                               task: string): Promise<TaskDetails | string> {
+  try {
+    return await context.call<TaskDetails>("describe_task", { job, run, task });
+  } catch (error) {
+    if (context.ui.isError(error, "no_auth")) return "You may not read the data of this task.";
+    if (context.ui.isError(error, "no_node")) return "A run in the history keeps no results.";
+    throw error;
+  }
+}
+
+function contents({ ui }: Context, details: TaskDetails): Child {
+  const bytes = (label: string, name: Bytes): [string, string | undefined] => {
+    const encoded = details[`${name}_base64`];
+    return encoded ? [`${label} (base64)`, encoded] : [label, details[name]];
+  };
+  const entries = [["Error", details.error], bytes("Result", "result"),
+    bytes("Progress", "progress"), ["Command", details.command], bytes("Item", "item"),
+    bytes("Payload", "payload"), bytes("Parameters", "parameters")];
+  return ui.properties(entries.flatMap(([label = "", text]) =>
+    text ? [[label, ui.code(text)] as const] : []));
+}
+
+export function taskCard(context: Context, task: Task, details: TaskDetails | string): Child {
+  const { ui } = context;
+  return [
+    ui.card(`Task ${task.task}`, [
+      ui.h("p", null, stateBadge(context, task), " ",
+        ui.h("span", { class: "muted" }, words(task.reason))),
+      typeof details === "string" ? ui.notice("info", details) : contents(context, details),
+    ]),
+    task.attempts.length > 0 && ui.card("Attempts", ui.table([
+      ["Attempt", attempt => attempt.attempt],
+      ["Worker", attempt => attempt.worker],
+      ["Assigned", attempt => ui.time(attempt.assigned_ms)],
+      ["Duration", attempt => elapsed(context, attempt.assigned_ms, attempt.ended_ms)],
+      ["Outcome", attempt => attempt.ended_ms > 0 ? words(attempt.reason) : "–"],
+      ["Error", attempt => attempt.error || "–"],
+    ], task.attempts)),
+  ];
+}

@@ -1,0 +1,52 @@
+// The registered workers and their tasks.
+
+import type { Child, Column, Context } from "troupe/console";
+import { runHref } from "./model";
+
+interface Worker {
+  worker: string;
+  slots: number;
+  labels: string[];
+  resources: { name: string; amount: number }[];
+  draining: boolean;
+  session: string;
+  since_ms: number;
+  tasks: number;
+  assignments: string[];
+}
+
+function assignments(context: Context, worker: Worker): Child {
+  const { ui } = context;
+  const more = worker.tasks - worker.assignments.length;
+  if (worker.tasks === 0) return "–";
+  return [
+    worker.assignments.map(name => {
+      // The name of a run may contain a dot; those of jobs and tasks may not.
+      const [, job = "", run = "", task] = /^([^.]+)\.(.+)\.([^.]+)$/.exec(name) ?? [];
+      return ui.h("div", null, ui.link(runHref(context, job, run, task), `${job} › ${task}`));
+    }),
+    more > 0 && ui.h("div", { class: "muted" }, `${more} not shown`),
+  ];
+}
+
+export function workerList(context: Context, after: string): Child {
+  const { ui } = context;
+  const columns: Column<Worker>[] = [
+    ["Worker", ({ worker, session }) => ui.link(context.sessionHref(session), worker)],
+    ["State", ({ draining, tasks }) => draining ? ui.badge("draining", "warn")
+      : tasks > 0 ? ui.badge("busy", "info") : ui.badge("idle")],
+    ["Slots", ({ tasks, slots }) => `${tasks} of ${slots}`],
+    ["Use", ({ tasks, slots }) => ui.meter(tasks, slots || 1, "info")],
+    ["Offers", ({ labels, resources }) =>
+      [...labels, ...resources.map(({ name, amount }) => `${name}=${amount}`)].join(", ") || "–"],
+    ["Tasks", worker => assignments(context, worker)],
+    ["Registered", worker => ui.time(worker.since_ms)],
+  ];
+  const load = () => context.call<{ workers: Worker[]; next: string }>("list_workers", { after });
+  return context.live(load, ({ workers, next }) => [
+    ui.card(null, ui.table(columns, workers, ui.empty(after ? "No more workers" : "No workers",
+      "Tasks wait until a worker registers.", "troupe worker --shell --slots 4"))),
+    ui.h("div", { class: "row" }, after && ui.link(context.href("workers"), "First page"),
+      next && ui.link(context.href("workers", next), "Next page")),
+  ]);
+}
