@@ -157,9 +157,11 @@ class Samples:
     def _configuration(self) -> None:
         config = self._client.config()
         pool = {"host": "db1.example.com", "port": 5432, "pool_size": 10, "timeout_ms": 500}
-        for change, message in (({}, "Initial settings"),
-                                ({"pool_size": 50}, "More connections for the sale"),
-                                ({"host": "db2.example.com", "ssl": True}, "Move to db2")):
+        changes: dict[str, dict[str, object]] = {
+            "Initial settings": {},
+            "More connections for the sale": {"pool_size": 50},
+            "Move to db2": {"host": "db2.example.com", "ssl": True}}
+        for message, change in changes.items():
             pool.update(change)
             config.set("shop/database", json.dumps(pool, indent=2), message=message)
         config.set("shop/log_level", "info", message="Default")
