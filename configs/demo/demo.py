@@ -27,6 +27,7 @@ PORTS = [base + member for base in (2170, 2180, 2190, 2880) for member in MEMBER
 HTTP = [f"http://127.0.0.1:{2170 + member}" for member in MEMBERS]
 NATIVE = ",".join(f"127.0.0.1:{2190 + member}" for member in MEMBERS)
 WORKERS = {"worker-1": ["--slots", "4", "--label", "ssd"], "worker-2": ["--slots", "2"]}
+SUPER_DIGEST = "super:D/InIHSb7yEEbrWz8b9l71RjZJU="  # The password is "test".
 STOP_SIGNALS = (signal.SIGINT, signal.SIGTERM, signal.SIGHUP)
 START_TIMEOUT_S = 60
 STOP_TIMEOUT_S = 5
@@ -92,7 +93,8 @@ def run(program: str, stack: contextlib.ExitStack) -> None:
     members = {}
     for member in MEMBERS:
         log = folder / f"member-{member}.log"
-        command = [program, "run", str(HERE.parent / "ensemble-3.yaml"), f"--set=node.id={member}"]
+        command = [program, "run", str(HERE.parent / "ensemble-3.yaml"), f"--set=node.id={member}",
+                   f"--set=native.super_digest={SUPER_DIGEST}"]
         # The data is deleted anyway, so a member needs no orderly shutdown.
         members[log] = stack.enter_context(process(command, log, [signal.SIGKILL]))
     for url in HTTP:
@@ -110,6 +112,7 @@ def run(program: str, stack: contextlib.ExitStack) -> None:
     for member, url, child in zip(MEMBERS, HTTP, members.values()):
         print(f"member {member}: {url}, process {child.pid}")
     print(f"logs and data: {folder}\n"
+          "To transfer the leadership, sign in as super with the password test.\n"
           "The workers run any job's commands as you, and every local user can define jobs.\n\n"
           f"console: {HTTP[0]}/ui/\n"
           "Ctrl-C stops the demo and deletes its data.", flush=True)

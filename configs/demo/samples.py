@@ -5,6 +5,7 @@ import itertools
 import json
 import random
 import threading
+import time
 from collections.abc import Callable
 
 import troupe
@@ -180,3 +181,5 @@ class Samples:
         tasks = self._client.recipe("tasks")
         tasks.start_run(job="etl", key="first", parameters="outage")
         tasks.start_run(job="nightly-backup", key="first")
+        now_ms = int(time.time() * 1000)
+        tasks.backfill(job="link-check", from_ms=now_ms - 60_000, until_ms=now_ms, max_active=1)

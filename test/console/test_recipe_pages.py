@@ -34,7 +34,11 @@ class RecipePages(BrowserCase):
         self.browser.open(self.api.port, view(*segments))
 
     def call(self, component, method, api=None, /, **parameters):
-        return (api or self.api).call(component, method, **parameters).ok().json
+        """Also makes the page load at once, as it does when its tab becomes visible."""
+        results = (api or self.api).call(component, method, **parameters).ok().json
+        if method not in ("take", "poll"):
+            self.browser.script("document.dispatchEvent(new Event('visibilitychange'))")
+        return results
 
     def session(self):
         session = self.api.session(20_000)
@@ -101,6 +105,9 @@ class RecipePages(BrowserCase):
         browser.click("Pause", row="etl")
         browser.see("paused", within="table")
         browser.click("Resume", row="etl")
+        self.call("tasks", "control", action="pause_all")
+        browser.click("Resume all")
+        browser.see_no("All jobs are paused")
         self.act("Run", row="etl", confirm="Start", key="one", parameters=HOSTILE)
         browser.see("k-one", "No task has started", "blocked")
 
@@ -112,8 +119,8 @@ class RecipePages(BrowserCase):
         self.finish(worker, "pack", "failed", "error " + HOSTILE)
         self.open("tasks", "job", "etl", "k-one", "fetch")
         browser.see("result " + HOSTILE, "error " + HOSTILE, "1 of 2")
-        self.assertIn("fetch", browser.text("svg .tone-good, svg a:has(.tone-good)"))
-        self.assertIn("pack", browser.text("svg .tone-bad, svg a:has(.tone-bad)"))
+        self.assertIn("fetch", browser.text(".node.tone-good"))
+        self.assertIn("pack", browser.text(".node.tone-bad"))
         self.assertEqual(len(browser.texts("svg[aria-label^=Timeline] rect")), 2)
 
         self.act("Rerun")
@@ -130,7 +137,7 @@ class RecipePages(BrowserCase):
         browser.click("Start")
         browser.see("exists already", within="dialog")
         self.open("tasks", "job", "absent")
-        browser.see("there is no job absent")
+        browser.see("There is no job absent")
 
     def finish(self, worker, task, state, output):
         def assignment():
@@ -160,6 +167,7 @@ class RecipePages(BrowserCase):
         browser.confirm("Close")
         browser.click("Next page")
         browser.see("message 29.")
+        browser.see_no("Next page")
         self.act("Purge")
         browser.see("No messages are ready")
 
@@ -167,12 +175,13 @@ class RecipePages(BrowserCase):
         browser.see("poison", HOSTILE, within="table")
         self.act("Redrive")
         browser.see("No dead letters")
+        redriven = self.call("queues", "take", queue=ODD)["messages"]
+        self.assertEqual([message["data"] for message in redriven], ["poison"])
         self.kill_letter("second poison")
         browser.see("second poison")
         self.act("Purge")
         browser.see("No dead letters")
-        left = self.call("queues", "peek", queue=ODD)["messages"]
-        self.assertEqual([message["data"] for message in left], ["poison"])
+        self.assertEqual(self.call("queues", "stats", queue=ODD)["ready"], 0)
 
     def test_topics(self):
         browser = self.start("topics", "No topics yet", "troupe topic publish")

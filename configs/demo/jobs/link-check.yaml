@@ -6,5 +6,5 @@ tasks:
     max_attempts: 1
     command: |
       sleep 1
-      if [ $(($(date +%s) / 10 % 5)) = 0 ]; then echo "2 links are broken" >&2; exit 1; fi
+      if [ $(($(date +%s) % 7)) = 0 ]; then echo "2 links are broken" >&2; exit 1; fi
       echo all links work

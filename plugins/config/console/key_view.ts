@@ -89,8 +89,9 @@ function rollout(context: Context, key: string, status: Status): Child {
   });
   return revision > 0 && ui.card("Staged rollout", ui.properties([
     ["Revision", ui.link(context.href("key", key, String(revision)), revision)],
-    ["Share of subscribers", `${status.percent}%`],
-    ["Label", status.label || "–"],
+    ["Sent to", [status.percent > 0 && `${status.percent}% of the subscribers`,
+      status.label && `subscribers with the label ${status.label}`]
+      .filter(Boolean).join(", and ") || "no subscriber"],
   ]), [
     end("Promote", "promote", "All clients receive the staged value."),
     end("Abort", "abort", "All subscribers return to the current value."),

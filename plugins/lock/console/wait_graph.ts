@@ -24,8 +24,9 @@ export function waitGraph(context: Context, locks: Lock[]): Child {
     const id = `client ${claim.party}`;
     const tone = stuck.has(claim.party) ? "bad" : claim.holds ? "good" : "warn";
     if (!nodes.has(id) || !claim.holds) {
+      const [name, session] = [clientName(context, claim), ui.format.hex(claim.session)];
       nodes.set(id, {
-        id, tone, label: clientName(context, claim), detail: ui.format.hex(claim.session),
+        id, tone, label: name === session ? "client" : name, detail: session,
         href: claim.ghost ? undefined : context.sessionHref(claim.session),
       });
     }

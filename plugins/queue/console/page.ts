@@ -36,12 +36,12 @@ function listView(context: Context, after: string): Child {
     [heading, (stats: Stats) => ui.format.count(stats[field]), "right"] as const;
   const columns: Column<Stats>[] = [
     ["Queue", ({ queue }) => ui.link(context.href("queue", queue), queue)],
-    count("Ready", "ready"), count("In flight", "in_flight"), count("Delayed", "delayed"),
-    count("Blocked", "blocked"),
-    ["Age of next", stats => age(context, stats), "right"],
+    count("Ready", "ready"),
     ["Dead letters", ({ queue, dead }) => dead === 0 ? 0
       : ui.link(context.href("queue", queue, "dead"), ui.badge(ui.format.count(dead), "bad")),
     "right"],
+    ["Age of next", stats => age(context, stats), "right"],
+    count("In flight", "in_flight"), count("Delayed", "delayed"), count("Blocked", "blocked"),
   ];
   return [
     ui.header("Queues", { subtitle: context.recipe.mount }),
@@ -125,16 +125,21 @@ function queueView(context: Context, queue: string, dead: boolean, after: string
   const { ui } = context;
   const tab = (name: string, ...rest: string[]) => context.href("queue", queue, name, ...rest);
   const current = dead ? "dead" : "ready";
-  const load = () => Promise.all([
-    context.call<Stats>("stats", { queue }),
-    context.call<{ messages: Message[] }>("peek", { queue, dead, after, max: MESSAGES_PER_PAGE }),
-  ]);
+  const read = async (from: string, max: number) => (await context.call<{ messages: Message[] }>(
+    "peek", { queue, dead, after: from, max })).messages;
+  const load = async () => {
+    const [stats, messages] =
+      await Promise.all([context.call<Stats>("stats", { queue }), read(after, MESSAGES_PER_PAGE)]);
+    // A page of large messages is short, so its length does not show whether it is the last.
+    const last = messages[messages.length - 1]?.id;
+    return { stats, messages, next: last && (await read(last, 1)).length > 0 ? last : "" };
+  };
   return [
     ui.header(queue, {
       trail: [["Queues", context.href()]],
       actions: ui.button("Put a message", () => put(context, queue), "primary"),
     }),
-    context.live(load, ([stats, { messages }]) => [
+    context.live(load, ({ stats, messages, next }) => [
       ui.stats([
         ["Ready", ui.format.count(stats.ready)], ["In flight", ui.format.count(stats.in_flight)],
         ["Delayed", ui.format.count(stats.delayed)], ["Blocked", ui.format.count(stats.blocked)],
@@ -149,8 +154,7 @@ function queueView(context: Context, queue: string, dead: boolean, after: string
           ui.button("Purge", () => purge(context, queue, dead), "danger"),
       ]),
       ui.h("div", { class: "row" }, after && ui.link(tab(current), "First page"),
-        messages.length > 0 && messages.length < (dead ? stats.dead : stats.ready) &&
-          ui.link(tab(current, messages[messages.length - 1].id), "Next page")),
+        next && ui.link(tab(current, next), "Next page")),
     ]),
   ];
 }

@@ -16,7 +16,7 @@ function progress(context: Context, task: Task, items: Task[]): Pick<GraphNode, 
     };
   }
   const last: Task["attempts"][number] | undefined = task.attempts[task.attempts.length - 1];
-  const note = last && last.attempt > 1 ? ` · try ${last.attempt}`
+  const note = last && last.attempt > 1 ? ` · attempt ${last.attempt}`
     : last?.ended_ms ? ` · ${elapsed(context, last.assigned_ms, last.ended_ms)}` : "";
   return { detail: words(task.state) + note, tone: toneOf(task.state) };
 }

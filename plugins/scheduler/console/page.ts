@@ -16,7 +16,7 @@ function withTabs(context: Context, title: string, body: Child): Child {
 
 const page: Page = {
   title: "Jobs",
-  icon: "M2 9h6v6H2zM16 3h6v6h-6zM16 15h6v6h-6zM8 12h4M16 6h-4v12h4",
+  icon: "M12 3a9 9 0 1 0 0 18 9 9 0 0 0 0-18M12 7v5l3.5 2",
   render(context) {
     const { ui, route: [view, name = "", run, task] } = context;
     if (view === undefined || view === "after") {

@@ -44,6 +44,15 @@ function taskTable(context: Context, tasks: Task[], href: (task: string) => stri
   ], shown));
 }
 
+/** The server sorts by name, which hides the flow and puts item 10 before item 2. */
+function inDefinitionOrder(tasks: Task[], definition: TaskDefinition[]): Task[] {
+  const positions = new Map(definition.map(({ name }, index) => [name, index]));
+  const position = ({ task }: Task) => positions.get(task.split("~")[0]) ?? 0;
+  const item = ({ task }: Task) => Number(task.split("~")[1] ?? -1);
+  return [...tasks].sort((left, right) =>
+    position(left) - position(right) || item(left) - item(right));
+}
+
 export function runView(context: Context, job: string, run: string, selected?: string): Child {
   const { ui } = context;
   const href = (task: string) => runHref(context, job, run, task);
@@ -55,7 +64,8 @@ export function runView(context: Context, job: string, run: string, selected?: s
     }
     const task = tasks.find(one => one.task === selected);
     return {
-      summary, tasks, task,
+      summary, task,
+      tasks: definition ? inDefinitionOrder(tasks, definition) : tasks,
       explanation: summary ? "" : text,
       details: task && await loadTask(context, job, run, task.task),
       nowMs: summary?.state === "active" ? Date.now() : 0,

@@ -59,11 +59,11 @@ function listView(context: Context, after: string): Child {
   const columns: Column<Topic>[] = [
     ["Topic", ({ topic }) => ui.link(context.href("topic", topic), topic)],
     ["Messages", topic => ui.format.count(topic.messages), "right"],
+    ["Highest lag", topic => topic.groups.length === 0 ? "–"
+      : lagBadge(context, maxLag(topic), topic.groups.some(group => group.missed > 0)), "right"],
     ["Size", topic => ui.format.bytes(topic.bytes), "right"],
     ["Next offset", topic => ui.format.count(topic.next_offset), "right"],
     ["Groups", topic => topic.groups.length, "right"],
-    ["Highest lag", topic => topic.groups.length === 0 ? "–"
-      : lagBadge(context, maxLag(topic), topic.groups.some(group => group.missed > 0)), "right"],
   ];
   return [
     ui.header("Topics", { subtitle: context.recipe.mount }),
