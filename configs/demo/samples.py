@@ -69,7 +69,12 @@ class Samples:
 
         def wait_for(name: str, lock: str, kind: str = "exclusive") -> None:
             """Queues again after a timeout, and after the user has revoked the lock."""
-            self._repeat(0.5, lambda: acquire(name, lock, kind, LONGEST_WAIT_MS))
+            def queue() -> None:
+                # A call that an outage has interrupted may still have its place in the queue.
+                claims = clients[name].recipe("locks").claims(path=LOCKS + lock)["claims"]
+                if all(claim.get("data") != name for claim in claims):
+                    acquire(name, lock, kind, LONGEST_WAIT_MS)
+            self._repeat(0.5, queue)
 
         acquire("migrator", "db/schema")
         acquire("deployer", "deploy")

@@ -37,7 +37,7 @@ VIEWS = {
     "groups": ["crawlers"],
     "groups/group/crawlers": ["crawler-2 failed"],
     "config": ["shop/database", "staged"],
-    "config/key/shop%2Fdatabase": ["Move to db2"],
+    "config/key/shop/database": ["Move to db2"],
     "config/key/shop%2Fcheckout": ["Staged rollout", "web-4"],
     "tasks/job/etl/k-first": ["3 of 3 succeeded", "503 Service Unavailable"],
     "tasks/job/etl/k-first/partner-export": ["Attempts", "outage"],

@@ -239,6 +239,8 @@ class RecipePages(BrowserCase):
         self.assertEqual([line for line in browser.texts("main pre")[1].splitlines() if line], [
             " …", " line 3", " line 4", " line 5", "-line 6", "+" + HOSTILE, " line 7", " line 8",
             "+added", " line 9", " line 10", " line 11"])
+        browser.click("Revision 1")
+        browser.see("+line 6")
         self.act("Roll back", row="Revision 1")
         browser.see("Value at revision 3")
         self.assertEqual(self.call("config", "get", key=key)["data"], "\n".join(lines))
@@ -255,6 +257,7 @@ class RecipePages(BrowserCase):
             self.call("config", "stage", key=key, data=action, percent=10)
             self.act(action)
             browser.see_no("Staged rollout")
+        self.open("config", "key", key)
         browser.see("-edited", "+Promote")
 
     def test_unknown_views(self):

@@ -88,7 +88,7 @@ function rollout(context: Context, key: string, status: Status): Child {
     }
   });
   return revision > 0 && ui.card("Staged rollout", ui.properties([
-    ["Revision", ui.link(context.href("key", key, String(revision)), revision)],
+    ["Revision", ui.link(context.href("revision", String(revision), key), revision)],
     ["Sent to", [status.percent > 0 && `${status.percent}% of the subscribers`,
       status.label && `subscribers with the label ${status.label}`]
       .filter(Boolean).join(", and ") || "no subscriber"],
@@ -126,7 +126,7 @@ function historyCard(context: Context, key: string, status: Status, history: Rev
   };
   return ui.card("History", ui.table([
     ["Revision", ({ revision }) =>
-      ui.link(context.href("key", key, String(revision)), `Revision ${revision}`)],
+      ui.link(context.href("revision", String(revision), key), `Revision ${revision}`)],
     ["Kind", ({ kind }) => ui.badge(kind, TONES[kind])],
     ["Message", ({ message }) => message || "–"],
     ["Author", ({ author }) => author || "–"],

@@ -61,9 +61,12 @@ const page: Page = {
   title: "Configuration",
   icon: "M4 6h9M17 6h3M4 12h3M11 12h9M4 18h11M19 18h1M13 4h4v4h-4zM7 10h4v4H7zM15 16h4v4h-4z",
   render(context) {
-    const { ui, route: [view, name = "", revision] } = context;
-    if (view === undefined || view === "after") return listView(context, name);
-    if (view === "key" && name) return keyView(context, name, revision ? Number(revision) : null);
+    const { ui, route: [view, ...rest] } = context;
+    if (view === undefined || view === "after") return listView(context, rest.join("/"));
+    if (view === "key" && rest.length > 0) return keyView(context, rest.join("/"), null);
+    if (view === "revision" && rest.length > 1) {
+      return keyView(context, rest.slice(1).join("/"), Number(rest[0]));
+    }
     return [ui.header("Configuration"),
       ui.empty("No such page", ui.link(context.href(), "Show all keys"))];
   },

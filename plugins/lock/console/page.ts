@@ -139,9 +139,9 @@ const page: Page = {
   title: "Locks",
   icon: "M5 11h14v10H5zM8 11V7a4 4 0 0 1 8 0v4M12 15v2",
   render(context) {
-    const { ui, route: [view, name] } = context;
+    const { ui, route: [view, ...path] } = context;
     if (view === undefined) return listView(context);
-    if (view === "lock" && name) return lockView(context, name);
+    if (view === "lock" && path.length > 0) return lockView(context, path.join("/"));
     return [ui.header("Locks"),
       ui.empty("No such page", ui.link(context.href(), "Show all locks"))];
   },
