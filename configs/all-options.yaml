@@ -12,7 +12,7 @@ node:
 
 runtime:
   reactors: 1             # threads that run components, from 1 to 256
-  scheduling: normal      # or batch, where servers and their clients share processors
+  scheduling: auto        # SCHED_BATCH for many local clients; batch: for any; normal: never
   io_uring: true          # many clients' messages in one system call, where Linux allows it
   busy_poll: 0us          # how long reactors wait for a message before they sleep; at most 1ms
 
@@ -240,11 +240,10 @@ components:
 #    # without asking again, and a new leader waits until that is over. The same on all members;
 #    # see docs/ensembles.md. (duration, from 0s to 1h)
 #    lease: 0s
-#    # If not 0s: a leader waits so long, at most, until most clients that it has just answered
-#    # have written again, so that their writes share messages and syncs. For members that are
-#    # short of processors, as when they share a machine; see docs/ensembles.md. (duration, from 0s
-#    # to 1s)
-#    commit_delay: 0s
+#    # The longest that a leader holds writes back to form a larger batch. It adapts the wait to
+#    # the load and to the time that commits take; one or two writers never wait. 0s turns the wait
+#    # off. (duration, from 0s to 1s)
+#    commit_delay: 10ms
 #    # Allows `troupe member` and ZooKeeper's reconfig to change the members while they run, and
 #    # publishes the members in /zookeeper/config. (true or false)
 #    reconfig: false

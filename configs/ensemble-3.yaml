@@ -4,16 +4,13 @@
 #
 # On three machines:
 #   * their names in `members`, with equal ports, and `secret: "${TROUPE_SECRET}"` beside it;
-#   * `clients.listen: "0.0.0.0:2181"` and `native.listen: "0.0.0.0:2190"`;
-#   * neither `commit_delay` nor `scheduling: batch`: these are for members that share their processors.
+#   * `clients.listen: "0.0.0.0:2181"` and `native.listen: "0.0.0.0:2190"`.
 
 troupe: 1
 
 node:
   id: 1
   data_dir: "./data/ensemble-3/${node.id}"
-
-runtime: { scheduling: batch }
 
 plugins: [ lock, scheduler, queue, topic, trigger, discovery, config, group, sync ]
 
@@ -22,7 +19,7 @@ components:
   log:       { type: storage.wal, damage: replace }
   tree:      { type: tree.znode }
   election:  { type: election.fast }
-  broadcast: { type: broadcast.zab, commit_delay: 10ms }
+  broadcast: { type: broadcast.zab }
   sessions:  { type: session.replicated, timeout: { min: 4s, max: 40s } }
   clients:   { type: gateway.zookeeper, listen: "127.0.0.1:218${node.id}" }
   native:    { type: gateway.rpc, listen: "127.0.0.1:219${node.id}" }

@@ -77,11 +77,10 @@ std::vector<sdk::option_spec> zab_options() {
           .by_default(0s)
           .between(0s, 1h),
       spec::duration("commit_delay",
-                     "If not 0s: a leader waits so long, at most, until most clients that it has "
-                     "just answered have written again, so that their writes share messages and "
-                     "syncs. For members that are short of processors, as when they share a "
-                     "machine; see docs/ensembles.md.")
-          .by_default(0s)
+                     "The longest that a leader holds writes back to form a larger batch. It "
+                     "adapts the wait to the load and to the time that commits take; one or two "
+                     "writers never wait. 0s turns the wait off.")
+          .by_default(10ms)
           .between(0s, 1s),
       spec::boolean("reconfig",
                     "Allows `troupe member` and ZooKeeper's reconfig to change the members while "

@@ -7,8 +7,6 @@ node:
   id: 1
   data_dir: "./data/load-balancing/${node.id}"
 
-runtime: { scheduling: batch }
-
 plugins: [ discovery, dns ]
 
 components:
@@ -16,7 +14,7 @@ components:
   log:       { type: storage.wal, damage: replace }
   tree:      { type: tree.znode }
   election:  { type: election.fast }
-  broadcast: { type: broadcast.zab, commit_delay: 10ms }
+  broadcast: { type: broadcast.zab }
   sessions:  { type: session.replicated, timeout: { min: 4s, max: 40s } }
   clients:   { type: gateway.zookeeper, listen: "127.0.0.1:218${node.id}" }
   native:    { type: gateway.rpc, listen: "127.0.0.1:219${node.id}" }

@@ -27,7 +27,7 @@ node:
 
 runtime:
   reactors: 1             # threads that run components, from 1 to 256
-  scheduling: normal      # or batch, where servers and their clients share processors
+  scheduling: auto        # SCHED_BATCH for many local clients; batch: for any; normal: never
   io_uring: true          # many clients' messages in one system call, where Linux allows it
   busy_poll: 0us          # how long reactors wait for a message before they sleep; at most 1ms
 

@@ -49,7 +49,7 @@ plan make_plan(const config::deployment_file& file, const sdk::catalog& types,
   result.zookeeper_data_dir = file.zookeeper_data_dir;
   result.zookeeper_log_dir = file.zookeeper_log_dir;
   result.reactors = static_cast<std::size_t>(file.reactors);
-  result.batch = file.batch;
+  result.scheduling = file.scheduling;
   result.io_uring = file.io_uring;
   result.busy_poll = file.busy_poll;
   std::vector<wiring> members;

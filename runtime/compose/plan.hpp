@@ -35,9 +35,7 @@ struct plan {
   std::string zookeeper_data_dir;
   std::string zookeeper_log_dir;  ///< ZooKeeper's `dataLogDir`; empty if it has none.
   std::size_t reactors = 1;
-  /// Servers and clients share processors: while there are many clients, reactors that are woken
-  /// let whoever runs on theirs finish.
-  bool batch = false;
+  config::scheduling_mode scheduling = config::scheduling_mode::automatic;
   bool io_uring = true;  ///< Reactors may use it, where the kernel lets them.
   /// How long reactors look for a message before they sleep.
   std::chrono::nanoseconds busy_poll{0};

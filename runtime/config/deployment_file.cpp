@@ -144,10 +144,13 @@ private:
 
   void read_scheduling(const located_value& how) {
     if (!expect_shape(how, shape::scalar, "runtime.scheduling", errors_)) return;
-    file_.batch = how.text == "batch";
-    if (!file_.batch && how.text != "normal")
+    if (how.text == "batch")
+      file_.scheduling = scheduling_mode::batch;
+    else if (how.text == "normal")
+      file_.scheduling = scheduling_mode::normal;
+    else if (how.text != "auto")
       errors_.error(how.where, "runtime.scheduling cannot be " + quoted(how.text),
-                    "write normal, or batch where servers and their clients share processors");
+                    "write auto, normal or batch");
   }
 
   void read_plugins() {

@@ -36,6 +36,13 @@ struct component_entry {
   located_value options;      ///< A mapping: all other keys.
 };
 
+/// When reactors that serve many clients stop preempting other threads (`SCHED_BATCH`).
+enum class scheduling_mode {
+  automatic,  ///< While many clients on this machine are active.
+  normal,     ///< Never.
+  batch,      ///< While many clients are active, wherever they run.
+};
+
 /// A deployment file whose frame is checked: everything that needs no component types.
 struct deployment_file {
   std::int64_t node_id = 0;
@@ -43,7 +50,7 @@ struct deployment_file {
   std::string zookeeper_data_dir;  ///< Empty if there is nothing to import.
   std::string zookeeper_log_dir;   ///< Empty if the logs are in `zookeeper_data_dir`.
   std::int64_t reactors = 1;
-  bool batch = false;                     ///< `runtime.scheduling`
+  scheduling_mode scheduling = scheduling_mode::automatic;
   bool io_uring = true;                   ///< `runtime.io_uring`
   std::chrono::nanoseconds busy_poll{0};  ///< `runtime.busy_poll`
   std::vector<plugin_entry> plugins;

@@ -6,7 +6,12 @@ namespace troupe::embed {
 namespace {
 
 reactor::reactor_settings settings_of(const compose::plan& what) {
-  return {what.batch, what.io_uring, what.busy_poll};
+  auto sharing = reactor::processor_sharing::with_local_clients;
+  if (what.scheduling == config::scheduling_mode::normal)
+    sharing = reactor::processor_sharing::none;
+  if (what.scheduling == config::scheduling_mode::batch)
+    sharing = reactor::processor_sharing::with_all_clients;
+  return {sharing, what.io_uring, what.busy_poll};
 }
 
 }  // namespace

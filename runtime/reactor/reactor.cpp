@@ -1,5 +1,6 @@
 #include "runtime/reactor/reactor.hpp"
 
+#include <sched.h>
 #include <sys/eventfd.h>
 #include <unistd.h>
 
@@ -24,8 +25,10 @@ constexpr kj::uint events_between_polls = 64;
 
 /// Whether the calling thread interrupts others on its processor when it is woken. The threads that
 /// write the log always do: many wait for them, and they are done soon.
-void let_others_finish(bool yes) {
+void let_others_finish(processor_sharing sharing, bool yes) {
   if (set_manners(yes ? manners::lets_others_finish : manners::prompt)) return;
+  // A sandbox may forbid the change. Only an operator who asked for it needs a warning.
+  if (sharing != processor_sharing::with_all_clients) return;
   static std::once_flag told;
   std::call_once(told, [reason = errno] {
     sdk::log::warning(
@@ -33,6 +36,13 @@ void let_others_finish(bool yes) {
         {{"reason", std::generic_category().message(reason)},
          {"do", "allow sched_setscheduler(2), or leave out runtime.scheduling: batch"}});
   });
+}
+
+/// The default leaves a scheduling policy alone that the operator has given the process.
+processor_sharing effective(processor_sharing sharing) {
+  if (sharing != processor_sharing::with_local_clients) return sharing;
+  const int policy = ::sched_getscheduler(0) & ~SCHED_RESET_ON_FORK;
+  return policy == SCHED_OTHER ? sharing : processor_sharing::none;
 }
 
 kj::AutoCloseFd make_wake_fd() {
@@ -49,11 +59,13 @@ reactor::reactor(caf::actor_system& system, sdk::disk& disk, const reactor_setti
       network_(client::unfiltered_network(provider_->getNetwork(), socket_provider_)),
       wake_fd_(make_wake_fd()),
       wake_observer_(io_.unixEventPort, wake_fd_, kj::UnixEventPort::FdObserver::OBSERVE_READ),
-      shares_processors_(how.shares_processors), scheduling_(let_others_finish),
+      sharing_(effective(how.sharing)),
+      scheduling_([this](bool yes) { let_others_finish(sharing_, yes); }),
       polling_(io_.unixEventPort, clock_, how.busy_poll, how.io_uring),
       workers_([this] { wake(); }),
       timers_(io_.provider->getTimer(), kj::systemPreciseMonotonicClock()),
-      sockets_(io_.unixEventPort, how.io_uring, [this](std::size_t others) { served(others); }),
+      sockets_(io_.unixEventPort, how.io_uring, [this](std::size_t others) { served(others); },
+               sharing_ == processor_sharing::with_local_clients),
       queue_(system, [this] { wake(); }), ports_{clock_,
                                                  entropy_,
                                                  timers_,
@@ -65,10 +77,13 @@ reactor::reactor(caf::actor_system& system, sdk::disk& disk, const reactor_setti
       wake_watch_(watch_wake_ups().eagerlyEvaluate(
           [](kj::Exception&& error) { KJ_LOG(FATAL, "the reactor's wake-up failed", error); })) {
   io_.waitScope.setBusyPollInterval(events_between_polls);
-  if (how.shares_processors) let_others_finish(false);
+  if (sharing_ != processor_sharing::none) let_others_finish(sharing_, false);
 }
 
-reactor::~reactor() noexcept(false) = default;
+reactor::~reactor() noexcept(false) {
+  // In an embedding application, the thread outlives the reactor.
+  if (sharing_ != processor_sharing::none) let_others_finish(sharing_, false);
+}
 
 void reactor::run_until(kj::Promise<void> finished) { finished.wait(io_.waitScope); }
 
@@ -85,7 +100,7 @@ void reactor::wake() noexcept {
 
 void reactor::served(std::size_t others) {
   polling_.stirred();
-  if (shares_processors_) scheduling_.served(others, clock_.now());
+  if (sharing_ != processor_sharing::none) scheduling_.served(others, clock_.now());
 }
 
 kj::Promise<void> reactor::watch_wake_ups() {

@@ -17,9 +17,11 @@
 
 namespace troupe::reactor {
 
+/// The clients that are taken to run on the reactor's processors; see `crowd_policy`.
+enum class processor_sharing { none, with_local_clients, with_all_clients };
+
 struct reactor_settings {
-  /// With its clients, so that it lets them finish when they are many.
-  bool shares_processors = false;
+  processor_sharing sharing = processor_sharing::none;
   /// Where the kernel has it: many messages of sockets in one system call.
   bool io_uring = true;
   /// How long it looks for the next message before it sleeps.
@@ -62,7 +64,7 @@ private:
   kj::AutoCloseFd wake_fd_;
   kj::UnixEventPort::FdObserver wake_observer_;
   system_clock clock_;
-  const bool shares_processors_;
+  const processor_sharing sharing_;
   crowd_policy scheduling_;
   busy_poll polling_;
   system_entropy entropy_;

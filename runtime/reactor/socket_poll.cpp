@@ -7,6 +7,7 @@
 #include <optional>
 #include <utility>
 
+#include <netinet/in.h>
 #include <sys/epoll.h>
 #include <sys/socket.h>
 
@@ -29,18 +30,43 @@ constexpr std::size_t bytes_read_ahead = 4096;
 // On Linux the same as EWOULDBLOCK.
 bool would_block(long error) noexcept { return error == EAGAIN; }
 
+/// The address of an IP socket's end without its port, with IPv4 mapped into IPv6.
+in6_addr host_of(const sockaddr_storage& address) noexcept {
+  if (address.ss_family == AF_INET6)
+    return reinterpret_cast<const sockaddr_in6&>(address).sin6_addr;
+  in6_addr mapped{};
+  mapped.s6_addr[10] = mapped.s6_addr[11] = 0xff;
+  std::memcpy(&mapped.s6_addr[12], &reinterpret_cast<const sockaddr_in&>(address).sin_addr, 4);
+  return mapped;
+}
+
+/// Whether the other end has a loopback address, or the same address as this end.
+bool is_local(int fd) noexcept {
+  sockaddr_storage peer{}, own{};
+  socklen_t peer_size = sizeof peer, own_size = sizeof own;
+  if (::getpeername(fd, reinterpret_cast<sockaddr*>(&peer), &peer_size) != 0) return false;
+  if (peer.ss_family == AF_UNIX) return true;
+  const auto peer_host = host_of(peer);
+  if (IN6_IS_ADDR_V4MAPPED(&peer_host) && peer_host.s6_addr[12] == IN_LOOPBACKNET) return true;
+  if (::getsockname(fd, reinterpret_cast<sockaddr*>(&own), &own_size) != 0) return false;
+  const auto own_host = host_of(own);
+  return std::memcmp(&peer_host, &own_host, sizeof own_host) == 0;
+}
+
 /// Leaves the set by itself. Closing the descriptor would not do while a child process has it too,
 /// between fork(2) and exec(2): epoll would go on to tell of it.
 class socket final : public sdk::byte_stream {
 public:
   /// `set` is the epoll set that it will be in.
-  socket(int set, kj::AutoCloseFd fd, sdk::byte_stream_events& events)
-      : set_(set), fd_(kj::mv(fd)), events_(events) {}
+  socket(int set, kj::AutoCloseFd fd, sdk::byte_stream_events& events, bool counts_only_local)
+      : set_(set), fd_(kj::mv(fd)), events_(events), counts_(!counts_only_local || is_local(fd_)) {}
   ~socket() noexcept override {  // closing may throw, and must not here
     if (fd_.get() >= 0) ::epoll_ctl(set_, EPOLL_CTL_DEL, fd_, nullptr);
   }
 
   [[nodiscard]] int fd() const noexcept { return fd_; }
+  /// Whether `on_served` counts this socket.
+  [[nodiscard]] bool counts() const noexcept { return counts_; }
   [[nodiscard]] kj::AutoCloseFd take() { return kj::mv(fd_); }
 
   /// What epoll says has become possible. `tell` has to follow.
@@ -148,6 +174,7 @@ private:
   const int set_;
   kj::AutoCloseFd fd_;
   sdk::byte_stream_events& events_;
+  const bool counts_;
   std::span<const char> ahead_;  ///< received and not read yet
   std::string kept_;             ///< holds that if nobody wanted it at once
   std::optional<outcome> end_;   ///< the end, or an error, that was received ahead
@@ -166,8 +193,9 @@ kj::AutoCloseFd make_epoll() {
 }  // namespace
 
 socket_poll::socket_poll(kj::UnixEventPort& port, bool io_uring,
-                         std::function<void(std::size_t)> on_served)
-    : on_served_(std::move(on_served)), may_have_ring_(io_uring), epoll_(make_epoll()),
+                         std::function<void(std::size_t)> on_served, bool counts_only_local)
+    : on_served_(std::move(on_served)), counts_only_local_(counts_only_local),
+      may_have_ring_(io_uring), epoll_(make_epoll()),
       observer_(port, epoll_, kj::UnixEventPort::FdObserver::OBSERVE_READ) {
   watch();
 }
@@ -181,7 +209,7 @@ std::unique_ptr<sdk::byte_stream> socket_poll::adopt(kj::Own<kj::AsyncIoStream>&
       dynamic_cast<accepted_socket*>(replay ? &replay->connection() : connection.get());
   if (accepted && replay) accepted->drop_stream();
   if (!accepted || !accepted->is_fresh()) return nullptr;
-  auto made = std::make_unique<socket>(epoll_.get(), accepted->take(), events);
+  auto made = std::make_unique<socket>(epoll_.get(), accepted->take(), events, counts_only_local_);
   epoll_event wanted{};
   wanted.events = EPOLLIN | EPOLLOUT | EPOLLRDHUP | EPOLLET;
   wanted.data.ptr = made.get();
@@ -202,12 +230,16 @@ void socket_poll::watch() {
 void socket_poll::poll() {
   std::array<epoll_event, sockets_per_poll> events;
   const int count = ::epoll_wait(epoll_, events.data(), static_cast<int>(events.size()), 0);
+  std::size_t others = 0;
   for (auto left = std::span{events}.first(static_cast<std::size_t>(std::max(count, 0)));
        !left.empty();) {
     const auto some = left.first(std::min(left.size(), sockets_read_together));
     left = left.subspan(some.size());
-    for (const auto& one : some)
-      static_cast<socket*>(one.data.ptr)->note(one.events);
+    for (const auto& one : some) {
+      auto* const ready = static_cast<socket*>(one.data.ptr);
+      ready->note(one.events);
+      if (ready->counts() && std::exchange(last_, ready) != ready) ++others;
+    }
     receive_ahead(some);
     for (const auto& one : some) {
       auto& told = *static_cast<socket*>(one.data.ptr);
@@ -215,12 +247,7 @@ void socket_poll::poll() {
       told.keep_ahead();
     }
   }
-  if (on_served_ && count > 0) {
-    const auto served = static_cast<std::size_t>(count);
-    const bool again = events.front().data.ptr == last_;
-    last_ = events[served - 1].data.ptr;
-    on_served_(served - (again ? 1 : 0));
-  }
+  if (on_served_ && count > 0) on_served_(others);
   if (count == static_cast<int>(events.size())) {
     again_.arm();
   } else {

@@ -26,9 +26,11 @@ namespace troupe::reactor {
 class socket_poll final : public sdk::direct_streams {
 public:
   /// `on_served`, if any, is told after each look how many sockets had something; one that was the
-  /// last before does not count.
+  /// last before does not count. With `counts_only_local`, neither does a socket whose other end
+  /// is on another machine.
   explicit socket_poll(kj::UnixEventPort& port, bool io_uring = true,
-                       std::function<void(std::size_t)> on_served = {});
+                       std::function<void(std::size_t)> on_served = {},
+                       bool counts_only_local = false);
   ~socket_poll() noexcept override;
 
   std::unique_ptr<sdk::byte_stream> adopt(kj::Own<kj::AsyncIoStream>& connection,
@@ -44,6 +46,7 @@ private:
   void receive_ahead(std::span<const epoll_event> from);
 
   const std::function<void(std::size_t)> on_served_;
+  const bool counts_only_local_;
   const void* last_ = nullptr;
   bool may_have_ring_;
   std::unique_ptr<io_ring> ring_;

@@ -4,7 +4,9 @@
 usage: test_mode.py NAME, where NAME is one of the functions below without `test_`.
 """
 
+import concurrent.futures
 import json
+import os
 import pathlib
 import shutil
 import signal
@@ -197,6 +199,25 @@ def test_ensemble(folder):
         check = paired.checks(COMPARABLE["ensemble-write-1"],
                               {"share": share, "medians": {"troupe": {"resident_mb": 40}}})
         expect([one["holds"] for one in check] == [holds, True], f"checks: {check}")
+
+
+def test_scheduling(folder):
+    """By default, the reactor uses SCHED_BATCH for a crowd of local clients, not for a lone one."""
+    def policies(server, connections):
+        load = pool.submit(run_load, server, ("read", "--connections", connections), warm_up=0,
+                           duration=0.2, keep=True)
+        seen = set()
+        while concurrent.futures.wait([load], 0.002).not_done:
+            seen.add(os.sched_getscheduler(server.pid))
+        load.result()
+        return seen
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        with Troupe(folder) as server:
+            expect(policies(server, 1) == {os.SCHED_OTHER}, "a lone client counts as a crowd")
+            expect(any(os.SCHED_BATCH in policies(server, 64) for _ in range(50)),
+                   "a crowd does not change the policy")
+        with Troupe(folder, **{"runtime.scheduling": "normal"}) as server:
+            expect(policies(server, 64) == {os.SCHED_OTHER}, "`normal` changes the policy")
 
 
 def test_ports(folder):

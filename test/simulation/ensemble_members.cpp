@@ -32,7 +32,6 @@ components:
     ping_interval: 100ms
     keep_bytes: 4KiB
     lease: LEASE
-    commit_delay: DELAY
   sessions:  { type: session.replicated, tick: 100ms, timeout: { min: 1s, max: 10s } }
   clients:   { type: gateway.zookeeper, listen: "0.0.0.0:2181" }
 )";
@@ -102,7 +101,7 @@ compose::plan plan_of(std::size_t index, const ensemble_options& options,
   text.replace(text.find("MEMBERS"), 7, members + " }" + facts.more);
   text.replace(text.find("SNAPSHOT"), 8, options.snapshots ? "150" : "100000");
   text.replace(text.find("LEASE"), 5, options.leases ? "300ms" : "0s");
-  text.replace(text.find("DELAY"), 5, options.delays ? "5ms" : "0s");
+  if (options.no_commit_delay) text.insert(text.find("    keep_bytes"), "    commit_delay: 0s\n");
   if (options.reconfigures) {
     text.insert(text.find("    keep_bytes"), "    reconfig: true\n");
     text += "  operator:  { type: test.operator }\n";

@@ -27,7 +27,7 @@ struct ensemble_options {
   ensemble_shape shape = ensemble_shape::three;
   bool snapshots = false;  ///< logs are short, and who was away for long is given a snapshot
   bool leases = false;     ///< the leader may answer without a round
-  bool delays = false;     ///< writes wait for others
+  bool no_commit_delay = false;  ///< Writes never wait for a larger batch.
   bool full_disks = true;  ///< A full disk is among the faults.
   bool reconfigures = false;  ///< Operators change the members.
 };

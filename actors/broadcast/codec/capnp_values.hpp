@@ -43,6 +43,7 @@ void put(wire::Verdict::Builder into, const verdict& from);
 verdict get(wire::Verdict::Reader from);
 
 void put(wire::WriteRequest::Builder into, const write_request& from);
-write_request get(wire::WriteRequest::Reader from);
+/// Shares the identities of `previous` if they are the same, as in most requests of a message.
+write_request get(wire::WriteRequest::Reader from, const write_request* previous = nullptr);
 
 }  // namespace troupe::broadcast::codec

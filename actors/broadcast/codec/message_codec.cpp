@@ -96,8 +96,9 @@ void put_body(builder into, const zab::snapshot_end&) { into.setSnapshotEnd(); }
 void put_body(builder into, const zab::entries& m) {
   auto all = into.initEntries(static_cast<unsigned>(m.txns.size()));
   for (unsigned i = 0; i < m.txns.size(); ++i) {
-    all[i].setZxid(m.txns[i].zxid.value);
-    all[i].setBody(bytes_of(m.txns[i].body.view()));
+    auto entry = all[i];
+    entry.setZxid(m.txns[i].zxid.value);
+    entry.setBody(bytes_of(m.txns[i].body.view()));
   }
 }
 void put_body(builder into, const zab::new_leader& m) {
@@ -162,7 +163,8 @@ zab::forward get_forward(capnp::List<wire::WriteRequest>::Reader from) {
   zab::forward said;
   said.requests.reserve(from.size());
   for (const auto one : from)
-    said.requests.push_back(codec::get(one));
+    said.requests.push_back(
+        codec::get(one, said.requests.empty() ? nullptr : &said.requests.back()));
   return said;
 }
 
@@ -358,23 +360,22 @@ blob step_encoder::encode(const zab::message& said) {
   const auto* const all = std::get_if<zab::entries>(&said.body);
   if (!all || all->txns.empty()) return codec::encode(said);
   if (!same(txns_, all->txns)) {
-    const auto words = flatten(said);
-    bytes_ = bytes_in(words);
-    number_at_ = place_of_conversation(words);
+    words_ = flatten(said);
+    number_at_ = place_of_conversation(words_);
     txns_ = all->txns;
-    return blob{bytes_};
+    return blob{bytes_in(words_)};
   }
   std::array<char, sizeof(std::uint64_t)> number{};
   for (std::size_t i = 0; i < number.size(); ++i)
     number[i] = static_cast<char>(said.conversation >> 8 * i & 0xff);  // little-endian everywhere
-  std::copy(number.begin(), number.end(), bytes_.begin() + static_cast<std::ptrdiff_t>(number_at_));
-  return blob{bytes_};
+  std::memcpy(words_.asBytes().begin() + number_at_, number.data(), number.size());
+  return blob{bytes_in(words_)};
 }
 
 void step_encoder::forget() noexcept {
   if (txns_.empty()) return;
   txns_.clear();
-  std::string{}.swap(bytes_);
+  words_ = nullptr;
 }
 
 result<zab::message> decode(const blob& bytes) {

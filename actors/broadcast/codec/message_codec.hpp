@@ -2,8 +2,10 @@
 #pragma once
 
 #include <cstddef>
-#include <string>
 #include <vector>
+
+#include <capnp/common.h>
+#include <kj/array.h>
 
 #include <troupe/base/blob.hpp>
 #include <troupe/base/result.hpp>
@@ -27,8 +29,8 @@ public:
   void forget() noexcept;
 
 private:
-  std::vector<encoded_txn> txns_;  ///< which `bytes_` holds; none if empty
-  std::string bytes_;
+  std::vector<encoded_txn> txns_;  ///< which `words_` holds; none if empty
+  kj::Array<capnp::word> words_;
   std::size_t number_at_ = 0;  ///< where the number of the conversation stands
 };
 

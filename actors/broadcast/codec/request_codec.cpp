@@ -233,6 +233,26 @@ write_op get(wire::WriteOp::Reader from) {
   throw not_understood{"an operation that is no write"};
 }
 
+template <class List>
+bool are_equal(List from, const std::vector<identity>& known) {
+  if (from.size() != known.size()) return false;
+  for (unsigned i = 0; i < from.size(); ++i) {
+    const auto entry = from[i];
+    if (view_of(entry.getId()) != known[i].id || view_of(entry.getScheme()) != known[i].scheme)
+      return false;
+  }
+  return true;
+}
+
+template <class List>
+std::shared_ptr<const std::vector<identity>> get_identities(List from) {
+  std::vector<identity> identities;
+  identities.reserve(from.size());
+  for (const auto entry : from)
+    identities.push_back({text_of(entry.getScheme()), text_of(entry.getId())});
+  return std::make_shared<const std::vector<identity>>(std::move(identities));
+}
+
 }  // namespace
 
 void put(wire::WriteRequest::Builder into, const write_request& from) {
@@ -241,8 +261,9 @@ void put(wire::WriteRequest::Builder into, const write_request& from) {
   if (from.who) {
     auto who = into.initWho(static_cast<unsigned>(from.who->size()));
     for (unsigned i = 0; i < from.who->size(); ++i) {
-      who[i].setScheme(bytes_of((*from.who)[i].scheme));
-      who[i].setId(bytes_of((*from.who)[i].id));
+      auto entry = who[i];
+      entry.setScheme(bytes_of((*from.who)[i].scheme));
+      entry.setId(bytes_of((*from.who)[i].id));
     }
   }
   into.setRequestId(from.request_id);
@@ -251,16 +272,14 @@ void put(wire::WriteRequest::Builder into, const write_request& from) {
   std::visit([&](const auto& one) { put(op, one); }, from.op);
 }
 
-write_request get(wire::WriteRequest::Reader from) {
+write_request get(wire::WriteRequest::Reader from, const write_request* previous) {
   write_request request;
   request.origin = get(from.getOrigin());
   request.session = {from.getSession()};
   if (from.hasWho()) {
-    std::vector<identity> who;
-    who.reserve(from.getWho().size());
-    for (const auto one : from.getWho())
-      who.push_back({text_of(one.getScheme()), text_of(one.getId())});
-    request.who = std::make_shared<const std::vector<identity>>(std::move(who));
+    const auto who = from.getWho();
+    const bool same = previous && previous->who && are_equal(who, *previous->who);
+    request.who = same ? previous->who : get_identities(who);
   }
   request.request_id = from.getRequestId();
   request.since = {from.getSince()};

@@ -1,6 +1,7 @@
 #include "actors/broadcast/codec/txn_origin.hpp"
 
 #include <cstdint>
+#include <cstring>
 
 #include <capnp/serialize.h>
 #include <kj/exception.h>
@@ -39,6 +40,12 @@ origin origin_of(const blob& body) {
 }
 
 std::optional<std::string> members_in(const blob& body) {
+  // Every member asks this of every transaction. A path is stored verbatim, and searching for it
+  // costs far less than decoding.
+  const auto bytes = body.view();
+  if (bytes.empty() ||
+      ::memmem(bytes.data(), bytes.size(), config_path.data(), config_path.size()) == nullptr)
+    return std::nullopt;
   return read_txn(body, [](wire::Txn::Reader txn) -> std::optional<std::string> {
     if (txn.getKind() != wire::TxnKind::SET_DATA) return std::nullopt;
     for (const auto change : txn.getChanges()) {

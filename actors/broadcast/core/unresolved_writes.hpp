@@ -44,7 +44,8 @@ public:
       passed_over.push_back(std::move(one->request));
     for (auto one = waiting_.begin(); one != found + 1 && sent_ > 0; ++one, --sent_)
       sent_bytes_ -= one->bytes;
-    waiting_.erase(waiting_.begin(), found + 1);
+    for (auto count = found + 1 - waiting_.begin(); count > 0; --count)
+      waiting_.pop_front();
     return passed_over;
   }
 
@@ -81,7 +82,9 @@ public:
   /// more.
   template <class F>
   [[nodiscard]] std::vector<write_request> take_unsent_if(F are) {
-    const auto first = waiting_.begin() + static_cast<std::ptrdiff_t>(sent_);
+    const auto first = std::find_if(waiting_.begin() + static_cast<std::ptrdiff_t>(sent_),
+                                    waiting_.end(),
+                                    [&](const auto& one) { return are(one.request); });
     const auto others = std::stable_partition(first, waiting_.end(),
                                               [&](const auto& one) { return !are(one.request); });
     std::vector<write_request> taken;

@@ -64,6 +64,26 @@ TEST_CASE("group commit: who writes at a pace of its own is not waited for again
   CHECK_FALSE(group.waits(1, now + 11ms));
 }
 
+TEST_CASE("group commit: the wait follows the time that commits take") {
+  group_commit group{10ms};
+  std::uint32_t counter = 0;
+  const auto wait_after = [&](int commits, nanoseconds each) {
+    for (int i = 0; i < commits; ++i) {
+      const auto last = zxid::of(1, counter += 2);
+      group.proposed(last, now - each);
+      group.committed(zxid::of(1, counter - 1), now - each);  // Only a part of the batch.
+      group.committed(last, now);
+    }
+    group.answered(64, now);
+    REQUIRE(group.waits(1, now));
+    return group.until() - now;
+  };
+  CHECK(wait_after(1, 200us) == 400us);
+  CHECK(wait_after(1, 10s) < 3ms);  // One stalled sync.
+  CHECK(wait_after(50, 20ms) == 10ms);
+  CHECK(wait_after(100, 200us) < 401us);
+}
+
 TEST_CASE("group commit: without a delay nobody waits") {
   group_commit group{0ms};
   group.answered(8, now);

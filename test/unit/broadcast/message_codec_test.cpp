@@ -166,6 +166,26 @@ TEST_CASE("messages of the ensemble: writes for the leader are never too long to
   CHECK(messages == std::vector{codec::encode({7, all})});
 }
 
+TEST_CASE("messages of the ensemble: forwarded writes share only equal identities") {
+  using identities = std::vector<identity>;
+  const identity alice{"digest", "alice"}, bob{"digest", "bob"}, other_scheme{"sasl", "bob"};
+  zab::forward sent;
+  for (const auto& who : std::vector<identities>{
+           {alice}, {alice}, {bob}, {other_scheme}, {other_scheme, alice}, {other_scheme}, {}}) {
+    sent.requests.push_back(request(sync_op{"/"}));
+    sent.requests.back().who = std::make_shared<const identities>(who);
+  }
+  sent.requests.push_back(request(sync_op{"/"}));
+  sent.requests.back().who = nullptr;
+  sent.requests.push_back(request(sync_op{"/"}));
+  const auto bytes = codec::encode({7, sent});
+  const auto received = codec::decode(bytes);
+  REQUIRE(received);
+  CHECK(codec::encode(*received) == bytes);
+  const auto& requests = std::get<zab::forward>(received->body).requests;
+  CHECK(requests[0].who == requests[1].who);
+}
+
 TEST_CASE("messages of the ensemble: many writes for the leader are one segment") {
   zab::forward all;
   for (std::size_t i = 0; i < 100; ++i)

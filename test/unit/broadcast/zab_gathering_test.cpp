@@ -16,13 +16,15 @@ struct busy_leader : script {
   }
 };
 
-/// It has just answered four writes, and waits 2 ms at most until most of their clients are back.
+/// It has just answered four writes, whose commit took `commit_time`, and waits 2 ms at most until
+/// most of their clients are back.
 struct patient_leader : script {
-  patient_leader()
+  explicit patient_leader(nanoseconds commit_time = 5ms)
       : script(one, {1, 1, true, true}, {zxid{}, 1 << 20}, 0s, 100, 1 << 20, 2ms, 100) {
     leads();
     core.proposed(2, {txn(2, 1), txn(2, 2), txn(2, 3), txn(2, 4)});
     CHECK(does() == "append, entries to 2");
+    core.at(monotonic_time{1s} + commit_time);
     CHECK(persists(zxid::of(2, 4)).empty());
     CHECK(hears(two, durable{zxid::of(2, 4)}) == "commit to 2, deliver");
   }
@@ -77,11 +79,19 @@ TEST_CASE("zab: nobody waits longer than the commit delay for those who do not c
   it.core.proposed(2, {txn(2, 5)});
   CHECK(it.does().empty());
   REQUIRE(it.core.proposes_by());
-  CHECK(*it.core.proposes_by() == monotonic_time{1s + 2ms});
-  it.core.at(monotonic_time{1s + 2ms});
+  CHECK(*it.core.proposes_by() == monotonic_time{1s + 7ms});
+  it.core.at(monotonic_time{1s + 7ms});
   it.core.tick();
   CHECK(it.does() == "append, entries to 2");
   CHECK_FALSE(it.core.proposes_by());
+}
+
+TEST_CASE("zab: a leader whose commits are fast waits only twice as long as they take") {
+  patient_leader it{100us};
+  it.core.proposed(2, {txn(2, 5)});
+  CHECK(it.does().empty());
+  REQUIRE(it.core.proposes_by());
+  CHECK(*it.core.proposes_by() == monotonic_time{1s + 300us});
 }
 
 TEST_CASE("zab: a leader that hands over does not wait for clients any more") {

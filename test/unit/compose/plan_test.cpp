@@ -68,7 +68,7 @@ TEST_CASE("settings replace what the file says", "[compose]") {
   CHECK(result.value->node_id == 9);
   CHECK(result.value->data_dir == "/x=y");
   CHECK(result.value->reactors == 4);
-  CHECK(result.value->batch);
+  CHECK(result.value->scheduling == config::scheduling_mode::batch);
   CHECK_FALSE(result.value->io_uring);
   CHECK(result.value->busy_poll == std::chrono::microseconds{50});
   CHECK(result.value->find("log")->options.bytes("segment_bytes") == 2U << 20);

@@ -39,9 +39,11 @@ outcome follower::take(commit& message) {
   if (phase_ < phase::accepted) return give_up("it committed before it was accepted");
   if (message.through > shared_.log.last()) return give_up("it committed what it had not sent");
   const bool begins = phase_ == phase::accepted;
+  auto committed = shared_.log.commit(message.through);
   std::vector<proposal> due;
+  due.reserve(committed.size() + message.verdicts.size());
   auto refusal = message.verdicts.begin();
-  for (auto& txn : shared_.log.commit(message.through)) {
+  for (auto& txn : committed) {
     for (; refusal != message.verdicts.end() && refusal->after < txn.zxid; ++refusal)
       due.emplace_back(std::move(*refusal));
     due.emplace_back(std::move(txn));

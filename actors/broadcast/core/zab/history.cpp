@@ -101,14 +101,18 @@ bool history::cut(zxid after) {
 }
 
 std::vector<encoded_txn> history::commit(zxid through) {
-  TROUPE_CHECK(through <= last_, "nothing is committed before it is in the history");
   if (through <= committed_) return {};
   const auto from = std::upper_bound(recent_.begin(), recent_.end(), committed_, is_before);
   const auto to = std::upper_bound(from, recent_.end(), through, is_before);
   std::vector<encoded_txn> due{from, to};
-  committed_ = through;
-  forget_old();
+  mark_committed(through);
   return due;
+}
+
+void history::mark_committed(zxid through) {
+  TROUPE_CHECK(through <= last_, "nothing is committed before it is in the history");
+  committed_ = std::max(committed_, through);
+  forget_old();
 }
 
 void history::forget_old() {

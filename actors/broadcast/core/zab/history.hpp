@@ -55,6 +55,8 @@ public:
   [[nodiscard]] bool cut(zxid after);
   /// Gives what is to be delivered now.
   [[nodiscard]] std::vector<encoded_txn> commit(zxid through);
+  /// Like `commit`, for a caller that has its own copy of the transactions.
+  void mark_committed(zxid through);
 
   [[nodiscard]] zxid last() const noexcept { return last_; }
   [[nodiscard]] zxid durable() const noexcept { return durable_; }

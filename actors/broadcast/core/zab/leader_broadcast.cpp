@@ -50,6 +50,7 @@ outcome leader::propose_gathered() {
 outcome leader::propose() {
   if (auto txns = order_.take_appends(); !txns.empty()) {
     TROUPE_CHECK(shared_.log.append(txns), "the tree prepares without gaps");
+    group_.proposed(shared_.log.last(), shared_.now);
     for (const auto& one : txns)
       sizes_.add(one.body.size());
     // The disk and the learners work at the same time.
@@ -123,8 +124,9 @@ void leader::commit_what_a_quorum_has() {
           return one.stage == stage::accepted && one.durable >= candidate;
         }))
       continue;
-    (void)log.commit(candidate);
+    log.mark_committed(candidate);
     order_.persisted(candidate);
+    group_.committed(candidate, shared_.now);
     group_.answered(order_.in_flight(), shared_.now);
     return deliver();
   }
