@@ -65,7 +65,8 @@ def require_count(server: Server, name: str, expected: int) -> None:
 def abandon_sessions(server: Server, count: int) -> None:
     """The sessions outlive their connections, so their number is not limited by open files."""
     for first in range(0, count, HANDSHAKES_AT_ONCE):
-        for session in [Session(server.port) for _ in range(min(HANDSHAKES_AT_ONCE, count - first))]:
+        batch = [Session(server.port) for _ in range(min(HANDSHAKES_AT_ONCE, count - first))]
+        for session in batch:
             session.await_open().disconnect()
 
 

@@ -24,7 +24,7 @@ PROBES = {"read": (EXISTS, sized(b"/probe") + b"\0"),
 
 
 def probe(session: Session, kind: str, done: threading.Event) -> tuple[float, bool]:
-    """Repeats a request until `done`. Returns the longest wait in ms, and whether it was cut off."""
+    """Repeats a request until `done`. Returns the longest wait in ms, and whether it failed."""
     longest, connected = 0.0, True
     while connected:
         start = time.monotonic()

@@ -101,6 +101,6 @@ def update(page: pathlib.Path, saved: list[Result]) -> None:
                          "`./dev bench shares` without --only first")
     updated, count = FIGURES.subn(lambda _: figures(results), page.read_text("utf-8"))
     if count != 1:
-        raise BenchError(f"{page} lacks the lines <!-- figures: begin --> and <!-- figures: end -->")
+        raise BenchError(f"{page} lacks <!-- figures: begin --> and <!-- figures: end -->")
     page.with_suffix(".svg").write_text(chart([results[name] for name in COMPARED]), "utf-8")
     page.write_text(updated, "utf-8")
