@@ -139,6 +139,13 @@ class RecipePages(BrowserCase):
         self.open("tasks", "job", "absent")
         browser.see("There is no job absent")
 
+        # The tree page writes without a session, which must not get past `protect`.
+        browser.open(self.api.port, "tree/troupe/tasks/jobs")
+        browser.click("Delete")
+        browser.fill(recursive=True)
+        browser.click("Delete")
+        browser.see("Not permitted", within="dialog")
+
     def finish(self, worker, task, state, output):
         def assignment():
             polled = self.call("tasks", "poll", worker, worker="w1")["assignments"]
@@ -261,9 +268,12 @@ class RecipePages(BrowserCase):
         browser.see("-edited", "+Promote")
 
     def test_unknown_views(self):
-        for component in ("locks", "tasks", "queues", "topics", "services", "groups", "config"):
-            self.open(component, HOSTILE)
-            self.browser.see("No such page")
+        self.browser.open(self.api.port)
+        for component, name in (("locks", "locks"), ("tasks", "jobs"), ("queues", "queues"),
+                                ("topics", "topics"), ("services", "services"),
+                                ("groups", "groups"), ("config", "keys")):
+            self.browser.script("location.hash = arguments[0]", "#/" + view(component, HOSTILE))
+            self.browser.see("No such page", f"Show all {name}")
 
 
 if __name__ == "__main__":
