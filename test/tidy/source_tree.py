@@ -13,6 +13,7 @@ TEXT_SUFFIXES = {
     ".cpp", ".hpp", ".h", ".py", ".sh", ".cmake", ".txt", ".md", ".yaml", ".yml", ".capnp",
     ".in", ".json", ".java", ".c", ".go", ".mjs", ".service", ".ts", ".css", ".html",
 }
+IMAGE_SUFFIXES = {".png"}
 TEXT_NAMES = {"dev", "run", "LICENSE", ".clang-format", ".clang-tidy", ".gitignore"}
 SKIPPED_FOLDERS = {"build", "data", "__pycache__"}
 KEPT_DOT_FOLDERS = {".ci"}
@@ -61,4 +62,6 @@ def read_tree(root):
                 full = Path(folder, name)
                 text = full.read_text(encoding="utf-8", errors="replace")
                 files.append(SourceFile(full.relative_to(root).as_posix(), text))
+            elif Path(name).suffix in IMAGE_SUFFIXES:  # Without content, as a target of links.
+                files.append(SourceFile(Path(folder, name).relative_to(root).as_posix(), ""))
     return files
