@@ -122,6 +122,29 @@ class Pages(SingleServerCase):
         self.browser.confirm("Delete")
         self.assertIsNone(client.exists("/edits"))
 
+    def test_an_edit_does_not_overwrite_a_replaced_znode(self):
+        client = self.kazoo()
+        client.create("/replaced", b"old")
+        self.open("tree/replaced")
+        self.browser.click("Edit")
+        self.browser.fill(data="mine")
+        client.delete("/replaced")
+        client.create("/replaced", b"theirs")
+        self.browser.click("Save")
+        self.browser.see("Another client has changed", within="dialog")
+        self.browser.confirm("Cancel")
+        self.assertEqual(client.get("/replaced")[0], b"theirs")
+
+    def test_invalid_names_are_explained(self):
+        self.open("tree/a/../zookeeper")
+        self.browser.see("cannot be named . or ..", within="main")
+        self.open("tree")
+        self.browser.click("New child")
+        self.browser.fill(name="..")
+        self.browser.click("Create")
+        self.browser.see("A name cannot be", within="dialog")
+        self.browser.confirm("Cancel")
+
     def test_data_as_json_and_hex_follows_changes(self):
         client = self.kazoo()
         self.open("tree/app/settings")

@@ -58,13 +58,22 @@ error_code check_create_mode(const check_context& in, const create_op& op) {
   return error_code::ok;
 }
 
+/// Guards take session zero for the server itself, but an HTTP client needs no session either.
+session_id writer_of(const check_context& in) {
+  constexpr session_id client_without_session{~std::uint64_t{0}};
+  if (in.session || !in.who) return in.session;
+  const bool has_address = std::ranges::count(*in.who, "ip", &identity::scheme) > 0;
+  return has_address ? client_without_session : session_id{};
+}
+
 /// Guards are asked last, so that they see only what would happen.
 error_code ask_guards(const check_context& in, mount_guard::write::kind what, std::string_view path,
                       const create_op* creation = nullptr) {
   if (!in.guards) [[likely]]
     return error_code::ok;
   return in.guards->ask({what, path, creation && creation->sequential,
-                         creation ? creation->kind : node_kind::persistent, in.session, in.passed});
+                         creation ? creation->kind : node_kind::persistent, writer_of(in),
+                         in.passed});
 }
 
 /// Hard limits refuse; soft ones only inform. Usage is that of the applied state, so a burst in

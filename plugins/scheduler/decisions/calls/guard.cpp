@@ -108,8 +108,7 @@ bool nodes_guard::is_broken(troupe::tree_view& tree, std::string_view path) cons
 
 std::optional<std::string> nodes_guard::objection(troupe::tree_view& tree,
                                                   const write& what) const {
-  // A write without a session is checked too, because HTTP requests need none.
-  if (!strict_ || what.what == kind::set_acl) return std::nullopt;
+  if (!strict_ || what.what == kind::set_acl || !what.session) return std::nullopt;
   if (what.path.size() <= paths_.root().size() + 1) {
     if (what.what == kind::create) return std::nullopt;  // the mount, before there is a leader
     return std::string{what.path} + " is where the scheduler is mounted";

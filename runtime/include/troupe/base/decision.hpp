@@ -169,7 +169,9 @@ public:
     std::string_view path;    ///< of a node to be created the final one
     bool sequential = false;  ///< the server has appended a number to the path
     node_kind node = node_kind::persistent;
-    session_id session;  ///< zero: the server itself
+    /// Zero: the server itself. A client without a session, as over HTTP, has an id that belongs to
+    /// no session.
+    session_id session;
     /// The guards that the same script has passed before it; null: it is no script.
     const std::vector<guard_op>* passed = nullptr;
   };

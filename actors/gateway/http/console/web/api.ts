@@ -120,7 +120,11 @@ export async function unlessMissing<Value>(pending: Promise<Value>): Promise<Val
 }
 
 export function treeRoute(path: string): string {
-  return "/v1/tree" + path.split("/").map(encodeURIComponent).join("/");
+  const names = path.split("/");
+  // The browser would resolve these, and so request another znode or route.
+  if (names.includes(".") || names.includes(".."))
+    throw new RequestError(400, "bad_request", "a znode cannot be named . or ..");
+  return "/v1/tree" + names.map(encodeURIComponent).join("/");
 }
 
 export function treeReader(signal: AbortSignal): Tree {

@@ -32,6 +32,8 @@ async function signIn(values: Record<string, string>): Promise<void> {
   if (identity.login === "advised" && values.token === undefined) {
     ui.toast(`${identity.name} has limited access. A wrong password has the same effect, ` +
       "because the server stores no passwords.", "warn");
+  } else if (values.token === undefined) {
+    ui.toast("The server stores no passwords. A wrong one shows only as missing permissions.");
   }
 }
 

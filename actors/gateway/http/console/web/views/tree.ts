@@ -12,6 +12,7 @@ import { AclEntry, childPath, createChild, deleteNode, editData } from "./tree_a
 const { h, format } = ui;
 const pageSize = 100;
 const maxHexBytes = 65536;
+const builtInPaths = ["/", "/zookeeper", "/zookeeper/config", "/zookeeper/quota"];
 const permissionNames: Record<string, string> =
   { c: "create", d: "delete", r: "read", w: "write", a: "admin" };
 
@@ -111,12 +112,13 @@ function aclCard(visit: Visit, path: string): Child {
 export function treeView(visit: Visit): Child {
   const names = visit.route;
   const path = "/" + names.join("/");
+  treeRoute(path); // Throws for a path that no request can name.
   const trail = names.map((_, depth): [string, string] =>
     [names[depth - 1] ?? "Tree", treeHref(names.slice(0, depth).join("/"))]);
   const problem = h("div", { hidden: true });
   const actions = h("div", { class: "row" },
     ui.button("New child", () => createChild(path), "primary"),
-    path !== "/" && ui.button("Delete", () => deleteNode(path), "danger"));
+    !builtInPaths.includes(path) && ui.button("Delete", () => deleteNode(path), "danger"));
   // One message replaces all panels of a znode that is missing or unreadable.
   const drawStat = (stat: Stat | Error | null): Child => {
     const isReadable = stat !== null && !(stat instanceof Error);

@@ -1,6 +1,6 @@
 // The dialogs that create, edit and delete znodes.
 import type { Stat } from "troupe/console";
-import { isError, json, request, treeRoute } from "../api";
+import { RequestError, isError, json, request, treeRoute } from "../api";
 import { ui } from "../toolkit/index";
 import { mono } from "../toolkit/widgets";
 import { treeHref } from "../visit";
@@ -13,6 +13,14 @@ export interface AclEntry {
 }
 
 const maxDeletedNodes = 1000;
+/** ZooKeeper's rules for the name of a znode. */
+const invalidName = /^\.\.?$|\/|[^ -~\u00a0-\ud7ff\uf900-\uffef]/;
+
+/** A znode that was deleted and created again can have its old version, so a check misses it. */
+async function requireSameNode(path: string, { czxid }: Stat): Promise<void> {
+  if ((await json<Stat>(treeRoute(path) + "?stat")).czxid !== czxid)
+    throw new RequestError(409, "bad_version", "another client has replaced this znode");
+}
 
 export function childPath(parent: string, name: string): string {
   return parent === "/" ? `/${name}` : `${parent}/${name}`;
@@ -33,7 +41,10 @@ export function createChild(parent: string): Promise<boolean> {
     { name: "acl", label: "ACL", choices: [inherit, creator, open] },
     { name: "sequential", label: "Append a sequence number to the name", kind: "checkbox" },
   ], async values => {
-    if (values.name.includes("/")) throw new Error("a name cannot contain a slash");
+    if (invalidName.test(values.name)) {
+      throw new Error("a name cannot be . or .., nor contain a slash, a control character or an " +
+        "emoji");
+    }
     const subject = values.acl === open ? { scheme: "world", id: "anyone" }
       : { scheme: "auth", id: "" };
     const acl = values.acl === inherit ? await inheritedAcl(parent)
@@ -46,6 +57,7 @@ export function createChild(parent: string): Promise<boolean> {
 }
 
 export async function editData(path: string): Promise<void> {
+  const stat = await json<Stat>(treeRoute(path) + "?stat");
   const { bytes, headers } = await request(treeRoute(path));
   const version = headers.get("ETag") ?? "";
   // A text area would drop carriage returns.
@@ -57,6 +69,7 @@ export async function editData(path: string): Promise<void> {
   }], async ({ data }) => {
     const body = text === undefined ? fromHex(data) : new TextEncoder().encode(data);
     try {
+      await requireSameNode(path, stat);
       await request(treeRoute(path), { method: "PUT", body, headers: { "If-Match": version } });
     } catch (error) {
       if (!isError(error, "bad_version")) throw error;
@@ -68,7 +81,8 @@ export async function editData(path: string): Promise<void> {
 }
 
 export async function deleteNode(path: string): Promise<void> {
-  const { version, num_children } = await json<Stat>(treeRoute(path) + "?stat");
+  const stat = await json<Stat>(treeRoute(path) + "?stat");
+  const { version, num_children } = stat;
   const recursive = num_children > 0;
   const deleted = await ui.form(
     { title: "Delete this znode?", body: [mono(path), " cannot be restored."], action: "Delete",
@@ -77,9 +91,9 @@ export async function deleteNode(path: string): Promise<void> {
                    label: `Also delete all below it (children: ${ui.format.count(num_children)})`,
                    help: `Nothing is deleted if there are more than ${maxDeletedNodes} znodes.` }]
       : [],
-    () => json("/v1/txn", { body: { operations: recursive
+    () => requireSameNode(path, stat).then(() => json("/v1/txn", { body: { operations: recursive
       ? [{ op: "check", path, version }, { op: "delete_tree", path, max_nodes: maxDeletedNodes }]
-      : [{ op: "delete", path, version }] } }));
+      : [{ op: "delete", path, version }] } })));
   if (!deleted) return;
   ui.toast(`Deleted ${path}`);
   location.assign(treeHref(path.slice(0, path.lastIndexOf("/"))));
