@@ -9,7 +9,8 @@ install(FILES "${package_files}/troupe.yaml" DESTINATION /etc/troupe
         COMPONENT service EXCLUDE_FROM_ALL)
 install(FILES "${package_files}/troupe.service" DESTINATION /lib/systemd/system
         COMPONENT service EXCLUDE_FROM_ALL)
-file(GLOB documents CONFIGURE_DEPENDS "${PROJECT_SOURCE_DIR}/docs/*.md")
+file(GLOB documents CONFIGURE_DEPENDS "${PROJECT_SOURCE_DIR}/docs/*.md"
+     "${PROJECT_SOURCE_DIR}/docs/*.svg")
 install(FILES ${documents} "${PROJECT_SOURCE_DIR}/CHANGELOG.md" # docs/README.md is the index
         DESTINATION share/doc/troupe COMPONENT service EXCLUDE_FROM_ALL)
 

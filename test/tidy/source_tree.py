@@ -10,6 +10,7 @@ sys.path.insert(0, str(Path(__file__).parents[2] / "runtime" / "cmake"))
 from unity_groups import NOT_CODE, blank  # noqa: E402
 
 TEXT_SUFFIXES = {
+    ".svg",
     ".cpp", ".hpp", ".h", ".py", ".sh", ".cmake", ".txt", ".md", ".yaml", ".yml", ".capnp",
     ".in", ".json", ".java", ".c", ".go", ".mjs", ".service",
 }
