@@ -17,10 +17,11 @@ constexpr duration longest = std::int64_t{3653} * 86'400'000;
 
 bool is_length(duration value) { return value >= 0 && value <= longest; }
 
-std::string quoted(std::string_view text) { return "\"" + std::string{text.substr(0, 80)} + "\""; }
+// Not `quoted`: a std::string argument would select std::quoted.
+std::string quote(std::string_view text) { return "\"" + std::string{text.substr(0, 80)} + "\""; }
 
 std::string bad_name(std::string_view what, std::string_view name) {
-  return std::string{what} + " " + quoted(name) + ": a name is 1 to 64 of a-z A-Z 0-9 _ and -";
+  return std::string{what} + " " + quote(name) + ": a name is 1 to 64 of a-z A-Z 0-9 _ and -";
 }
 
 /// Empty if nothing is wrong.
@@ -87,14 +88,14 @@ std::string problem_of(const task_definition& task) {
 std::string problem_of_upstream(const task_definition& task, const std::set<std::string>& names) {
   std::set<std::string> seen;
   for (const auto& before : task.upstream) {
-    if (!names.contains(before)) return "waits for " + quoted(before) + ", which is no task";
-    if (!seen.insert(before).second) return "waits for " + quoted(before) + " twice";
+    if (!names.contains(before)) return "waits for " + quote(before) + ", which is no task";
+    if (!seen.insert(before).second) return "waits for " + quote(before) + " twice";
   }
   if (!task.near.empty() && !seen.contains(task.near)) {
-    return "is near " + quoted(task.near) + ", which is not among the tasks upstream";
+    return "is near " + quote(task.near) + ", which is not among the tasks upstream";
   }
   if (!task.each_of.empty() && !seen.contains(task.each_of)) {
-    return "is one for each of the items of " + quoted(task.each_of) +
+    return "is one for each of the items of " + quote(task.each_of) +
            ", which is not among the tasks upstream";
   }
   return {};
@@ -124,7 +125,7 @@ std::string problem_of(const job_definition& job) {
   for (std::size_t i = 0; i < job.follows.size(); ++i) {
     if (!is_name(job.follows[i])) return bad_name("the job", job.follows[i]);
     if (std::count(job.follows.begin(), job.follows.end(), job.follows[i]) > 1) {
-      return "it follows " + quoted(job.follows[i]) + " twice";
+      return "it follows " + quote(job.follows[i]) + " twice";
     }
   }
   return {};
@@ -147,19 +148,19 @@ bool is_name(std::string_view text) noexcept {
 }
 
 troupe::result<bool> check_job(const job_definition& job) {
-  const auto name = "job " + quoted(job.name) + ": ";
+  const auto name = "job " + quote(job.name) + ": ";
   if (auto problem = problem_of(job); !problem.empty()) return failure{name + problem};
   std::set<std::string> names;
   for (const auto& task : job.tasks) {
     if (!is_name(task.name)) return failure{name + bad_name("the task", task.name)};
     if (!names.insert(task.name).second) {
-      return failure{name + "two tasks are called " + quoted(task.name)};
+      return failure{name + "two tasks are called " + quote(task.name)};
     }
   }
   for (const auto& task : job.tasks) {
     auto problem = problem_of(task);
     if (problem.empty()) problem = problem_of_upstream(task, names);
-    if (!problem.empty()) return failure{name + "the task " + quoted(task.name) + " " + problem};
+    if (!problem.empty()) return failure{name + "the task " + quote(task.name) + " " + problem};
   }
   if (const auto cycle = find_cycle(job.tasks)) {
     std::string text = name + "its tasks wait for one another: ";
@@ -178,8 +179,8 @@ troupe::result<bool> check_new_job(const job_definition& job) {
       return one.name == task.each_of && (one.shards > 0 || !one.each_of.empty());
     });
     if (!many) continue;
-    return failure{"job " + quoted(job.name) + ": the task " + quoted(task.name) +
-                   " is one for each of the items of " + quoted(task.each_of) +
+    return failure{"job " + quote(job.name) + ": the task " + quote(task.name) +
+                   " is one for each of the items of " + quote(task.each_of) +
                    ", which is many tasks itself and has none; put a task between them that "
                    "gives the items"};
   }
