@@ -32,7 +32,7 @@ struct polling_loop {
 };
 
 struct polling_reactor : test::caf_world {
-  explicit polling_reactor(nanoseconds window) : loop(system, disk, {false, true, window}) {}
+  explicit polling_reactor(nanoseconds window) : loop(system, disk, {{}, true, window}) {}
   reactor::posix_disk disk{"."};
   reactor::reactor loop;
 };

@@ -51,7 +51,7 @@ struct crowd : test::caf_world {
     status end = status::done;
   };
 
-  explicit crowd(std::size_t count, bool io_uring) : loop(system, disk, {false, io_uring}) {
+  explicit crowd(std::size_t count, bool io_uring) : loop(system, disk, {{}, io_uring}) {
     test::loopback link;
     for (std::size_t i = 0; i < count; ++i) {
       loop.run_until(link.connect(loop.ports().network));
