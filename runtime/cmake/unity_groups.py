@@ -4,9 +4,13 @@ No source of a group mentions what an earlier one declares for itself, so everyt
 means if each is compiled alone.
 """
 
+import functools
 import os
 import re
 from pathlib import Path
+
+ROOT = Path(__file__).resolve().parents[2]
+TEST_HEADER = re.compile(r'^#include "((?:test|plugins/\w+/test)/[^"]+)"', re.MULTILINE)
 
 # One alternative per kind of thing that is not code; strings keep their quotes.
 NOT_CODE = re.compile(
@@ -45,6 +49,14 @@ def declared(declaration):
     return {found[0][1], *more}
 
 
+@functools.cache
+def helper_names(header):
+    """What a header of test helpers declares. These have short names that tests also define."""
+    file = ROOT / header
+    code = NOT_CODE.sub(blank, file.read_text(encoding="utf-8")) if file.is_file() else ""
+    return set().union(*map(declared, DECLARATION.findall(code)))
+
+
 class Source:
     """What a source mentions, and what it declares for itself."""
 
@@ -55,6 +67,7 @@ class Source:
         self.aliases = {match[0]: match[1] or match[2] for match in ALIAS.finditer(code)}
         self.directives = set(DIRECTIVE.findall(code))
         self.in_namespace = re.search(r"^namespace \w", code, re.MULTILINE) is not None
+        self.helpers = set(TEST_HEADER.findall(text))
         self.names = set()
         for unnamed in UNNAMED.findall(text):
             for declaration in DECLARATION.findall(NOT_CODE.sub(blank, unnamed)):
@@ -64,6 +77,8 @@ class Source:
     def disturbs(self, other):
         """Whether something in `other` may have another meaning behind this source."""
         if self.in_namespace == other.in_namespace and not self.directives <= other.directives:
+            return True
+        if any(helper_names(header) & other.names for header in self.helpers - other.helpers):
             return True
         aliases = {name for line, name in self.aliases.items() if line not in other.aliases}
         return not other.words.isdisjoint(self.names | aliases)

@@ -22,6 +22,7 @@ APART = [
 ]
 # The first of each pair would disturb the second, so it must come behind it.
 ORDERED = [
+    ('#include "test/unit/tree/fixture.hpp"\n', unnamed("constexpr int open_acl = 1;")),
     (unnamed("constexpr int least = 1,\n              most = 2;"), "int f(int most);\n"),
     (unnamed("struct most final : base {"), unnamed("int f() { return a::most(); }")),
     ("using a::most;\n", "int f() { return most; }\n"),
