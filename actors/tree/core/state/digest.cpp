@@ -13,7 +13,8 @@ constexpr std::uint64_t session_seed = 0x5e5510, secret_seed = 0x5ec2e7, request
 
 /// Inlining all of XXH3 leaves only the code for this length.
 template <std::size_t n>
-[[gnu::flatten]] std::uint64_t hash_of(std::uint64_t seed, const std::uint64_t (&words)[n]) noexcept {
+[[gnu::flatten]] std::uint64_t hash_of(std::uint64_t seed,
+                                       const std::uint64_t (&words)[n]) noexcept {
   return fast_hash(words, sizeof words, seed);
 }
 
