@@ -32,10 +32,11 @@ std::optional<std::string> webhook_objection(const settings& options, const std:
   const auto parsed = kj::Url::tryParse(url.c_str(), kj::Url::HTTP_PROXY_REQUEST,
                                         {.percentDecode = false, .allowEmpty = true});
   KJ_IF_MAYBE (parts, parsed) {
-    if (parts->scheme != "http" && parts->scheme != "https")
+    const std::string_view scheme = parts->scheme.cStr();
+    if (scheme != "http" && scheme != "https")
       return "a webhook's URL must begin with http:// or https://";
     const bool has_port = parts->host.findFirst(':') != nullptr && !parts->host.endsWith("]");
-    const auto* const port = parts->scheme == "https" && !has_port ? ":443" : "";
+    const auto* const port = scheme == "https" && !has_port ? ":443" : "";
     const auto host = canonical_host(parts->host.cStr() + std::string{port});
     if (std::ranges::any_of(options.webhook_hosts,
                             [&](const auto& allowed) { return canonical_host(allowed) == host; }))

@@ -68,7 +68,7 @@ class Source:
         self.directives = set(DIRECTIVE.findall(code))
         self.in_namespace = re.search(r"^namespace \w", code, re.MULTILINE) is not None
         self.helpers = set(TEST_HEADER.findall(text))
-        self.names = set()
+        self.names = set(re.findall(r"^int (main)\(", code, re.MULTILINE))
         for unnamed in UNNAMED.findall(text):
             for declaration in DECLARATION.findall(NOT_CODE.sub(blank, unnamed)):
                 if not ALIAS.match(declaration):

@@ -1,7 +1,7 @@
 """Runs clang-tidy with flags derived from the compile_commands.json of a GCC build.
 
-Most of clang-tidy's time goes into parsing library headers. Sources with the same flags and no clashing
-names are therefore checked in one run, through a temporary file that includes them.
+Most of clang-tidy's time goes into parsing library headers. Sources with the same flags and no
+clashing names are therefore checked in one run, through a temporary file that includes them.
 """
 
 import json

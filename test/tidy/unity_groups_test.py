@@ -15,6 +15,7 @@ def unnamed(declarations):
 
 
 APART = [
+    ("int main() {}\n", "int main(int, char**) {}\n"),
     (unnamed("constexpr int most = 1;"), unnamed("constexpr int most = 2;")),
     (unnamed("[[noreturn]] void most(int x) {"), unnamed("using most = int;")),
     ("using most = int;\n", "using most = char;\n"),

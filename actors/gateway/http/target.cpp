@@ -32,7 +32,8 @@ std::optional<target> parse_target(std::string_view text) {
                         absolute ? kj::Url::HTTP_PROXY_REQUEST : kj::Url::HTTP_REQUEST,
                         {.percentDecode = true, .allowEmpty = true});
   KJ_IF_MAYBE (url, parsed) {
-    if (absolute && (url->host.size() == 0 || (url->scheme != "http" && url->scheme != "https")))
+    const std::string_view scheme = url->scheme.cStr();
+    if (absolute && (url->host.size() == 0 || (scheme != "http" && scheme != "https")))
       return std::nullopt;
     target found;
     found.authority = url_part(url->host);
