@@ -325,13 +325,13 @@ void tree_actor::read(role::tree::read& message) {
                                 std::move(one.who), std::move(one.op)});
       continue;
     }
-    auto result = tree_.run({{message.lane, one.connection}, one.session, one.who}, one.op);
+    role::tree::read_reply reply{
+        one.sequence, one.connection, applied,
+        tree_.run({{message.lane, one.connection}, one.session, one.who}, one.op)};
     if (tree_.has_effects())
       for (auto& made_up : tree_.take_effects())
         outputs.add(std::move(made_up));
-    to->items.emplace_back(
-        std::in_place_type<role::tree::read_reply>,
-        role::tree::read_reply{one.sequence, one.connection, applied, std::move(result)});
+    to->items.emplace_back(std::in_place_type<role::tree::read_reply>, std::move(reply));
   }
   outputs.send(false, sessions_);
   schedule_lists();
