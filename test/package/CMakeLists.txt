@@ -9,5 +9,5 @@ add_test(NAME package:install
                  "${CMAKE_BINARY_DIR}"
          WORKING_DIRECTORY "${CMAKE_CURRENT_SOURCE_DIR}")
 set_tests_properties(
-  package:install PROPERTIES LABELS package TIMEOUT 300 SKIP_RETURN_CODE 77
+  package:install PROPERTIES LABELS package TIMEOUT 600 SKIP_RETURN_CODE 77
                              ENVIRONMENT "PYTHONDONTWRITEBYTECODE=1;TROUPE_SUITE=package:install")

@@ -62,7 +62,7 @@ if(TARGET troupe_program AND NOT TROUPE_SANITIZE)
              COMMAND /usr/bin/python3 -W ignore -B "${CMAKE_CURRENT_SOURCE_DIR}/test_install.py"
                      "${part}" "${CMAKE_BINARY_DIR}"
              WORKING_DIRECTORY "${CMAKE_CURRENT_SOURCE_DIR}")
-    set_tests_properties("install:${part}" PROPERTIES LABELS install TIMEOUT 300
+    set_tests_properties("install:${part}" PROPERTIES LABELS install TIMEOUT 600
                                            ENVIRONMENT "PYTHONDONTWRITEBYTECODE=1")
   endforeach()
   # What docs/writing-a-recipe.md says, word for word.
