@@ -64,7 +64,7 @@ struct multi_op {
 struct create_session_op {
   milliseconds timeout{0};  ///< already negotiated
 };
-/// Ends the request's session and deletes its ephemeral nodes, in one transaction.
+/// Ends the request's session and deletes its ephemeral nodes, in one transaction up to 10,000.
 struct close_session_op {
   close_cause cause = close_cause::client;
 };
