@@ -189,7 +189,7 @@ struct Claim {
 struct LockStatus {
   path @0 :Text;
   semaphore @1 :Bool;          # Each holding claim is one permit.
-  permits @2 :UInt32;          # Of a semaphore. Zero if only its clients know the number.
+  permits @2 :UInt32;          # A semaphore's permits. Zero if only its clients know the number.
   claims @3 :List(Claim);      # The holders and waiters, in order.
   problem @4 :Text;            # Why calls for this lock fail. Empty if they do not.
 }

@@ -90,7 +90,7 @@ interface Scheduler {
 
 struct JobFacts {
   job @0 :Text;
-  revision @1 :UInt32;          # Of the current definition.
+  revision @1 :UInt32;          # The revision of the current definition.
   paused @2 :Bool;
   quarantined @3 :Bool;         # A znode of the job is corrupt. Only the name is set.
   schedule @4 :Text;
@@ -119,7 +119,7 @@ struct RunFacts {
   tasks @5 :UInt32;
   overdue @6 :Bool;             # The run has missed its SLA.
   job @7 :Text;                 # Set only in a list of runs.
-  revision @8 :UInt32;          # Of the job's definition that the run uses.
+  revision @8 :UInt32;          # The revision of the job's definition that the run uses.
 }
 
 struct TaskFacts {

@@ -34,7 +34,7 @@ async function inheritedAcl(parent: string): Promise<AclEntry[]> {
 }
 
 export function createChild(parent: string): Promise<boolean> {
-  const [inherit, creator, open] = ["Same as the parent", "Only my identity", "Open to everybody"];
+  const [inherit, creator, open] = ["Same as the parent", "Only my identity", "All clients"];
   return ui.form({ title: "Create a znode", body: ["Below ", mono(parent)], action: "Create" }, [
     { name: "name", label: "Name", required: true },
     { name: "data", label: "Data", kind: "multiline" },
