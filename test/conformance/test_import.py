@@ -306,7 +306,19 @@ class FirstStart(ImportCase):
         shutil.rmtree(self.target)
         self.assertIn("was imported before", self.start_error())
         shutil.rmtree(folder)
+        self.assertIn("would serve an empty tree", self.start_error())
+        (self.source / "troupe-imported").unlink()
         self.assertEqual(list(self.served_tree({"node.zookeeper_data_dir": self.source})), ["/"])
+
+    def test_a_forgotten_log_directory_does_not_bring_an_old_snapshot_back(self):
+        history = History()
+        history.log(history.create("/old"))
+        history.snapshot()
+        history.log(history.create("/new"))
+        history.save(self.source, self.home / "logs")
+        self.importing_server({"node.zookeeper_log_dir": self.home / "logs"}).start().stop()
+        self.target = self.source / "troupe"  # As when zoo.cfg loses its dataLogDir.
+        self.assertIn("was imported before", self.start_error())
 
     def test_an_interrupted_import_is_repeated_and_never_served(self):
         history = busy_history()

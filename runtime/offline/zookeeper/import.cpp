@@ -44,6 +44,13 @@ std::optional<directory_position> read_note(const std::string& directory, const 
   return directory_position{{facts[0].value}, static_cast<std::uint32_t>(facts[1].value)};
 }
 
+/// Whether an earlier import reached `position` or went further. The files appear older than at
+/// that import if their log directory is no longer named.
+bool was_imported_through(const import_options& options, const directory_position& position) {
+  const auto marker = read_note(options.zookeeper_data_dir, marker_file);
+  return marker && position.newest <= marker->newest && position.epoch <= marker->epoch;
+}
+
 server_id server_of(const import_options& options, const data_files& files) {
   if (options.server) return *options.server;
   const auto myid = std::filesystem::path{files.snapshot_dir} / ".." / "myid";
@@ -124,10 +131,19 @@ std::string version_directories(const data_files& files) {
 std::string stale_import_error(const import_options& options, const data_files& files) {
   return "ZooKeeper's data was imported before, and " + options.data_dir +
          " has since lost its contents. Another import would bring back old data. Nothing was "
-         "changed. To rejoin an ensemble that runs Troupe, move " +
+         "changed. If dataLogDir or node.data_dir has changed, change it back. To rejoin an "
+         "ensemble that runs Troupe, move " +
          version_directories(files) +
          " away; a single server needs a backup. To begin the migration again and lose all writes "
          "since, stop all members, and remove their data directories and the file " +
+         options.zookeeper_data_dir + "/" + marker_file;
+}
+
+std::string lost_import_error(const import_options& options) {
+  return "ZooKeeper's data was imported before, but " + options.data_dir +
+         " holds no data, so the server would serve an empty tree. Nothing was changed. Correct "
+         "dataLogDir or node.data_dir, mount the disk, or restore a backup into that directory. "
+         "To start empty, remove the file " +
          options.zookeeper_data_dir + "/" + marker_file;
 }
 
@@ -171,10 +187,14 @@ result<std::optional<import_summary>> import_at_start(const import_options& opti
     const bool is_new = !has_identity(options.data_dir);
     if (files.empty() && !is_new) return summary;
     const auto position = position_of(files);
+    // An empty member gets the data from its leader, but a single server has no such source.
+    if (files.empty() && options.standalone && read_note(options.zookeeper_data_dir, marker_file))
+      return failure{lost_import_error(options)};
     const bool is_marked =
         !files.empty() && read_note(options.zookeeper_data_dir, marker_file) == position;
     if (is_new) {
-      if (is_marked) return failure{stale_import_error(options, files)};
+      if (!files.empty() && was_imported_through(options, position))
+        return failure{stale_import_error(options, files)};
       summary = run_import(options, files, position, report);
       if (!summary) {
         report.progress(files.snapshot_dir + " holds no ZooKeeper data; the server starts empty");
