@@ -8,6 +8,7 @@ import pathlib
 import random
 import shutil
 import signal
+import struct
 import subprocess
 import tempfile
 import unittest
@@ -246,6 +247,39 @@ class Offline(ImportCase):
         shutil.rmtree(self.target)
         self.assertEqual(self.imported("--standalone")["digest"], "verified")
         self.assertEqual(self.served_tree(), expected)
+
+    def stop_amid_a_session_end(self):
+        """Leaves a directory whose log ends with the mark of an ending session."""
+        with self.server() as server:
+            client = wire.Wire.open(server.address)
+            for batch in range(11):
+                client.call(wire.multi(*(wire.create(f"/e{batch}-{number}", flags=1)
+                                         for number in range(1000))))
+            client.close()
+        lines = self.troupe("inspect", self.target, "--transactions").stdout.splitlines()
+        mark = next(int(line.split()[0], 16) for line in lines if "timeout_ms=-1" in line)
+        found = False
+        for segment in sorted(self.target.glob("log/*.log")):
+            content = segment.read_bytes()
+            start = content.find(struct.pack("<QQI", int(segment.stem, 16), mark + 1, 2))
+            if found:
+                segment.unlink()
+            elif start >= 0:
+                segment.write_bytes(content[:start - 8])
+                found = True
+        for name in ("clean", "tail"):
+            (self.target / name).unlink()
+        summary = json.loads(self.troupe("inspect", self.target, "--json").stdout)
+        self.assertEqual(summary["last_zxid"], hex(mark))
+        return summary
+
+    def test_an_export_completes_the_end_of_a_session(self):
+        before = self.stop_amid_a_session_end()
+        self.troupe("export", self.target, "--zookeeper", self.source)
+        shutil.rmtree(self.target)
+        after = self.imported()
+        self.assertEqual((int(after["sessions"]), int(after["znodes"]), after["digest"]),
+                         (before["sessions"] - 1, before["znodes"] - 11_000, "verified"))
 
 
 class FirstStart(ImportCase):

@@ -7,6 +7,7 @@
 #include <system_error>
 #include <utility>
 
+#include <troupe/base/check.hpp>
 #include <troupe/sdk/replace_file.hpp>
 
 #include "runtime/offline/stored_tree.hpp"
@@ -114,7 +115,6 @@ sdk::io_status write_snapshot(sdk::file& file, const tree::state& state) {
   out.length(state.sessions().size());
   for (const auto& [id, session] : state.sessions().all()) {
     out.uint64(id.value);
-    // ZooKeeper expires a session that is ending, whose timeout is negative here.
     out.int32(std::clamp<std::int64_t>(session.timeout.count(), 1,
                                        std::numeric_limits<std::int32_t>::max()));
   }
@@ -153,6 +153,22 @@ result<stored_tree> load_source(const export_options& options, std::uint32_t& ep
   return tree;
 }
 
+/// ZooKeeper has no mark for an ending session, and would let its client resume it with only a
+/// part of its ephemeral znodes.
+void close_ending_sessions(tree::state& state) {
+  while (!state.sessions().ending().empty()) {
+    const auto session = *state.sessions().ending().begin();
+    const auto& owned = state.sessions().find(session)->ephemerals;
+    while (!owned.empty()) {
+      tree::acl_pointer unused;
+      const char* const problem =
+          state.apply(change::delete_node{*owned.begin()}, state.applied(), unused);
+      TROUPE_CHECK(problem == nullptr, "an ephemeral znode exists and has no children");
+    }
+    state.apply(change::close_session{session, close_cause::expired});
+  }
+}
+
 void warn_about_losses(const stored_tree& tree, const reporter& report) {
   const auto& reapable = tree.state().reapable();
   if (std::any_of(reapable.begin(), reapable.end(),
@@ -178,8 +194,9 @@ result<export_summary> export_directory(const export_options& options, const rep
   }
   report.progress("reading " + options.source);
   std::uint32_t epoch = 0;
-  const auto tree = load_source(options, epoch);
+  auto tree = load_source(options, epoch);
   if (!tree) return tree.error();
+  close_ending_sessions(tree->state());
   epoch = std::max(epoch, tree->last().epoch());
   reactor::posix_disk disk{present.snapshot_dir};
   const auto name = "snapshot." + to_string(tree->last()).substr(2);
