@@ -66,7 +66,10 @@ std::optional<failure> check_key(sdk::disk& disk, const std::string& file,
   if (!info || !info->key_id || (keys && keys->has(*info->key_id))) return {};
   const auto needs =
       disk.full_path(file) + " is encrypted with the key " + storage::hex16(*info->key_id);
-  if (!keys) return failure{needs + "; name the server's key file with --key-file"};
+  if (!keys) {
+    return failure{needs + "; name the server's key file with --key-file, or for 'troupe export' "
+                           "with --encryption-key-file"};
+  }
   return failure{needs + ", but the key file has only " + keys->list_ids() +
                  "; add the missing key as a further line"};
 }

@@ -242,6 +242,8 @@ class Offline(ImportCase):
             self.assertEqual(self.troupe(*export, self.home / "back").returncode, 1)
         self.assertIn("already holds ZooKeeper's data", self.troupe(*export, self.source).stderr)
         self.source = self.home / "back"
+        self.assertIn("--encryption-key-file",
+                      self.troupe("export", self.target, "--zookeeper", self.source).stderr)
         self.assertIn("is not encrypted", self.troupe(*export, self.source).stderr)
         self.assertEqual((self.source / "version-2" / "currentEpoch").read_text(), "4")
         shutil.rmtree(self.target)
