@@ -62,7 +62,7 @@ class Pages(SingleServerCase):
 
     def test_keyboard_narrow_window_and_theme(self):
         self.open("overview")
-        self.browser.see("Tree", within="aside")
+        self.browser.see("Tree", "All methods", within="aside")
         self.browser.click("Switch between light and dark")
         self.assertEqual(self.browser.script("return document.documentElement.dataset.theme"),
                          "dark")
@@ -71,9 +71,7 @@ class Pages(SingleServerCase):
         self.addCleanup(self.browser.emulate)
         self.browser.see_no("Tree", within="aside")
         self.browser.click("Menu")
-        for _ in range(3):
-            self.browser.driver.switch_to.active_element.send_keys("\t")
-        self.browser.driver.switch_to.active_element.send_keys("\n")
+        self.browser.press("\t\t\t\n")
         self.browser.see("zookeeper", "world:anyone", within="main")
         self.assertEqual(self.browser.script("return document.documentElement.scrollWidth"),
                          self.browser.script("return document.documentElement.clientWidth"))

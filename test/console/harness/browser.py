@@ -28,14 +28,25 @@ FLAGS = ["--headless", "--disable-gpu", "--disable-quic", "--no-first-run",
          "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1, EXCLUDE localhost"]
 WIDE, NARROW = (1360, 860), (400, 800)
 
-# Finds a visible control by its text, in the open dialog if there is one.
-FIND_CONTROL = """
-const [label, row] = arguments;
+# Clicks a visible, uncovered control, in the open dialog if there is one. WebDriver's own click has
+# several steps, and is silently lost if a redraw replaces or moves the control between them.
+CLICK_CONTROL = """
+const [label, row, done] = arguments;
 const scope = document.querySelector("dialog[open]") ?? document;
-return [...scope.querySelectorAll("button, a, summary")].find(control =>
+const target = [...scope.querySelectorAll("button, a, summary")].find(control =>
   (control.getAttribute("aria-label") ?? control.textContent).trim() === label &&
   !control.disabled && control.getClientRects().length > 0 &&
-  (row === null || control.closest("tr")?.textContent.includes(row))) ?? null;
+  (row === null || control.closest("tr")?.textContent.includes(row)));
+if (!target) return done(false);
+target.scrollIntoView({ block: "center", inline: "center" });
+const { x, y, width, height } = target.getClientRects()[0];
+if (!target.contains(document.elementFromPoint(x + width / 2, y + height / 2))) return done(false);
+const navigates = target.matches("a[href]") &&
+  new URL(target.getAttribute("href"), location.href).hash !== location.hash;
+if (navigates) addEventListener("hashchange", () => done(true), { once: true });
+target.focus();
+target.dispatchEvent(new MouseEvent("click", { bubbles: true, cancelable: true }));
+if (!navigates) done(true);
 """
 
 
@@ -79,8 +90,7 @@ class Browser:
         def attempt():
             try:
                 return condition()
-            except (exceptions.StaleElementReferenceException, exceptions.NoSuchElementException,
-                    exceptions.ElementClickInterceptedException):
+            except (exceptions.StaleElementReferenceException, exceptions.NoSuchElementException):
                 return False
         try:
             return wait_until(attempt, what, timeout_s, poll_s=0.05)
@@ -96,10 +106,12 @@ class Browser:
 
     def click(self, label, row=None):
         """Clicks the button or link with this text, in the table row that contains `row`."""
-        def attempt():
-            control = self.script(FIND_CONTROL, label, row)
-            return control is not None and control.click() is None
-        self.wait(attempt, f"a control {label!r}" + (f" in the row of {row!r}" if row else ""))
+        self.wait(lambda: self.driver.execute_async_script(CLICK_CONTROL, label, row),
+                  f"a control {label!r}" + (f" in the row of {row!r}" if row else ""))
+
+    def press(self, keys):
+        """Types into the element that has the focus at the time of each key."""
+        webdriver.ActionChains(self.driver).send_keys(keys).perform()
 
     def fill(self, **values):
         """Types into the fields with these names. True or False sets a checkbox."""
@@ -117,7 +129,8 @@ class Browser:
         """Clicks a button of the dialog that opens, and waits until the dialog has closed."""
         self.wait(lambda: self.texts("dialog[open]"), "a dialog")
         self.click(label)
-        self.wait(lambda: not self.texts("dialog[open]"), "the dialog to close")
+        # A closed dialog and its fields stay in the document until the next frame.
+        self.wait(lambda: not self.texts("dialog"), "the dialog to close")
 
     def errors(self):
         """Uncaught errors and policy violations since the last call. Failed requests are none."""
