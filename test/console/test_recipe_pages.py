@@ -3,7 +3,7 @@
 
 import urllib.parse
 
-from harness.browser import HOSTILE, BrowserCase
+from harness.browser import HOSTILE, LONG_SESSIONS, SESSION_MS, BrowserCase
 from kazoo.client import KazooClient
 
 from support import servers
@@ -27,7 +27,8 @@ class RecipePages(BrowserCase):
         super().setUpClass()
         cls.api = Api(free_port())
         cls.server = cls.enterClassContext(servers.Troupe(
-            servers.troupe_config("single.yaml"), {"http.listen": f"127.0.0.1:{cls.api.port}"}))
+            servers.troupe_config("single.yaml"),
+            {"http.listen": f"127.0.0.1:{cls.api.port}", **LONG_SESSIONS}))
         wait_until(cls.api.serves, "the API")
 
     def open(self, *segments):
@@ -41,7 +42,7 @@ class RecipePages(BrowserCase):
         return results
 
     def session(self):
-        session = self.api.session(20_000)
+        session = self.api.session(SESSION_MS)
         self.addCleanup(session.delete, "/sessions")
         return session
 
@@ -62,7 +63,7 @@ class RecipePages(BrowserCase):
         path = LOCKS + ODD
         token = self.session().acquire(path, data=HOSTILE).token
         waiter = self.session().with_key(1).start("POST", "/recipes/locks/acquire", {
-            "locks": [{"path": path}], "data": "second", "wait_ms": 25_000})
+            "locks": [{"path": path}], "data": "second", "wait_ms": SESSION_MS})
         browser.see(ODD, token, "Wait-for graph", "waits for", "held by", "second")
         browser.click(ODD)
         browser.see("Holders and waiters", "waiting")
@@ -184,6 +185,7 @@ class RecipePages(BrowserCase):
         browser.see("No dead letters")
         redriven = self.call("queues", "take", queue=ODD)["messages"]
         self.assertEqual([message["data"] for message in redriven], ["poison"])
+        self.call("queues", "ack", queue=ODD, receipt=redriven[0]["receipt"])
         self.kill_letter("second poison")
         browser.see("second poison")
         self.act("Purge")

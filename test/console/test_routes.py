@@ -8,7 +8,7 @@ import re
 import subprocess
 import unittest
 
-import harness  # noqa: F401
+from harness.browser import LONG_SESSIONS, SESSION_MS
 from support.api import ApiCase, Response
 from support.case import main
 from support.secure import SecureServer
@@ -25,12 +25,12 @@ def send(connection, path, method="GET", **headers):
 
 
 class DefaultServer(ApiCase):
-    options = {"native.super_digest": SUPER_DIGEST}
+    options = {"native.super_digest": SUPER_DIGEST, **LONG_SESSIONS}
 
     def fetch(self, path, method="GET", **headers):
         return send(http.client.HTTPConnection("127.0.0.1", self.api.port), path, method, **headers)
 
-    def open_session(self, timeout_ms=15_000):
+    def open_session(self, timeout_ms=SESSION_MS):
         return self.api.post("/sessions", {"timeout_ms": timeout_ms}).ok().json["id"]
 
     def test_all_assets_fit_the_limit_and_have_the_policy(self):

@@ -6,7 +6,7 @@ import signal
 import tempfile
 import time
 
-from harness.browser import HOSTILE, NARROW, BrowserCase
+from harness.browser import HOSTILE, LONG_SESSIONS, NARROW, SESSION_MS, BrowserCase
 from kazoo.client import KazooClient
 from kazoo.security import make_acl, make_digest_acl
 from support import servers
@@ -46,7 +46,7 @@ class Pages(SingleServerCase):
     @classmethod
     def setUpClass(cls):
         super().setUpClass()
-        cls.start_server(**{"tree.max_bytes": "256MiB"})
+        cls.start_server(**{"tree.max_bytes": "256MiB"}, **LONG_SESSIONS)
 
     def test_the_root_leads_to_the_overview_with_live_charts(self):
         client = self.kazoo()
@@ -181,7 +181,7 @@ class Pages(SingleServerCase):
         session = hex(client.client_id[0] % 2**64)
         client.create(f"/{HOSTILE}", ephemeral=True)
         client.get("/zookeeper", watch=lambda event: None)
-        self.api.session()
+        self.api.session(SESSION_MS)
         silent = hex(int(self.api.post("/sessions", {"timeout_ms": 1000}).json["id"]))
         self.open("sessions")
         self.browser.see("ZooKeeper", "HTTP", "127.0.0.1:")
@@ -221,9 +221,11 @@ class Pages(SingleServerCase):
         self.browser.click("Call")
         self.browser.confirm("Call method")
         self.browser.see('"token"', within=".result")
-        self.assertEqual(len(self.api.claims("/troupe/locks/form")), 1)
+        [claim] = self.api.claims("/troupe/locks/form")
         self.browser.click("Overview")
-        wait_until(lambda: not self.api.claims("/troupe/locks/form"), "the release", 10)
+        wait_until(lambda: not self.api.claims("/troupe/locks/form"), "the release")
+        expired = [one["id"] for one in self.api.get("/sessions/ended").json["sessions"]]
+        self.assertNotIn(claim["session"], expired)
 
     def test_wrong_urls_are_explained(self):
         for view, text in (("nothing", "no such page"), ("recipes/%", "No running recipe"),
@@ -277,7 +279,8 @@ class Login(SingleServerCase):
 class Failover(BrowserCase):
 
     def test_transfer_leader_kill_lost_quorum_and_lost_connection(self):
-        ensemble = Ensemble(settings=[f"native.super_digest={servers.SUPER_DIGEST}"])
+        ensemble = Ensemble(settings=[f"native.super_digest={servers.SUPER_DIGEST}",
+                                      f"sessions.timeout.max={SESSION_MS}ms"])
         self.addCleanup(ensemble.remove)
         first = ensemble.start_all()
         here, heir = sorted(set(ensemble.ports) - {first})
@@ -302,7 +305,7 @@ class Failover(BrowserCase):
         self.browser.screenshot("overview")
 
         # A follower closes a session that belongs to another member.
-        remote = Api(ensemble.http(first).port).session()
+        remote = Api(ensemble.http(first).port).session(SESSION_MS)
         remote.put("/tree/held?ephemeral").ok()
         self.browser.click("Sessions")
         self.browser.click("Close", row=f"member {first}")

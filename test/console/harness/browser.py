@@ -22,6 +22,10 @@ except ImportError:
 # Valid as the name of a znode. If it is ever parsed as HTML, the policy reports a violation.
 HOSTILE = "<script>alert(1)<img src=x onerror=alert(2)>"
 
+# The tests send no keepalives, so their sessions must outlast the slowest browser.
+SESSION_MS = 300_000
+LONG_SESSIONS = {"sessions.timeout.max": f"{SESSION_MS}ms"}
+
 FLAGS = ["--headless", "--disable-gpu", "--disable-quic", "--no-first-run",
          "--disable-background-networking", "--disable-component-update", "--disable-sync",
          "--disable-dev-shm-usage", "--no-proxy-server", "--hide-scrollbars",
