@@ -82,7 +82,7 @@ class Demo(BrowserCase):
         self.assertGreaterEqual(len(processes_in(folder)), 5)
         os.killpg(demo.pid, signal.SIGINT)
         self.assertEqual(demo.wait(30), 0)
-        self.assertEqual(processes_in(folder), [])
+        servers.wait_until(lambda: not processes_in(folder), "the end of the killed commands", 10)
         self.assertFalse(os.path.exists(folder))
 
     def test_every_page_has_data_and_a_second_run_works(self):

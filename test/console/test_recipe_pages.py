@@ -125,6 +125,7 @@ class RecipePages(BrowserCase):
         self.assertEqual(len(browser.texts("svg[aria-label^=Timeline] rect")), 2)
 
         self.act("Rerun")
+        browser.see("Cancel run")  # Leaving the view earlier would abort the request.
         self.open("tasks", "workers")
         browser.see("w1", "ssd", "1 of 1")
         browser.click("etl › pack")

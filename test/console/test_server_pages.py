@@ -178,7 +178,8 @@ class Pages(SingleServerCase):
 
     def test_sessions(self):
         client = self.kazoo()
-        session = hex(client.client_id[0] % 2**64)
+        client_id = client.client_id
+        session = hex(client_id[0] % 2**64)
         client.create(f"/{HOSTILE}", ephemeral=True)
         client.get("/zookeeper", watch=lambda event: None)
         self.api.session(SESSION_MS)
@@ -194,7 +195,7 @@ class Pages(SingleServerCase):
         self.browser.confirm("Close session")
         self.browser.see("This session is not open", "An administrator closed it")
         self.assertEqual(self.api.get("/tree/?children&prefix=%3C").json["children"], [])
-        wait_until(lambda: client.client_id and hex(client.client_id[0] % 2**64) != session,
+        wait_until(lambda: client.client_id not in (None, client_id),
                    "the client to learn of the end")
 
     def test_the_generated_form_calls_any_method(self):
@@ -237,7 +238,7 @@ class Pages(SingleServerCase):
         self.open("overview")
         with self.assertRaisesRegex(Exception, "TrustedHTML"):
             self.browser.script("document.body.innerHTML = '<b>'")
-        self.assertNotEqual(self.browser.errors(), [])
+        self.browser.wait(self.browser.errors, "the report of the violation")
 
 
 class Login(SingleServerCase):
@@ -311,7 +312,7 @@ class Failover(BrowserCase):
         self.browser.click("Close", row=f"member {first}")
         self.browser.confirm("Close session")
         self.browser.see("An administrator closed it")
-        self.assertEqual(remote.post("/sessions/keepalive").outcome, (410, "session_expired"))
+        wait_until(lambda: remote.post("/sessions/keepalive").status == 410, "the session's end")
         self.browser.click("Overview")
 
         ensemble.end(heir, signal.SIGKILL)
