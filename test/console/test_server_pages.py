@@ -17,6 +17,8 @@ from support.ports import free_port
 from support.servers import wait_until
 
 ADMIN_TOKEN = "0123456789abcdef0123"
+# A stalled member must not cause an election. A handover turns into one after half a ping interval.
+STABLE_LEADER = ["broadcast.ping_interval=2s", "broadcast.sync_limit=8s", "peers.silence=8s"]
 
 
 class SingleServerCase(BrowserCase):
@@ -281,7 +283,7 @@ class Failover(BrowserCase):
 
     def test_transfer_leader_kill_lost_quorum_and_lost_connection(self):
         ensemble = Ensemble(settings=[f"native.super_digest={servers.SUPER_DIGEST}",
-                                      f"sessions.timeout.max={SESSION_MS}ms"])
+                                      f"sessions.timeout.max={SESSION_MS}ms", *STABLE_LEADER])
         self.addCleanup(ensemble.remove)
         first = ensemble.start_all()
         here, heir = sorted(set(ensemble.ports) - {first})
@@ -293,12 +295,12 @@ class Failover(BrowserCase):
 
         self.browser.open(ensemble.http(here).port, "overview")
         see_member(first, "leader", "synced")
-        self.browser.click("Make leader", row=str(ensemble.peers[heir][1]))
+        self.browser.click("Make leader", row=f":{ensemble.peers[heir][1]}")
         self.browser.click("Transfer")
         self.browser.see("Not permitted", "super user", within="dialog")
         self.browser.click("Sign in")
         self.browser.fill(user="super", password="test\n")
-        self.browser.click("Make leader", row=str(ensemble.peers[heir][1]))
+        self.browser.click("Make leader", row=f":{ensemble.peers[heir][1]}")
         self.browser.confirm("Transfer")
         see_member(heir, "leader")
         see_member(first, "follower", "synced")
