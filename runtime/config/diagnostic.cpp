@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <tuple>
 
+#include "runtime/config/key_text.hpp"
 #include "runtime/config/utf8.hpp"
 
 namespace troupe::config {
@@ -123,8 +124,8 @@ void report::print(std::string& out, const diagnostic& what) const {
   number.insert(0, number.size() < 5 ? 5 - number.size() : 0, ' ');
   const std::string margin(number.size(), ' ');
   if (!whole) {
-    const auto lines =
-        cut(line_of(from.text, what.where.line), what.where.column - 1, what.where.length);
+    const auto masked = mask_keys(line_of(from.text, what.where.line));
+    const auto lines = cut(masked, what.where.column - 1, what.where.length);
     out += number + (lines.shown.empty() ? " |\n" : " | " + lines.shown + '\n');
     out += margin + " | " + lines.carets + '\n';
   }

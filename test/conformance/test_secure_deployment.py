@@ -71,7 +71,6 @@ class InitSecurity(unittest.TestCase):
     def test_check_reports_mistakes_that_would_open_or_block_a_port(self):
         self.init()
         shipped = (servers.ROOT / "configs" / "secure.yaml").read_text()
-        key = (self.keys / "disk.key").read_text().strip()
         file = self.home / "edited.yaml"
         for before, after, message in (
                 ("  tls: required\n", "", "no effect without the option tls"),
@@ -79,13 +78,42 @@ class InitSecurity(unittest.TestCase):
                 ("/ca.pem", "/server.pem", "has no CA"),
                 ("CN=admin", "cn=admin", "whole subject"),
                 ("CN=admin", "CN = admin", "whole subject"),
-                ("CN=admin", "CN=admin, O=Acme", "whole subject"),
-                ("${TROUPE_SECURITY_DIR}/disk.key", key, "is a key")):
+                ("CN=admin", "CN=admin, O=Acme", "whole subject")):
             with self.subTest(after=after):
                 file.write_text(shipped.replace(before, after)
                                 .replace("${TROUPE_SECURITY_DIR}", str(self.keys)))
                 errors = run_troupe("check", file, code=2).stderr
                 self.assertIn(message, errors)
+
+    def test_a_secret_in_place_of_its_file_is_not_shown(self):
+        def refused(message, *words):
+            with self.subTest(words=words):
+                errors = run_troupe(*words, code=2, cwd=self.home, variables={
+                    "TROUPE_SECURITY_DIR": self.keys, "PEM": pem}).stderr
+                for secret in (hex_key[:16], base64_key[:16], "hunter2"):
+                    self.assertNotIn(secret, errors)
+                self.assertIn(message, errors)
+        self.init()
+        hex_key, base64_key = "0123456789abcdef" * 4, "q7Zk/P2xVb+L9mTe" * 4
+        pem = f"-----BEGIN PRIVATE KEY-----\n{base64_key}\n-----END PRIVATE KEY-----\n"
+        shipped = servers.ROOT / "configs" / "secure.yaml"
+        for option, value in (("log.encryption_key_file", hex_key), ("http.tls_key", "${PEM}"),
+                              ("locks.token_key_file", base64_key[:43] + "="),
+                              ("http.tls_password_file", "hunter2"),
+                              ("http.tokens_file", "hunter2 sasl:ci"),
+                              ("clients.sasl_users_file", "ann:hunter2")):
+            for verb in ("check", "run"):
+                refused(f"{option} names no file", verb, shipped, "--set", f"{option}={value}")
+        for number, (before, after, message) in enumerate((
+                ("${TROUPE_SECURITY_DIR}/server-key.pem", pem, "tls_key names no file"),
+                ('"${TROUPE_SECURITY_DIR}/server-key.pem"', pem, "error: "),
+                ("storage.wal,", f"storage.wal, key: {hex_key},", "key: ****"))):
+            file = self.home / f"{number}.yaml"
+            file.write_text(shipped.read_text().replace(before, after))
+            refused(message, "check", file)
+        refused("PEM text", "whoami", f"--tls-certificate={pem}")
+        with self.assertRaisesRegex(ValueError, "^PEM text"):
+            troupe.connect(tls_certificate=self.keys / "admin.pem", tls_key=pem)
 
     def test_nothing_is_overwritten(self):
         self.init()

@@ -45,6 +45,8 @@ result<files> read_files(const settings& names) {
                             &settings::ca, &settings::crl}) {
     const auto& name = names.*member;
     if (name.empty()) continue;
+    if (name.find("-----BEGIN") != std::string::npos)
+      return failure{"PEM text was given in place of a file's name; write it to a file"};
     auto bytes = read_named_file(name);
     if (!bytes) return failure{"cannot read '" + name + "': " + bytes.error().message};
     read.contents.*member = std::move(*bytes);

@@ -16,6 +16,8 @@ def new_context(ca: File | None, certificate: File | None, key: File | None,
         raise ValueError("tls_key and tls_password need tls_certificate")
     if "" in (ca, certificate, key):  # An empty tls_ca would mean the system's CAs.
         raise ValueError("the name of a TLS file is empty")
+    if any("-----BEGIN" in str(file) for file in (ca, certificate, key)):
+        raise ValueError("PEM text was given in place of a file's name; write it to a file")
     try:
         context = ssl.create_default_context(cafile=ca)
     except OSError as error:
