@@ -291,6 +291,20 @@ class Python(QueueCase):
         self.assertRaises(KeyboardInterrupt, self.queue.consume, interrupt)
         self.assertEqual(self.counts(), {"ready": 1})
 
+    def test_a_handler_that_does_not_run_acknowledges_nothing(self):
+        async def send(_):
+            self.fail("consume has no event loop")
+
+        def handle(message):
+            stop.set()
+            unstarted = send(message)
+            self.addCleanup(unstarted.close)
+            return unstarted
+        stop = threading.Event()
+        self.queue.put("a")
+        self.assertRaisesRegex(TypeError, "async def", self.queue.consume, handle, stop=stop)
+        self.assertEqual(self.counts(), {"ready": 1})
+
     def test_acls(self):
         owner = self.connect(auth=OWNER)
         owner.create(self.path, acl=OWNER_ONLY)

@@ -2,6 +2,7 @@
 
 import contextlib
 import dataclasses
+import inspect
 import math
 import threading
 import time
@@ -193,7 +194,7 @@ def _handle(message: Message, handler: Callable[[Message], object], visibility: 
             retry_delay: float) -> None:
     try:
         with _kept_invisible(message, visibility):
-            handler(message)
+            result = handler(message)
     except Exception as error:
         log.exception("the handler of message %s failed", message.id)
         if not message._settled:
@@ -204,8 +205,13 @@ def _handle(message: Message, handler: Callable[[Message], object], visibility: 
             message.nack(reason="the consumer was stopped")
         raise
     else:
-        if not message._settled:
-            message.ack()
+        if message._settled:
+            return
+        if inspect.iscoroutine(result) or inspect.isgenerator(result) or inspect.isasyncgen(result):
+            message.nack(reason="the handler did not run")
+            raise TypeError("the handler did not run, because it uses `async def` or `yield`; "
+                            "pass a plain function, which may call asyncio.run")
+        message.ack()
 
 
 @contextlib.contextmanager
