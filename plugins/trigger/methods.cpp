@@ -148,11 +148,15 @@ void list_letters(sdk::txn& txn, Triggers::DeadLettersParams::Reader params,
   }
 }
 
-void redrive(sdk::txn& txn, Triggers::RedriveParams::Reader params,
+void redrive(sdk::txn& txn, const settings& options, Triggers::RedriveParams::Reader params,
              Triggers::RedriveResults::Builder results) {
   auto of = open_rule(txn, params.getName(), troupe::permission_write);
   const auto letters = dead_letters(txn, of);
   for (const auto& id : txn.children(letters, 100)) {
+    // Only a gap event may exceed the limit: beyond it, changes are dropped without a further one.
+    const auto pending = txn.child_count(pending_events(txn, of));
+    if (pending >= options.max_pending && results.getMoved() > 0) break;
+    sdk::txn::check_limit("max_pending", pending + 1, options.max_pending, txn.mount() / of.name);
     txn.put(pending_events(txn, of) / id, read_letter(txn, letters / id).first);
     txn.remove(letters / id);
     results.setMoved(results.getMoved() + 1);
@@ -206,7 +210,7 @@ void serve_methods(sdk::recipe& recipe, const shared_settings& options) {
   recipe.serve(&methods::pauseRequest, pause_rule);
   recipe.serve(&methods::resumeRequest, resume_rule);
   recipe.serve(&methods::deadLettersRequest, list_letters);
-  recipe.serve(&methods::redriveRequest, redrive);
+  recipe.serve(&methods::redriveRequest, options, redrive);
   recipe.serve(&methods::purgeRequest, purge);
   recipe.serve(&methods::deleteRequest, delete_rule);
   recipe.on_batch(erase_batch, erase_events);

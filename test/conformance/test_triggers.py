@@ -291,6 +291,21 @@ class Gaps(TriggerCase):
         self.wait_for(pending=0)
         self.assertEqual([event["event"] for event in self.queued()], ["created"] * 3 + ["gap"])
 
+    def test_a_redrive_cannot_hide_dropped_events(self):
+        self.receiver.answer = lambda event: 500
+        self.define(webhook=self.receiver.url, max_attempts=1)
+        self.create("a", "b")
+        self.wait_for(dead=2)
+        self.triggers.pause(self.name)
+        self.create("c", "d")
+        self.wait_for(pending=2)
+        redriven = self.client.recipe("triggers").redrive(name=self.name)
+        self.create("e")
+        self.assertEqual(self.wait_for(dropped=1).gaps, 1)
+        self.assertEqual(redriven, {"moved": 1, "remaining": 1})
+        with self.refused("limit_exceeded", "max_pending"):
+            self.triggers.redrive(self.name)
+
 
 class FullTree(TriggerCase):
     options = {"tree.max_bytes": "2MiB"}
