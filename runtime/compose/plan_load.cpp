@@ -10,6 +10,7 @@
 #include "runtime/compose/plan_from_tree.hpp"
 #include "runtime/config/home_paths.hpp"
 #include "runtime/config/overlay.hpp"
+#include "runtime/config/pasted_secrets.hpp"
 #include <troupe/config/yaml_reader.hpp>
 
 namespace troupe::compose {
@@ -109,6 +110,7 @@ load_result load_tree(const std::string& name, config::located_value root, confi
   config::apply_overlays(root, settings, errors);
   config::expand_environment(root, variables, errors);
   config::expand_home_paths(root, variables, errors);
+  config::refuse_pasted_secrets(root, errors);
   auto file = config::read_deployment(root, errors);
   const auto where = plugin::search_path::of_program(plugin_path, variables);
   auto brought = load_plugins(file, name, where, types, errors);

@@ -1,0 +1,71 @@
+#include "runtime/config/pasted_secrets.hpp"
+
+#include <filesystem>
+#include <sstream>
+#include <string>
+
+#include "runtime/config/key_text.hpp"
+
+namespace troupe::config {
+namespace {
+
+/// A third-party plugin may accept PEM text in an option of the same name.
+bool reads_secrets_from_files(located_value& component) {
+  const auto* entry = component.find("type");
+  if (entry == nullptr) return false;
+  const auto& type = entry->value.text;
+  return type == "gateway.http" || type == "gateway.rpc" || type == "gateway.zookeeper" ||
+         type == "peer.tcp" || type == "storage.wal" || type == "recipe.lock";
+}
+
+/// A certificate's file may also contain its key.
+bool names_file_with_secret(const std::string& option) {
+  return option == "tls_key" || option == "tls_certificate" || option == "tls_password_file" ||
+         option == "encryption_key_file" || option == "token_key_file" || option == "secret_file" ||
+         option == "tokens_file" || option == "sasl_users_file" || option == "sasl_keytab";
+}
+
+bool resembles_file_contents(const std::string& option, const std::string& text) {
+  if (text.find("-----BEGIN") != std::string::npos) return true;
+  std::istringstream input{text};
+  for (std::string word; input >> word;)
+    if (looks_like_key(word)) return true;
+  if (text.empty() || text.find('/') != std::string::npos) return false;
+  // A password can be any word. Each line of a file with users or tokens has a colon.
+  return option == "tls_password_file" || text.find(':') != std::string::npos;
+}
+
+void refuse_pasted_secret(const std::string& owner, located_entry& option,
+                          const std::filesystem::path& data_dir, report& errors) {
+  auto& value = option.value;
+  if (!value.is_scalar() || value.broken || !names_file_with_secret(option.key.text) ||
+      !resembles_file_contents(option.key.text, value.text))
+    return;
+  std::error_code ignored;  // A key can be too long for a file's name.
+  if (std::filesystem::exists(value.text, ignored) ||
+      std::filesystem::exists(data_dir / value.text, ignored))
+    return;
+  // A place without a line gets no excerpt.
+  errors.error(place{value.where.source, 0, 0, 0},
+               owner + "." + option.key.text +
+                   " names no file; its value is not shown, because it may be a secret",
+               "write the secret to a file, and give that file's absolute path");
+  value.broken = true;
+}
+
+}  // namespace
+
+void refuse_pasted_secrets(located_value& root, report& errors) {
+  std::filesystem::path data_dir;
+  if (const auto* node = root.find("node"))
+    if (const auto* given = node->value.find("data_dir")) data_dir = given->value.text;
+  auto* components = root.find("components");
+  if (components == nullptr) return;
+  for (auto& component : components->value.entries) {
+    if (!reads_secrets_from_files(component.value)) continue;
+    for (auto& option : component.value.entries)
+      refuse_pasted_secret(component.key.text, option, data_dir, errors);
+  }
+}
+
+}  // namespace troupe::config
