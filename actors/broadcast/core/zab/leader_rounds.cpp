@@ -106,9 +106,13 @@ outcome leader::hand_over_when_ready() {
     if (may_lead && one.stage == stage::accepted && one.durable >= log.last()) best = id;
   }
   const bool all_done = order_.in_flight() == 0 && log.committed() == log.last();
-  const bool too_late = phase_ != phase::broadcast ||
-                        shared_.now - handing_over_since_ > shared_.fixed.sync_limit / 2;
-  if (!too_late && (!all_done || best == server_id{})) return outcome::goes_on;
+  const bool awaits_successor =
+      best == server_id{} &&
+      std::ranges::any_of(learners_, [](const auto& entry) { return entry.second.votes; });
+  // A stopping component has 10 s, however long sync_limit is.
+  const auto timeout = std::min<nanoseconds>(shared_.fixed.sync_limit / 2, std::chrono::seconds{5});
+  const bool too_late = phase_ != phase::broadcast || shared_.now - handing_over_since_ > timeout;
+  if (!too_late && (!all_done || awaits_successor)) return outcome::goes_on;
   successor_ = best;
   dismiss(handing_over_, best);
   return outcome::over;

@@ -148,6 +148,12 @@ void member::look_when_at_rest() {
 void member::elect_if_succession_stalls() {
   if (serves()) elect_after_.reset();
   if (!elect_after_ || now_ < *elect_after_ || !at_rest()) return;
+  // With all voters connected, slow disks are the likely cause, and an election would replace the
+  // successor that an operator has chosen.
+  const bool all_connected = std::ranges::all_of(roster_.voters().voters(), [this](server_id id) {
+    return id == fixed_.self || links_.contains(id);
+  });
+  if (all_connected && now_ < *elect_after_ + fixed_.sync_limit / 2) return;
   elect_after_.reset();
   tell_election();
 }
