@@ -29,6 +29,22 @@ COMPRESSION = {1: "", 2: "gz", 3: "snappy"}
 JAVA = [servers.JAVA, *servers.JVM_FLAGS, "-Dorg.slf4j.simpleLogger.defaultLogLevel=warn"]
 
 
+class PingingWire(wire.Wire):
+    """Pings while it waits for a reply, as real clients do.
+
+    The CommitProcessor of a ZooKeeper 3.8.0 ensemble checks its queues before it takes its lock. It
+    can therefore miss a wake-up, and then holds a request until the next one arrives.
+    """
+
+    def wait(self, xid, timeout_s=None):
+        for _ in range(timeout_s or DEADLINE_S):
+            try:
+                return super().wait(xid, 1)
+            except TimeoutError:
+                self.submit(wire.ping())
+        raise TimeoutError(f"{self.address} did not answer request {xid}")
+
+
 class Member:
     """One zoo.cfg with its ports and directories, which ZooKeeper or Troupe runs."""
 
@@ -81,7 +97,8 @@ class Member:
         return ""
 
     def client(self):
-        client = wire.Wire.open(self.address, timeout_ms=60_000)
+        connection = PingingWire if self.process.args[0] == servers.JAVA else wire.Wire
+        client = connection.open(self.address, timeout_ms=60_000)
         client.call(wire.auth("digest", CREDENTIALS))
         return client
 
@@ -272,6 +289,7 @@ class Migration(unittest.TestCase):
         self.tree = leader.tree()
         for member in sorted(self.members, key=lambda member: member is leader):
             member.stop()
+            self.assertEqual(member.process.returncode, 0)
         exported = self.folder / "exported"
         done = subprocess.run([servers.troupe_program(), "export", leader.log_dir / "troupe",
                                "--zookeeper", exported, "--json"], capture_output=True, text=True,

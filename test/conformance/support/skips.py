@@ -8,6 +8,7 @@
   privilege, remain skips.
 """
 
+import logging
 import os
 import pathlib
 import re
@@ -71,6 +72,8 @@ class _Runner(unittest.TextTestRunner):
 
 def main():
     """Replaces `unittest.main`: runs the cases of the main module and exits."""
+    # kazoo warns about every connection attempt, which buries the report of a failure.
+    logging.getLogger("kazoo").setLevel(logging.ERROR)
     result = unittest.main(testRunner=_Runner, verbosity=2, exit=False).result
     skipped = [(test.id().replace("__main__.", ""), reason) for test, reason in result.skipped]
     if not result.wasSuccessful():
