@@ -118,13 +118,13 @@ TEST_CASE("zab: a handover without a connected voter ends at once") {
 TEST_CASE("zab: a slow successor keeps its turn while all voters are connected") {
   script it{one};
   it.leads();
-  it.core.link_up(server_id{3});
+  it.core.link_up(three);
   it.core.hand_over("an operator asked for it", two);
   REQUIRE(it.does() == "leave to 2, serve no more, join to 2");
   it.core.at(monotonic_time{2s});
   it.core.tick();
   CHECK(it.does().empty());
-  SECTION("until a voter disconnects") { it.core.link_down(server_id{3}); }
+  SECTION("until a voter disconnects") { it.core.link_down(three); }
   SECTION("until the timeout") { it.core.at(monotonic_time{4s}); }
   it.core.tick();
   CHECK(it.does() == "look");

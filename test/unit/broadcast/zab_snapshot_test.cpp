@@ -73,6 +73,7 @@ TEST_CASE("zab: whom the leader names leads without an election") {
     it.core.link_up(three);
     const auto named = GENERATE(two, three);
     it.hears(one, leave{"it stops", named});
+    it.core.link_down(one);
     const auto ticks = [&](nanoseconds after) {
       it.core.at(monotonic_time{1s} + after);
       it.core.tick();
