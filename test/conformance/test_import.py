@@ -356,6 +356,14 @@ class FirstStart(ImportCase):
         self.target = self.source / "troupe"  # As when zoo.cfg loses its dataLogDir.
         self.assertIn("was imported before", self.start_error())
 
+    def test_a_member_does_not_become_a_single_server_by_accident(self):
+        history = busy_history(epoch=5)
+        history.save(self.source)
+        (self.source / "myid").write_text("1\n")
+        self.assertIn("configured to run alone", self.start_error())
+        (self.source / "myid").unlink()
+        self.assertEqual(self.served_tree({"node.zookeeper_data_dir": self.source}), history.tree())
+
     def test_an_interrupted_import_is_repeated_and_never_served(self):
         history = busy_history()
         history.save(self.source)

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <filesystem>
+#include <system_error>
 #include <utility>
 #include <vector>
 
@@ -157,6 +158,20 @@ std::string changed_files_error(const import_options& options, const data_files&
          version_directories(files) + " away";
 }
 
+/// A member that runs alone gains a higher epoch, so its data would later replace the newer data of
+/// the other members. Epoch files alone do not identify a member, because an export has them too.
+void check_not_a_zookeeper_member(const data_files& files) {
+  const auto myid = (std::filesystem::path{files.snapshot_dir} / ".." / "myid").lexically_normal();
+  std::error_code ignored;
+  if (files.empty() || !files.current_epoch || !std::filesystem::exists(myid, ignored)) return;
+  throw read_error{files.snapshot_dir +
+                   " belongs to a member of an ensemble, but this server is configured to run "
+                   "alone. Other members may have newer data. Nothing was changed. Add the "
+                   "server.N lines, or use the ensemble's deployment file. To run a single server "
+                   "with this data, move " +
+                   myid.string() + " away"};
+}
+
 void leave_marker(const import_options& options, const directory_position& position,
                   const reporter& report) {
   reactor::posix_disk disk{options.zookeeper_data_dir};
@@ -195,6 +210,7 @@ result<std::optional<import_summary>> import_at_start(const import_options& opti
     if (is_new) {
       if (!files.empty() && was_imported_through(options, position))
         return failure{stale_import_error(options, files)};
+      if (options.standalone) check_not_a_zookeeper_member(files);
       summary = run_import(options, files, position, report);
       if (!summary) {
         report.progress(files.snapshot_dir + " holds no ZooKeeper data; the server starts empty");
