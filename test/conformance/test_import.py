@@ -364,6 +364,15 @@ class FirstStart(ImportCase):
         (self.source / "myid").unlink()
         self.assertEqual(self.served_tree({"node.zookeeper_data_dir": self.source}), history.tree())
 
+    def test_an_added_log_directory_does_not_hide_the_data(self):
+        moved, self.target = self.target, self.source / "troupe"
+        with self.importing_server() as server:
+            wire.Wire.open(server.address).call(wire.create("/kept"))
+        previous, self.target = self.target, moved
+        self.assertIn(f"holds no data, but {previous} does", self.start_error())
+        previous.rename(moved)
+        self.assertIn("/kept", self.served_tree({"node.zookeeper_data_dir": self.source}))
+
     def test_an_interrupted_import_is_repeated_and_never_served(self):
         history = busy_history()
         history.save(self.source)

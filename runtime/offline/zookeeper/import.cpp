@@ -172,6 +172,16 @@ void check_not_a_zookeeper_member(const data_files& files) {
                    myid.string() + " away"};
 }
 
+/// Adding dataLogDir to zoo.cfg changes `data_dir`, and leaves the server's data in dataDir.
+void check_no_data_left_behind(const import_options& options) {
+  const auto previous = options.zookeeper_data_dir + "/troupe";
+  if (!has_identity(previous)) return;
+  throw read_error{options.data_dir + " holds no data, but " + previous +
+                   " does; dataLogDir or node.data_dir has probably changed. Nothing was changed. "
+                   "If this server last ran with that directory, move it to the new place. "
+                   "Otherwise move it away"};
+}
+
 void leave_marker(const import_options& options, const directory_position& position,
                   const reporter& report) {
   reactor::posix_disk disk{options.zookeeper_data_dir};
@@ -201,6 +211,7 @@ result<std::optional<import_summary>> import_at_start(const import_options& opti
     const auto files = find_data_files(options.zookeeper_data_dir, options.zookeeper_log_dir);
     const bool is_new = !has_identity(options.data_dir);
     if (files.empty() && !is_new) return summary;
+    if (is_new) check_no_data_left_behind(options);
     const auto position = position_of(files);
     // An empty member gets the data from its leader, but a single server has no such source.
     if (files.empty() && options.standalone && read_note(options.zookeeper_data_dir, marker_file))
