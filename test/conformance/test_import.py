@@ -373,6 +373,10 @@ class FirstStart(ImportCase):
         previous.rename(moved)
         self.assertIn("/kept", self.served_tree({"node.zookeeper_data_dir": self.source}))
 
+    def test_an_empty_start_is_a_warning(self):
+        with self.importing_server() as server:
+            self.assertRegex(server.log_tail(200), "warning import_warning .*starts empty")
+
     def test_an_interrupted_import_is_repeated_and_never_served(self):
         history = busy_history()
         history.save(self.source)

@@ -224,7 +224,9 @@ result<std::optional<import_summary>> import_at_start(const import_options& opti
       if (options.standalone) check_not_a_zookeeper_member(files);
       summary = run_import(options, files, position, report);
       if (!summary) {
-        report.progress(files.snapshot_dir + " holds no ZooKeeper data; the server starts empty");
+        report.warning(files.snapshot_dir +
+                       " holds no ZooKeeper data, so the server starts empty in " +
+                       options.data_dir + ". If it should have data, stop it and check both paths");
         return summary;
       }
     } else {
