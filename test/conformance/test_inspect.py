@@ -133,6 +133,7 @@ class TreeLines(BackupCase):
         top = '{"path":"/a","data":"x"}\n'
         for line, cause in (('{"path":"/a/b"', "invalid JSON"), ("[]", "JSON object"),
                             ('{"path":"/a/b/c"}', "parent"), ('{"path":"/a"}', "twice"),
+                            ('{"path":"/a/b","data":"x","data":"y"}', '"data" occurs twice'),
                             ('{"path":"a/b"}', "begins with /"),
                             ('{"path":"/a/b","value":"x"}', "unknown member"),
                             ('{"path":"/a/b","data":1}', "must be a string"),

@@ -6,7 +6,9 @@
 #include <stdexcept>
 #include <string_view>
 #include <unordered_map>
+#include <unordered_set>
 #include <utility>
+#include <vector>
 
 #include <absl/strings/escaping.h>
 #include <nlohmann/json.hpp>
@@ -88,11 +90,19 @@ void read_kind_members(const json& object, create_op& znode) {
 }
 
 create_op parse_tree_line(const std::string& line) {
-  const auto limit_depth = [](int depth, json::parse_event_t, json&) {
+  std::vector<std::unordered_set<std::string>> keys;  // One set for each open object.
+  const auto check_structure = [&keys](int depth, json::parse_event_t event, json& parsed) {
     if (depth > max_tree_line_depth) reject_line("the JSON is nested too deeply");
+    if (event == json::parse_event_t::object_start) keys.emplace_back();
+    if (event == json::parse_event_t::object_end) keys.pop_back();
+    if (event == json::parse_event_t::key) {
+      const auto& name = parsed.get_ref<const std::string&>();
+      if (!keys.back().insert(name).second)
+        reject_line("the member \"" + name.substr(0, 80) + "\" occurs twice");
+    }
     return true;
   };
-  const auto object = json::parse(line, limit_depth);
+  const auto object = json::parse(line, check_structure);
   check_members(object, {"path", "data", "data_base64", "acl", "kind", "ttl_ms"});
   create_op znode;
   znode.path = string_member(object, "path");
