@@ -47,7 +47,7 @@ public:
       ++fired.dropped;
       txn_.count(options_.dropped);
       // One event beyond the limit marks the place.
-      if (pending == options_.max_pending)
+      if (needs_gap_event(fired))
         add_gap(fired, "max_pending was reached", {change.zxid.value - 1});
       bytes_ += max_path_bytes;  // More than a rule's record.
       return save_rule(txn_, fired);
@@ -73,14 +73,25 @@ public:
     txn_.after_commit([name = affected.name, reason] {
       sdk::log::warning("trigger_gap", {{"rule", name}, {"reason", reason}});
     });
-    if (txn_.child_count(pending_events(txn_, affected)) > options_.max_pending) return;
+    if (!needs_gap_event(affected)) return;
     auto event = begin(affected, "gap");
     event["after_zxid"] = std::to_string(after.value);
     event["reason"] = reason;
     store(affected, event);
+    txn_.put(pending_events(txn_, affected), event.at("id").get<std::string>());
   }
 
 private:
+  /// Beyond `max_pending`, one gap event at the end covers all further losses. The count does not
+  /// prove that this event exists, because the limit may have been lowered.
+  bool needs_gap_event(const rule& of) {
+    const auto parent = pending_events(txn_, of);
+    if (txn_.child_count(parent) <= options_.max_pending) return true;
+    const std::string last_gap_id{txn_.find(parent).value().data.view()};
+    if (last_gap_id.empty() || !txn_.find(parent / last_gap_id)) return true;
+    return !txn_.children(parent, 1, last_gap_id).empty();
+  }
+
   /// Ids sort in the order of the changes.
   event_json begin(const rule& of, const char* kind) {
     const auto id =

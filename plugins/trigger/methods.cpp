@@ -153,7 +153,7 @@ void redrive(sdk::txn& txn, const settings& options, Triggers::RedriveParams::Re
   auto of = open_rule(txn, params.getName(), troupe::permission_write);
   const auto letters = dead_letters(txn, of);
   for (const auto& id : txn.children(letters, 100)) {
-    // Only a gap event may exceed the limit: beyond it, changes are dropped without a further one.
+    // Only a gap event may exceed the limit.
     const auto pending = txn.child_count(pending_events(txn, of));
     if (pending >= options.max_pending && results.getMoved() > 0) break;
     sdk::txn::check_limit("max_pending", pending + 1, options.max_pending, txn.mount() / of.name);

@@ -58,7 +58,7 @@ void save_rule(sdk::txn& txn, const rule& changed);
 
 /// Has a child for each rule, and below it the rule's folders.
 [[nodiscard]] sdk::znode events_parent(sdk::txn& txn);
-/// An event's znode is named by its id, and holds its JSON.
+/// An event's znode is named by its id, and holds its JSON. The parent holds the last gap's id.
 [[nodiscard]] sdk::znode pending_events(sdk::txn& txn, const rule& of);
 /// A dead letter's znode holds the event's JSON, a line break, and the error.
 [[nodiscard]] sdk::znode dead_letters(sdk::txn& txn, const rule& of);

@@ -291,6 +291,27 @@ class Gaps(TriggerCase):
         self.wait_for(pending=0)
         self.assertEqual([event["event"] for event in self.queued()], ["created"] * 3 + ["gap"])
 
+    def test_a_lowered_max_pending_cannot_hide_dropped_events(self):
+        def restart(max_pending):
+            self.server.stop()
+            self.server.set_option("triggers.max_pending", max_pending)
+            self.server.start()
+            wait_until(self.api.serves, "the API")
+        self.define(queue=self.name)
+        self.triggers.pause(self.name)
+        for gaps, (stored, dropped) in enumerate((("abcd", "ef"), ("g", "hi")), 1):
+            restart("10")
+            pending = self.triggers.describe(self.name).pending
+            self.create(*stored)
+            self.wait_for(pending=pending + len(stored))
+            restart("3")
+            self.create(*dropped)
+            self.assertEqual(self.wait_for(dropped=2 * gaps).gaps, gaps)
+        self.triggers.resume(self.name)
+        self.wait_for(pending=0)
+        self.assertEqual([event["event"] for event in self.queued()],
+                         ["created"] * 4 + ["gap", "created", "gap"])
+
     def test_a_redrive_cannot_hide_dropped_events(self):
         self.receiver.answer = lambda event: 500
         self.define(webhook=self.receiver.url, max_attempts=1)
