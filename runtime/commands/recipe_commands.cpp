@@ -3,8 +3,11 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <cerrno>
 #include <cmath>
-#include <iostream>
+#include <cstdio>
+#include <cstring>
+#include <ostream>
 
 #include <kj/encoding.h>
 
@@ -152,8 +155,9 @@ json_value data_field(const std::optional<std::string>& argument, const workplac
   auto bytes = argument.value_or("");
   if (!argument) {
     bytes.resize(max_stdin_bytes + 1);
-    std::cin.read(bytes.data(), static_cast<std::streamsize>(bytes.size()));
-    bytes.resize(static_cast<std::size_t>(std::cin.gcount()));
+    // std::cin would report a read error as the end of the input.
+    bytes.resize(std::fread(bytes.data(), 1, bytes.size(), stdin));
+    if (std::ferror(stdin) != 0) throw usage_error{"stdin cannot be read", std::strerror(errno)};
     if (bytes.size() > max_stdin_bytes) throw usage_error{"stdin has more than 2 MiB"};
   }
   // Base64 has a fixed size, whereas JSON's escapes can take six bytes for one.

@@ -1,13 +1,15 @@
 #!/usr/bin/python3
 """Topics on one server, through the shell and Python."""
 
+import os
+import subprocess
 import threading
 import time
 
 from support.case import Worker, main
 from support.messaging import BINARY, OWNER, OWNER_ONLY, MessagingCase, anyone_may, first
 from support.python_package import DEADLINE_S, CuttingProxy, troupe
-from support.servers import wait_until
+from support.servers import troupe_program, wait_until
 
 
 def data_of(records):
@@ -65,6 +67,18 @@ class Commands(TopicCase):
         self.assertEqual(self.topic.stats().groups, {})
         self.run_topic("delete")
         self.assertIn("no topic", self.run_topic("stats", code=3).stderr)
+
+    def test_unreadable_stdin_is_not_empty_data(self):
+        directory = os.open(self.home, os.O_RDONLY)
+        self.addCleanup(os.close, directory)
+        for words in (("topic", "publish"), ("queue", "put"), ("config", "set")):
+            with self.subTest(words=words):
+                done = subprocess.run([troupe_program(), *words, self.name], stdin=directory,
+                                      env=self.environment, capture_output=True, text=True,
+                                      timeout=DEADLINE_S, check=False)
+                self.assertEqual(done.returncode, 2, done.stderr)
+                self.assertIn("stdin cannot be read", done.stderr)
+        self.assertEqual(self.run_topic("publish", stdin="").stdout, "0\n")
 
     def test_a_takeover_ends_the_active_command(self):
         self.topic.publish("a")
