@@ -80,6 +80,10 @@ class Commands(TopicCase):
                 self.assertIn("stdin cannot be read", done.stderr)
         self.assertEqual(self.run_topic("publish", stdin="").stdout, "0\n")
 
+    def test_an_empty_group_name_is_refused(self):
+        refused = self.run_topic("consume", "--group", "", "--wait", "0s", code=2)
+        self.assertIn("--group: the name is empty", refused.stderr)
+
     def test_a_takeover_ends_the_active_command(self):
         self.topic.publish("a")
         old = self.background("topic", "consume", self.name, "--group", "g")

@@ -159,7 +159,10 @@ void add_topic_commands(cli::command_host& host) {
   }
   {
     auto [command, given] = add("consume", "Print messages as they arrive", consume_messages);
-    command.add_option("--group", given.group, "Continue at this group's cursor, and move it");
+    command.add_option("--group", given.group, "Continue at this group's cursor, and move it")
+        ->check([](const std::string& word) {
+          return std::string{word.empty() ? "the name is empty" : ""};
+        });
     command
         .add_option("--from", given.from,
                     "earliest, latest or an offset; with --group, only for a new group")
