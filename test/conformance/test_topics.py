@@ -84,6 +84,11 @@ class Commands(TopicCase):
         refused = self.run_topic("consume", "--group", "", "--wait", "0s", code=2)
         self.assertIn("--group: the name is empty", refused.stderr)
 
+    def test_a_misspelt_start_names_the_choices(self):
+        for words in (("beginning",), ("beginning", "--group", "g"), ("",), ("-1",)):
+            refused = self.run_topic("consume", "--wait", "0s", "--from", *words, code=2)
+            self.assertIn("earliest, latest or an offset", refused.stderr)
+
     def test_a_takeover_ends_the_active_command(self):
         self.topic.publish("a")
         old = self.background("topic", "consume", self.name, "--group", "g")

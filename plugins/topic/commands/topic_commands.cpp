@@ -68,6 +68,9 @@ int print_messages(recipe_client& client, const arguments& given, const std::str
 int consume_messages(recipe_client& client, const arguments& given) {
   json_value params{{"topic", given.topic}};
   const bool from_offset = given.from != "earliest" && given.from != "latest";
+  if (from_offset &&
+      (given.from.empty() || given.from.find_first_not_of("0123456789") != std::string::npos))
+    throw cli::usage_error{"--from takes earliest, latest or an offset"};
   if (given.group.empty()) {
     if (given.takeover) throw cli::usage_error{"--takeover needs --group"};
     if (from_offset) params["offset"] = given.from;
