@@ -109,8 +109,8 @@ load_result load_tree(const std::string& name, config::located_value root, confi
                       const std::vector<std::string>& plugin_path, named_files files) {
   config::apply_overlays(root, settings, errors);
   config::expand_environment(root, variables, errors);
-  config::expand_home_paths(root, variables, errors);
   config::refuse_pasted_secrets(root, errors);
+  config::expand_home_paths(root, variables, errors);
   auto file = config::read_deployment(root, errors);
   const auto where = plugin::search_path::of_program(plugin_path, variables);
   auto brought = load_plugins(file, name, where, types, errors);

@@ -41,6 +41,8 @@ void refuse_pasted_secret(const std::string& owner, located_entry& option,
   if (!value.is_scalar() || value.broken || !names_file_with_secret(option.key.text) ||
       !resembles_file_contents(option.key.text, value.text))
     return;
+  // `~` is expanded later, so a file in such a data directory cannot be looked up here.
+  if (data_dir.native().starts_with('~') && value.text.find('\n') == std::string::npos) return;
   std::error_code ignored;  // A key can be too long for a file's name.
   if (std::filesystem::exists(value.text, ignored) ||
       std::filesystem::exists(data_dir / value.text, ignored))
