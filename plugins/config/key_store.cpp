@@ -49,7 +49,8 @@ std::string author_of(const troupe::identities& caller) {
 }
 
 [[noreturn]] void refuse_missing(const std::string& key, std::int64_t revision) {
-  sdk::txn::refuse(error_code::no_node, key + " has no revision " + std::to_string(revision) +
+  sdk::txn::refuse(error_code::no_node, "the key " + key + " has no revision " +
+                                            std::to_string(revision) +
                                             "; its history lists the retained ones");
 }
 
@@ -226,7 +227,7 @@ void key_store::reconcile() {
 
 void key_store::require_no_rollout() const {
   if (state_.staged == 0) return;
-  sdk::txn::refuse(error_code::bad_version, key_ + " has the staged revision " +
+  sdk::txn::refuse(error_code::bad_version, "the key " + key_ + " has the staged revision " +
                                                 std::to_string(state_.staged) +
                                                 "; promote or abort it first");
 }
@@ -288,7 +289,8 @@ void key_store::erase(std::string_view message) {
 void key_store::purge() {
   for (const auto* parent : {"keys", "revisions", "values", "schemas", "subscribers"})
     if (!txn_.remove_some(private_node(parent), 2 * subscribers_limit))
-      sdk::txn::refuse(error_code::limit_exceeded, key_ + " has too many znodes to purge");
+      sdk::txn::refuse(error_code::limit_exceeded,
+                       "the key " + key_ + " has too many znodes to purge");
   state_ = {};
 }
 

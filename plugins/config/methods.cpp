@@ -43,7 +43,7 @@ void require_known(sdk::txn& txn, const key_store& key) {
 
 void require_current(const key_store& key, std::int64_t expected) {
   if (expected == -1 || expected == key.state().current) return;
-  sdk::txn::refuse(error_code::bad_version, key.key() + " is at revision " +
+  sdk::txn::refuse(error_code::bad_version, "the key " + key.key() + " is at revision " +
                                                 std::to_string(key.state().current) + ", not " +
                                                 std::to_string(expected) + "; read it again");
 }
@@ -250,7 +250,8 @@ key_store open_rollout(sdk::txn& txn, const settings& options, Params params) {
   key_store key = open_key(txn, options, params.getKey(), troupe::permission_write);
   const auto staged = key.state().staged;
   if (staged == 0)
-    sdk::txn::refuse(error_code::no_node, key.key() + " has no rollout; stage a value first");
+    sdk::txn::refuse(error_code::no_node,
+                     "the key " + key.key() + " has no rollout; stage a value first");
   if (params.getRevision() != 0 && params.getRevision() != staged)
     sdk::txn::refuse(error_code::bad_version, "the staged revision of " + key.key() + " is " +
                                                   std::to_string(staged) + ", not " +
