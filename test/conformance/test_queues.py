@@ -135,6 +135,11 @@ class Commands(QueueCase):
         self.run_queue("nack", self.receipt(), "--delay", "1h")
         self.assertEqual(self.counts(), {"delayed": 1})
 
+    def test_a_long_reason_is_cut_between_characters(self):
+        self.queue.put("a")
+        self.run_queue("nack", self.receipt(), "--reason", "€" * 100)
+        self.assertEqual(self.queue.peek()[0].reason, "€" * 85)
+
     def test_a_failing_command_makes_a_dead_letter(self):
         self.queue.put("poison")
         done = self.run_queue("consume", "-n", "3", "--retry-delay", "1ms", "--", "sh", "-c",
