@@ -1,3 +1,6 @@
+#include <fcntl.h>
+#include <unistd.h>
+
 #include <exception>
 #include <iostream>
 
@@ -15,10 +18,19 @@ troupe::cli::ask_line at_the_terminal(troupe::cli::shell& commands) {
   return [terminal] { return terminal->ask(); };
 }
 
+/// A file or socket could otherwise get the number of a closed standard stream, and receive log
+/// lines or pass for input. The placeholder fails every read and write, as the closed stream did.
+void reserve_standard_descriptors() {
+  for (int descriptor = STDIN_FILENO; descriptor <= STDERR_FILENO; ++descriptor) {
+    if (::fcntl(descriptor, F_GETFD) == -1) (void)::open("/dev/null", O_PATH);
+  }
+}
+
 }  // namespace
 
 /// The program: the list of built-in types, and the commands on top.
 int main(int argc, char** argv) {
+  reserve_standard_descriptors();
   try {
     troupe::sdk::catalog types;
     troupe::register_builtin_types(types);
