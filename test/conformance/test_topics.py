@@ -80,6 +80,18 @@ class Commands(TopicCase):
                 self.assertIn("stdin cannot be read", done.stderr)
         self.assertEqual(self.run_topic("publish", stdin="").stdout, "0\n")
 
+    def test_closed_stdin_is_not_empty_data(self):
+        done = subprocess.run(["sh", "-c", '"$@" <&-', "sh", troupe_program(), "topic", "publish",
+                               self.name], env=self.environment, capture_output=True, text=True,
+                              timeout=DEADLINE_S, check=False)
+        self.assertEqual(done.returncode, 2, done.stderr)
+        self.assertIn("stdin cannot be read", done.stderr)
+
+    def test_a_retention_age_needs_a_unit(self):
+        self.topic.publish("a")
+        self.assertIn("with a unit", self.run_topic("configure", "--max-age", "7", code=2).stderr)
+        self.run_topic("configure", "--max-age", "0")
+
     def test_an_empty_group_name_is_refused(self):
         refused = self.run_topic("consume", "--group", "", "--wait", "0s", code=2)
         self.assertIn("--group: the name is empty", refused.stderr)

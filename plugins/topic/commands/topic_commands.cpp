@@ -1,10 +1,12 @@
 /// `troupe topic` (docs/topics.md).
 #include <algorithm>
+#include <chrono>
 #include <memory>
 #include <ostream>
 
 #include <troupe/commands/recipe_commands.hpp>
 #include <troupe/commands/times.hpp>
+#include <troupe/config/scalars.hpp>
 
 namespace topics {
 namespace {
@@ -17,12 +19,20 @@ constexpr std::uint64_t page_messages = 100;
 
 struct arguments {
   std::string topic, group, dedup_id, from = "earliest", to;
-  std::optional<std::string> data;
+  std::optional<std::string> data, max_age;
   std::optional<std::int64_t> max_messages, max_bytes;
   std::uint64_t count = 0;
-  double wait_s = -1, max_age_s = -1;
+  double wait_s = -1;
   bool takeover = false;
 };
+
+/// A bare number is refused: taking a user's days for seconds would delete the messages.
+std::int64_t retention_age_ms(const std::string& text) {
+  if (text == "0") return 0;
+  const auto age = troupe::config::parse_duration(text).value;
+  if (!age) throw cli::usage_error{"--max-age takes a whole number with a unit, such as 7d or 12h"};
+  return std::chrono::ceil<std::chrono::milliseconds>(*age).count();
+}
 
 int publish_message(recipe_client& client, const arguments& given) {
   auto params = cli::data_field(given.data, client.at);
@@ -128,7 +138,7 @@ int configure_topic(recipe_client& client, const arguments& given) {
   params["topic"] = given.topic;
   if (given.max_messages) params["max_messages"] = *given.max_messages;
   if (given.max_bytes) params["max_bytes"] = *given.max_bytes;
-  if (given.max_age_s >= 0) params["max_age_ms"] = cli::to_milliseconds(given.max_age_s);
+  if (given.max_age) params["max_age_ms"] = retention_age_ms(*given.max_age);
   return client.print(client.call("configure", params), "");
 }
 
@@ -191,7 +201,8 @@ void add_topic_commands(cli::command_host& host) {
     command.add_option("--max-messages", given.max_messages, "Keep at most so many messages");
     command.add_option("--max-bytes", given.max_bytes,
                        "Keep at most so many bytes; a plain number");
-    cli::add_duration(command, "--max-age", given.max_age_s, "Keep a message at most so long");
+    command.add_option("--max-age", given.max_age, "Keep a message at most so long, such as 7d")
+        ->type_name("DURATION");
   }
   add("stats", "Show a topic's size and each group's lag", show_stats);
   add("delete", "Delete a topic with its messages and groups", delete_topic);
