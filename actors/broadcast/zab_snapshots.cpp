@@ -91,9 +91,10 @@ void zab_actor::carry_out(effect::install_abandon&) {
 }
 
 void zab_actor::install_progress(const storage::install_progress& message) {
-  if (completing_)
-    return fail("no space to complete the leader's snapshot: make room, then start this server "
-                "again; it catches up by itself");
+  if (completing_ && message.failed) {
+    completing_ = false;
+    return step([](zab::member& core) { core.install_end_failed(); });
+  }
   step([&](zab::member& core) { core.install_progress(message.failed); });
 }
 

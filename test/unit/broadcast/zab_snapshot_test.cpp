@@ -130,6 +130,20 @@ TEST_CASE("zab: a snapshot is taken piece by piece, and then what follows it") {
   CHECK(it.hears(one, entries{{txn(1, 10)}}) == "append");
 }
 
+TEST_CASE("zab: a member retries when the end of a snapshot does not fit on its disk") {
+  script it{two};
+  it.promises();
+  it.hears(one, snapshot_begin{zxid::of(1, 9), 5, 6});
+  it.core.install_progress(false);
+  REQUIRE(it.hears(one, snapshot_end{}) == "taken to 1, install end");
+  const bool leader_is_gone = GENERATE(false, true);
+  if (leader_is_gone) it.core.link_down(one);
+  REQUIRE(it.does().empty());
+  it.core.install_end_failed();
+  CHECK(it.does() == (leader_is_gone ? "look" : "leave to 1, look"));
+  CHECK(it.core.log().last() == zxid{});
+}
+
 // ZOOKEEPER-3642.
 TEST_CASE("zab: a snapshot that stops half-way leaves the history as it was") {
   script it{two};

@@ -299,6 +299,12 @@ void member::install_progress(bool failed) {
   with<follower>([&](follower& one) { return one.install_progress(failed); });
 }
 
+void member::install_end_failed() {
+  TROUPE_CHECK(writes_ > 0, "an installation was being completed");
+  --writes_;
+  install_progress(true);
+}
+
 void member::installed(zxid base) {
   TROUPE_CHECK(writes_ > 0, "only what was asked for is installed");
   --writes_;

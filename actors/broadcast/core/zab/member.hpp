@@ -49,6 +49,8 @@ public:
   void located(std::uint64_t token, zxid at, std::optional<std::uint64_t> hash);
   void snapshot_read(std::uint64_t token, snapshot_part part);
   void install_progress(bool failed);
+  /// The disk had no space for `install_end`. The old history is unchanged.
+  void install_end_failed();
   /// The history is now everything up to `base` and nothing else, durably, and the tree has it.
   void installed(zxid base);
   void range(std::uint64_t token, zxid after, std::vector<encoded_txn> txns, bool gone);
