@@ -122,7 +122,7 @@ configure_package_config_file(
   INSTALL_DESTINATION "${package_folder}"
   PATH_VARS TROUPE_INSTALLED_SCHEMAS TROUPE_INSTALLED_PROGRAM)
 write_basic_package_version_file("${CMAKE_CURRENT_BINARY_DIR}/TroupeConfigVersion.cmake"
-                                 COMPATIBILITY SameMinorVersion)
+                                 COMPATIBILITY SameMajorVersion)
 install(EXPORT TroupeTargets NAMESPACE Troupe:: DESTINATION "${package_folder}"
         COMPONENT development)
 install(FILES cmake/FindCAF.cmake cmake/TroupePlugin.cmake cmake/plugin_exports.map
