@@ -29,6 +29,10 @@ struct RecipeCall {
   who @8 :List(RecipeCaller);
   anonymous @9 :Bool;            # there is no list of identities, which is not an empty one
   requestId @10 :UInt64;         # of the client; 0: none
+  scope @11 :UInt8;              # 1 + troupe::retry_scope; 0: not stated
+  # Replaces `mount` for a key that outlives the call's temporary session. `mount` then names no
+  # recipe, so that a leader without the retry store refuses the call instead of ignoring the key.
+  keyedMount @12 :Text;
 }
 
 struct RecipeCaller {

@@ -16,6 +16,14 @@ struct Txn {
   requestId @7 :UInt64;        # of native clients, for retries; otherwise 0
   kind @8 :TxnKind;
   changes @9 :List(Change);
+  support @10 :MemberSupport;  # Set when the leader notices a change.
+}
+
+# Whether the members have the retry store, which releases before 0.3.0 lack.
+enum MemberSupport {
+  unknown @0;
+  all @1;
+  notAll @2;
 }
 
 enum TxnKind {
@@ -67,6 +75,36 @@ struct Change {
 struct Answered {
   results @0 :List(AnswerResult);
   remembered @1 :Bool;
+}
+
+enum RetryScope {
+  session @0;
+  caller @1;
+  member @2;
+}
+
+# A second message behind a Txn whose last change is `answered`. Releases before 0.3.0 ignore it.
+struct RetryRecord {
+  scope @0 :RetryScope;
+  account @1 :UInt64;
+  id @2 :UInt64;
+  fingerprint @3 :UInt64;
+  lifetimeMs @4 :UInt32;
+  reply @5 :Data;              # A CallResults message. Null for a write to the tree.
+}
+
+# The flat message of a recipe's results, without the fields that are copies from znodes.
+struct CallResults {
+  rest @0 :Data;
+  references @1 :List(Reference);
+
+  struct Reference {
+    position @0 :UInt32;       # The offset in `rest` at which the bytes belong. Ascending.
+    path @1 :Data;
+    offset @2 :UInt32;         # In the znode's data.
+    length @3 :UInt32;
+    hash @4 :UInt64;           # XXH3 of the bytes.
+  }
 }
 
 struct AnswerResult {

@@ -51,6 +51,7 @@ struct Join {
   wantsSnapshot @4 :Bool;
   shared @5 :Bool;
   canReconfigure @6 :Bool;
+  hasRetryStore @7 :Bool;
 }
 
 struct MembershipRecord {
@@ -166,6 +167,15 @@ struct WriteRequest {
   requestId @3 :UInt64;
   op @4 :WriteOp;
   since @5 :UInt64;            # zxid that its server had when the client's connection began; 0: not known
+  # A script with a key travels here. `op` is then a script with an invalid path, so that a leader
+  # without the retry store refuses the request instead of ignoring the key.
+  keyed @6 :KeyedScript;
+}
+
+struct KeyedScript {
+  key @0 :UInt64;
+  fingerprint @1 :UInt64;
+  steps @2 :List(WriteOp);
 }
 
 struct WriteOp {

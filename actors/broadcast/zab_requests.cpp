@@ -87,6 +87,7 @@ void zab_actor::prepare(std::vector<write_request> requests) {
 
 void zab_actor::send_to_tree(role::tree::prepare batch) {
   ++prepares_asked_;
+  batch.support = core_->retry_support();
   tree_.send(std::move(batch));
 }
 

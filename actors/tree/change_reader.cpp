@@ -1,5 +1,7 @@
 #include "actors/tree/change_reader.hpp"
 
+#include <algorithm>
+#include <iterator>
 #include <vector>
 
 #include <troupe/base/znode_path.hpp>
@@ -11,18 +13,66 @@ namespace {
 
 using role::tree::tree_change;
 
+/// A subtree, and the zxid after which its changes are wanted.
+using wanted_subtree = std::pair<std::string_view, zxid>;
+
+/// Goes through several windows at once, and joins the parts of each transaction.
+class merged_walk {
+public:
+  merged_walk(const std::vector<const change_window*>& windows, zxid after) {
+    sources_.reserve(windows.size());
+    for (const auto* const window : windows) {
+      auto& added = sources_.emplace_back(source{{*window, after}, {}});
+      if (!added.rest.next(added.head)) sources_.pop_back();
+    }
+  }
+
+  [[nodiscard]] bool next(kept_txn& into) {
+    const source* oldest = nullptr;
+    for (const auto& one : sources_)
+      if (!one.ended && (!oldest || one.head.zxid < oldest->head.zxid)) oldest = &one;
+    if (!oldest) return false;
+    into.zxid = oldest->head.zxid;
+    into.time = oldest->head.time;
+    into.changes.clear();
+    for (auto& one : sources_) {
+      if (one.ended || one.head.zxid != into.zxid) continue;
+      std::ranges::move(one.head.changes, std::back_inserter(into.changes));
+      one.ended = !one.rest.next(one.head);
+    }
+    if (sources_.size() == 1) return true;
+    std::ranges::sort(into.changes, {}, &kept_change::index);
+    into.changes.erase(std::ranges::unique(into.changes, {}, &kept_change::index).begin(),
+                       into.changes.end());
+    return true;
+  }
+
+private:
+  struct source {
+    change_window::walk rest;
+    kept_txn head;
+    bool ended = false;
+  };
+  std::vector<source> sources_;
+};
+
 /// Adds what somebody asked for of a transaction. Returns what its paths and data come to.
 std::size_t pick(const kept_txn& from, const role::tree::read_changes& asked,
-                 known_permissions& known, std::vector<tree_change>& into) {
+                 const std::vector<wanted_subtree>& wanted, known_permissions& known,
+                 std::vector<tree_change>& into) {
   std::size_t bytes = 0;
   const auto before = into.size();
   for (const auto& one : from.changes) {
-    if (!is_at_or_below(one.path, asked.prefix)) continue;
+    const auto contains = [&](const wanted_subtree& subtree) {
+      return from.zxid > subtree.second && is_at_or_below(one.path, subtree.first);
+    };
+    if (std::ranges::none_of(wanted, contains)) continue;
     if (one.readers && !known.allow(*one.readers, permission_read, asked.who)) continue;
     auto& told = into.emplace_back();
     told.what = static_cast<tree_change::kind>(one.what);
     told.path = one.path;
-    if (one.data) told.data = blob{*one.data};
+    if (one.data) told.data = one.long_data.is_null() ? blob{*one.data} : one.long_data;
+    told.index = one.index;
     told.stat = one.stat;
     told.zxid = from.zxid;
     told.time = from.time;
@@ -72,23 +122,33 @@ role::tree::changes read_contents(const state& from, const role::tree::read_chan
   return answer;
 }
 
-role::tree::changes read_changes(const change_window& all, const role::tree::read_changes& asked) {
+role::tree::changes read_changes(const change_feed& all, const role::tree::read_changes& asked) {
   role::tree::changes answer;
   answer.token = asked.token;
-  answer.oldest = all.floor();
   answer.through = asked.after;
-  answer.overrun = asked.after < all.floor();
+  std::vector<const change_window*> windows;
+  std::vector<wanted_subtree> wanted;
+  const auto select = [&](const std::string& prefix) {
+    const auto complete = all.select(prefix, asked.after, windows);
+    if (complete > asked.after) answer.lost.push_back({prefix, complete});
+    wanted.emplace_back(prefix, complete);
+  };
+  select(asked.prefix);
+  std::ranges::for_each(asked.more_prefixes, select);
+  answer.oldest = std::ranges::min(wanted, {}, &wanted_subtree::second).second;
+  answer.overrun = answer.oldest > asked.after;
   if (answer.overrun) return answer;
-  change_window::walk rest{all, asked.after};
+  merged_walk rest{windows, asked.after};
   kept_txn one;
   known_permissions known;
   std::size_t bytes = 0;
   for (std::size_t looked_at = 0; rest.next(one); ++looked_at) {
     answer.more = looked_at >= most_changes_looked_at || bytes >= asked.most_bytes;
     if (answer.more) break;
-    bytes += pick(one, asked, known, answer.changes);
+    bytes += pick(one, asked, wanted, known, answer.changes);
     answer.through = one.zxid;
   }
+  if (!answer.more) answer.through = std::max(answer.through, all.last());
   return answer;
 }
 

@@ -3,14 +3,14 @@
 
 #include <troupe/roles/tree.hpp>
 
-#include "actors/tree/core/reading/change_window.hpp"
+#include "actors/tree/core/reading/change_feed.hpp"
 #include "actors/tree/core/state/state.hpp"
 
 namespace troupe::tree {
 
 /// The changes that were asked for. So many transactions at most are looked at, so that a question
 /// whose prefix seldom fits takes no long time; `through` says how far that was.
-role::tree::changes read_changes(const change_window& all, const role::tree::read_changes& asked);
+role::tree::changes read_changes(const change_feed& all, const role::tree::read_changes& asked);
 
 inline constexpr std::size_t most_changes_looked_at = 4096;
 

@@ -55,10 +55,22 @@ std::vector<sdk::option_spec> options() {
           .by_default(20'000)
           .between(1, 100'000'000),
       sdk::option_spec::bytes("change_window",
-                              "So much of the newest transactions is kept in memory, so that who "
-                              "follows changes and was away for a moment misses none.")
+                              "Memory for recent changes, which lets a watch or a rule fall behind "
+                              "or reconnect. Each mount and each watched subtree has its own.")
           .by_default(std::int64_t{3} << 20)
           .between(0, std::int64_t{1} << 30),
+      sdk::option_spec::duration("retry_window",
+                                 "For at least this long, a request that is repeated with the same "
+                                 "idempotency key takes no second effect.")
+          .by_default(2min)
+          .between(1s, 168h),
+      sdk::option_spec::bytes("max_retry_bytes",
+                              "Memory for the records of those requests. Beyond it, the callers "
+                              "that hold the most are throttled. If left out, an eighth of "
+                              "max_bytes, and at least 8MiB.")
+          .not_required()
+          .between(std::int64_t{64} << 10, std::int64_t{1} << 40)
+          .for_example("256MiB"),
       sdk::option_spec::duration(
           "decision_watchdog",
           "A decision that takes longer is named in the log, and the process ends, so that another "

@@ -7,12 +7,7 @@
 namespace troupe::tree {
 
 size_monitor::size_monitor(std::uint64_t limit, sdk::metrics& metrics)
-    : limit_(limit),
-      size_bytes_(metrics.gauge("troupe_tree_size_bytes", "Estimated memory of znodes and ACLs.")),
-      max_bytes_(metrics.gauge("troupe_tree_max_bytes",
-                               "Limit of troupe_tree_size_bytes; 0 if there is none.")),
-      nearly_full_(metrics.gauge("troupe_tree_nearly_full",
-                                 "1 if the tree has reached 80 percent of its limit.")) {}
+    : limit_(limit), metrics_(metrics) {}
 
 void size_monitor::observe(std::uint64_t size) {
   size_ = size;
@@ -23,16 +18,46 @@ void size_monitor::observe(std::uint64_t size) {
                                          {"do", "delete znodes, or give the servers more memory"}});
 }
 
-void size_monitor::publish() const {
-  size_bytes_.set(size_);
-  max_bytes_.set(limit_);
-  nearly_full_.set(is_nearly_full() ? 1.0 : 0.0);
-}
+void size_monitor::report(const tree& of,
+                          std::vector<std::pair<std::string, std::string>>& facts) const {
+  const auto set = [&](const char* name, const char* help, auto value,
+                       const sdk::metric_labels& labels = {}) {
+    metrics_.gauge(name, help, labels).set(static_cast<double>(value));
+  };
+  const auto warn = [&](const std::string& subject, auto bytes, auto limit, const char* effect) {
+    if (limit == 0 || std::cmp_less(bytes, limit / 10 * 8)) return;
+    facts.emplace_back("warning", subject + " " + std::to_string(bytes) + " of " +
+                                      std::to_string(limit) + " bytes " + effect);
+  };
+  set("troupe_tree_size_bytes", "Estimated memory of znodes and ACLs.", size_);
+  set("troupe_tree_max_bytes", "Limit of troupe_tree_size_bytes; 0 if there is none.", limit_);
+  set("troupe_tree_nearly_full", "1 if the tree has reached 80 percent of its limit.",
+      is_nearly_full());
+  warn("the tree takes", size_, limit_,
+       "(max_bytes); at the limit, writes that make it grow are refused");
 
-std::string size_monitor::warning() const {
-  if (!is_nearly_full()) return {};
-  return "the tree takes " + std::to_string(size_) + " of " + std::to_string(limit_) +
-         " bytes (max_bytes); at the limit, writes that make it grow are refused";
+  const auto bulk = of.preparing().budget().bulk();
+  set("troupe_tree_bulk_bytes", "Estimated memory of the mounts that hold messages.", bulk.bytes);
+  set("troupe_tree_bulk_max_bytes", "Limit of troupe_tree_bulk_bytes; 0 if there is none.",
+      bulk.limit);
+  if (bulk.bytes > 0)
+    warn("messages take", bulk.bytes, bulk.limit,
+         "(their share of max_bytes); at the limit, new messages are refused");
+
+  for (const auto& mount : of.committed().mounts().all()) {
+    const sdk::metric_labels labels{{"mount", mount.path}};
+    set("troupe_mount_bytes", "Estimated memory of a mount's znodes.", mount.bytes, labels);
+    set("troupe_mount_max_bytes", "Limit of troupe_mount_bytes; 0 if there is none.",
+        mount.limits.max_bytes, labels);
+    facts.emplace_back("mount_bytes:" + mount.path, std::to_string(mount.bytes));
+    warn("the mount " + mount.path + " takes", mount.bytes, mount.limits.max_bytes,
+         "(max_mount_bytes); at the limit, new work is refused");
+  }
+
+  const auto& retries = of.committed().retries();
+  set("troupe_tree_retry_bytes", "Estimated memory of the retry records.", retries.bytes());
+  set("troupe_tree_retry_max_bytes", "Limit of troupe_tree_retry_bytes.", retries.max_bytes());
+  set("troupe_tree_change_bytes", "Memory of the recent changes.", of.changes().bytes());
 }
 
 }  // namespace troupe::tree

@@ -1,10 +1,14 @@
-/// Warns operators before the tree reaches `max_bytes`.
+/// Warns operators before the tree or a mount reaches its limit.
 #pragma once
 
 #include <cstdint>
 #include <string>
+#include <utility>
+#include <vector>
 
 #include <troupe/sdk/metrics.hpp>
+
+#include "actors/tree/core/tree.hpp"
 
 namespace troupe::tree {
 
@@ -16,10 +20,8 @@ public:
 
   /// Call whenever the size may have changed. Logs when it passes 80 % of the limit.
   void observe(std::uint64_t size);
-  /// Sets the metrics.
-  void publish() const;
-  /// For the health page. Empty below 80 % of the limit.
-  [[nodiscard]] std::string warning() const;
+  /// Sets the metrics, and adds status facts. Those named `warning` appear on the health page.
+  void report(const tree& of, std::vector<std::pair<std::string, std::string>>& facts) const;
 
 private:
   [[nodiscard]] bool is_nearly_full() const noexcept {
@@ -29,7 +31,7 @@ private:
   std::uint64_t limit_;
   std::uint64_t size_ = 0;
   bool logged_ = false;  ///< Stays true until the size falls below 70 %, so the log is not flooded.
-  sdk::gauge size_bytes_, max_bytes_, nearly_full_;
+  sdk::metrics& metrics_;
 };
 
 }  // namespace troupe::tree

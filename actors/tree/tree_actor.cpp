@@ -33,6 +33,11 @@ tree_options options_of(const sdk::option_values& values, sdk::disk& disk) {
     options.max_bytes = values.bytes("max_bytes");
   else if (const auto memory = available_memory(disk))
     options.max_bytes = default_max_bytes(*memory);
+  options.retry_window = values.milliseconds("retry_window");
+  if (values.has("max_retry_bytes"))
+    options.max_retry_bytes = values.bytes("max_retry_bytes");
+  else if (options.max_bytes != 0)
+    options.max_retry_bytes = std::max<std::uint64_t>(options.max_bytes / 8, 8 << 20);
   return options;
 }
 
@@ -112,6 +117,7 @@ caf::behavior tree_actor::make_behavior() {
       [this](const role::tree::inspect& m) { inspect(m); },
       [this](const role::tree::read_changes& m) { tell_changes(m); },
       [this](role::tree::guard_mount& m) {
+        if (m.limits) tree_.committed().set_mount(m.mount, *m.limits);
         tree_.preparing().guards().set(std::move(m.mount), std::move(m.guard));
       },
       [this](const role::component::start&) {
@@ -199,6 +205,8 @@ void tree_actor::prepare(role::tree::prepare& message) {
   answer.lingers = !message.requests.empty();
   answer.proposals.reserve(message.requests.size());
   tree_.preparing().deadline().begin_batch();
+  tree_.preparing().retries().observe(message.support);
+  tree_.committed().retries().advance(answer.epoch, now);
   auto ruling = message.rulings.begin();
   for (auto& one : message.requests) {
     const bool ruled = ruling != message.rulings.end() && ruling->first == answer.proposals.size();

@@ -110,6 +110,7 @@ private:
   const sdk::hung_calls hung_;
   sdk::watchdog watchdog_;
   sdk::log_budget size_refusals_{1, std::chrono::seconds{10}};
+  sdk::log_budget share_refusals_{1, std::chrono::seconds{10}};  ///< Of mounts and retry records.
   sdk::log_budget complaints_{20, std::chrono::seconds{1}};
   role::tree::sequencer sequencer_;
   role::tree::session_listener sessions_;

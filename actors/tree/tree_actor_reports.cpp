@@ -10,6 +10,13 @@ namespace troupe::tree {
 
 void tree_actor::tell_changes(const role::tree::read_changes& asked) {
   using start = role::tree::read_changes::start;
+  // While a snapshot loads, its own windows are still to come.
+  if (asked.follows && !loader_) {
+    const auto position = asked.from == start::after ? asked.after : zxid{};
+    tree_.changes().follow(asked.prefix, position);
+    for (const auto& prefix : asked.more_prefixes)
+      tree_.changes().follow(prefix, position);
+  }
   if (asked.from == start::contents) return asked.to.send(read_contents(tree_.committed(), asked));
   auto question = asked;
   if (asked.from == start::now) question.after = tree_.committed().applied();
@@ -19,7 +26,11 @@ void tree_actor::tell_changes(const role::tree::read_changes& asked) {
 /// Recipes and their callers can cause these as often as they like.
 void tree_actor::tell_complaints() {
   for (const auto& one : tree_.preparing().guards().take_complaints()) {
-    auto& budget = one.what == complaint::kind::tree_full ? size_refusals_ : complaints_;
+    const bool of_share =
+        one.what == complaint::kind::mount_full || one.what == complaint::kind::retries_full;
+    auto& budget = one.what == complaint::kind::tree_full ? size_refusals_
+                   : of_share                             ? share_refusals_
+                                                          : complaints_;
     const auto left_out = budget.take(clock_.now());
     if (!left_out) continue;
     switch (one.what) {
@@ -57,6 +68,18 @@ void tree_actor::tell_complaints() {
                                     {"effect", "writes that make the tree grow are refused"},
                                     {"do", "delete znodes, or give the servers more memory"},
                                     {"not_told", *left_out}});
+      break;
+    case complaint::kind::mount_full:
+      sdk::log::warning("mount_full",
+                        {{"mount", one.path}, {"reason", one.reason}, {"not_told", *left_out}});
+      break;
+    case complaint::kind::retries_full:
+      sdk::log::warning("retry_store_full",
+                        {{"session", to_string(one.session)},
+                         {"max_retry_bytes", std::uint64_t{tree_.options().max_retry_bytes}},
+                         {"effect", "the callers that hold the most records are throttled"},
+                         {"do", "raise max_retry_bytes, or shorten retry_window"},
+                         {"not_told", *left_out}});
       break;
     case complaint::kind::too_long:
       sdk::log::warning("write_too_long", {{"session", to_string(one.session)},
@@ -122,7 +145,6 @@ void tree_actor::report_status(std::uint64_t token) {
   metrics_.applied_zxid.set(state.applied().value);
   metrics_.parked_reads.set(std::uint64_t{tree_.parked_reads()});
   metrics_.unfinished_lists.set(std::uint64_t{tree_.unfinished_lists()});
-  size_.publish();
   role::component::status_report report{
       token,
       number_,
@@ -141,8 +163,7 @@ void tree_actor::report_status(std::uint64_t token) {
        {"proposals_in_flight", std::to_string(own_.size())},
        {"snapshot_in_progress", snapshot_ ? "true" : "false"},
        {"last_snapshot_zxid", to_string(last_snapshot_)}}};
-  if (auto text = size_.warning(); !text.empty())
-    report.facts.emplace_back("warning", std::move(text));
+  size_.report(tree_, report.facts);
   supervisor_.send(std::move(report));
 }
 

@@ -75,8 +75,7 @@ std::string tree_actor::load_piece(const storage::recovery::snapshot_begin& piec
   for (const auto& [number, lane] : lanes_)
     tree_.lane_began(number);
   tree_.preparing().replies().clear();
-  tree_.changes().begin_after(piece.zxid);
-  loader_.emplace(tree_.committed(), piece.zxid, piece.tree_digest);
+  loader_.emplace(tree_.committed(), piece.zxid, piece.tree_digest, &tree_.changes());
   decoder_.emplace([this](const snapshot::record& record) { return loader_->add(record); });
   last_snapshot_ = piece.zxid;
   // Reports zxid 0 to the lanes, so that a gateway in read-only mode stops reading.
@@ -135,7 +134,7 @@ void tree_actor::begin_snapshot_if_wanted() {
   if (!snapshot_wanted_ || !ready_ || snapshot_ || snapshot_forgotten_) return;
   if (applied <= last_snapshot_) return;
   snapshot_wanted_ = false;
-  snapshot_.emplace(tree_.committed());
+  snapshot_.emplace(tree_.committed(), &tree_.changes());
   snapshot_ending_ = false;
   ++snapshots_begun_;
   storage_.send(storage::snapshot_begin{applied, snapshot_->source().digest()});

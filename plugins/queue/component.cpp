@@ -66,6 +66,7 @@ void define(sdk::recipe& recipe) {
                .returned = events("returned"),
                .dead = events("dead"),
                .expired = events("expired")});
+  recipe.hold_bulk_data();
   serve_methods(recipe, options);
   define_upkeep(recipe, options);
 }

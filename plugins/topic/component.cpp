@@ -78,6 +78,7 @@ void define_gauges(sdk::recipe& recipe, const shared_settings& options) {
 
 void define(sdk::recipe& recipe) {
   const auto options = settings_of(recipe);
+  recipe.hold_bulk_data();
   serve_methods(recipe, options);
   recipe.on_timer(trim_timer, [options](sdk::txn& txn, const std::string& name) {
     if (topic_store topic{txn, *options, name}; topic.exists()) topic.save();

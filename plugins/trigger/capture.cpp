@@ -16,8 +16,11 @@ namespace {
 
 using event_json = nlohmann::ordered_json;
 using change_kind = sdk::change::kind;
+using troupe::role::tree::lost_changes;
 
 constexpr std::size_t max_path_bytes = 4096;
+/// The approximate memory of an event's znode without the changed data.
+constexpr std::size_t event_overhead_bytes = 1024;
 /// A transaction begins no further change after so many events or bytes.
 constexpr std::size_t max_matches = 800, max_written_bytes = std::size_t{512} << 10U;
 
@@ -42,16 +45,10 @@ public:
   [[nodiscard]] bool has_room() const noexcept { return bytes_ < max_written_bytes; }
 
   void add_change(rule& fired, const sdk::change& change, bool may_read_data) {
-    const auto pending = txn_.child_count(pending_events(txn_, fired));
-    if (pending >= options_.max_pending) {
-      ++fired.dropped;
-      txn_.count(options_.dropped);
-      // One event beyond the limit marks the place.
-      if (needs_gap_event(fired))
-        add_gap(fired, "max_pending was reached", {change.zxid.value - 1});
-      bytes_ += max_path_bytes;  // More than a rule's record.
-      return save_rule(txn_, fired);
-    }
+    if (txn_.child_count(pending_events(txn_, fired)) >= options_.max_pending)
+      return drop(fired, change, "max_pending was reached");
+    if (!txn_.has_room(event_overhead_bytes + std::min(change.data.size(), max_event_bytes)))
+      return drop(fired, change, "the mount or the tree's share for messages was full");
     auto event = begin(fired, change.what == change_kind::created   ? "created"
                               : change.what == change_kind::deleted ? "deleted"
                                                                     : "changed");
@@ -68,12 +65,16 @@ public:
 
   /// The caller saves the rule.
   void add_gap(rule& affected, const char* reason, troupe::zxid after) {
+    // Without room, one gap event at the end covers all further losses.
+    const bool is_new = !ends_with_gap(affected) ||
+                        (txn_.child_count(pending_events(txn_, affected)) <= options_.max_pending &&
+                         txn_.has_room(event_overhead_bytes));
     ++affected.gaps;
     txn_.count(options_.gaps);
     txn_.after_commit([name = affected.name, reason] {
       sdk::log::warning("trigger_gap", {{"rule", name}, {"reason", reason}});
     });
-    if (!needs_gap_event(affected)) return;
+    if (!is_new) return;
     auto event = begin(affected, "gap");
     event["after_zxid"] = std::to_string(after.value);
     event["reason"] = reason;
@@ -82,14 +83,23 @@ public:
   }
 
 private:
-  /// Beyond `max_pending`, one gap event at the end covers all further losses. The count does not
-  /// prove that this event exists, because the limit may have been lowered.
-  bool needs_gap_event(const rule& of) {
+  /// One event beyond the limit marks the place.
+  void drop(rule& fired, const sdk::change& change, const char* reason) {
+    ++fired.dropped;
+    txn_.count(options_.dropped);
+    if (!ends_with_gap(fired)) add_gap(fired, reason, {change.zxid.value - 1});
+    bytes_ += max_path_bytes;  // More than a rule's record.
+    save_rule(txn_, fired);
+  }
+
+  /// Whether the newest pending event is a gap that will also cover a loss that happens now. The
+  /// oldest event does not count, because its webhook may have been called already.
+  bool ends_with_gap(const rule& of) {
     const auto parent = pending_events(txn_, of);
-    if (txn_.child_count(parent) <= options_.max_pending) return true;
+    if (txn_.child_count(parent) <= 1) return false;
     const std::string last_gap_id{txn_.find(parent).value().data.view()};
-    if (last_gap_id.empty() || !txn_.find(parent / last_gap_id)) return true;
-    return !txn_.children(parent, 1, last_gap_id).empty();
+    return !last_gap_id.empty() && txn_.find(parent / last_gap_id) &&
+           txn_.children(parent, 1, last_gap_id).empty();
   }
 
   /// Ids sort in the order of the changes.
@@ -114,7 +124,6 @@ private:
 
   void store(const rule& of, const event_json& event) {
     const auto text = text_of(event);
-    txn_.require_room();
     txn_.put(pending_events(txn_, of) / event.at("id").get<std::string>(), text);
     bytes_ += text.size();
   }
@@ -152,6 +161,10 @@ bool is_private(const std::string& path) {
   return path.ends_with("/.sdk") || path.find("/.sdk/") != std::string::npos;
 }
 
+std::string subtree_of(const rule& stored) {
+  return path_pattern::parse(stored.path).value().prefix();
+}
+
 /// Returns the number of changes that it has handled.
 std::size_t capture(sdk::txn& txn, const settings& options, std::span<const sdk::change> changes) {
   event_writer events{txn, options};
@@ -186,13 +199,20 @@ bool could_loop(const settings& options, action kind, std::string_view path) {
 
 void define_capture(sdk::recipe& recipe, const shared_settings& options) {
   recipe.on_tree_changes(
+      [](sdk::txn& txn) {
+        std::set<std::string> subtrees;
+        for (const auto& stored : all_rules(txn))
+          subtrees.insert(subtree_of(stored));
+        return subtrees;
+      },
       [options](sdk::txn& txn, std::span<const sdk::change> changes) {
         return capture(txn, *options, changes);
       },
-      [options](sdk::txn& txn, troupe::zxid after, troupe::zxid through) {
+      [options](sdk::txn& txn, troupe::zxid after, std::span<const lost_changes> lost) {
         event_writer events{txn, *options};
         for (auto& affected : all_rules(txn)) {
-          if (affected.since >= through.value) continue;
+          const auto loss = std::ranges::find(lost, subtree_of(affected), &lost_changes::prefix);
+          if (loss == lost.end() || affected.since >= loss->through.value) continue;
           events.add_gap(affected, "the tree's change_window has lost changes", after);
           save_rule(txn, affected);
         }

@@ -93,6 +93,7 @@ shared_settings settings_of(sdk::recipe& recipe) {
 
 void define(sdk::recipe& recipe) {
   const auto options = settings_of(recipe);
+  recipe.hold_bulk_data();
   serve_methods(recipe, options);
   define_capture(recipe, options);
   recipe.while_leading(

@@ -117,7 +117,8 @@ dispatcher::dispatcher(sdk::leader_context& context, shared_settings options,
 void dispatcher::find_rules() {
   const auto names = std::make_shared<std::vector<std::string>>();
   context_.decide(
-      "find rules", [names](sdk::txn& txn) { *names = txn.children(rules_parent(txn), max_rules); },
+      "find rules",
+      [names](sdk::txn& txn) { *names = txn.children(rules_parent(txn), max_rule_znodes); },
       [this, names](error_code error, const std::string&) {
         if (error != error_code::ok)
           finding_ = context_.start_timer(busy_pause, [this] { find_rules(); });

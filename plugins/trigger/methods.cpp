@@ -37,9 +37,17 @@ void require_owner(sdk::txn& txn, const rule& of) {
                                             "another address; use those, or delete the rule");
 }
 
+constexpr const char* corrupt_rule = "its record is corrupt; delete the rule and define it again";
+
+void require_no_record(sdk::txn& txn, const std::string& name) {
+  if (!txn.find(rules_parent(txn) / name)) return;
+  sdk::txn::refuse(error_code::marshalling_error, "the rule " + name + ": " + corrupt_rule);
+}
+
 rule open_rule(sdk::txn& txn, capnp::Text::Reader name, troupe::permission wanted) {
   txn.require(txn.mount() / name, wanted);
   if (auto found = find_rule(txn, view_of(name))) return *std::move(found);
+  require_no_record(txn, name);
   sdk::txn::refuse(error_code::no_node, "there is no rule " + std::string{view_of(name)});
 }
 
@@ -69,6 +77,7 @@ void define_rule(sdk::txn& txn, const settings& options, Triggers::DefineParams:
   if (defined) {
     require_owner(txn, *defined);
   } else {
+    require_no_record(txn, node.name());
     sdk::txn::check_limit("the number of rules", txn.child_count(rules_parent(txn)) + 1, max_rules,
                           txn.mount());
     txn.require_room();
@@ -103,10 +112,18 @@ void describe_rule(sdk::txn& txn, Triggers::DescribeParams::Reader params,
 void list_rules(sdk::txn& txn, Triggers::ListParams::Reader /*params*/,
                 Triggers::ListResults::Builder results) {
   txn.require(txn.mount(), troupe::permission_read);
-  auto rules = all_rules(txn);
-  std::erase_if(rules, [&](const rule& hidden) {
-    return !txn.allows(txn.mount() / hidden.name, troupe::permission_read, txn.caller());
-  });
+  std::vector<rule> rules;
+  for (const auto& name : txn.children(rules_parent(txn), max_rule_znodes)) {
+    if (name.size() > sdk::znode::max_name_bytes || name == ".sdk" ||
+        !txn.allows(txn.mount() / name, troupe::permission_read, txn.caller()))
+      continue;
+    auto found = find_rule(txn, name);
+    if (!found) {
+      found.emplace().name = name;
+      found->paused = corrupt_rule;
+    }
+    rules.push_back(*std::move(found));
+  }
   auto all = results.initRules(static_cast<unsigned>(rules.size()));
   for (unsigned i = 0; i < all.size(); ++i)
     write_status(txn, rules[i], all[i]);
@@ -192,11 +209,15 @@ void purge(sdk::txn& txn, Triggers::PurgeParams::Reader params,
 
 void delete_rule(sdk::txn& txn, Triggers::DeleteParams::Reader params,
                  Triggers::DeleteResults::Builder /*results*/) {
-  const auto deleted = open_rule(txn, params.getName(), troupe::permission_delete);
-  erase_later(txn, deleted, pending_events(txn, deleted));
-  erase_later(txn, deleted, dead_letters(txn, deleted));
-  txn.remove(rules_parent(txn) / deleted.name);
-  txn.remove(txn.mount() / deleted.name);
+  const auto node = txn.mount() / params.getName();
+  txn.require(node, troupe::permission_delete);
+  // The record is not read, so that a corrupt rule can be deleted.
+  const auto record = rules_parent(txn) / node.name();
+  if (!txn.find(record)) sdk::txn::refuse(error_code::no_node, "there is no rule " + node.name());
+  for (const auto& folder : txn.children(events_parent(txn) / node.name(), max_rule_znodes))
+    txn.start_batch(erase_batch, node.name() + "/" + folder);
+  txn.remove_some(record);
+  if (txn.child_count(node) == 0) txn.remove(node);
   txn.follow_tree(txn.child_count(rules_parent(txn)) > 0);
 }
 

@@ -3,6 +3,8 @@
 #include <array>
 #include <memory>
 
+#include "core/path_pattern.hpp"
+
 namespace triggers {
 
 void rule::take_definition(api::Rule::Reader given) {
@@ -62,7 +64,9 @@ troupe::recipe_message rule::message(const settings& options) const {
 
 sdk::znode rules_parent(sdk::txn& txn) { return txn.private_data() / "rules"; }
 
-std::optional<rule> find_rule(sdk::txn& txn, std::string_view name) {
+namespace {
+
+std::optional<rule> read_rule(sdk::txn& txn, std::string_view name) {
   const auto record = sdk::read_record<api::StoredRule>(txn, rules_parent(txn) / name);
   if (!record) return std::nullopt;
   const auto stored = **record;
@@ -86,10 +90,24 @@ std::optional<rule> find_rule(sdk::txn& txn, std::string_view name) {
   return found;
 }
 
+}  // namespace
+
+std::optional<rule> find_rule(sdk::txn& txn, std::string_view name) {
+  try {
+    auto found = read_rule(txn, name);
+    if (found && (found->name != name || !path_pattern::parse(found->path))) found.reset();
+    return found;
+  } catch (const troupe::decision_refused&) {
+    return std::nullopt;  // `list` and the rule's own methods report the corruption.
+  } catch (const kj::Exception&) {
+    return std::nullopt;
+  }
+}
+
 std::vector<rule> all_rules(sdk::txn& txn) {
   std::vector<rule> rules;
-  for (const auto& name : txn.children(rules_parent(txn), max_rules))
-    rules.push_back(find_rule(txn, name).value());
+  for (const auto& name : txn.children(rules_parent(txn), max_rule_znodes))
+    if (auto found = find_rule(txn, name)) rules.push_back(*std::move(found));
   return rules;
 }
 

@@ -18,6 +18,8 @@ namespace api = troupe::api::triggers;
 
 /// One change can fire every rule, and all their events must fit into one transaction.
 inline constexpr std::size_t max_rules = 100;
+/// Stray znodes beside the rules' records must not hide a rule.
+inline constexpr std::size_t max_rule_znodes = 10 * max_rules;
 inline constexpr std::size_t max_event_bytes = std::size_t{32} << 10U;
 /// Its key is a rule's name, a slash, and the name of a folder of events.
 inline constexpr const char* erase_batch = "erase";
@@ -52,7 +54,9 @@ struct rule {
 };
 
 [[nodiscard]] sdk::znode rules_parent(sdk::txn& txn);
+/// Returns nothing if the rule is missing or its record is corrupt.
 [[nodiscard]] std::optional<rule> find_rule(sdk::txn& txn, std::string_view name);
+/// Leaves out the corrupt ones.
 [[nodiscard]] std::vector<rule> all_rules(sdk::txn& txn);
 void save_rule(sdk::txn& txn, const rule& changed);
 

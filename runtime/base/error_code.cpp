@@ -64,6 +64,8 @@ std::string_view to_string(error_code code) noexcept {
     return "LIMITEXCEEDED";
   case error_code::decision_failed:
     return "DECISIONFAILED";
+  case error_code::key_reused:
+    return "KEYREUSED";
   }
   return "UNKNOWN";
 }

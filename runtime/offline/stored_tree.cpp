@@ -52,7 +52,7 @@ result<stored_tree> stored_tree::load(const stored_history& history) {
     if (auto bad = loaded.read_snapshot(**reader, path)) return *bad;
   }
   tree::watch_table no_watches;
-  tree::change_window no_changes{0};
+  tree::change_feed no_changes{0};
   std::vector<tree::effect::any> no_effects;
   const auto apply = [&](const txn& decided) -> result<bool> {
     tree::applier applier{*loaded.state_, no_watches, no_changes, no_effects};

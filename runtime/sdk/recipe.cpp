@@ -4,6 +4,8 @@
 #include <set>
 #include <utility>
 
+#include <troupe/base/znode_path.hpp>
+
 #include "runtime/sdk/acl_inheritance.hpp"
 #include "runtime/sdk/recipe_watchdog.hpp"
 
@@ -117,14 +119,15 @@ void recipe_actor::on_exit() {
 
 void recipe_actor::attached(std::uint64_t client) {
   client_ = client;
-  if (guard_) coordinator_.send(coordinator::guard_mount{client_, mount_, guard_});
+  const mount_limits limits{context_.options.bytes("max_mount_bytes"), holds_bulk_data_};
+  coordinator_.send(coordinator::guard_mount{client_, mount_, guard_, limits});
   broadcast_.send(role::broadcast::attach{self<role::broadcast::listener>()});
   std::set<std::uint64_t> served;
   for (const auto& [method, how] : methods_)
     if (method.first != role::recipe::page_interface) served.insert(method.first);
   host_.send(role::recipe::mounted{
       mount_, self<role::recipe::actor>(), context_.name, context_.type, schema_,
-      std::vector<std::uint64_t>(served.begin(), served.end()), console_page_});
+      std::vector<std::uint64_t>(served.begin(), served.end()), console_page_, uses_retry_store_});
   report_ready();
 }
 
@@ -146,10 +149,19 @@ void recipe_actor::set_watch() {
 }
 
 void recipe_actor::watch_whole_tree(bool wanted) {
-  if (std::exchange(watches_whole_tree_, wanted) == wanted) return;
-  read_op op = add_watch_op{"/", watch_mode::persistent_recursive};
-  if (!wanted) op = remove_watches_op{"/", watch_selector::persistent_recursive};
-  coordinator_.send(coordinator::read{client_, 0, {}, super_user(), std::move(op)});
+  watch_subtrees(wanted ? std::set<std::string>{"/"} : std::set<std::string>{});
+}
+
+void recipe_actor::watch_subtrees(std::set<std::string> paths) {
+  std::erase_if(paths, [&](const auto& path) { return is_at_or_below(path, mount_); });
+  const auto request = [&](read_op op) {
+    coordinator_.send(coordinator::read{client_, 0, {}, super_user(), std::move(op)});
+  };
+  for (const auto& path : paths)
+    if (watched_subtrees_.erase(path) == 0)
+      request(add_watch_op{path, watch_mode::persistent_recursive});
+  for (const auto& path : std::exchange(watched_subtrees_, std::move(paths)))
+    request(remove_watches_op{path, watch_selector::persistent_recursive});
 }
 
 void recipe_actor::read_done(const coordinator::read_done& message) {

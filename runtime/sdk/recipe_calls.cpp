@@ -153,7 +153,8 @@ void recipe_actor::run(const role::recipe::call& message) {
     if (hung_.contains(title_, asked_by_))
       throw std::runtime_error{"it hung for this call before, and ended the server"};
     const watchdog::watched running{watchdog_, called.name, asked_by_};
-    called.how({number, message.capability, message.session, message.who, message.params});
+    called.how({number, message.capability, message.session, message.who, message.params,
+                message.request_id, message.scope});
   } catch (const bad_call& wrong) {
     refuse(number, error_code::bad_arguments, called.name + ": " + wrong.what());
   } catch (...) {

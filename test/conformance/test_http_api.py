@@ -163,8 +163,6 @@ class Tree(ApiCase):
         again = session.with_key(5).put(path)
         self.assertEqual((again.status, again.json), (201, first.json))
         self.assertEqual(session.with_key(4).put(path).outcome, (504, "outcome_unknown"))
-        self.assertEqual(session.with_key("x").put(path).outcome, (400, "bad_request"))
-        self.assertEqual(self.api.with_key(6).put(path).outcome, (400, "session_required"))
         self.assertEqual(self.api.get(self.tree + "?stat").json["num_children"], 1)
         for key, request in enumerate((lambda api: api.put(self.tree + "/x"),
                                        lambda api: api.delete(self.tree + "/x")), 6):

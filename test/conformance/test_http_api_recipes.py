@@ -142,7 +142,10 @@ class Recipes(ApiCase):
         self.assertEqual(join(self.api, "visits").ok().json, {"size": 2})
         wait_until(lambda: self.api.get("/tree/meetings/g?children").json["children"] == ["stays"],
                    "the end of the temporary session", 8)
-        self.assertEqual(join(self.api.with_key("k"), "x").outcome, (400, "session_required"))
+        keyed = self.api.with_key("k")
+        first = join(keyed, "x").ok().json
+        join(self.api.session(), "later").ok()
+        self.assertEqual(join(keyed, "x").ok().json, first)
 
     def test_listing_and_openapi_cover_every_method(self):
         recipes = self.api.get("/recipes").ok().json["recipes"]

@@ -4,8 +4,11 @@
 import collections
 import http.server
 import json
+import tempfile
 import threading
 import time
+
+from kazoo.security import make_digest_acl_credential
 
 from support.case import Worker, main
 from support.kazoo_case import Inbox
@@ -272,7 +275,7 @@ class Gaps(TriggerCase):
     options = {"tree.change_window": "64KiB", "triggers.max_pending": "3"}
 
     def test_changes_that_leave_the_window_are_reported(self):
-        self.define("watched", queue=self.name)
+        self.define(queue=self.name)
         self.client.transaction(*({"op": "create", "path": f"{self.root}/{number}",
                                    "data": "x" * 50_000} for number in range(10)))
         self.wait_for(gaps=1, pending=0)
@@ -281,6 +284,20 @@ class Gaps(TriggerCase):
         gap, change = self.queued()
         self.assertEqual((gap["event"], change["event"]), ("gap", "created"))
         self.assertIn("change_window", gap["reason"])
+
+    def test_a_flood_affects_only_the_rules_and_watches_of_its_own_subtree(self):
+        watched, busy = self.create("watched", "busy")
+        self.define("watched", queue=self.name)
+        self.triggers.define("flooded", busy, queue="flooded")
+        self.addCleanup(self.triggers.delete, "flooded")
+        with self.client.watch(watched) as watch:
+            for number in range(1, 6):
+                self.client.transaction({"op": "set", "path": watched, "data": str(number)},
+                                        *[{"op": "set", "path": busy, "data": "x" * 3000}] * 40)
+                self.client.topic("flood").publish(bytes(200_000))
+                self.assertEqual(next(watch).data, str(number).encode())
+                self.wait_for(done=number, gaps=0)
+        self.assertGreater(self.triggers.describe("flooded").gaps, 0)
 
     def test_events_beyond_max_pending_are_reported(self):
         self.define(queue=self.name)
@@ -346,6 +363,23 @@ class FullTree(TriggerCase):
         self.triggers.delete(self.name)
 
 
+class Corruption(TriggerCase):
+    options = {"native.super_digest": make_digest_acl_credential("super", "secret")}
+
+    def test_a_corrupt_rule_affects_no_other_and_can_be_deleted(self):
+        self.define(queue=self.name)
+        self.triggers.define("bad", self.root, queue="bad")
+        self.api.as_user("super:secret").put("/tree/troupe/triggers/.sdk/data/rules/bad", "?").ok()
+        self.create("a")
+        self.wait_for(done=1)
+        self.assertEqual({rule.name: bool(rule.paused) for rule in self.triggers.list()},
+                         {"bad": True, self.name: False})
+        with self.assertRaisesRegex(troupe.Error, "corrupt"):
+            self.triggers.resume("bad")
+        self.triggers.delete("bad")
+        self.assertEqual([rule.name for rule in self.triggers.list()], [self.name])
+
+
 class Restarts(TriggerCase):
 
     def test_each_change_fires_once(self):
@@ -359,6 +393,20 @@ class Restarts(TriggerCase):
             self.server.start()
         self.wait_for(done=len(paths), pending=0, gaps=0)
         self.assertEqual([event["path"] for event in self.queued()], paths)
+
+    def test_a_restart_after_a_backup_loses_no_change_and_invents_no_gap(self):
+        self.define(queue=self.name)
+        away = self.api.watch(self.root + "?recursive")
+        away.close()
+        paths = self.create("before")
+        with tempfile.TemporaryDirectory() as directory:
+            self.troupe("backup", "save", f"{directory}/backup")
+        self.server.stop()
+        self.server.start()
+        paths += self.create("after")
+        self.wait_for(done=2, pending=0, gaps=0)
+        with self.client.watch(self.root, recursive=True, after=int(away.last_id)) as resumed:
+            self.assertEqual([next(resumed).path for _ in paths], paths)
 
     def test_an_unanswered_webhook_is_repeated_with_its_id(self):
         killed = threading.Event()

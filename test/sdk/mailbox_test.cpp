@@ -77,7 +77,8 @@ TEST_CASE("names, limits and ACLs are checked, and a refusal changes nothing") {
   const auto who = std::make_shared<const std::vector<troupe::identity>>(1, owner);
   CHECK(world.put("new", "x", 1, 0, {.who = who}).error == error_code::ok);
   CHECK(world.put("new", "x").error == error_code::no_auth);
-  CHECK(world.client().read(troupe::get_children_op{"/mail/.sdk/calls"}).value().error ==
+  REQUIRE(world.put("new", "delayed", 1, 60'000, {.who = who}).error == error_code::ok);
+  CHECK(world.client().read(troupe::get_children_op{"/mail/.sdk/timers"}).value().error ==
         error_code::no_auth);
 }
 
@@ -88,19 +89,17 @@ TEST_CASE("a znode that holds no record refuses the call") {
   CHECK(world.finish(world.begin_count("a", 1)).error == error_code::marshalling_error);
 }
 
-TEST_CASE("a retry gets the first results, and the memory for that is bounded") {
+TEST_CASE("a retry gets the first results after other calls and a leader change") {
   post_office world{1, ", remembered_bytes: 2KiB"};
   CHECK(world.count("a", 1, 7) == 1);
-  for (int i = 0; i < 7; ++i)
+  for (int i = 0; i < 30; ++i)
     world.count("a", 1);
   world.ensemble().crash(world.leader());
   CHECK(world.count("a", 1, 7) == 1);
-  for (int i = 0; i < 20; ++i)
-    world.count("a", 1);
-  world.run_for(1s);
-  CHECK(world.client().read(troupe::exists_op{"/mail/.sdk/calls/0"}).value().error ==
+  CHECK(world.finish(world.begin_count("b", 1, 7)).error == error_code::key_reused);
+  CHECK(world.count("a", 1) == 32);
+  CHECK(world.client().read(troupe::exists_op{"/mail/.sdk/calls"}).value().error ==
         error_code::no_node);
-  CHECK(world.count("a", 1, 7) == 29);
 }
 
 TEST_CASE("waiting calls are served in turn, time out, and can be cancelled") {

@@ -32,6 +32,7 @@ void put_body(builder into, const zab::join& m) {
   join.setWantsSnapshot(m.wants_snapshot);
   join.setShared(m.shared);
   join.setCanReconfigure(m.can_reconfigure);
+  join.setHasRetryStore(m.has_retry_store);
 }
 void put_body(builder into, const zab::committed_members& m) {
   auto record = into.initCommittedMembers();
@@ -212,7 +213,7 @@ zab::body get_body(reader from) {
     const auto join = from.getJoin();
     return zab::join{join.getAcceptedEpoch(), join.getCurrentEpoch(),  {join.getLast()},
                      join.getMember(),        join.getWantsSnapshot(), join.getShared(),
-                     join.getCanReconfigure()};
+                     join.getCanReconfigure(), join.getHasRetryStore()};
   }
   case wire::ZabMessage::COMMITTED_MEMBERS:
     return zab::committed_members{

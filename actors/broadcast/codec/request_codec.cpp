@@ -269,6 +269,13 @@ void put(wire::WriteRequest::Builder into, const write_request& from) {
   into.setRequestId(from.request_id);
   into.setSince(from.since.value);
   auto op = into.initOp();
+  if (const auto* script = std::get_if<script_op>(&from.op); script && script->key != 0) {
+    auto keyed = into.initKeyed();
+    keyed.setKey(script->key);
+    keyed.setFingerprint(script->fingerprint);
+    put_steps(keyed.initSteps(static_cast<unsigned>(script->steps.size())), script->steps);
+    return put(op.initScript(1)[0], check_op{"this Idempotency-Key needs release 0.3.0"});
+  }
   std::visit([&](const auto& one) { put(op, one); }, from.op);
 }
 
@@ -284,6 +291,10 @@ write_request get(wire::WriteRequest::Reader from, const write_request* previous
   request.request_id = from.getRequestId();
   request.since = {from.getSince()};
   request.op = get(from.getOp());
+  if (from.hasKeyed()) {
+    const auto keyed = from.getKeyed();
+    request.op = script_op{get_steps(keyed.getSteps(), 0), keyed.getKey(), keyed.getFingerprint()};
+  }
   return request;
 }
 

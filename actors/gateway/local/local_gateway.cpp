@@ -221,7 +221,8 @@ void local_gateway::submit_decisions() {
 
 void local_gateway::guard_mount(coordinator::guard_mount& message) {
   if (!find(message.client)) return;
-  tree_.send(role::tree::guard_mount{std::move(message.mount), std::move(message.guard)});
+  tree_.send(
+      role::tree::guard_mount{std::move(message.mount), std::move(message.guard), message.limits});
 }
 
 void local_gateway::read(coordinator::read& message) {

@@ -327,7 +327,8 @@ void api_host::start_call(pending& request, const role::api::call& call, session
                           call.params,
                           session,
                           request.caller,
-                          call.request_id};
+                          call.request_id,
+                          call.scope};
   auto sink = audited(limits_.audit, audit_protocol::http, call.mount, made,
                       std::make_unique<on_answer>(*this, key));
   const auto number = recipes_.call(std::string{call.mount}, {}, std::move(made), std::move(sink));

@@ -201,7 +201,7 @@ void recipe_desk::call_leader(calls::iterator found, std::uint64_t link) {
   const auto& made = one.made;
   around_.send(*leader_, link,
                remote_call{one.attempt, one.mount, one.target, made.interface_id, made.method,
-                           params_now(one), made.session, made.who, made.request_id});
+                           params_now(one), made.session, made.who, made.request_id, made.scope});
   // What was cancelled before the way was lost may still have got something.
   if (one.cancelled) around_.send(*leader_, link, remote_cancel{one.attempt});
 }
@@ -257,8 +257,8 @@ void recipe_desk::tick() {
 std::vector<role::recipe::mounted> recipe_desk::mounts() const {
   std::vector<role::recipe::mounted> all;
   for (const auto& [path, one] : mounts_)
-    all.push_back(
-        {path, one.recipe, one.component, one.type, one.schema, one.interfaces, one.console_page});
+    all.push_back({path, one.recipe, one.component, one.type, one.schema, one.interfaces,
+                   one.console_page, one.uses_retry_store});
   for (const auto& recipe : failed_.all())
     if (!is_mounted(recipe.mount)) all.push_back({recipe.mount, {}, recipe.component, recipe.type});
   return all;
@@ -268,7 +268,8 @@ void recipe_desk::on(const role::recipe::mounted& message) {
   failed_.started(message.mount);
   if (mounts_.contains(message.mount)) ++era_;
   mounts_[message.mount] = {message.recipe, around_.random(),   message.component,   message.type,
-                            message.schema, message.interfaces, message.console_page};
+                            message.schema, message.interfaces, message.console_page,
+                            message.uses_retry_store};
   // One that was made anew knows nothing of the calls before.
   std::vector<std::uint64_t> lost;
   for (const auto& [number, one] : guests_)

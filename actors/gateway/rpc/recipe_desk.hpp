@@ -114,6 +114,7 @@ private:
     blob schema = {};
     std::vector<std::uint64_t> interfaces = {};
     blob console_page = {};
+    bool uses_retry_store = false;
   };
   enum class place : std::uint8_t { nowhere, here, elsewhere };
   /// Of a client of this gateway. A release is a call without a method.

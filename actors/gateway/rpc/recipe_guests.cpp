@@ -47,7 +47,7 @@ void recipe_desk::take(server_id from, remote_call& call) {
   mounts_.at(call.mount)
       .recipe.send(role::recipe::call{around_.self(), number, call.target.number, call.interface_id,
                                       call.method, std::move(call.params), call.session,
-                                      std::move(call.who), call.request_id});
+                                      std::move(call.who), call.request_id, call.scope});
 }
 
 void recipe_desk::take(server_id from, const remote_cancel& message) {

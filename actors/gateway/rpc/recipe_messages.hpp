@@ -31,6 +31,7 @@ struct remote_call {
   session_id session;
   identities who;
   std::uint64_t request_id = 0;
+  std::optional<retry_scope> scope = {};
 };
 struct remote_cancel {
   std::uint64_t number = 0;

@@ -15,6 +15,7 @@ constexpr std::uint32_t format = 1;
 /// No record is longer: data is limited by the size of a client's packet.
 constexpr std::size_t max_record_bytes = std::size_t{1} << 30;
 enum class type : std::uint8_t { header = 1, secret, session, access_list, znode, end, request };
+enum class extension : std::uint8_t { support = 8, completed, evicted, history, subtree, change };
 
 // ---------------------------------------------------------------- writing
 
@@ -94,31 +95,79 @@ struct [[gnu::packed]] result_numbers {
   std::uint64_t ephemeral_owner = 0;
 };
 
+void fields(std::string& out, const write_result& one) {
+  const auto& s = one.stat;
+  const result_numbers numbers{static_cast<std::int32_t>(one.error),
+                               one.number,
+                               s.czxid.value,
+                               s.mzxid.value,
+                               s.pzxid.value,
+                               s.ctime_ms,
+                               s.mtime_ms,
+                               s.version,
+                               s.cversion,
+                               s.aversion,
+                               s.data_length,
+                               s.num_children,
+                               s.ephemeral_owner.value};
+  out.append(reinterpret_cast<const char*>(&numbers), sizeof numbers);
+  put_text(out, one.path);
+}
+void fields(std::string& out, const std::vector<write_result>& results) {
+  put(out, static_cast<std::uint32_t>(results.size()));
+  for (const auto& one : results)
+    fields(out, one);
+}
+
 void fields(std::string& out, const snapshot::request& r) {
   put(out, r.session.value);
   put(out, r.what.id);
   put(out, r.what.at.value);
   put(out, static_cast<std::uint8_t>(r.what.is_multi ? 1 : 0));
   put(out, std::uint64_t{r.what.weight});
-  put(out, static_cast<std::uint32_t>(r.what.results.size()));
-  for (const auto& one : r.what.results) {
-    const auto& s = one.stat;
-    const result_numbers numbers{static_cast<std::int32_t>(one.error),
-                                 one.number,
-                                 s.czxid.value,
-                                 s.mzxid.value,
-                                 s.pzxid.value,
-                                 s.ctime_ms,
-                                 s.mtime_ms,
-                                 s.version,
-                                 s.cversion,
-                                 s.aversion,
-                                 s.data_length,
-                                 s.num_children,
-                                 s.ephemeral_owner.value};
-    out.append(reinterpret_cast<const char*>(&numbers), sizeof numbers);
-    put_text(out, one.path);
+  fields(out, r.what.results);
+}
+
+void fields(std::string& out, member_support r) { put(out, static_cast<std::uint8_t>(r)); }
+void fields(std::string& out, const retry_key& key, milliseconds lifetime) {
+  put(out, static_cast<std::uint8_t>(key.scope));
+  put(out, key.account);
+  put(out, key.id);
+  put(out, static_cast<std::uint32_t>(lifetime.count()));
+}
+void fields(std::string& out, const completed_request& r) {
+  fields(out, r.record.key, r.record.lifetime);
+  put(out, r.record.fingerprint);
+  put(out, r.at.value);
+  put_text(out, r.record.reply.view());
+  fields(out, r.results);
+}
+void fields(std::string& out, const evicted_requests& r) {
+  fields(out, r.first, r.lifetime);
+  put(out, r.last_id);
+}
+void fields(std::string& out, const snapshot::change_history& r) {
+  put(out, static_cast<std::uint32_t>(r.entries.size()));
+  for (const auto& entry : r.entries) {
+    put_text(out, entry.path);
+    put(out, static_cast<std::uint8_t>(entry.subtree));
+    put(out, entry.last.value);
   }
+}
+void fields(std::string& out, const snapshot::followed_subtree& r) {
+  put_text(out, r.path);
+  put(out, r.floor.value);
+}
+void fields(std::string& out, const snapshot::followed_change& r) {
+  const auto& change = r.change;
+  put(out, r.at.value);
+  put(out, r.time.ms);
+  put(out, static_cast<std::uint8_t>(change.what));
+  put_text(out, change.path);
+  put(out, static_cast<std::uint8_t>(!change.data));
+  put_text(out, change.data.value_or(""));
+  fields(out, write_result{error_code::ok, {}, change.stat, change.index});
+  fields(out, snapshot::access_list{r.list, change.readers ? *change.readers : acl{}});
 }
 
 // ---------------------------------------------------------------- reading
@@ -131,6 +180,12 @@ public:
   template <class T>
   void get(T& number) {
     if (const auto from = take(sizeof number)) std::memcpy(&number, from->data(), sizeof number);
+  }
+  template <class T>
+  T next() {
+    T number{};
+    get(number);
+    return number;
   }
   std::string_view text() {
     std::uint32_t size = 0;
@@ -232,6 +287,67 @@ snapshot::request read_request(cursor& in) {
   return r;
 }
 
+retry_record read_key(cursor& in) {
+  return {{in.next<retry_scope>(), in.next<std::uint64_t>(), in.next<std::uint64_t>()},
+          0,
+          milliseconds{in.next<std::uint32_t>()}};
+}
+
+completed_request read_completed(cursor& in) {
+  completed_request r{read_key(in), {}};
+  in.get(r.record.fingerprint);
+  in.get(r.at.value);
+  if (const auto reply = in.text(); !reply.empty()) r.record.reply = blob{reply};
+  for (auto left = in.next<std::uint32_t>(); left > 0 && in.ok(); --left)
+    r.results.push_back(read_result_of_request(in));
+  return r;
+}
+
+snapshot::followed_change read_followed_change(cursor& in) {
+  snapshot::followed_change r;
+  in.get(r.at.value);
+  in.get(r.time.ms);
+  in.get(r.change.what);
+  r.change.path = in.text();
+  const bool is_null = in.next<std::uint8_t>() != 0;
+  if (const auto data = in.text(); !is_null) r.change.data = data;
+  const auto result = read_result_of_request(in);
+  r.change.stat = result.stat;
+  r.change.index = static_cast<std::uint32_t>(result.number);
+  auto readers = read_list(in);
+  r.list = readers.number;
+  if (!readers.list.empty()) r.change.readers = std::make_shared<acl>(std::move(readers.list));
+  return r;
+}
+
+/// An unknown extension is skipped as an empty secret.
+snapshot::record read_secret_or_extension(cursor& in) {
+  snapshot::secret secret{std::string{in.text()}};
+  if (!secret.key.empty() || in.left() == 0) return secret;
+  switch (in.next<extension>()) {
+  case extension::support:
+    return in.next<member_support>();
+  case extension::completed:
+    return read_completed(in);
+  case extension::evicted: {
+    const auto first = read_key(in);
+    return evicted_requests{first.key, in.next<std::uint64_t>(), first.lifetime};
+  }
+  case extension::history: {
+    snapshot::change_history r;
+    for (auto left = in.next<std::uint32_t>(); left > 0 && in.ok(); --left)
+      r.entries.push_back(
+          {std::string{in.text()}, in.next<std::uint8_t>() != 0, {in.next<std::uint64_t>()}});
+    return r;
+  }
+  case extension::subtree:
+    return snapshot::followed_subtree{std::string{in.text()}, {in.next<std::uint64_t>()}};
+  case extension::change:
+    return read_followed_change(in);
+  }
+  return secret;
+}
+
 /// Decodes one record into `out`; empty, or what is wrong.
 std::string read(std::string_view bytes, snapshot::record& out) {
   cursor in{bytes};
@@ -251,7 +367,7 @@ std::string read(std::string_view bytes, snapshot::record& out) {
     break;
   }
   case type::secret:
-    out = snapshot::secret{std::string{in.text()}};
+    out = read_secret_or_extension(in);
     break;
   case type::session: {
     snapshot::session r;
@@ -301,6 +417,10 @@ std::string read(std::string_view bytes, snapshot::record& out) {
 void append(std::string& out, const snapshot::record& record) {
   const auto start = out.size();
   put(out, std::uint32_t{0});
+  if (record.index() >= static_cast<std::size_t>(type::request)) {
+    put(out, static_cast<std::uint8_t>(type::secret));
+    put_text(out, {});
+  }
   put(out, static_cast<std::uint8_t>(record.index() + 1));
   std::visit([&](const auto& r) { fields(out, r); }, record);
   const auto length = static_cast<std::uint32_t>(out.size() - start - sizeof(std::uint32_t));

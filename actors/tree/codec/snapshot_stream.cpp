@@ -7,8 +7,8 @@
 
 namespace troupe::tree::codec {
 
-snapshot_stream::snapshot_stream(state& of)
-    : source_(of, [this](const snapshot::record& record) { append(encoded_, record); }) {}
+snapshot_stream::snapshot_stream(state& of, const change_feed* feed)
+    : source_(of, [this](const snapshot::record& record) { append(encoded_, record); }, feed) {}
 
 blob snapshot_stream::next_chunk() {
   encoded_.erase(0, given_);

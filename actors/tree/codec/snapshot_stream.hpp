@@ -19,7 +19,7 @@ inline constexpr std::size_t snapshot_chunk_nodes = 4096;
 /// Encodes the records of a snapshot_source. Other work may change the state between two chunks.
 class snapshot_stream {
 public:
-  explicit snapshot_stream(state& of);
+  explicit snapshot_stream(state& of, const change_feed* feed = nullptr);
   snapshot_stream(const snapshot_stream&) = delete;
   snapshot_stream& operator=(const snapshot_stream&) = delete;
 

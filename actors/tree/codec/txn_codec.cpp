@@ -95,6 +95,20 @@ void put(wire::Change::Builder into, const change::answered& c) {
   }
 }
 
+/// Writes a message of one segment of `size` words, with its header.
+void put_message(std::uint64_t* words, std::size_t size, const retry_record& record) {
+  words[0] = std::uint64_t{size} << 32;
+  capnp::FlatMessageBuilder message{{reinterpret_cast<capnp::word*>(words + 1), size}};
+  auto into = message.initRoot<wire::RetryRecord>();
+  into.setScope(static_cast<wire::RetryScope>(record.key.scope));
+  into.setAccount(record.key.account);
+  into.setId(record.key.id);
+  into.setFingerprint(record.fingerprint);
+  into.setLifetimeMs(static_cast<std::uint32_t>(record.lifetime.count()));
+  if (!record.reply.is_null()) into.setReply(bytes_of(record.reply.view()));
+  message.requireFilled();
+}
+
 // The size of a message in words, which only follows from the encoding's rules: a struct is its
 // data and pointers, bytes are rounded up, and a list of structs has a tag.
 
@@ -192,6 +206,14 @@ txn_change get(wire::Answered::Reader from) {
   return told;
 }
 
+retry_record get(wire::RetryRecord::Reader from) {
+  const auto scope = enumerant(from.getScope(), retry_scope::member, "scope of a retry record");
+  return {{scope, from.getAccount(), from.getId()},
+          from.getFingerprint(),
+          milliseconds{from.getLifetimeMs()},
+          from.hasReply() ? blob{view_of(from.getReply())} : blob{}};
+}
+
 txn_change get(wire::Change::Reader from) {
   switch (from.which()) {
   case wire::Change::CREATE_NODE:
@@ -238,6 +260,7 @@ txn get(wire::Txn::Reader from) {
                     from.getOriginSequence()};
   decided.request_id = from.getRequestId();
   decided.kind = enumerant(from.getKind(), txn_kind::reap, "kind of transaction");
+  decided.support = enumerant(from.getSupport(), member_support::not_all, "support of the members");
   decided.changes.reserve(from.getChanges().size());
   for (const auto change : from.getChanges())
     decided.changes.push_back(get(change));
@@ -250,7 +273,13 @@ txn read_words(kj::ArrayPtr<const capnp::word> words) {
   limits.traversalLimitInWords = words.size() * 4 + 1024;
   limits.nestingLimit = 16;
   capnp::FlatArrayMessageReader reader{words, limits};
-  return get(reader.getRoot<wire::Txn>());
+  auto decided = get(reader.getRoot<wire::Txn>());
+  if (reader.getEnd() == words.end() || decided.changes.empty()) return decided;
+  if (auto* const told = std::get_if<change::answered>(&decided.changes.back())) {
+    capnp::FlatArrayMessageReader second{kj::arrayPtr(reader.getEnd(), words.end()), limits};
+    told->retry = std::make_shared<const retry_record>(get(second.getRoot<wire::RetryRecord>()));
+  }
+  return decided;
 }
 
 }  // namespace
@@ -259,13 +288,18 @@ encoded_txn encode(const txn& decided) {
   // One segment of exactly the right size behind its header: no list of segments, no second copy,
   // and not more memory cleared than is used.
   const auto size = words_of(decided);
+  const auto* const told =
+      decided.changes.empty() ? nullptr : std::get_if<change::answered>(&decided.changes.back());
+  const auto* const retry = told ? told->retry.get() : nullptr;
+  const auto more = retry ? 2 + words_in<wire::RetryRecord>() + words_of(retry->reply.view()) : 0;
+  const auto total = 1 + size + more;
   std::uint64_t few[192];
   std::vector<std::uint64_t> many;
   std::uint64_t* words = few;
-  if (size < std::size(few)) {
-    std::memset(few, 0, (size + 1) * sizeof *few);
+  if (total <= std::size(few)) {
+    std::memset(few, 0, total * sizeof *few);
   } else {
-    many.resize(size + 1);
+    many.resize(total);
     words = many.data();
   }
   words[0] = std::uint64_t{size} << 32;
@@ -280,12 +314,14 @@ encoded_txn encode(const txn& decided) {
   into.setOriginSequence(decided.origin.sequence);
   into.setRequestId(decided.request_id);
   into.setKind(static_cast<wire::TxnKind>(decided.kind));
+  into.setSupport(static_cast<wire::MemberSupport>(decided.support));
   auto changes = into.initChanges(static_cast<unsigned>(decided.changes.size()));
   for (unsigned i = 0; i < decided.changes.size(); ++i)
     std::visit([&](const auto& c) { put(changes[i], c); }, decided.changes[i]);
   message.requireFilled();
+  if (retry) put_message(words + 1 + size, more - 1, *retry);
   return {decided.zxid,
-          blob{std::string_view{reinterpret_cast<const char*>(words), (size + 1) * sizeof *words}}};
+          blob{std::string_view{reinterpret_cast<const char*>(words), total * sizeof *words}}};
 }
 
 result<txn> decode(const blob& body) {

@@ -17,6 +17,11 @@ const change::answered* told_by(const txn& decided) {
   return decided.changes.empty() ? nullptr : std::get_if<change::answered>(&decided.changes.back());
 }
 
+/// A recipe's retry record has its reply already.
+bool needs_results(const change::answered& told) {
+  return told.remembered || !told.results.empty() || !told.retry || told.retry->reply.is_null();
+}
+
 }  // namespace
 
 std::string_view applier::apply(const txn& decided, std::vector<write_result>& results) {
@@ -28,7 +33,8 @@ std::string_view applier::apply(const txn& decided, std::vector<write_result>& r
 }
 
 std::string_view applier::apply(const txn& decided) {
-  if (!told_by(decided)) return apply_changes(decided);
+  const auto* const told = told_by(decided);
+  if (!told || !needs_results(*told)) return apply_changes(decided);
   std::vector<write_result> results;
   return apply(decided, results);
 }
@@ -38,6 +44,8 @@ std::string_view applier::apply_changes(const txn& decided) {
   decided_ = &decided;
   const auto* told = told_by(decided);
   scripted_ = told && !told->results.empty();
+  state_.retries().advance(decided.zxid.epoch(), decided.time);
+  if (decided.support != member_support::unknown) state_.retries().set_support(decided.support);
   changes_.begin_txn(decided.zxid, decided.time);
   for (const auto& change : decided.changes) {
     if (const auto wrong = std::visit([&](const auto& c) { return apply_one(c); }, change))
@@ -62,7 +70,9 @@ void applier::keep(kept_change::kind what, const std::string& path, const blob& 
   const auto& entry = state_.acl_of(which);
   const bool open = (entry.anyone_may & permission_read) != 0;
   changes_.add({what, path, data.is_null() ? std::nullopt : std::optional{data.view()},
-                open ? acl_pointer{} : entry.list, state_.stat_of(which)});
+                open ? acl_pointer{} : entry.list, state_.stat_of(which),
+                data.size() >= kept_change::long_bytes ? data : blob{}},
+               state_.mounts().find(path));
 }
 
 applier::fault applier::apply_one(const change::create_node& c) {
@@ -82,7 +92,8 @@ applier::fault applier::apply_one(const change::delete_node& c) {
   const auto list = which ? state_.acl_of(*which).list : acl_pointer{};
   acl_pointer hidden;
   if (const auto wrong = state_.apply(c, decided_->zxid, hidden)) return wrong;
-  changes_.add({kept_change::kind::deleted, c.path, std::nullopt, std::move(hidden), {}});
+  changes_.add({kept_change::kind::deleted, c.path, std::nullopt, std::move(hidden), {}},
+               state_.mounts().find(c.path));
   if (watches_.size() == 0) return nullptr;
   auto by_data = watches_.take_data(c.path);
   auto by_child = watches_.take_child(c.path);
@@ -124,7 +135,7 @@ applier::fault applier::apply_one(const change::checked& c) {
 }
 
 applier::fault applier::apply_one(const change::answered& c) {
-  if (!results_ || &c != told_by(*decided_)) return "an answer is not the last change";
+  if (&c != told_by(*decided_)) return "an answer is not the last change";
   if (!c.results.empty()) {
     const auto by_change = std::exchange(*results_, {});
     results_->reserve(c.results.size());
@@ -140,6 +151,12 @@ applier::fault applier::apply_one(const change::answered& c) {
     state_.remember(decided_->session,
                     {decided_->request_id, decided_->zxid, decided_->kind == txn_kind::multi,
                      *results_, weight_of(*decided_)});
+  if (!c.retry) return nullptr;
+  const auto& key = c.retry->key;
+  if (key.scope == retry_scope::session && !state_.sessions().find({key.account})) return nullptr;
+  state_.retries().add(
+      completed_request{*c.retry, decided_->zxid,
+                        c.retry->reply.is_null() ? *results_ : std::vector<write_result>{}});
   return nullptr;
 }
 

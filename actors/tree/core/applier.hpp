@@ -8,7 +8,7 @@
 #include <troupe/base/txn.hpp>
 
 #include "actors/tree/core/effects.hpp"
-#include "actors/tree/core/reading/change_window.hpp"
+#include "actors/tree/core/reading/change_feed.hpp"
 #include "actors/tree/core/reading/watch_table.hpp"
 #include "actors/tree/core/state/state.hpp"
 
@@ -20,7 +20,7 @@ namespace troupe::tree {
 /// told to those who follow the tree is kept in the same way.
 class applier {
 public:
-  applier(state& target, watch_table& watches, change_window& changes,
+  applier(state& target, watch_table& watches, change_feed& changes,
           std::vector<effect::any>& effects)
       : state_(target), watches_(watches), changes_(changes), effects_(effects) {}
 
@@ -53,7 +53,7 @@ private:
 
   state& state_;
   watch_table& watches_;
-  change_window& changes_;
+  change_feed& changes_;
   std::vector<effect::any>& effects_;
   const txn* decided_ = nullptr;
   bool scripted_ = false;  ///< results say more than those of ZooKeeper's operations

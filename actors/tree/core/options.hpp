@@ -45,6 +45,10 @@ struct tree_options {
   std::size_t change_window_bytes = 0;
   /// The limit of `state::size_bytes`. Zero: none.
   std::uint64_t max_bytes = 0;
+  /// A retry record lives at least so long.
+  milliseconds retry_window{120'000};
+  /// The memory for retry records.
+  std::size_t max_retry_bytes = std::size_t{256} << 20U;
 };
 
 }  // namespace troupe::tree

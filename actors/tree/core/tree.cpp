@@ -22,6 +22,7 @@ bool tree::is_ours(const origin& from) const noexcept {
 std::vector<txn> tree::reap(wall_time now, std::size_t limit) {
   std::vector<txn> decided;
   if (!preparer_.leading()) return decided;
+  state_.retries().advance(preparer_.epoch(), now);
   for (const auto& path : reapable_paths(state_, options_, now, limit))
     if (auto one = preparer_.reap(path, now)) decided.push_back(*std::move(one));
   return decided;
@@ -144,6 +145,11 @@ void tree::repeat(const verdict& retry) {
     answer.zxid = known->at;
     answer.results = known->results;
     answer.is_multi = known->is_multi;
+  } else if (const auto* keyed = state_.retries().find(
+                 {retry_scope::session, retry.session.value, retry.repeats})) {
+    answer.zxid = keyed->at;
+    answer.results = keyed->results;
+    answer.is_multi = true;
   } else {
     // It changed nothing, or is forgotten; or the session has ended since the leader looked.
     answer.results.push_back({error_code::operation_timeout, {}, {}});

@@ -13,7 +13,7 @@
 #include "actors/tree/core/deciding/preparer.hpp"
 #include "actors/tree/core/effects.hpp"
 #include "actors/tree/core/options.hpp"
-#include "actors/tree/core/reading/change_window.hpp"
+#include "actors/tree/core/reading/change_feed.hpp"
 #include "actors/tree/core/reading/listing_line.hpp"
 #include "actors/tree/core/reading/read_parking.hpp"
 #include "actors/tree/core/reading/reader.hpp"
@@ -32,7 +32,9 @@ namespace troupe::tree {
 /// wherever a step falls; what they belong to stands where it was read.
 class tree {
 public:
-  explicit tree(const tree_options& options) : options_(options) {}
+  explicit tree(const tree_options& options) : options_(options) {
+    state_.retries().set_max_bytes(options.max_retry_bytes);
+  }
   tree(const tree&) = delete;
   tree& operator=(const tree&) = delete;
 
@@ -96,8 +98,8 @@ public:
   [[nodiscard]] const state& committed() const noexcept { return state_; }
   [[nodiscard]] state& committed() noexcept { return state_; }
   /// The newest changes, of what was replayed and what was delivered.
-  [[nodiscard]] const change_window& changes() const noexcept { return changes_; }
-  [[nodiscard]] change_window& changes() noexcept { return changes_; }
+  [[nodiscard]] const change_feed& changes() const noexcept { return changes_; }
+  [[nodiscard]] change_feed& changes() noexcept { return changes_; }
   [[nodiscard]] const watch_table& watches() const noexcept { return watches_; }
   [[nodiscard]] std::size_t parked_reads() const noexcept { return parking_.size(); }
   [[nodiscard]] const tree_options& options() const noexcept { return options_; }
@@ -124,7 +126,7 @@ private:
   /// Replies to the close requests of sessions that are ending in steps.
   std::map<session_id, effect::write_outcome> held_closes_;
   std::vector<effect::any> effects_;
-  change_window changes_{options_.change_window_bytes};
+  change_feed changes_{options_.change_window_bytes};
   server_id server_;
   std::uint32_t start_ = 0;
 };

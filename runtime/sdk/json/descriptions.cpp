@@ -87,8 +87,7 @@ public:
     auto headers = document::array();
     headers.push_back(
         header_parameter("Troupe-Session", "The token of a session.", method.needs_session));
-    if (method.has_options)
-      headers.push_back(header_parameter("Idempotency-Key", "Makes a retry safe.", false));
+    headers.push_back(header_parameter("Idempotency-Key", "Makes a retry safe.", false));
 
     document operation;
     operation["operationId"] = component_ + "_" + method.name;

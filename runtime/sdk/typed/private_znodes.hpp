@@ -11,5 +11,7 @@ inline constexpr const char* forget_key_timer = "sdk.forget_key";
 inline znode remembered_keys(txn& in) { return in.private_root(false) / "keys"; }
 /// Exists while the recipe follows the whole tree.
 inline znode tree_cursor(txn& in) { return in.private_root(false) / "cursor"; }
+/// Written whenever the subtrees that the recipe follows may have changed.
+inline znode tree_subscription(txn& in) { return in.private_root(false) / "subtrees"; }
 
 }  // namespace troupe::sdk::typed

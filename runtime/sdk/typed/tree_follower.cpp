@@ -30,8 +30,38 @@ std::optional<tree_follower::position> tree_follower::read_cursor(txn& in) {
   const auto found = in.find(tree_cursor(in));
   if (!found) return std::nullopt;
   position stored;
-  std::istringstream{std::string{found->data.view()}} >> stored.after.value >> stored.handled;
+  std::istringstream{std::string{found->data.view()}} >> stored.after.value >> stored.handled >>
+      stored.index;
   return stored;
+}
+
+tree_follower::subscription tree_follower::read_subscription(txn& in) {
+  const auto found = in.find(tree_subscription(in));
+  return {found ? found->stat.mzxid : zxid{}, in.has_older_members()};
+}
+
+std::size_t tree_follower::position::passed(const std::vector<change>& changes) const {
+  if (is_count_only()) return std::min(handled, changes.size());
+  const auto first = std::ranges::partition_point(changes, [&](const change& one) {
+    return one.zxid <= after || (one.zxid.value == after.value + 1 && one.index < index);
+  });
+  return static_cast<std::size_t>(first - changes.begin());
+}
+
+tree_follower::position tree_follower::position::behind(const std::vector<change>& changes,
+                                                        std::size_t count, zxid end) {
+  if (count >= changes.size()) return {end};
+  position reached{{changes[count].zxid.value - 1}};
+  for (auto i = count; i > 0 && changes[i - 1].zxid == changes[count].zxid; --i)
+    ++reached.handled;
+  if (reached.handled != 0) reached.index = changes[count - 1].index + 1;
+  return reached;
+}
+
+tree_follower::paths tree_follower::paths_to_read() const {
+  if (reads_all_) return {"/"};
+  // The mount's own changes are ignored, so reading them only advances the position.
+  return subtrees_.empty() ? paths{mount_} : subtrees_;
 }
 
 void tree_follower::changed() {
@@ -48,24 +78,23 @@ void tree_follower::read_ahead() {
   if (!stored_ || reading_ || !must_read_ || buffered_bytes_ > max_buffered_bytes) return;
   reading_ = true;
   must_read_ = false;
-  tree_.read(read_through_);
+  tree_.read(paths_to_read(), read_through_);
 }
 
 void tree_follower::received(role::tree::changes& answer) {
   reading_ = false;
   if (!stored_) return;
   must_read_ = must_read_ || answer.more || answer.overrun;
-  read_through_ = answer.overrun ? answer.oldest : answer.through;
+  if (answer.overrun) read_through_ = answer.oldest;
+  note_losses(answer);
+  read_through_ = std::max(read_through_, answer.through);
   std::erase_if(answer.changes, [&](const auto& one) { return is_at_or_below(one.path, mount_); });
-  if (answer.overrun && pages_.size() > 1 && !pages_.back().changes) {
-    pages_.back().end = read_through_;
-  } else {
+  if (!answer.overrun) {
     page added{nullptr, read_through_, sizeof(page)};
     for (const auto& one : answer.changes)
       added.bytes += sizeof(change) + one.path.size() + one.data.size();
     answer.changes.shrink_to_fit();
-    if (!answer.overrun)
-      added.changes = std::make_shared<const std::vector<change>>(std::move(answer.changes));
+    added.changes = std::make_shared<const std::vector<change>>(std::move(answer.changes));
     buffered_bytes_ += added.bytes;
     pages_.push_back(std::move(added));
   }
@@ -73,15 +102,36 @@ void tree_follower::received(role::tree::changes& answer) {
   if (!busy_) next();
 }
 
+void tree_follower::note_losses(const role::tree::changes& answer) {
+  using loss = role::tree::lost_changes;
+  for (const auto& [prefix, through] : answer.lost) {
+    for (const auto& subtree : subtrees_) {
+      if ((!reads_all_ && subtree != prefix) || reported_[subtree] >= through) continue;
+      reported_[subtree] = through;
+      // Consecutive gaps become one, unless the handler already runs for the last of them.
+      if (pages_.empty() || pages_.back().changes || (pages_.size() == 1 && reporting_gap_))
+        pages_.emplace_back();
+      auto& gap = pages_.back();
+      gap.end = read_through_;
+      std::erase_if(gap.lost, [&](const loss& earlier) { return earlier.prefix == subtree; });
+      gap.lost.push_back({subtree, through});
+    }
+  }
+}
+
 void tree_follower::next() {
   busy_ = true;
-  if (std::exchange(must_load_, false)) return load();
+  const bool may_filter = !subscription_.has_older_members && !position_.is_count_only();
+  if (std::exchange(must_load_, false) || (reads_all_ && may_filter)) return load();
   if (stored_ && std::exchange(must_store_, false) && position_ != *stored_)
     return advance(step::checkpoint, [to = position_](txn&) { return to; });
   while (!pages_.empty()) {
-    const auto& [changes, end, bytes] = pages_.front();
-    if (!changes || changes->size() > position_.handled) return handle_page();
-    position_ = {std::max(end, position_.after), position_.handled - changes->size()};
+    const auto& first = pages_.front();
+    if (!first.changes || position_.passed(*first.changes) < first.changes->size())
+      return handle_page();
+    if (first.end > position_.after)
+      position_ = {first.end,
+                   position_.is_count_only() ? position_.handled - first.changes->size() : 0};
     drop_page();
   }
   busy_ = false;
@@ -95,22 +145,44 @@ void tree_follower::tick() {
 }
 
 void tree_follower::load() {
-  const auto found = std::make_shared<std::optional<position>>();
+  struct stored_state {
+    std::optional<position> cursor;
+    subscription version;
+    paths subtrees;
+  };
+  const auto found = std::make_shared<stored_state>();
   actor_.decide(
-      "read cursor", [found](txn& in) { *found = read_cursor(in); },
+      "read cursor",
+      [found, handlers = handlers_](txn& in) {
+        *found = {read_cursor(in), read_subscription(in), handlers->subtrees(in)};
+      },
       [this, found](error_code error, const std::string&) {
         if (error != error_code::ok) return retry_later();
-        if (std::exchange(stored_, *found) != *found) {
-          position_ = found->value_or(position{});
-          pages_.clear();
-          buffered_bytes_ = 0;
-          read_through_ = position_.after;
-          reading_ = false;  // The next question makes the answer in flight obsolete.
-        }
-        tree_.watch(stored_.has_value());
-        tick();
-        next();
+        loaded(found->cursor, found->version, std::move(found->subtrees));
       });
+}
+
+void tree_follower::loaded(std::optional<position> cursor, subscription version, paths subtrees) {
+  const auto read_before = paths_to_read();
+  const bool moved = std::exchange(stored_, cursor) != cursor;
+  const bool rewinds = std::exchange(subscription_, version).changed_at != version.changed_at;
+  // The position may have passed changes of a subtree that was added meanwhile.
+  if (moved || !cursor)
+    position_ = cursor.value_or(position{});
+  else if (rewinds && position_.after >= version.changed_at)
+    position_ = cursor->after >= version.changed_at ? *cursor : position{version.changed_at};
+  subtrees_ = std::move(subtrees);
+  reads_all_ = version.has_older_members || position_.is_count_only();
+  if (moved || rewinds || paths_to_read() != read_before) {
+    pages_.clear();
+    reported_.clear();
+    buffered_bytes_ = 0;
+    read_through_ = position_.after;
+    reading_ = false;  // The next question makes the answer in flight obsolete.
+  }
+  tree_.watch(stored_ ? paths_to_read() : paths{});
+  tick();
+  next();
 }
 
 void tree_follower::drop_page() {
@@ -122,11 +194,11 @@ void tree_follower::drop_page() {
 void tree_follower::handle_page() {
   const auto& first = pages_.front();
   if (!first.changes) {
-    return advance(step::gap,
-                   [handlers = handlers_, after = position_.after, end = first.end](txn& in) {
-                     handlers->gap_handler(in, after, end);
-                     return position{end, 0};
-                   });
+    reporting_gap_ = true;
+    return advance(step::gap, [handlers = handlers_, from = position_, gap = first](txn& in) {
+      handlers->gap_handler(in, from.after, gap.lost);
+      return gap.end > from.after ? position{gap.end} : from;
+    });
   }
   // Pages that have piled up share a transaction.
   std::vector<page> batch{first};
@@ -137,14 +209,10 @@ void tree_follower::handle_page() {
     std::vector<change> all;
     for (const auto& part : batch)
       all.insert(all.end(), part.changes->begin(), part.changes->end());
-    const auto count = handlers->tree_handler(in, std::span{all}.subspan(from.handled));
+    const auto passed = from.passed(all);
+    const auto count = handlers->tree_handler(in, std::span{all}.subspan(passed));
     if (count == 0) throw std::logic_error{"on_tree_changes must handle at least one change"};
-    position reached{from.after, from.handled + count};
-    for (const auto& part : batch) {
-      if (part.changes->size() > reached.handled) break;
-      reached = {std::max(part.end, reached.after), reached.handled - part.changes->size()};
-    }
-    return reached;
+    return position::behind(all, passed + count, batch.back().end);
   });
 }
 
@@ -156,8 +224,8 @@ void tree_follower::advance(step kind, std::function<position(txn&)> body) {
   const auto result = std::make_shared<outcome>();
   actor_.decide(
       "tree changes",
-      [body = std::move(body), expected = stored_, kind, result](txn& in) {
-        if (read_cursor(in) != expected)
+      [body = std::move(body), expected = stored_, version = subscription_, kind, result](txn& in) {
+        if (read_cursor(in) != expected || read_subscription(in) != version)
           txn::refuse(error_code::bad_version, "the cursor has moved");
         auto& [reached, stored] = *result;
         reached = body(in);
@@ -168,14 +236,15 @@ void tree_follower::advance(step kind, std::function<position(txn&)> body) {
             in.id().value == reached.after.value + 1)
           reached.after = in.id();
         in.put(tree_cursor(in),
-               std::to_string(reached.after.value) + " " + std::to_string(reached.handled));
+               std::to_string(reached.after.value) + " " + std::to_string(reached.handled) +
+                   (reached.index != 0 ? " " + std::to_string(reached.index) : ""));
       },
-      [this, result](error_code error, const std::string&) {
+      [this, kind, result](error_code error, const std::string&) {
+        reporting_gap_ = false;
         if (error != error_code::ok) return retry_later();
         position_ = result->reached;
         if (result->stored) stored_ = position_;
-        while (!pages_.empty() && pages_.front().end <= position_.after)
-          drop_page();
+        if (kind == step::gap) drop_page();
         next();
       });
 }

@@ -80,7 +80,18 @@ void txn::check_limit(std::string_view name, std::uint64_t size, std::uint64_t l
 }
 
 std::optional<tree_view::node_facts> txn::find(const znode& node) {
-  return tree_.node(node.path());
+  auto found = tree_.node(node.path());
+  if (found) note_payload(node.path(), found->data);
+  return found;
+}
+
+void txn::note_payload(const std::string& path, const blob& data) {
+  if (data.size() >= payload::min_bytes) payloads_.push_back({path, data});
+}
+
+bool txn::has_older_members() {
+  const auto* const store = tree_.retries();
+  return store != nullptr && store->has_older_members();
 }
 
 std::size_t txn::child_count(const znode& parent) {
@@ -122,9 +133,11 @@ std::string txn::make(const znode& node, std::string_view data, node_kind kind, 
   check_limit("a znode's size", data.size(), max_znode_bytes, node);
   const bool owned = kind == node_kind::ephemeral;
   if (owned && !session_) refuse(error_code::bad_arguments, "this call needs a session");
-  auto made = tree_.create({node.path(), blob{data}, std::move(list), kind, sequential},
+  const blob stored{data};
+  auto made = tree_.create({node.path(), stored, std::move(list), kind, sequential},
                            owned ? session_ : session_id{});
   must_succeed(made.error, "create", node);
+  note_payload(made.path, stored);
   return std::move(made.path);
 }
 
@@ -155,12 +168,14 @@ znode txn::create_sequential(const znode& prefix, std::string_view data) {
 }
 
 void txn::put(const znode& node, std::string_view data) {
-  if (!find(node)) {
+  if (!tree_.node(node.path())) {
     ensure(znode{std::string{parent_path(node.path())}});
     return create(node, data);
   }
   check_limit("a znode's size", data.size(), max_znode_bytes, node);
-  must_succeed(tree_.set_data(node.path(), blob{data}, any_version), "write", node);
+  const blob stored{data};
+  must_succeed(tree_.set_data(node.path(), stored, any_version), "write", node);
+  note_payload(node.path(), stored);
 }
 
 bool txn::remove(const znode& node) {
@@ -231,6 +246,8 @@ void txn::follow_tree(bool wanted) {
     remove(cursor);
   else if (!find(cursor))
     put(cursor, std::to_string(id().value) + " 0");
+  else
+    put(typed::tree_subscription(*this), {});
 }
 
 }  // namespace troupe::sdk

@@ -5,8 +5,9 @@
 #include <vector>
 
 #include <troupe/base/znode_path.hpp>
+#include <troupe/sdk/call_record.hpp>
 
-#include "runtime/sdk/typed/call_memory.hpp"
+#include "runtime/sdk/typed/legacy_calls.hpp"
 #include "runtime/sdk/typed/mount_hooks.hpp"
 #include "runtime/sdk/typed/timer_store.hpp"
 
@@ -46,6 +47,8 @@ typed_actor::typed_actor(caf::actor_config& config, reactor_unit& home, componen
       tree_(context.wire<role::tree::actor>("tree")),
       remembered_bytes_(context.options.bytes("remembered_bytes")),
       private_root_(mount() + "/.sdk") {
+  use_retry_store();
+  if (handlers_->bulk) hold_bulk_data();
   for (const auto& method : handlers_->methods)
     serve(method.method, [this, &method](const recipe_call& call) { begin(method, call); });
   if (handlers_->message_handler || handlers_->child_guard)
@@ -67,7 +70,7 @@ void typed_actor::on_exit() {
 void typed_actor::begin(const recipe::served& method, const recipe_call& call) {
   const auto options = method.options(call.params);
   auto& running = running_[call.number];
-  running = {call, &method, options.request_id, options.timeout_ms != 0};
+  running = {call, &method, options.timeout_ms != 0};
   if (options.timeout_ms > 0 && options.timeout_ms <= max_timeout_ms) {
     running.deadline = after(milliseconds{options.timeout_ms},
                              [this, number = call.number] { stop_waiting(number); });
@@ -79,14 +82,13 @@ void typed_actor::run(const running_call& running) {
   const auto facts = std::make_shared<role::recipe::refusal_facts>();
   transact(
       running.method->method.name,
-      [keep = handlers_, method = running.method, call = running.call, id = running.request_id,
-       may_wait = running.may_wait, top = mount(), remembered = remembered_bytes_,
-       facts](decision_tree& tree) {
+      [keep = handlers_, method = running.method, call = running.call, may_wait = running.may_wait,
+       top = mount(), remembered = remembered_bytes_, facts](decision_tree& tree) {
         txn in{tree, top, call.session, call.who};
-        std::optional<call_memory> memory;
-        if (id != 0) {
-          if (auto earlier = memory.emplace(in, id).recall()) return run_result{*earlier};
-        }
+        call_record record{tree, top, method->method, call};
+        if (auto earlier = record.recall()) return run_result{*earlier};
+        if (auto earlier = legacy_calls::recall(in, record.options_id()))
+          return run_result{*earlier};
         if (call.session && !tree.is_open(call.session))
           txn::refuse(error_code::session_expired, "the caller's session has ended");
         run_result result{run_handler(*method, in, call.params, *facts)};
@@ -94,8 +96,10 @@ void typed_actor::run(const running_call& running) {
         result.runs_again = in.runs_again();
         result.changed = in.has_changes();
         result.after_commit = in.take_after_commit();
-        if (memory && result.changed && !result.waits_for && !result.runs_again)
-          memory->remember(result.results, remembered);
+        if (result.changed && !result.waits_for && !result.runs_again) {
+          record.remember(result.results, in.payloads());
+          legacy_calls::remember(in, record.options_id(), result.results, remembered);
+        }
         return result;
       },
       [this, number = running.call.number, facts](const decided<run_result>& outcome) {
@@ -110,7 +114,6 @@ void typed_actor::ran(std::uint64_t number, const decided<run_result>& outcome,
   if (found == running_.end()) return;
   auto& running = found->second;
   if (outcome.value == nullptr) {
-    if (outcome.error == error_code::not_read_only) shed_calls();
     refuse(number, outcome.error, outcome.why, facts);
     return drop(number);
   }
@@ -126,21 +129,6 @@ void typed_actor::ran(std::uint64_t number, const decided<run_result>& outcome,
   if (result.changed && running.waits_for && running.waits_for->how == wake::one_per_child)
     running.waits_for.reset();  // The call has used the change that woke it.
   drop(number);
-}
-
-/// Remembered results could keep a full tree full, because only further calls displace them.
-void typed_actor::shed_calls() {
-  if (std::exchange(shedding_, true)) return;
-  const auto removed = std::make_shared<bool>();
-  decide(
-      "shed calls", [removed](txn& in) { *removed = call_memory::shed(in); },
-      [this, removed](error_code error, const std::string&) {
-        if (error == error_code::ok && *removed) {
-          shedding_ = false;
-          return shed_calls();
-        }
-        shedding_pause_ = after(std::chrono::seconds{1}, [this] { shedding_ = false; });
-      });
 }
 
 void typed_actor::stop_waiting(std::uint64_t number) {
@@ -180,8 +168,6 @@ void typed_actor::on_leader(bool leading) {
   changes_.reset();
   whole_tree_.reset();
   tasks_.clear();
-  shedding_pause_.reset();
-  shedding_ = false;
   changes_token_ = whole_tree_token_ = 0;
   if (!leading) return;
   decider& actor = *this;
@@ -189,14 +175,16 @@ void typed_actor::on_leader(bool leading) {
   sessions_.emplace(actor);
   if (handlers_->change_handler) {
     changes_.emplace(actor, handlers_, [this](std::optional<zxid> after) {
-      changes_token_ = read_changes(mount(), after);
+      changes_token_ = read_changes({mount()}, after);
     });
   }
   if (handlers_->tree_handler) {
-    whole_tree_.emplace(actor, handlers_, mount(),
-                        tree_follower::tree_port{
-                            [this](zxid after) { whole_tree_token_ = read_changes("/", after); },
-                            [this](bool wanted) { watch_whole_tree(wanted); }});
+    whole_tree_.emplace(
+        actor, handlers_, mount(),
+        tree_follower::tree_port{[this](const auto& subtrees, zxid after) {
+                                   whole_tree_token_ = read_changes(subtrees, after);
+                                 },
+                                 [this](const auto& subtrees) { watch_subtrees(subtrees); }});
   }
   for (const auto& start : handlers_->tasks)
     tasks_.push_back(start(actor));
@@ -231,18 +219,22 @@ void typed_actor::on_private_change(const recipe_change& change) {
     timers_->stored(due_time_of(base_name(change.path)));
   if (sessions_ && folder == "/alive" && change.kind == event_kind::node_deleted)
     sessions_->ended(std::string{base_name(change.path)});
-  if (whole_tree_ && folder.empty() && base_name(change.path) == "cursor" &&
-      change.kind != event_kind::node_data_changed)
+  if (!whole_tree_ || !folder.empty()) return;
+  const auto name = base_name(change.path);
+  if (name == "subtrees" || (name == "cursor" && change.kind != event_kind::node_data_changed))
     whole_tree_->switched();
 }
 
-std::uint64_t typed_actor::read_changes(const std::string& prefix, std::optional<zxid> after) {
+std::uint64_t typed_actor::read_changes(const std::set<std::string>& subtrees,
+                                        std::optional<zxid> after) {
   using start = role::tree::read_changes::start;
+  const auto& prefix = *subtrees.begin();
+  const bool own = subtrees.size() == 1 && prefix == mount();
   tree_.send(role::tree::read_changes{
       self<handle<role::tree::changes>>(), ++last_token_, prefix, after.value_or(zxid{}),
       std::make_shared<const std::vector<identity>>(1, identity{"super", ""}),
-      prefix == mount() ? page_of_changes_bytes : page_of_tree_bytes,
-      after ? start::after : start::now});
+      own ? page_of_changes_bytes : page_of_tree_bytes, after ? start::after : start::now,
+      std::vector<std::string>(std::next(subtrees.begin()), subtrees.end()), !own});
   return last_token_;
 }
 

@@ -34,7 +34,6 @@ private:
   struct running_call {
     recipe_call call;
     const recipe::served* method = nullptr;
-    std::uint64_t request_id = 0;
     bool may_wait = false;  ///< False once its time is over or the caller has cancelled.
     bool parked = false;    ///< It is in `waiting_`; otherwise a decision for it is in flight.
     std::optional<txn::wait> waits_for = {};  ///< Of its last run that waited.
@@ -53,14 +52,13 @@ private:
   void run(const running_call& call);
   void ran(std::uint64_t number, const decided<run_result>& outcome,
            const role::recipe::refusal_facts& facts);
-  void shed_calls();
   void stop_waiting(std::uint64_t number);
   void drop(std::uint64_t number);
   void wake_calls(std::string_view path, wake which);
   void wake_for(const recipe_change& change);
   void on_private_change(const recipe_change& change);
   /// Returns the token of the answer.
-  std::uint64_t read_changes(const std::string& prefix, std::optional<zxid> after);
+  std::uint64_t read_changes(const std::set<std::string>& subtrees, std::optional<zxid> after);
   void take_changes(role::tree::changes& page);
 
   void on_leader(bool leading) override;
@@ -82,8 +80,6 @@ private:
   std::optional<change_follower> changes_;
   std::optional<tree_follower> whole_tree_;
   std::vector<std::unique_ptr<leader_task>> tasks_;
-  bool shedding_ = false;  ///< A step of `shed_calls` is in flight, or the pause after the last.
-  timer shedding_pause_;
   std::uint64_t last_token_ = 0;
   /// Of the newest question that each follower has put to the tree.
   std::uint64_t changes_token_ = 0, whole_tree_token_ = 0;

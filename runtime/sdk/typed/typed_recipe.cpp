@@ -4,7 +4,7 @@
 #include <cstring>
 #include <stdexcept>
 
-#include "runtime/sdk/typed/call_memory.hpp"
+#include "runtime/sdk/typed/legacy_calls.hpp"
 #include "runtime/sdk/typed/patrol.hpp"
 #include "runtime/sdk/typed/private_znodes.hpp"
 #include "runtime/sdk/typed/session_marks.hpp"
@@ -12,6 +12,8 @@
 
 namespace troupe::sdk {
 namespace {
+
+constexpr std::uint64_t call_options_id = 0xf47c283ccc8e8c4b;
 
 /// A reader that owns its words.
 class owned_message final : public capnp::FlatArrayMessageReader {
@@ -26,9 +28,7 @@ private:
 std::shared_ptr<const recipe::handlers> handlers_of(const recipe_description& description,
                                                     component_context& context) {
   recipe defined{context};
-  defined.on_batch(typed::forget_calls_batch, [](txn& in, const std::string& generation) {
-    return typed::call_memory::forget(in, generation) ? progress::done : progress::more;
-  });
+  typed::legacy_calls::define(defined);
   defined.on_timer(typed::forget_key_timer, [](txn& in, const std::string& name) {
     in.remove(typed::remembered_keys(in) / name);
   });
@@ -45,6 +45,11 @@ recipe_method detail::method_with_params(capnp::InterfaceSchema interface,
     if (method.getProto().getParamStructType() != params_id) continue;
     found.push_back(
         {interface.getProto().getId(), method.getOrdinal(), method.getProto().getName().cStr()});
+    for (const auto field : method.getParamType().getFields()) {
+      if (field.getType().isStruct() &&
+          field.getType().asStruct().getProto().getId() == call_options_id)
+        found.back().options_pointer = field.getProto().getSlot().getOffset();
+    }
   }
   if (found.size() != 1) {
     throw std::logic_error{"several methods of " + std::string{interface.getShortDisplayName()} +
@@ -105,6 +110,18 @@ void recipe::on_change(std::function<void(txn&, const change&)> handler,
 
 void recipe::on_tree_changes(std::function<std::size_t(txn&, std::span<const change>)> handler,
                              std::function<void(txn&, zxid, zxid)> gap) {
+  on_tree_changes(
+      [](txn&) { return std::set<std::string>{"/"}; }, std::move(handler),
+      [gap = std::move(gap)](txn& in, zxid after, std::span<const role::tree::lost_changes> lost) {
+        gap(in, after, lost.back().through);
+      });
+}
+
+void recipe::on_tree_changes(
+    std::function<std::set<std::string>(txn&)> subtrees,
+    std::function<std::size_t(txn&, std::span<const change>)> handler,
+    std::function<void(txn&, zxid, std::span<const role::tree::lost_changes>)> gap) {
+  handlers_.subtrees = std::move(subtrees);
   handlers_.tree_handler = std::move(handler);
   handlers_.gap_handler = std::move(gap);
 }
@@ -152,8 +169,8 @@ component_type recipe_type(recipe_description description, blob schema, blob con
       "Has no effect here: the znodes of this recipe always get the ACL of their parent.";
   type.options.push_back(
       option_spec::bytes("remembered_bytes",
-                         "A retried call gets its first results until later calls have stored at "
-                         "least so much. Each call counts its results plus 256 bytes.")
+                         "The results of recent calls that are kept for members of release 0.2.0. "
+                         "Has no effect once all members are upgraded.")
           .by_default(std::int64_t{8} << 20)
           .between(1024, std::int64_t{1} << 30));
   type.options.insert(type.options.end(), description.options.begin(), description.options.end());

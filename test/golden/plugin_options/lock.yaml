@@ -52,4 +52,4 @@ components:
       - /data=/elsewhere/data
       - /data=/guarded//data
   same:       { type: recipe.lock, mount: /guarded }
-  below:      { type: recipe.lock, mount: /guarded/locks, inherit_acl: sometimes }
+  below:      { type: recipe.lock, mount: /guarded/locks, max_mount_bytes: much, inherit_acl: sometimes }

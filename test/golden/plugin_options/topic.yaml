@@ -16,6 +16,7 @@ components:
     max_decisions: -1
     watchdog: 2h
     inherit_acl: sometimes
+    max_mount_bytes: much
     remembered_bytes: much
   ranges:
     type: recipe.topic

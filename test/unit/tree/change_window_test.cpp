@@ -41,7 +41,7 @@ struct followed : fixture {
     CHECK(answer.token == 5);
     return answer;
   }
-  const troupe::tree::change_window& window = tree_.changes();
+  const troupe::tree::change_feed& window = tree_.changes();
 };
 
 strings words(const role::tree::changes& answer) {

@@ -94,3 +94,45 @@ TEST_CASE("tree size: the available memory is the smallest of all limits", "[tre
 }
 
 }  // namespace troupe::tree::test
+
+TEST_CASE("tree size: a mount's bytes are the same whenever it is mounted", "[tree]") {
+  fixture early, late;
+  early.tree_.committed().set_mount("/m", {});
+  const auto before = early.tree_.committed().size_bytes();
+  for (auto* server : {&early, &late}) {
+    for (const auto* path : {"/m", "/m/a", "/m/a/long-name", "/m/b"})
+      server->write(create(path, "data"));
+    server->write(set("/m/a", "longer data"));
+    server->write(delete_op{"/m/b"});
+  }
+  late.tree_.committed().set_mount("/m", {});
+  const auto grown = static_cast<std::int64_t>(early.tree_.committed().size_bytes() - before);
+  CHECK(early.tree_.committed().mounts().find("/m")->bytes == grown);
+  CHECK(late.tree_.committed().mounts().find("/m/a")->bytes == grown);
+  CHECK(late.tree_.committed().mounts().find("/more") == nullptr);
+}
+
+TEST_CASE("tree size: a full mount refuses only its own growth", "[tree]") {
+  fixture server;
+  server.tree_.committed().set_mount("/m", {15'000, false});
+  const auto in_flight = server.prepare(create("/m", large_value()));
+  const auto refused = std::get<verdict>(server.prepare(create("/m/a", large_value())));
+  CHECK((refused.results.at(0).path == "/m" && refused.results.at(0).number == 15'000));
+  server.deliver(in_flight);
+  CHECK(server.error(create("/other", large_value())) == error_code::ok);
+}
+
+TEST_CASE("tree size: bulk data leaves room for coordination and for small mounts", "[tree]") {
+  fixture server{limited_options()};
+  for (const auto* mount : {"/queues", "/events"}) {
+    server.write(create(mount));
+    server.tree_.committed().set_mount(mount, {0, true});
+  }
+  int messages = 0;
+  while (messages < 200 && server.error(sequential("/queues/m-")) == error_code::ok)
+    ++messages;
+  CHECK(server.tree_.committed().size_bytes() / 1000 == 18);
+  CHECK(server.error(ephemeral("/queues/claim")) == error_code::ok);
+  CHECK(server.error(create("/events/e")) == error_code::ok);
+  CHECK(server.error(create("/lock", std::string(std::size_t{5000}, 'x'))) == error_code::ok);
+}

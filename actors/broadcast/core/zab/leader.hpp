@@ -28,6 +28,7 @@ public:
   [[nodiscard]] std::uint32_t epoch() const noexcept { return epoch_; }
   /// Says what is known of this epoch and of the learners (overview.cpp).
   void describe(overview& to) const;
+  [[nodiscard]] member_support retry_support() const;
 
   outcome begin();
   outcome link_down(server_id peer);

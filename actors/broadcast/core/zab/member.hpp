@@ -88,6 +88,8 @@ public:
   [[nodiscard]] effects take_effects();
   /// For people and monitoring (overview.cpp).
   [[nodiscard]] overview look_around() const;
+  /// Known only to a leader.
+  [[nodiscard]] member_support retry_support() const;
 
   [[nodiscard]] bool leads() const noexcept;
   [[nodiscard]] bool hands_over() const noexcept;

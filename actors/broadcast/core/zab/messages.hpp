@@ -27,6 +27,7 @@ struct join {
   bool wants_snapshot = false;
   bool shared = false;  ///< see `epochs`
   bool can_reconfigure = false;  ///< False from release 0.1.0.
+  bool has_retry_store = false;  ///< False from releases before 0.3.0.
   /// Nobody but the sender may have its history. It is not replaced by another one.
   [[nodiscard]] bool is_a_stranger() const noexcept { return current_epoch > 0 && !shared; }
 };

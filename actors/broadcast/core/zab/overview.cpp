@@ -62,6 +62,19 @@ void leader::describe(overview& to) const {
     to.learners.push_back(describe(id, one));
 }
 
+member_support leader::retry_support() const {
+  for (const auto& [id, one] : learners_)
+    if (!one.said.has_retry_store) return member_support::not_all;
+  for (const auto& [id, entry] : shared_.members.everyone().members)
+    if (id != shared_.fixed.self && !learners_.contains(id)) return member_support::unknown;
+  return member_support::all;
+}
+
+member_support member::retry_support() const {
+  const auto* const leading = std::get_if<leader>(&role_);
+  return leading ? leading->retry_support() : member_support::unknown;
+}
+
 void follower::describe(overview& to) const {
   to.phase = phase_ <= phase::promising  ? "discovery"
              : phase_ <= phase::accepted ? "synchronization"

@@ -30,6 +30,8 @@ constexpr error_mapping error_mappings[] = {
     {error_code::session_expired, 410, "session_expired",
      "the session has ended, or the token is wrong; open a new session"},
     {error_code::limit_exceeded, 413, "limit_exceeded", "the operation exceeds a limit"},
+    {error_code::key_reused, 422, "key_reused",
+     "the Idempotency-Key belongs to a different request; use a new key for each request"},
     {error_code::throttled, 429, "throttled", "the server is busy; retry later"},
     {error_code::decision_failed, 500, "internal", "the recipe failed; see the leader's log"},
     {error_code::unimplemented, 501, "unimplemented", "the server does not support this"},
@@ -57,6 +59,7 @@ constexpr std::pair<unsigned, const char*> status_texts[] = {{200, "OK"},
                                                              {412, "Precondition Failed"},
                                                              {413, "Content Too Large"},
                                                              {415, "Unsupported Media Type"},
+                                                             {422, "Unprocessable Content"},
                                                              {429, "Too Many Requests"},
                                                              {501, "Not Implemented"},
                                                              {503, "Service Unavailable"},
@@ -82,10 +85,21 @@ api_error error_of(error_code code, std::string path) {
 }
 
 api_error error_of(const write_result& result, std::string path) {
-  if (result.error != error_code::not_read_only || result.number == 0)
-    return error_of(result.error, std::move(path));
-  api_error error{507, "tree_full", "the tree has reached max_bytes of tree.znode; delete znodes",
-                  std::move(path)};
+  auto error = error_of(result.error, std::move(path));
+  if (result.error == error_code::not_read_only && result.number != 0) {
+    error.status = 507;
+    error.code = "tree_full";
+    error.detail = result.path.empty()
+                       ? "the tree has reached max_bytes of tree.znode; delete znodes"
+                       : "the mount " + result.path +
+                             " has reached its max_mount_bytes, or the share of max_bytes for "
+                             "messages; consume or delete its data";
+  } else if (result.error == error_code::throttled && result.number != 0) {
+    error.detail = "the retry records have reached max_retry_bytes of tree.znode, and this caller "
+                   "holds the most; retry later";
+  } else {
+    return error;
+  }
   error.limit = static_cast<std::uint64_t>(result.number);
   return error;
 }
@@ -101,7 +115,8 @@ api_error error_of(const role::api::reply& reply, const std::string& path) {
   if (!reply.reason.empty()) error.detail = reply.reason;
   // A full disk has the same error code.
   if (reply.error == error_code::not_read_only &&
-      reply.reason.find("max_bytes") != std::string::npos) {
+      (reply.reason.find("max_bytes") != std::string::npos ||
+       reply.reason.find("max_mount_bytes") != std::string::npos)) {
     error.status = 507;
     error.code = "tree_full";
   }

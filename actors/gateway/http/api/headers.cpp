@@ -1,10 +1,12 @@
 #include "actors/gateway/http/api/headers.hpp"
 
 #include <algorithm>
+#include <array>
 
 #include <absl/strings/ascii.h>
 #include <absl/strings/escaping.h>
 #include <absl/strings/match.h>
+#include <openssl/sha.h>
 
 #include <troupe/base/session_password.hpp>
 
@@ -94,6 +96,29 @@ std::optional<role::api::session_token> session_of(const api_headers& headers) {
       return role::api::session_token{{*id}, milliseconds{*timeout}, std::move(password)};
   }
   throw bad_request("the header Troupe-Session must be the `token` of POST /v1/sessions");
+}
+
+std::uint64_t request_id_for_key(const api_request& request, const std::string& method) {
+  const auto& key = *request.headers.idempotency_key;
+  if (key.empty() || key.size() > api_limits::key_bytes) {
+    auto error = bad_request("the Idempotency-Key is empty or too long");
+    error.limit = api_limits::key_bytes;
+    error.size = key.size();
+    throw api_error{std::move(error)};
+  }
+  auto text = key + '\n' + method + '\n';
+  if (!request.headers.session) {
+    text += request.caller.digest.value_or("");
+    // A key cannot imitate this prefix, because a header has no newline.
+    for (const auto& [scheme, name] : request.caller.verified)
+      text = "\n" + scheme + ':' + std::to_string(name.size()) + ':' + name + text;
+  }
+  std::array<unsigned char, SHA256_DIGEST_LENGTH> digest{};
+  SHA256(reinterpret_cast<const unsigned char*>(text.data()), text.size(), digest.data());
+  std::uint64_t id = 0;
+  for (std::size_t i = 0; i < sizeof id; ++i)
+    id = id << 8 | digest[i];
+  return std::max<std::uint64_t>(id, 1);
 }
 
 }  // namespace troupe::http

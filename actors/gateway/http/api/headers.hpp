@@ -34,4 +34,8 @@ std::string format_token(const role::api::session_token& token);
 /// Returns nothing without a Troupe-Session header.
 std::optional<role::api::session_token> session_of(const api_headers& headers);
 
+/// Returns the request id for the request's Idempotency-Key; never zero. Every member derives the
+/// same id. Requests without a session share one space of ids, so theirs depend on the credentials.
+std::uint64_t request_id_for_key(const api_request& request, const std::string& method);
+
 }  // namespace troupe::http

@@ -128,7 +128,7 @@ constexpr openapi_parameter openapi_parameters[] = {
     {"If-None-Match", "header", "string", "With *, the request only creates."},
     {"Last-Event-ID", "header", "string", "The zxid after which the watch resumes."},
     {"Troupe-Session", "header", "string", "The token of a session."},
-    {"Idempotency-Key", "header", "string", "A number that grows with each write of the session."}};
+    {"Idempotency-Key", "header", "string", "Any text. Makes a retry safe."}};
 
 /// A field is `"name": "TYPE"`, where TYPE is a JSON type or a schema's name, perhaps with `[]`.
 constexpr const char* openapi_objects = R"({

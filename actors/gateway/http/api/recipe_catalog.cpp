@@ -1,11 +1,8 @@
 #include "actors/gateway/http/api/recipe_catalog.hpp"
 
 #include <algorithm>
-#include <array>
 #include <string_view>
 #include <utility>
-
-#include <openssl/sha.h>
 
 #include <troupe/version.hpp>
 
@@ -43,31 +40,6 @@ api_error mapping_error(const sdk::json_error& cause) {
   return error;
 }
 
-/// Every member derives the same id. Calls without a session share one space of ids, so their ids
-/// also depend on the credentials.
-std::uint64_t request_id_for_key(const api_request& request, const std::string& method) {
-  const auto& key = *request.headers.idempotency_key;
-  if (key.empty() || key.size() > api_limits::key_bytes) {
-    auto error = bad_request("the Idempotency-Key is empty or too long");
-    error.limit = api_limits::key_bytes;
-    error.size = key.size();
-    throw api_error{std::move(error)};
-  }
-  auto text = key + '\n' + method + '\n';
-  if (!request.headers.session) {
-    text += request.caller.digest.value_or("");
-    // A key cannot imitate this prefix, because a header has no newline.
-    for (const auto& [scheme, name] : request.caller.verified)
-      text = "\n" + scheme + ':' + std::to_string(name.size()) + ':' + name + text;
-  }
-  std::array<unsigned char, SHA256_DIGEST_LENGTH> digest{};
-  SHA256(reinterpret_cast<const unsigned char*>(text.data()), text.size(), digest.data());
-  std::uint64_t id = 0;
-  for (std::size_t i = 0; i < sizeof id; ++i)
-    id = id << 8 | digest[i];
-  return id;
-}
-
 }  // namespace
 
 bool recipe_catalog::serves(const api_request& request) {
@@ -88,7 +60,7 @@ void recipe_catalog::update(const std::vector<role::recipe::mounted>& mounts) {
     components_.emplace(recipe.component,
                         entry{recipe.type, recipe.mount,
                               sdk::recipe_schema::load(recipe.schema, recipe.interfaces),
-                              recipe.console_page});
+                              recipe.console_page, recipe.uses_retry_store});
   }
 }
 
@@ -123,7 +95,7 @@ api_plan recipe_catalog::plan_call(const api_request& request, std::uint64_t ran
   const bool has_key = request.headers.idempotency_key.has_value();
   const bool temporary_session = !request.headers.session && !method.sessionless;
   if (!request.headers.session && method.needs_session) throw session_required(method.name);
-  if (temporary_session && has_key && method.has_options)
+  if (temporary_session && has_key && method.has_options && !recipe.uses_retry_store)
     throw session_required(method.name + " with an Idempotency-Key");
   const auto request_id = std::max<std::uint64_t>(
       1, has_key ? request_id_for_key(request, found->first + '/' + method.name) : random);
@@ -135,8 +107,13 @@ api_plan recipe_catalog::plan_call(const api_request& request, std::uint64_t ran
                     {},       limit,           0,
                     "wait_ms"};
   }
+  const auto scope = !has_key                  ? retry_scope::member
+                     : request.headers.session ? retry_scope::session
+                                               : retry_scope::caller;
   return {role::api::call{recipe.mount, method.interface_id, method.ordinal, params->message,
-                          method.has_options ? request_id : 0, temporary_session},
+                          method.has_options || recipe.uses_retry_store ? request_id : 0,
+                          temporary_session,
+                          recipe.uses_retry_store ? std::optional{scope} : std::nullopt},
           [&schema, &method](const role::api::reply& reply) {
             const auto results = schema.decode(method, std::get<blob>(reply.value));
             if (!results) throw mapping_error(results.error());

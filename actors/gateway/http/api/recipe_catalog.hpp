@@ -31,6 +31,7 @@ private:
     std::string mount;
     result<sdk::recipe_schema> schema;  ///< A plugin need not embed its schema.
     blob console_page;                  ///< Null if the plugin has no page.
+    bool uses_retry_store = false;
   };
 
   [[nodiscard]] api_plan plan_call(const api_request& request, std::uint64_t random) const;

@@ -17,15 +17,20 @@ namespace {
 
 constexpr unsigned checksum_bits = 11;
 
-/// Becomes part of a write's request id, so that another write with the same key does not get the
-/// first one's response.
+/// Keeps another write with the same key from getting the first one's response.
 std::uint64_t request_checksum(const api_request& request) {
   auto text = request.method + ' ' + request.target.path;
   for (const auto& [name, value] : request.target.arguments)
     text.append("&").append(name).append("=").append(value);
   const auto seed = XXH3_64bits(text.data(), text.size());
-  return XXH3_64bits_withSeed(request.body.data(), request.body.size(), seed) >>
-         (64 - checksum_bits);
+  return XXH3_64bits_withSeed(request.body.data(), request.body.size(), seed);
+}
+
+/// The API's writes are scripts, deletions and changes of an ACL. Only a script carries a key.
+script_op as_script(write_op op) {
+  if (auto* script = std::get_if<script_op>(&op)) return std::move(*script);
+  if (auto* deletion = std::get_if<delete_op>(&op)) return {{script_step{std::move(*deletion)}}};
+  return {{script_step{std::get<set_acl_op>(std::move(op))}}};
 }
 
 using change_kind = role::tree::tree_change::kind;
@@ -185,13 +190,17 @@ role::api::write write_action(const api_request& request, write_op op, bool crea
   const auto& key = request.headers.idempotency_key;
   if (creates_ephemeral && !request.headers.session) throw session_required("an ephemeral znode");
   if (!key) return {std::move(op), 0, creates_ephemeral};
-  if (!request.headers.session) throw session_required("a write with an Idempotency-Key");
-  const auto number = parse_integer<std::uint64_t>(*key).value_or(0);
-  if (number == 0 || number >> (64 - checksum_bits) != 0) {
-    throw bad_request("the Idempotency-Key of a write must be a positive decimal number below 2^53 "
-                      "that is higher than the session's earlier keys");
-  }
-  return {std::move(op), number << checksum_bits | request_checksum(request), true};
+  const auto checksum = request_checksum(request);
+  // Within a session, numbers also order the writes.
+  const auto number = request.headers.session ? parse_integer<std::uint64_t>(*key).value_or(0) : 0;
+  if (number != 0 && number >> (64 - checksum_bits) == 0)
+    return {std::move(op), number << checksum_bits | checksum >> (64 - checksum_bits), true};
+  const auto conditions =
+      request.headers.if_match.value_or("") + '\n' + request.headers.if_none_match.value_or("");
+  auto script = as_script(std::move(op));
+  script.key = request_id_for_key(request, "tree");
+  script.fingerprint = XXH3_64bits_withSeed(conditions.data(), conditions.size(), checksum);
+  return {std::move(script), 0, request.headers.session.has_value()};
 }
 
 acl open_acl() { return {{permission_all, {"world", "anyone"}}}; }

@@ -18,7 +18,13 @@ namespace {
 void put(wire::RecipeMessage::Builder into, const remote_call& from) {
   auto call = into.initCall();
   call.setNumber(from.number);
-  put_text([&](unsigned n) { return call.initMount(n); }, from.mount);
+  if (from.scope == retry_scope::caller && from.session) {
+    put_text([&](unsigned n) { return call.initKeyedMount(n); }, from.mount);
+    call.setMount(from.mount + " for a key without a session (it needs release 0.3.0)");
+  } else {
+    put_text([&](unsigned n) { return call.initMount(n); }, from.mount);
+  }
+  if (from.scope) call.setScope(static_cast<std::uint8_t>(static_cast<int>(*from.scope) + 1));
   call.setCapability(from.target.number);
   call.setGeneration(from.target.generation);
   call.setInterface(from.interface_id);
@@ -73,15 +79,19 @@ identities who_of(wire::RecipeCall::Reader from) {
 }
 
 remote_call call_of(wire::RecipeCall::Reader from) {
+  std::optional<retry_scope> scope;
+  if (from.getScope() != 0 && from.getScope() - 1 <= static_cast<int>(retry_scope::member))
+    scope = static_cast<retry_scope>(from.getScope() - 1);
   return {from.getNumber(),
-          text_of(from.getMount()),
+          text_of(from.hasKeyedMount() ? from.getKeyedMount() : from.getMount()),
           {from.getCapability(), from.getGeneration()},
           from.getInterface(),
           from.getMethod(),
           blob{view_of(from.getParams())},
           {from.getSession()},
           who_of(from),
-          from.getRequestId()};
+          from.getRequestId(),
+          scope};
 }
 
 remote_answer answer_of(wire::RecipeAnswer::Reader from) {

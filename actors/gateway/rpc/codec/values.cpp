@@ -7,6 +7,7 @@ api::ErrorCode of_tree(error_code error) {
   using code = api::ErrorCode;
   switch (error) {
   case error_code::bad_arguments:
+  case error_code::key_reused:
     return code::BAD_ARGUMENTS;
   case error_code::unimplemented:
     return code::UNIMPLEMENTED;
@@ -111,7 +112,11 @@ problem as_problem(const write_result& refused) {
   const bool tree_is_full = refused.error == error_code::not_read_only && refused.number != 0;
   if (tree_is_full || refused.error == error_code::limit_exceeded)
     why.limit = static_cast<std::uint64_t>(refused.number);
-  if (tree_is_full) {
+  if (tree_is_full && !refused.path.empty()) {
+    why.text = "the mount " + refused.path + " has reached a limit of " +
+               std::to_string(why.limit) + " bytes (max_mount_bytes, or the share of max_bytes " +
+               "for messages); consume or delete its data";
+  } else if (tree_is_full) {
     why.text = "the tree has reached its limit of " + std::to_string(why.limit) +
                " bytes (max_bytes of tree.znode); delete znodes";
   }

@@ -136,7 +136,9 @@ void draft_deletion(overlay& pending, std::string_view path, node_view&& node) {
 }
 
 void draft_deletion(overlay& pending, std::string_view path, node_view&& node, node_view&& parent) {
-  pending.grow(-state::node_bytes - static_cast<std::int64_t>(path.size()) - node.data_length);
+  pending.note_deletion();
+  pending.grow(path,
+               -state::node_bytes - static_cast<std::int64_t>(path.size()) - node.data_length);
   --parent.num_children;
   parent.children_at = pending.draft_at().counter();
   node.exists = false;
@@ -174,7 +176,7 @@ error_code check_and_draft(const check_context& in, create_op& op, std::vector<t
   const auto at = in.pending.draft_at().counter();
   parent.children_created =
       static_cast<std::int32_t>(static_cast<std::uint32_t>(parent.children_created) + 1U);
-  in.pending.grow(state::node_bytes + static_cast<std::int64_t>(path.size()) + length);
+  in.pending.grow(path, state::node_bytes + static_cast<std::int64_t>(path.size()) + length);
   ++parent.num_children;
   parent.children_at = at;
   node_view made;
@@ -234,7 +236,7 @@ error_code check_and_draft(const check_context& in, set_data_op& op,
       error != error_code::ok)
     return error;
   node.version = next_version(node.version);
-  in.pending.grow(length - node.data_length);
+  in.pending.grow(op.path, length - node.data_length);
   node.data_length = length;
   node.data_at = in.pending.draft_at().counter();
   node.data = op.data;

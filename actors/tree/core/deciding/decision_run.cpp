@@ -110,8 +110,14 @@ error_code decision_run::set_data(std::string_view path, blob data, std::int32_t
   return draft(op, {});
 }
 
+bool decision_run::has_room(std::string_view path, std::size_t bytes) {
+  auto growth = pending_.growth();
+  growth.add(committed_.mounts().find(path), static_cast<std::int64_t>(bytes));
+  return !services_ || !services_->budget.check(growth, size_budget::writer::client);
+}
+
 void decision_run::send(const recipe_message& message) {
-  const auto* const receiver = receivers_ ? receivers_->at(message.mount) : nullptr;
+  const auto* const receiver = services_ ? services_->receivers.at(message.mount) : nullptr;
   if (receiver == nullptr || !receiver->receive(*this, message)) decision_tree::send(message);
 }
 

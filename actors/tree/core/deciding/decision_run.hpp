@@ -18,6 +18,13 @@ namespace troupe::tree {
 
 class mount_guards;
 
+/// What a recipe's decision can use, and a script or a guard cannot.
+struct decision_services {
+  const mount_guards& receivers;
+  const size_budget& budget;
+  retry_access& retries;
+};
+
 /// What a creation adds to a transaction, about: its path, data and access control list.
 std::size_t bytes_of(const create_op& op) noexcept;
 
@@ -28,9 +35,9 @@ class decision_run final : public decision_tree {
 public:
   /// Appends to `into`. All must outlive it; the draft belongs to the caller.
   decision_run(const state& committed, const tree_options& options, overlay& pending,
-               std::vector<txn_change>& into, const mount_guards* receivers = nullptr)
+               std::vector<txn_change>& into, const decision_services* services = nullptr)
       : committed_(committed), options_(options), pending_(pending), into_(into),
-        receivers_(receivers) {}
+        services_(services) {}
 
   std::optional<node_facts> node(std::string_view path) override;
   std::vector<std::string> children(std::string_view path) override;
@@ -48,6 +55,8 @@ public:
   void let_linger() noexcept override { lingers_ = true; }
   void send(const recipe_message& message) override;
   void spare_reserve() noexcept override { spares_reserve_ = true; }
+  bool has_room(std::string_view path, std::size_t bytes) override;
+  retry_access* retries() noexcept override { return services_ ? &services_->retries : nullptr; }
 
   /// Counts accesses; over the budget, throws.
   void spend(std::size_t accesses);
@@ -68,7 +77,7 @@ private:
   const tree_options& options_;
   overlay& pending_;
   std::vector<txn_change>& into_;
-  const mount_guards* const receivers_;  ///< Null if no messages can be sent.
+  const decision_services* const services_;  ///< May be null.
   std::size_t accesses_ = 0, bytes_ = 0;
   bool exceeded_ = false, lingers_ = false, spares_reserve_ = false;
 };

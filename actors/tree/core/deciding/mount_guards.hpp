@@ -23,7 +23,9 @@ struct complaint {
     guard_failed,
     too_long,
     too_slow,
-    tree_full
+    tree_full,
+    mount_full,
+    retries_full
   };
   kind what = kind::decision_failed;
   std::string name;  ///< of the decision or guard

@@ -16,6 +16,7 @@
 
 #include <troupe/base/decision.hpp>
 
+#include "actors/tree/core/deciding/size_budget.hpp"
 #include "actors/tree/core/state/access.hpp"
 #include "actors/tree/core/state/acl_table.hpp"
 #include "actors/tree/core/state/state.hpp"
@@ -64,15 +65,20 @@ public:
     draft_at_ = at;
     draft_time_ = now;
     draft_bytes_ = 0;
-    draft_growth_ = 0;
+    draft_growth_.clear();
   }
   [[nodiscard]] zxid draft_at() const noexcept { return draft_at_; }
   [[nodiscard]] wall_time draft_time() const noexcept { return draft_time_; }
   /// Counts what the transaction of the draft gets. Returns its bytes so far, about.
   std::size_t add_bytes(std::size_t more) noexcept { return draft_bytes_ += more; }
   /// Counts by how much the draft changes `state::size_bytes`. ACLs that it frees do not count.
-  void grow(std::int64_t bytes) noexcept { draft_growth_ += bytes; }
-  [[nodiscard]] std::int64_t growth() const noexcept { return draft_growth_; }
+  void grow(std::int64_t bytes) noexcept { draft_growth_.total += bytes; }
+  /// The same for the bytes of a znode, which also count for its mount.
+  void grow(std::string_view path, std::int64_t bytes) {
+    if (bytes != 0) draft_growth_.add(committed_.mounts().find(path), bytes);
+  }
+  void note_deletion() noexcept { draft_growth_.deletes = true; }
+  [[nodiscard]] const tree_growth& growth() const noexcept { return draft_growth_; }
   /// Counts the nodes that every server will go through when it applies the drafts of this moment.
   /// Returns how many these were before.
   std::size_t add_counted_nodes(std::size_t more) noexcept {
@@ -193,7 +199,7 @@ private:
   zxid draft_at_;
   wall_time draft_time_;
   std::size_t draft_bytes_ = 0;
-  std::int64_t draft_growth_ = 0;
+  tree_growth draft_growth_;
   std::size_t counted_nodes_ = 0;
   known_permissions permissions_;
   struct request_in_flight {

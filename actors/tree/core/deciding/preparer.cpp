@@ -35,12 +35,21 @@ bool is_remembered(const write_op& op) noexcept {
          !std::holds_alternative<close_session_op>(op);
 }
 
+size_budget::writer kind_of_writer(const write_op& op, const tree_growth& growth) noexcept {
+  constexpr std::int64_t max_claim_bytes = 1024;
+  const auto* create = std::get_if<create_op>(&op);
+  const bool claims =
+      create && create->kind == node_kind::ephemeral && growth.total <= max_claim_bytes;
+  return claims ? size_budget::writer::claimant : size_budget::writer::client;
+}
+
 }  // namespace
 
 void preparer::lead(std::uint32_t epoch, std::string secret, bool ensemble) {
   TROUPE_CHECK(epoch > committed_.applied().epoch(), "a new leader has an epoch of its own");
   overlay_.clear();
   budget_.clear();
+  retries_.clear();
   owners_.begin(ensemble);
   epoch_ = epoch;
   last_ = zxid::of(epoch, 0);
@@ -52,6 +61,7 @@ void preparer::lead(std::uint32_t epoch, std::string secret, bool ensemble) {
 void preparer::stop() {
   overlay_.clear();
   budget_.clear();
+  retries_.clear();
   owners_.begin(false);
   epoch_ = 0;
 }
@@ -64,6 +74,7 @@ void preparer::applied(zxid at) {
   if (!leading()) return;
   overlay_.applied(at);
   budget_.applied(at);
+  retries_.applied(at);
 }
 
 void preparer::recycle(txn&& applied) {
@@ -113,8 +124,9 @@ std::variant<txn, verdict> preparer::prepare(write_request request, wall_time no
     return refuse(request, error, of_all ? 0 : decided.changes.size() - before, kind);
   }
   // A session must be able to end, although guards may leave nodes in its place.
-  if (is_remembered(op) && !has_room(request, size_budget::writer::client))
-    return refuse_for_size(request, kind);
+  if (is_remembered(op))
+    if (const auto over = find_excess(request, kind_of_writer(op, overlay_.growth())))
+      return refuse_for_size(request, kind, *over);
   if (decided.request_id != 0 && is_remembered(op))
     decided.changes.emplace_back(change::answered{{}, true});
   finish(decided);
@@ -228,17 +240,22 @@ preparer::outcome preparer::refuse_too_slow(const write_request& request) {
   return error_code::operation_timeout;
 }
 
-bool preparer::has_room(const write_request& request, size_budget::writer who) {
-  if (budget_.allows(committed_.size_bytes(), overlay_.growth(), who)) return true;
-  guards_.complain({complaint::kind::tree_full, {}, {}, request.session, {}});
-  return false;
+std::optional<size_budget::excess> preparer::find_excess(const write_request& request,
+                                                         size_budget::writer who) {
+  auto over = budget_.check(overlay_.growth(), who);
+  if (!over) return over;
+  const auto what = over->mount.empty() ? complaint::kind::tree_full : complaint::kind::mount_full;
+  guards_.complain({what, {}, over->message(), request.session, over->mount});
+  return over;
 }
 
 /// Every ZooKeeper client knows NOTREADONLY. Older ones end their session at QUOTAEXCEEDED.
-verdict preparer::refuse_for_size(const write_request& request, txn_kind kind) {
+verdict preparer::refuse_for_size(const write_request& request, txn_kind kind,
+                                  const size_budget::excess& over) {
   overlay_.drop();
   auto refusal = refuse(request, error_code::not_read_only, 0, kind);
-  refusal.results.front().number = static_cast<std::int64_t>(budget_.limit());
+  refusal.results.front().number = static_cast<std::int64_t>(over.limit);
+  refusal.results.front().path = over.mount;
   return refusal;
 }
 
@@ -266,6 +283,7 @@ void preparer::finish(txn& decided) {
         told && told->remembered)
       overlay_.remember(decided.session, decided.request_id);
   budget_.proposed(last_, overlay_.growth());
+  retries_.proposed(decided, !secret_.empty());
   overlay_.merge();
   secret_.clear();
 }

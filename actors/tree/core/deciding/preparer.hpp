@@ -14,6 +14,7 @@
 #include "actors/tree/core/deciding/kept_replies.hpp"
 #include "actors/tree/core/deciding/mount_guards.hpp"
 #include "actors/tree/core/deciding/overlay.hpp"
+#include "actors/tree/core/deciding/pending_retries.hpp"
 #include "actors/tree/core/deciding/prepare_deadline.hpp"
 #include "actors/tree/core/deciding/session_owners.hpp"
 #include "actors/tree/core/deciding/size_budget.hpp"
@@ -44,7 +45,8 @@ class preparer {
 public:
   preparer(const state& committed, const tree_options& options)
       : committed_(committed), options_(options), overlay_(committed),
-        guards_(committed, options, overlay_), budget_(options.max_bytes) {}
+        guards_(committed, options, overlay_), budget_(committed, options.max_bytes),
+        retries_(committed, options) {}
   preparer(const preparer&) = delete;
   preparer& operator=(const preparer&) = delete;
 
@@ -83,6 +85,8 @@ public:
   [[nodiscard]] kept_replies& replies() noexcept { return replies_; }
   [[nodiscard]] mount_guards& guards() noexcept { return guards_; }
   [[nodiscard]] prepare_deadline& deadline() noexcept { return deadline_; }
+  [[nodiscard]] pending_retries& retries() noexcept { return retries_; }
+  [[nodiscard]] const size_budget& budget() const noexcept { return budget_; }
 
   /// Transactions up to `at` are in the committed state.
   void applied(zxid at);
@@ -108,10 +112,12 @@ private:
   outcome prepare_multi(const write_request& request, txn& into, multi_op& op);
   [[nodiscard]] outcome refuse_too_long(const write_request& request);
   [[nodiscard]] outcome refuse_too_slow(const write_request& request);
-  /// Whether the tree has room for the draft. If not, that is reported.
-  [[nodiscard]] bool has_room(const write_request& request, size_budget::writer who);
-  /// Drops the draft. The first result carries the limit.
-  verdict refuse_for_size(const write_request& request, txn_kind kind);
+  /// Returns and reports the limit that the draft exceeds, if any.
+  [[nodiscard]] std::optional<size_budget::excess> find_excess(const write_request& request,
+                                                               size_budget::writer who);
+  /// Drops the draft. The first result carries the limit, and the mount if the limit is its own.
+  verdict refuse_for_size(const write_request& request, txn_kind kind,
+                          const size_budget::excess& over);
   verdict refuse(const write_request& request, outcome error, std::size_t failed_at,
                  txn_kind kind) const;
   void finish(txn& decided);
@@ -133,6 +139,11 @@ private:
                                     wall_time now);
   /// Runs it into the draft; the reply is kept under the request's origin.
   outcome run(const write_request& request, const decision& what, txn& into);
+  /// Whether the retry store has room for a record of the draft. If not, that is reported.
+  [[nodiscard]] bool has_retry_room(const retry_key& key, bool is_new_work);
+  /// Returns the answer to a script with a key, unless the script is to run.
+  std::optional<verdict> check_key(const write_request& request, const retry_key& key,
+                                   std::uint64_t fingerprint);
   std::variant<txn, verdict> prepare_script(const write_request& request, script_op& script,
                                             wall_time now);
 
@@ -141,6 +152,7 @@ private:
   overlay overlay_;
   mount_guards guards_;
   size_budget budget_;
+  pending_retries retries_;
   prepare_deadline deadline_;
   kept_replies replies_;
   session_owners owners_;

@@ -35,7 +35,9 @@ std::variant<txn, verdict> preparer::decide(const write_request& request, const 
 }
 
 preparer::outcome preparer::run(const write_request& request, const decision& what, txn& into) {
-  decision_run view{committed_, options_, overlay_, into.changes, &guards_};
+  const decision_services services{guards_, budget_, retries_};
+  decision_run view{committed_, options_, overlay_, into.changes, &services};
+  (void)retries_.take_draft();  // A decision that was refused may have left one.
   const auto failed = [&](error_code error, const char* why) {
     guards_.complain(
         {complaint::kind::decision_failed, std::string{what.name()}, why, request.session, {}});
@@ -47,11 +49,17 @@ preparer::outcome preparer::run(const write_request& request, const decision& wh
     if (view.exceeded())
       return failed(error_code::limit_exceeded, "it went on after it had exceeded its budget");
     using enum size_budget::writer;
-    if (!has_room(request, view.spares_reserve() ? client : recipe)) {
-      throw decision_refused{error_code::not_read_only,
-                             "the tree has reached its limit of " +
-                                 std::to_string(budget_.limit()) +
-                                 " bytes (max_bytes of tree.znode); delete znodes"};
+    if (const auto over = find_excess(request, view.spares_reserve() ? client : recipe))
+      throw decision_refused{error_code::not_read_only, over->message()};
+    if (auto record = retries_.take_draft()) {
+      if (!has_retry_room(record->key, view.spares_reserve())) {
+        throw decision_refused{error_code::throttled,
+                               "the retry records have reached max_retry_bytes of tree.znode, and "
+                               "this caller holds the most; retry later"};
+      }
+      // The answer to a decision is the result of its first change.
+      if (results_of(into) == 0) into.changes.emplace_back(change::checked{"/"});
+      into.changes.emplace_back(change::answered{{}, false, std::move(record)});
     }
     replies_.keep(request.origin, error_code::ok, std::move(reply));
     lingers_ = view.lingers();
@@ -70,8 +78,41 @@ preparer::outcome preparer::run(const write_request& request, const decision& wh
   }
 }
 
+bool preparer::has_retry_room(const retry_key& key, bool is_new_work) {
+  using enum retry_store::urgency;
+  const auto need = is_new_work ? new_work : overlay_.growth().deletes ? finishing : ordinary;
+  if (committed_.retries().admits(key, need)) return true;
+  const session_id session{key.scope == retry_scope::session ? key.account : 0};
+  guards_.complain({complaint::kind::retries_full, {}, {}, session, {}});
+  return false;
+}
+
+std::optional<verdict> preparer::check_key(const write_request& request, const retry_key& key,
+                                           std::uint64_t fingerprint) {
+  constexpr auto kind = txn_kind::multi;
+  try {
+    if (const auto first = retries_.find(key)) {
+      if (first->fingerprint != fingerprint)
+        return refuse(request, error_code::key_reused, 0, kind);
+      return verdict{request.origin, request.session, last_proposed_, {}, kind, key.id};
+    }
+  } catch (const decision_refused& evicted) {
+    return refuse(request, evicted.error(), 0, kind);
+  }
+  // An older member would not keep the record, and could repeat the write after its upgrade.
+  if (retries_.seen() == member_support::not_all)
+    return refuse(request, error_code::unimplemented, 0, kind);
+  return std::nullopt;
+}
+
 std::variant<txn, verdict> preparer::prepare_script(const write_request& request, script_op& script,
                                                     wall_time now) {
+  retry_key key;
+  if (script.key != 0) {
+    key = make_retry_key(request.session ? retry_scope::session : retry_scope::caller,
+                         request.session, request.who, script.key);
+    if (auto answer = check_key(request, key, script.fingerprint)) return *std::move(answer);
+  }
   auto decided = begin(request, txn_kind::multi, now);
   const auto in = context_of(request);
   // A few bytes have a whole subtree gathered, and a refusal leaves it there for the next ones. So
@@ -82,9 +123,20 @@ std::variant<txn, verdict> preparer::prepare_script(const write_request& request
   const auto error = run.run(script);
   if (error != error_code::ok) in_vain_.accesses += run.accesses();
   if (error == error_code::ok && run.changes_something()) {
-    if (!has_room(request, size_budget::writer::client))
-      return refuse_for_size(request, txn_kind::multi);
-    decided.changes.emplace_back(change::answered{std::move(run.told()), decided.request_id != 0});
+    if (const auto over = find_excess(request, size_budget::writer::client))
+      return refuse_for_size(request, txn_kind::multi, *over);
+    change::answered answer{std::move(run.told()), decided.request_id != 0};
+    if (key.id != 0) {
+      if (!has_retry_room(key, !overlay_.growth().deletes)) {
+        overlay_.drop();
+        auto refusal = refuse(request, error_code::throttled, 0, txn_kind::multi);
+        refusal.results.front().number = static_cast<std::int64_t>(options_.max_retry_bytes);
+        return refusal;
+      }
+      retries_.add({key, script.fingerprint});
+      answer.retry = retries_.take_draft();
+    }
+    decided.changes.emplace_back(std::move(answer));
     finish(decided);
     return decided;
   }

@@ -1,55 +1,92 @@
-/// Limits the memory that the tree may take.
+/// Limits the memory that the tree, each mount, and all bulk data may take.
 #pragma once
 
 #include <cstdint>
 #include <deque>
+#include <optional>
+#include <string>
 #include <utility>
+#include <vector>
 
-#include <troupe/base/check.hpp>
 #include <troupe/base/ids.hpp>
 
+#include "actors/tree/core/state/state.hpp"
+
 namespace troupe::tree {
+
+/// By how many bytes a transaction changes the tree and its mounts.
+struct tree_growth {
+  std::int64_t total = 0;
+  std::vector<std::pair<const mount_table::mount*, std::int64_t>> by_mount;
+  bool deletes = false;  ///< The transaction deletes a znode.
+
+  /// `mount` may be null.
+  void add(const mount_table::mount* mount, std::int64_t bytes) {
+    total += bytes;
+    if (mount == nullptr) return;
+    for (auto& [known, sum] : by_mount) {
+      if (known != mount) continue;
+      sum += bytes;
+      return;
+    }
+    by_mount.emplace_back(mount, bytes);
+  }
+  void clear() noexcept {
+    total = 0;
+    by_mount.clear();
+    deletes = false;
+  }
+};
 
 /// Counts the growth of the transactions in flight, so that pipelined writes cannot overshoot.
 class size_budget {
 public:
   enum class writer : std::uint8_t {
-    client,
-    recipe,  ///< Gets a tenth more, so that it can finish work that it has accepted.
+    client,    ///< Also a recipe that accepts new work. All limits apply.
+    claimant,  ///< A client that creates a small ephemeral znode, as kazoo does to take a message.
+    recipe,    ///< Gets a tenth more, so that it can finish work that it has accepted.
+  };
+  /// A limit that a transaction would exceed.
+  struct excess {
+    enum class kind : std::uint8_t { tree, mount, bulk };
+    kind of = kind::tree;
+    std::uint64_t limit = 0;
+    std::string mount = {};  ///< Empty for `kind::tree`.
+
+    [[nodiscard]] std::string message() const;
+  };
+  struct bulk_usage {
+    std::int64_t bytes = 0;
+    std::int64_t limit = 0;  ///< Three quarters of the room that the other znodes leave.
   };
 
-  /// `limit` in bytes. Zero: no limit.
-  explicit size_budget(std::uint64_t limit) : limit_(limit) {}
+  /// `limit` is that of the tree, in bytes. Zero: none, also for bulk data.
+  size_budget(const state& committed, std::uint64_t limit) : committed_(committed), limit_(limit) {}
 
-  [[nodiscard]] std::uint64_t limit() const noexcept { return limit_; }
+  [[nodiscard]] std::optional<excess> check(const tree_growth& growth, writer by) const;
+  /// With the transactions in flight.
+  [[nodiscard]] bulk_usage bulk() const;
 
-  /// Whether a tree of `size` bytes may grow by what is in flight and by `growth`.
-  [[nodiscard]] bool allows(std::uint64_t size, std::int64_t growth, writer who) const noexcept {
-    if (limit_ == 0 || growth <= 0) return true;
-    const auto allowed = who == writer::recipe ? limit_ + limit_ / 10 : limit_;
-    return static_cast<std::int64_t>(size) + in_flight_ + growth <=
-           static_cast<std::int64_t>(allowed);
-  }
-
-  void proposed(zxid at, std::int64_t growth) {
-    if (limit_ == 0 || growth == 0) return;
-    TROUPE_CHECK(pending_.empty() || pending_.back().first < at, "zxids are proposed in order");
-    pending_.emplace_back(at, growth);
-    in_flight_ += growth;
-  }
-  void applied(zxid at) {
-    for (; !pending_.empty() && pending_.front().first <= at; pending_.pop_front())
-      in_flight_ -= pending_.front().second;
-  }
-  void clear() {
-    pending_.clear();
-    in_flight_ = 0;
-  }
+  void proposed(zxid at, const tree_growth& growth);
+  void applied(zxid at);
+  void clear();
 
 private:
-  std::uint64_t limit_;
-  std::deque<std::pair<zxid, std::int64_t>> pending_;
-  std::int64_t in_flight_ = 0;  ///< The sum of `pending_`.
+  struct pending_growth {
+    zxid at;
+    std::size_t slot = 0;  ///< In `in_flight_`.
+    std::int64_t bytes = 0;
+  };
+
+  [[nodiscard]] std::int64_t tree_bytes() const;
+  [[nodiscard]] std::int64_t mount_bytes(const mount_table::mount& mount) const;
+  void add(pending_growth growth);
+
+  const state& committed_;
+  const std::uint64_t limit_;
+  std::deque<pending_growth> pending_;
+  /// The sums of `pending_`: first the tree's, then one for each mount.
+  std::vector<std::int64_t> in_flight_ = std::vector<std::int64_t>(1);
 };
 
 }  // namespace troupe::tree

@@ -11,6 +11,8 @@ namespace {
 
 /// A smaller part of a small window, so that its floor never moves by much.
 constexpr std::size_t largest_block = 64 * 1024, least_blocks = 32;
+/// Blocks grow with their window, because most followed subtrees change seldom.
+constexpr std::size_t smallest_block = 256;
 
 /// A transaction begins with its length, so that it can be passed over.
 using length = std::uint32_t;
@@ -100,92 +102,143 @@ change_window::change_window(std::size_t most_bytes)
 
 void change_window::begin_after(zxid at) {
   blocks_.clear();
-  lists_.clear();
   uses_.clear();
+  lost_ = {};
   bytes_ = list_bytes_ = 0;
-  first_list_ = 0;
-  floor_ = last_ = at;
+  floor_ = at;
 }
 
 // ---------------------------------------------------------------- writing
 
-void change_window::begin_txn(zxid at, wall_time time) {
+bool change_window::begin_txn(zxid at, wall_time time) {
+  if (!draft_.empty()) return false;
   at_ = at;
   time_ = time;
   draft_.resize(sizeof(length));
   put<2>(draft_, {at.value, static_cast<std::uint64_t>(time.ms)});
+  return true;
 }
 
 void change_window::add(const kept_change& one) {
-  if (draft_.size() > most_bytes_) return;  // it will not be kept
-  if (one.readers) keep(one.readers);
-  put<4>(draft_,
-         {static_cast<std::uint64_t>(one.what), one.readers ? first_list_ + lists_.size() : 0,
-          one.path.size(), one.data ? one.data->size() + 1 : 0});
-  if (one.what != kept_change::kind::deleted) put(draft_, numbers_of(one.stat, at_, time_));
+  const bool attaches = one.readers || !one.long_data.is_null();
+  const bool copies = one.data && one.long_data.is_null();
+  // Of a transaction that is too large to keep, only the paths are needed.
+  const bool fits = draft_.size() + draft_attached_bytes_ <= most_bytes_;
+  if (fits) {
+    put<4>(draft_, {std::uint64_t{one.index} << 2 | static_cast<std::uint64_t>(one.what),
+                    attaches ? next_attachment_ + draft_attachments_.size() : 0, one.path.size(),
+                    copies ? one.data->size() + 1 : 0});
+    if (one.what != kept_change::kind::deleted) put(draft_, numbers_of(one.stat, at_, time_));
+  }
+  draft_paths_.emplace_back(draft_.size(), one.path.size());
   draft_.append(one.path);
-  if (one.data) draft_.append(*one.data);
+  if (fits && copies) draft_.append(*one.data);
+  if (fits && attaches) {
+    draft_attachments_.push_back({one.readers, one.long_data});
+    draft_attached_bytes_ += one.long_data.size();
+  }
+}
+
+void change_window::summarise_draft(change_summary& into) const {
+  for (const auto& [offset, size] : draft_paths_)
+    into.add_change({draft_.data() + offset, size}, at_);
 }
 
 void change_window::end_txn() {
-  const auto size = draft_.size();
-  if (size > most_bytes_) {
-    begin_after(at_);
+  if (draft_.size() + draft_attached_bytes_ <= most_bytes_) {
+    store_draft();
   } else {
-    const auto said = static_cast<length>(size);
-    std::memcpy(draft_.data(), &said, sizeof said);
-    auto& to = block_for(size);
-    std::memcpy(to.bytes.get() + to.used, draft_.data(), size);
-    to.used += size;
-    to.lists_end = first_list_ + lists_.size();
-    last_ = at_;
-    while (list_bytes_ > most_bytes_)
-      drop_oldest();
+    change_summary paths;
+    summarise_draft(paths);
+    lost_.add(paths);
+    floor_ = at_;
   }
-  if (draft_.capacity() > largest_block) std::string{}.swap(draft_);
+  if (draft_.capacity() > std::clamp(bytes_, smallest_block, largest_block)) {
+    std::string{}.swap(draft_);
+    decltype(draft_paths_){}.swap(draft_paths_);
+    decltype(draft_attachments_){}.swap(draft_attachments_);
+  }
+  draft_.clear();
+  draft_paths_.clear();
+  draft_attachments_.clear();
+  draft_attached_bytes_ = 0;
 }
 
-change_window::block& change_window::block_for(std::size_t size) {
-  if (!blocks_.empty() && blocks_.back().size - blocks_.back().used >= size) return blocks_.back();
-  const auto wanted = std::max(size, block_bytes_);
-  while (bytes_ + wanted > most_bytes_)
+void change_window::store_draft() {
+  const auto size = static_cast<length>(draft_.size());
+  std::memcpy(draft_.data(), &size, sizeof size);
+  auto& to = block_for_draft();
+  std::memcpy(to.bytes.get() + to.used, draft_.data(), size);
+  to.used += size;
+  to.last = at_;
+  summarise_draft(to.summary);
+  for (auto& one : draft_attachments_) {
+    if (one.readers && uses_[one.readers.get()]++ == 0) list_bytes_ += bytes_of(*one.readers);
+    to.attachments.push_back(std::move(one));
+    ++next_attachment_;
+  }
+  to.attached_bytes += draft_attached_bytes_;
+  bytes_ += draft_attached_bytes_;
+  while (bytes_ > most_bytes_ || list_bytes_ > most_bytes_)
     drop_oldest();
-  blocks_.push_back({last_, 0, wanted, 0, std::make_unique_for_overwrite<char[]>(wanted)});
-  bytes_ += wanted;
-  return blocks_.back();
+}
+
+change_window::block& change_window::block_for_draft() {
+  if (!blocks_.empty()) {
+    auto& newest = *blocks_.back();
+    if (newest.size - newest.used >= draft_.size() &&
+        newest.attached_bytes + draft_attached_bytes_ <= block_bytes_)
+      return newest;
+  }
+  auto& made = *blocks_.emplace_back(std::make_shared<block>());
+  const auto usual = draft_attached_bytes_ > block_bytes_ ? 0
+                     : draft_attached_bytes_ > 0          ? block_bytes_ / 16
+                                                          : block_bytes_;
+  made.size = std::max(draft_.size(), std::min(usual, std::max(bytes_, smallest_block)));
+  made.bytes = std::make_unique_for_overwrite<char[]>(made.size);
+  made.first_attachment = next_attachment_;
+  bytes_ += made.size;
+  return made;
 }
 
 void change_window::drop_oldest() {
-  const auto& oldest = blocks_.front();
-  bytes_ -= oldest.size;
-  while (first_list_ < oldest.lists_end)
-    drop_oldest_list();
-  blocks_.pop_front();
-  floor_ = blocks_.empty() ? last_ : blocks_.front().after;
-}
-
-void change_window::keep(const acl_pointer& list) {
-  lists_.push_back(list);
-  if (uses_[list.get()]++ == 0) list_bytes_ += bytes_of(*list);
-}
-
-void change_window::drop_oldest_list() {
-  const auto uses = uses_.find(lists_.front().get());
-  if (--uses->second == 0) {
-    list_bytes_ -= bytes_of(*lists_.front());
-    uses_.erase(uses);
+  const auto& oldest = *blocks_.front();
+  bytes_ -= oldest.size + oldest.attached_bytes;
+  for (const auto& one : oldest.attachments) {
+    if (!one.readers || --uses_[one.readers.get()] > 0) continue;
+    list_bytes_ -= bytes_of(*one.readers);
+    uses_.erase(one.readers.get());
   }
-  lists_.pop_front();
-  ++first_list_;
+  lost_.add(oldest.summary);
+  floor_ = std::max(floor_, oldest.last);
+  blocks_.pop_front();
+}
+
+void change_window::drop_through(zxid at) {
+  while (!blocks_.empty() && blocks_.front()->last <= at)
+    drop_oldest();
+}
+
+change_summary change_window::history() const {
+  auto all = lost_;
+  for (const auto& one : blocks_)
+    all.add(one->summary);
+  return all;
+}
+
+zxid change_window::newest(std::string_view path) const noexcept {
+  auto found = lost_.newest(path);
+  for (auto one = blocks_.rbegin(); one != blocks_.rend() && (*one)->last > found; ++one)
+    found = std::max(found, (*one)->summary.newest(path));
+  return found;
 }
 
 // ---------------------------------------------------------------- reading
 
 change_window::walk::walk(const change_window& all, zxid after) : all_(all) {
-  const auto later = [](zxid wanted, const block& one) { return wanted < one.after; };
-  const auto behind = std::upper_bound(all.blocks_.begin(), all.blocks_.end(), after, later);
-  if (behind != all.blocks_.begin())
-    block_ = static_cast<std::size_t>(behind - all.blocks_.begin()) - 1;
+  const auto first = std::ranges::partition_point(
+      all.blocks_, [&](const auto& one) { return one->last <= after; });
+  block_ = static_cast<std::size_t>(first - all.blocks_.begin());
   for (auto one = ahead(); !one.empty(); one = ahead()) {
     if (zxid{cursor{one.substr(sizeof(length))}.numbers<1>()[0]} > after) return;
     at_ += one.size();
@@ -193,12 +246,12 @@ change_window::walk::walk(const change_window& all, zxid after) : all_(all) {
 }
 
 std::string_view change_window::walk::ahead() {
-  while (block_ < all_.blocks_.size() && at_ == all_.blocks_[block_].used) {
+  while (block_ < all_.blocks_.size() && at_ == all_.blocks_[block_]->used) {
     ++block_;
     at_ = 0;
   }
   if (block_ == all_.blocks_.size()) return {};
-  const char* const from = all_.blocks_[block_].bytes.get() + at_;
+  const char* const from = all_.blocks_[block_]->bytes.get() + at_;
   length size = 0;
   std::memcpy(&size, from, sizeof size);
   return {from, size};
@@ -215,9 +268,16 @@ bool change_window::walk::next(kept_txn& into) {
   into.changes.clear();
   while (!from.at_end()) {
     auto& one = into.changes.emplace_back();
-    const auto [what, readers, path, data] = from.numbers<4>();
-    one.what = static_cast<kept_change::kind>(what);
-    if (readers != 0) one.readers = all_.lists_[readers - 1 - all_.first_list_];
+    const auto [what, attached, path, data] = from.numbers<4>();
+    one.what = static_cast<kept_change::kind>(what & 3);
+    one.index = static_cast<std::uint32_t>(what >> 2);
+    if (attached != 0) {
+      const auto& in = *all_.blocks_[block_];
+      const auto& [readers, long_data] = in.attachments[attached - in.first_attachment];
+      one.readers = readers;
+      one.long_data = long_data;
+      if (!long_data.is_null()) one.data = long_data.view();
+    }
     if (one.what != kept_change::kind::deleted)
       one.stat = stat_from(from.numbers<11>(), into.zxid, into.time);
     one.path = from.text(path);

@@ -6,8 +6,9 @@
 
 namespace troupe::tree {
 
-snapshot_loader::snapshot_loader(state& into, zxid at, std::uint64_t digest)
-    : state_(into), at_(at), digest_(digest) {
+snapshot_loader::snapshot_loader(state& into, zxid at, std::uint64_t digest, change_feed* feed)
+    : state_(into), at_(at), digest_(digest), feed_(feed, at) {
+  if (feed) feed->begin_after(at);
   state_.clear();
 }
 
@@ -48,6 +49,24 @@ std::string snapshot_loader::add_one(const snapshot::request& r) {
   if (!state_.sessions_.find(r.session))
     return "the snapshot has a request of a session that is not there";
   state_.remember(r.session, r.what);
+  return {};
+}
+
+std::string snapshot_loader::add_one(member_support r) {
+  if (r > member_support::not_all) return "the snapshot has an unknown support of the members";
+  state_.retries_.set_support(r);
+  return {};
+}
+
+std::string snapshot_loader::add_one(const completed_request& r) {
+  if (r.record.key.scope > retry_scope::member) return "the snapshot has an unknown retry scope";
+  state_.retries_.add(r);
+  return {};
+}
+
+std::string snapshot_loader::add_one(const evicted_requests& r) {
+  if (r.first.scope > retry_scope::member) return "the snapshot has an unknown retry scope";
+  state_.retries_.add(r);
   return {};
 }
 
@@ -105,6 +124,7 @@ std::string snapshot_loader::add_one(const snapshot::end& r) {
   if (r.digest != state_.digest_ || digest_ != state_.digest_)
     return "the snapshot's content does not come to its digest";
   rebuild_quotas();
+  feed_.finish();
   state_.set_applied(at_);
   complete_ = true;
   return {};

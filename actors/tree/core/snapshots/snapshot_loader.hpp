@@ -6,6 +6,7 @@
 
 #include <absl/container/flat_hash_map.h>
 
+#include "actors/tree/core/snapshots/snapshot_extensions.hpp"
 #include "actors/tree/core/snapshots/snapshot_record.hpp"
 #include "actors/tree/core/state/state.hpp"
 
@@ -17,7 +18,7 @@ namespace troupe::tree {
 class snapshot_loader {
 public:
   /// Empties `into`. The snapshot must be the one of `at` and come to `digest`.
-  snapshot_loader(state& into, zxid at, std::uint64_t digest);
+  snapshot_loader(state& into, zxid at, std::uint64_t digest, change_feed* feed = nullptr);
 
   /// Empty, or what is wrong.
   std::string add(const snapshot::record& record);
@@ -31,6 +32,13 @@ private:
   std::string add_one(const snapshot::znode& r);
   std::string add_one(const snapshot::end& r);
   std::string add_one(const snapshot::request& r);
+  std::string add_one(member_support r);
+  std::string add_one(const completed_request& r);
+  std::string add_one(const evicted_requests& r);
+  template <class FeedRecord>
+  std::string add_one(const FeedRecord& r) {
+    return feed_.add(r);
+  }
 
   /// The node for a record, linked but without its fields; null if it has no place.
   node* place_for(const snapshot::znode& r);
@@ -39,6 +47,7 @@ private:
   state& state_;
   const zxid at_;
   const std::uint64_t digest_;
+  feed_loader feed_;
   absl::flat_hash_map<std::uint32_t, acl> lists_;
   std::string last_parent_path_;
   node* last_parent_ = nullptr;

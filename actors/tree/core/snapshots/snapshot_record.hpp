@@ -11,13 +11,15 @@
 #include <troupe/base/operation.hpp>
 #include <troupe/base/time.hpp>
 
+#include "actors/tree/core/reading/change_window.hpp"
+#include "actors/tree/core/state/retry_store.hpp"
 #include "actors/tree/core/state/session_table.hpp"
 
 namespace troupe::tree {
 
 /// The records of a snapshot, in this order: header, secret, sessions, each with the requests that
 /// it remembers, oldest first, then nodes, each after its
-/// parent and after the list that it uses, then end.
+/// parent and after the list that it uses, then the extensions and the secret again, then end.
 namespace snapshot {
 
 struct header {
@@ -61,8 +63,28 @@ struct request {
   remembered_request what;
 };
 
+/// Describes all changes up to the snapshot.
+struct change_history {
+  std::vector<change_summary::entry> entries;
+};
+/// All its changes after `floor` follow.
+struct followed_subtree {
+  std::string path;
+  zxid floor;
+};
+struct followed_change {
+  zxid at;
+  wall_time time;
+  /// The number of its ACL, from 1; zero for none. Only its first use sets `change.readers`.
+  std::uint32_t list = 0;
+  kept_change change;
+};
+
+/// Those behind `request` are extensions.
 /// New kinds only at the end: the place is the number in the format.
-using record = std::variant<header, secret, session, access_list, znode, end, request>;
+using record = std::variant<header, secret, session, access_list, znode, end, request,
+                            member_support, completed_request, evicted_requests, change_history,
+                            followed_subtree, followed_change>;
 
 }  // namespace snapshot
 }  // namespace troupe::tree

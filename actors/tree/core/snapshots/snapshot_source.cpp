@@ -7,17 +7,17 @@
 
 namespace troupe::tree {
 
-snapshot_source::snapshot_source(state& of, consumer take)
+snapshot_source::snapshot_source(state& of, consumer take, const change_feed* feed)
     : state_(of), take_(std::move(take)), at_(of.applied()),
       mark_(static_cast<std::uint8_t>(of.snapshot_mark_ + 1)), end_{of.nodes().size(),
                                                                     of.sessions().size(),
                                                                     of.digest()},
-      cursor_(&of.nodes_.root()) {
+      cursor_(&of.nodes_.root()), secret_{of.secret()}, extensions_(of.retries(), feed, at_) {
   TROUPE_CHECK(!of.observer_, "one snapshot at a time");
   of.observer_ = this;
   of.snapshot_mark_ = mark_;
   take_(snapshot::header{at_, end_.nodes});
-  take_(snapshot::secret{of.secret()});
+  take_(secret_);
   for (const auto& [id, session] : of.sessions().all()) {
     take_(snapshot::session{id, session.timeout, session.newest, session.imported});
     if (!session.requests) continue;
@@ -42,7 +42,10 @@ snapshot_source::~snapshot_source() {
 
 bool snapshot_source::advance() {
   if (!cursor_) {
-    if (std::exchange(ended_, true)) return false;
+    if (ended_) return false;
+    if (extensions_.advance(take_)) return extended_ = true;
+    ended_ = true;
+    if (extended_) take_(secret_);  // Older releases read an extension as an empty secret.
     take_(end_);
     return true;
   }

@@ -8,6 +8,7 @@
 
 #include <absl/container/flat_hash_set.h>
 
+#include "actors/tree/core/snapshots/snapshot_extensions.hpp"
 #include "actors/tree/core/snapshots/snapshot_record.hpp"
 #include "actors/tree/core/state/state.hpp"
 
@@ -26,7 +27,7 @@ public:
   /// by `advance`, and by whatever changes the state.
   using consumer = std::function<void(const snapshot::record&)>;
 
-  snapshot_source(state& of, consumer take);
+  snapshot_source(state& of, consumer take, const change_feed* feed = nullptr);
   ~snapshot_source() override;
   snapshot_source(const snapshot_source&) = delete;
   snapshot_source& operator=(const snapshot_source&) = delete;
@@ -52,6 +53,9 @@ private:
   const std::uint8_t mark_;
   snapshot::end end_;
   node* cursor_;  ///< null at the end
+  const snapshot::secret secret_;
+  extension_source extensions_;
+  bool extended_ = false;  ///< An extension record was given.
   bool ended_ = false;
   absl::flat_hash_set<std::uint32_t> lists_given_;
   /// Siblings mostly come together, so the path of the last one's parent is kept.

@@ -51,6 +51,8 @@ void state::clear() {
   sessions_.clear();
   secret_.clear();
   quotas_.clear();
+  mounts_.reset();
+  retries_.clear();
   reapable_.clear();
   applied_ = {};
   digest_ = ephemeral_count_ = approximate_bytes_ = 0;
@@ -69,7 +71,9 @@ void state::insert_built_in(std::string_view path, std::int32_t permissions,
 void state::enrol(node& which, std::string_view path) {
   const auto place = place_hash(path);
   digest_ += node_hash(place, which);
-  approximate_bytes_ += path.size() + nodes_.data(which).size();
+  const auto bytes = path.size() + nodes_.data(which).size();
+  approximate_bytes_ += bytes;
+  mounts_.grow(path, node_bytes + static_cast<std::int64_t>(bytes));
   if (which.kind() == node_kind::ephemeral) ++ephemeral_count_;
   if (which.kind() == node_kind::container || which.kind() == node_kind::ttl)
     reapable_.insert(&which);
@@ -83,7 +87,9 @@ std::uint64_t state::node_hash(std::uint64_t place, const node& which) const {
 void state::dismiss(const node& which, const std::string& path) {
   const auto place = place_hash(path);
   digest_ -= node_hash(place, which);
-  approximate_bytes_ -= path.size() + nodes_.data(which).size();
+  const auto bytes = path.size() + nodes_.data(which).size();
+  approximate_bytes_ -= bytes;
+  mounts_.grow(path, -node_bytes - static_cast<std::int64_t>(bytes));
   if (which.kind() == node_kind::ephemeral) {
     --ephemeral_count_;
     sessions_.disown(which.owner(), path);
@@ -151,6 +157,7 @@ state::fault state::apply(const change::set_data& c, zxid at, wall_time now, con
   const auto more = static_cast<std::int64_t>(c.data.size()) -
                     static_cast<std::int64_t>(nodes_.data(*changed).size());
   approximate_bytes_ += static_cast<std::uint64_t>(more);
+  if (more != 0) mounts_.grow(c.path, more);
   quotas_.adjust(c.path, 0, more);
   nodes_.set_data(*changed, c.data);
   changed->version = c.version;
@@ -189,6 +196,7 @@ state::fault state::apply(const change::close_session& c) {
   digest_ -= session_hash(c.session, known->timeout);
   if (known->imported) digest_ -= imported_session_hash(c.session);
   sessions_.close(c.session);
+  retries_.end_session(c.session);
   return nullptr;
 }
 
@@ -211,6 +219,20 @@ void state::remember(session_id session, remembered_request request) {
   digest_ += request_hash(session, request);
   window->add(std::move(request),
               [&](const remembered_request& gone) { digest_ -= request_hash(session, gone); });
+}
+
+void state::set_mount(const std::string& path, mount_limits limits) {
+  mounts_.set(path, limits, [&] {
+    std::int64_t bytes = 0;
+    const node* top = find(path);
+    for (const node* n = top; n; n = nodes_.next_in_preorder(*n, top)) {
+      // A name is part of the path of each descendant.
+      const auto name = n == top ? path.size() : 1 + n->name().size();
+      const auto paths = name * (1 + std::size_t{nodes_.num_descendants(*n)});
+      bytes += node_bytes + static_cast<std::int64_t>(paths + nodes_.data(*n).size());
+    }
+    return bytes;
+  });
 }
 
 void state::register_quota(std::string_view path) {

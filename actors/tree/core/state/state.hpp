@@ -12,8 +12,10 @@
 
 #include "actors/tree/core/state/acl_table.hpp"
 #include "actors/tree/core/state/child_order.hpp"
+#include "actors/tree/core/state/mount_table.hpp"
 #include "actors/tree/core/state/node_store.hpp"
 #include "actors/tree/core/state/quota.hpp"
+#include "actors/tree/core/state/retry_store.hpp"
 #include "actors/tree/core/state/session_table.hpp"
 
 namespace troupe::tree {
@@ -53,6 +55,8 @@ public:
   }
   /// The session remembers the answer to this request. Nothing happens if it is gone.
   void remember(session_id session, remembered_request request);
+  /// Counts the bytes of a recipe's mount from now on.
+  void set_mount(const std::string& path, mount_limits limits);
   /// The transaction is complete.
   void set_applied(zxid at) noexcept { applied_ = at; }
 
@@ -67,6 +71,9 @@ public:
   [[nodiscard]] const session_table& sessions() const noexcept { return sessions_; }
   [[nodiscard]] const std::string& secret() const noexcept { return secret_; }
   [[nodiscard]] const quota_table& quotas() const noexcept { return quotas_; }
+  [[nodiscard]] const mount_table& mounts() const noexcept { return mounts_; }
+  [[nodiscard]] const retry_store& retries() const noexcept { return retries_; }
+  [[nodiscard]] retry_store& retries() noexcept { return retries_; }
   [[nodiscard]] const node_store& nodes() const noexcept { return nodes_; }
   /// The names of the children of `parent`, which has some. The first call builds an index.
   [[nodiscard]] const child_order::names& ordered_children(const node& parent) const {
@@ -114,6 +121,8 @@ private:
   session_table sessions_;
   std::string secret_;
   quota_table quotas_;
+  mount_table mounts_;
+  retry_store retries_;
   absl::flat_hash_set<const node*> reapable_;
   zxid applied_;
   std::uint64_t digest_ = 0;

@@ -22,6 +22,7 @@ JSON_CONTENT = {"Content-Type": "application/json"}
 FIRST_BACKOFF_S = 0.01
 MAX_BACKOFF_S = 0.25
 MEMBERS_PER_TIMEOUT = 3  # A request has time to try this many silent members.
+RETRY_WINDOW_S = 120  # The server keeps the record of a write for this long, beside its wait.
 
 log = logging.getLogger("troupe")
 
@@ -59,6 +60,7 @@ class Attempts:
         self._share = timeout / min(len(connections.members), MEMBERS_PER_TIMEOUT)
         self._backoff = FIRST_BACKOFF_S
         self._in_doubt = False  # An attempt may have changed something.
+        self._attempt_start = time.monotonic()
 
     def timeout(self) -> float:
         """Returns the seconds that a member gets for the next attempt, beside the wait."""
@@ -73,6 +75,8 @@ class Attempts:
             raise error
         if was_sent and status not in (408, 429, 503) and self._request.is_write:
             self._in_doubt = True
+            self._deadline = min(self._deadline,
+                                 self._attempt_start + self._request.wait + RETRY_WINDOW_S)
         if status != 429:
             self._connections.fail_over(member, is_silent=isinstance(error, TimeoutError))
         what = f"{self._request.method} {self._request.target}"
@@ -86,6 +90,7 @@ class Attempts:
                        f"{rejection(error) or error}") from error
         if self._cancel.wait(pause):
             raise Closed("the request was cancelled") from None
+        self._attempt_start = time.monotonic()
 
 
 class Transport:

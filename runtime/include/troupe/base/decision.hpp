@@ -11,6 +11,7 @@
 #include <vector>
 
 #include <troupe/base/operation.hpp>
+#include <troupe/base/retry.hpp>
 
 namespace troupe {
 
@@ -123,9 +124,15 @@ public:
                            "no recipe at " + std::string{message.mount} + " takes messages"};
   }
 
-  /// The decision accepts new work. It is refused at `tree.max_bytes`, and so leaves the reserve
-  /// above that limit to the decisions that finish work.
+  /// The decision accepts new work. It is refused at `tree.max_bytes` and at the limits of its
+  /// mount, and so leaves the reserve above them to the decisions that finish work.
   virtual void spare_reserve() noexcept {}
+  /// Whether new work of `bytes` at `path` would stay within those limits.
+  [[nodiscard]] virtual bool has_room(std::string_view /*path*/, std::size_t /*bytes*/) {
+    return true;
+  }
+  /// The retry store. Null on a tree for tests.
+  [[nodiscard]] virtual retry_access* retries() noexcept { return nullptr; }
 
   static constexpr std::size_t most_bytes = 4 << 20;
 };
@@ -155,6 +162,12 @@ public:
   /// For whose call this is; nobody's without a session. A decision that hung is refused when it is
   /// made again for the same call.
   [[nodiscard]] virtual call_identity asked_by() const noexcept { return {}; }
+};
+
+/// Bounds the memory of the znodes at and below a mount.
+struct mount_limits {
+  std::uint64_t max_bytes = 0;  ///< Zero: no limit.
+  bool bulk = false;            ///< The mount holds messages, which must leave room for the rest.
 };
 
 /// Looks at writes at and below a mount that are no decisions, on the leader, before they are done:

@@ -41,6 +41,7 @@ enum class error_code : std::int32_t {
   fenced = -1002,           ///< a guard's token is not that of the holder any more
   limit_exceeded = -1003,   ///< more than the request, or this server, allows at once
   decision_failed = -1004,  ///< a decision threw; the server's log says what
+  key_reused = -1005,       ///< The idempotency key or request id belongs to another request.
 };
 
 /// The code's name in ZooKeeper's spelling, for example "NONODE"; ours likewise; "UNKNOWN" for

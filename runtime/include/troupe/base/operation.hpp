@@ -124,6 +124,9 @@ struct script_step {
 struct script_op {
   static constexpr std::size_t deepest = 8;  ///< choices within choices
   std::vector<script_step> steps;
+  /// If not zero, the script takes effect once for this key, and a retry gets the first results.
+  std::uint64_t key = 0;
+  std::uint64_t fingerprint = 0;  ///< A hash of the request, which a retry must repeat.
 };
 
 class decision;

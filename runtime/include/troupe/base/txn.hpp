@@ -3,11 +3,13 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <memory>
 #include <string>
 #include <variant>
 #include <vector>
 
 #include <troupe/base/operation.hpp>
+#include <troupe/base/retry.hpp>
 
 namespace troupe {
 
@@ -68,6 +70,7 @@ struct answered {
   };
   std::vector<result> results;  ///< of a script; empty: one for each change
   bool remembered = false;
+  std::shared_ptr<const retry_record> retry = {};  ///< For the retry store. May be null.
 };
 
 }  // namespace change
@@ -102,6 +105,7 @@ struct txn {
   std::uint64_t request_id = 0;  ///< of native clients, for retries; zero otherwise
   txn_kind kind = txn_kind::create;
   std::vector<txn_change> changes;
+  member_support support = member_support::unknown;  ///< Set when the leader notices a change.
 };
 
 /// How many results the origin of a transaction is told.

@@ -69,6 +69,7 @@ struct call {
   std::uint64_t request_id = 0;
   /// The request has no session, so the host opens one for the duration of the call.
   bool temporary_session = false;
+  std::optional<retry_scope> scope = {};  ///< As in `recipe::call`.
 };
 /// Gives the mounted recipes.
 struct list_mounts {};

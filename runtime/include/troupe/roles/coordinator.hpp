@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -106,6 +107,8 @@ struct guard_mount {
   std::uint64_t client = 0;
   std::string mount;
   std::shared_ptr<const mount_guard> guard;
+  /// If set, the mount gets these limits and its own change window.
+  std::optional<mount_limits> limits = {};
 };
 /// Any read. It sees every earlier write of the same client. Watches are the client's.
 struct read {

@@ -5,6 +5,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -12,6 +13,7 @@
 #include <troupe/base/blob.hpp>
 #include <troupe/base/error_code.hpp>
 #include <troupe/base/ids.hpp>
+#include <troupe/base/retry.hpp>
 #include <troupe/roles/handle.hpp>
 
 namespace troupe::role::recipe {
@@ -54,6 +56,8 @@ struct call {
   session_id session;              ///< of the client; zero for pages and `$sessionless` methods
   identities who;
   std::uint64_t request_id = 0;  ///< of the client, the same if it makes the call again; or zero
+  /// The origin of `request_id`. Without it, only the id in the call's `CallOptions` counts.
+  std::optional<retry_scope> scope = {};
 };
 /// The client does not want the call's outcome any more: what it may have got is given back. The
 /// call is answered all the same.
@@ -93,6 +97,7 @@ struct mounted {
   std::vector<std::uint64_t> interfaces = {};  ///< The ids of the interfaces that it serves.
   /// The JavaScript module of the recipe's page in the web console. Null if it has none.
   blob console_page = {};
+  bool uses_retry_store = false;  ///< It honours a request id for any method and scope.
 };
 /// To a host, from who shows documents to people and their tools: what does the recipe show at
 /// `path`, which is its mount or below it? Answered like a call, with JSON as plain text for

@@ -11,6 +11,7 @@
 #include <cstdint>
 #include <limits>
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 #include <variant>
@@ -156,18 +157,26 @@ struct tree_change {
   wall_time time;     ///< the same
   bool last = false;  ///< of those that are told of the transaction
   bool open = false;  ///< The znode's ACL let everybody read it at that moment. Not of present.
+  std::uint32_t index = 0;  ///< The position among all znode changes of its transaction.
+};
+/// Changes at or below `prefix` are no longer kept, up to and including `through`.
+struct lost_changes {
+  std::string prefix;
+  troupe::zxid through;
 };
 /// The answer to `read_changes`. It comes behind what the tree has told the same actor before.
 struct changes {
   std::uint64_t token = 0;
   /// Not all that follows `after` is kept any more: whoever asked has to read the tree anew.
   bool overrun = false;
-  troupe::zxid oldest;   ///< the oldest `after` that could be answered now
+  troupe::zxid oldest;   ///< with `overrun`: the oldest `after` that could be answered now
   troupe::zxid through;  ///< everything up to here is told; the next question begins here
   bool more = false;     ///< there are transactions behind `through`
   /// The contents come to more than was asked for, and none of them is here.
   bool too_large = false;
   std::vector<tree_change> changes;
+  /// The subtrees that have lost changes. `overrun` is set only if all subtrees are listed here.
+  std::vector<lost_changes> lost = {};
 };
 
 /// A gateway, seen from the tree.
@@ -227,6 +236,7 @@ struct prepare {
   std::vector<request> requests;
   /// For each `member_request`: its index, ascending, and what the broadcast has decided.
   std::vector<std::pair<std::size_t, member_ruling>> rulings = {};
+  member_support support = member_support::all;
 };
 
 /// Committed transactions and refusals, in order. The outcome of each whose origin is this server
@@ -270,6 +280,9 @@ struct read_changes {
   /// contents the limit: each node, whether it is told or not, counts half a KiB beside its data.
   std::size_t most_bytes = 256 * 1024;
   start from = start::after;
+  std::vector<std::string> more_prefixes = {};  ///< Further subtrees; not for `contents`.
+  /// The reader will ask again, so the tree protects these subtrees' changes from other traffic.
+  bool follows = true;
 };
 
 /// The connection has other identities now; they decide which events it may see.
@@ -283,6 +296,8 @@ struct watcher_identities {
 struct guard_mount {
   std::string mount;
   std::shared_ptr<const mount_guard> guard;
+  /// If set, the mount gets these limits and its own change window.
+  std::optional<mount_limits> limits = {};
 };
 /// The connections are gone: their watches go, and their parked reads.
 struct watchers_gone {

@@ -9,6 +9,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <stdexcept>
 #include <string>
 #include <string_view>
@@ -50,6 +51,8 @@ struct recipe_call {
   session_id session;
   identities who;
   blob params;  ///< see <troupe/sdk/recipe_codec.hpp>
+  std::uint64_t request_id = 0;           ///< Valid only with `scope`.
+  std::optional<retry_scope> scope = {};  ///< As in `role::recipe::call`.
 };
 
 /// A method of a Cap'n Proto interface. <troupe/sdk/recipe_codec.hpp> makes it of the interface and
@@ -58,6 +61,8 @@ struct recipe_method {
   std::uint64_t interface_id = 0;
   std::uint16_t ordinal = 0;
   std::string name;  ///< for logs and metrics
+  /// The index of `CallOptions` among the pointers of the parameters, for `call_record`.
+  std::optional<std::uint32_t> options_pointer = {};
 };
 
 /// What became of a decision. `value` is what the function returned; null unless the error is `ok`,
@@ -107,6 +112,12 @@ protected:
   /// Whether `on_change` also gets the changes outside the mount, until this server stops leading.
   /// Every write to the tree then costs a message to this actor.
   void watch_whole_tree(bool wanted);
+  /// The same for some subtrees only. It replaces the previous choice.
+  void watch_subtrees(std::set<std::string> paths);
+  /// Declares that the mount holds messages or similar bulk data. In the constructor.
+  void hold_bulk_data() noexcept { holds_bulk_data_ = true; }
+  /// Declares that every method that writes uses a `call_record`. In the constructor.
+  void use_retry_store() noexcept { uses_retry_store_ = true; }
 
   /// This server leads from now on, or does so no more. Nothing is left of the time before, and
   /// calls that still wait are to be answered.
@@ -240,7 +251,9 @@ private:
   bool leads_ = false;  ///< and changes are told
   std::shared_ptr<time_of_leading> lead_ = std::make_shared<time_of_leading>();
   std::shared_ptr<const void> releasing_;
-  bool watches_whole_tree_ = false;
+  std::set<std::string> watched_subtrees_;  ///< None is at or below the mount.
+  bool holds_bulk_data_ = false;
+  bool uses_retry_store_ = false;
   bool stopping_ = false;
   timer retry_;
   const counters counters_;
@@ -289,6 +302,10 @@ public:
   void let_linger() noexcept override { whole_.let_linger(); }
   void send(const recipe_message& message) override { whole_.send(message); }
   void spare_reserve() noexcept override { whole_.spare_reserve(); }
+  bool has_room(std::string_view path, std::size_t bytes) override {
+    return whole_.has_room(path, bytes);
+  }
+  retry_access* retries() noexcept override { return whole_.retries(); }
 
 private:
   void must_be_inside(std::string_view path) const;

@@ -91,9 +91,11 @@ public:
   void require(const znode& node, permission wanted);
   /// Whether `require` would pass for these identities.
   [[nodiscard]] bool allows(const znode& node, permission wanted, const identities& who);
-  /// Refuses the call if the tree has reached its `max_bytes`. Use it in methods that accept new
-  /// work. Other handlers may exceed that limit by a tenth, so that they can finish accepted work.
+  /// Refuses the call if the tree or the mount is full. Use it in methods that accept new work.
+  /// Other handlers may exceed those limits, so that they can finish accepted work.
   void require_room() { tree_.spare_reserve(); }
+  /// Whether `require_room` would pass if the mount grew by `bytes` more.
+  [[nodiscard]] bool has_room(std::size_t bytes) { return tree_.has_room(mount_.path(), bytes); }
   /// Refuses with `limit_exceeded` if `size` is above `limit`. `name` is the limit's option.
   static void check_limit(std::string_view name, std::uint64_t size, std::uint64_t limit,
                           const znode& at);
@@ -149,7 +151,8 @@ public:
   /// Commits the changes so far, and runs the call's handler again at once. Each run must make
   /// progress. For a call that has to clear away more than one transaction can.
   void run_again() { runs_again_ = true; }
-  /// Switches the handler `on_tree_changes` on, from this transaction onwards, or off.
+  /// Switches the handler `on_tree_changes` on, from this transaction onwards, or off. Call it
+  /// again whenever the result of that handler's `subtrees` changes.
   void follow_tree(bool wanted);
 
   /// Commits the changes so far, and runs the handler again when `node` or one of its children
@@ -178,11 +181,21 @@ public:
   [[nodiscard]] actions take_after_commit() { return std::move(after_commit_); }
   [[nodiscard]] bool has_changes() const noexcept { return writes_ > 0; }
   [[nodiscard]] std::size_t writes() const noexcept { return writes_; }
-  /// The znode `.sdk` below the mount, which holds timers and remembered calls. `create` makes it,
+  /// The znode `.sdk` below the mount, which holds timers and remembered keys. `create` makes it,
   /// with an ACL that allows clients nothing.
   znode private_root(bool create);
+  /// Long data that this run has read or written.
+  struct payload {
+    static constexpr std::size_t min_bytes = 256;
+    std::string path;
+    blob data;
+  };
+  [[nodiscard]] const std::vector<payload>& payloads() const noexcept { return payloads_; }
+  /// Whether a member of release 0.2.0 may become the leader.
+  [[nodiscard]] bool has_older_members();
 
 private:
+  void note_payload(const std::string& path, const blob& data);
   std::string make(const znode& node, std::string_view data, node_kind kind, bool sequential,
                    acl list = {});
   std::string_view nearest_existing(const znode& node);
@@ -194,6 +207,7 @@ private:
   identities caller_;
   std::optional<wait> wait_;
   actions after_commit_;
+  std::vector<payload> payloads_;
   std::size_t writes_ = 0;
   bool runs_again_ = false;
   std::uint32_t timers_set_ = 0;

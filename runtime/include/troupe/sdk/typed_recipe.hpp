@@ -6,6 +6,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <span>
 #include <string>
 #include <string_view>
@@ -94,8 +95,12 @@ public:
   [[nodiscard]] const option_values& options() const noexcept { return context_.options; }
   [[nodiscard]] sdk::metrics& metrics() const noexcept { return *context_.metrics; }
 
+  /// Declares that the mount holds messages or similar bulk data. `txn::require_room` then refuses
+  /// calls while the tree still has room for sessions, locks and other znodes.
+  void hold_bulk_data() noexcept { handlers_.bulk = true; }
+
   /// Serves a method with `handler(txn&, Params::Reader, Results::Builder)`. If the parameters
-  /// begin with `call :Recipe.CallOptions`, the call may wait, and a retry of a call that changed
+  /// begin with `call :Recipe.CallOptions`, the call may wait. A retry of a call that changed
   /// something gets the first results instead of running again.
   template <class Client, class Params, class Results, class Handler>
   void serve(request_function<Client, Params, Results> method, Handler handler);
@@ -131,6 +136,12 @@ public:
   /// a transaction.
   void on_tree_changes(std::function<std::size_t(txn&, std::span<const change>)> handler,
                        std::function<void(txn&, zxid after, zxid through)> gap);
+  /// The same for the paths that `subtrees` returns. Other writes cost the recipe nothing, and
+  /// cause no gap. The handler must still ignore changes outside these subtrees.
+  void on_tree_changes(
+      std::function<std::set<std::string>(txn&)> subtrees,
+      std::function<std::size_t(txn&, std::span<const change>)> handler,
+      std::function<void(txn&, zxid after, std::span<const role::tree::lost_changes>)> gap);
   /// Handles what other recipes pass to `txn::send`. The sender is the txn's caller.
   void on_message(std::function<void(txn&, const recipe_message&)> handler);
   /// Lets the recipe keep clients from deleting a child of the mount, such as one that carries the
@@ -168,10 +179,12 @@ public:
     std::function<void(txn&, const change&)> change_handler;
     std::function<void(txn&)> catch_up;
     std::function<std::size_t(txn&, std::span<const change>)> tree_handler;
-    std::function<void(txn&, zxid, zxid)> gap_handler;
+    std::function<std::set<std::string>(txn&)> subtrees;
+    std::function<void(txn&, zxid, std::span<const role::tree::lost_changes>)> gap_handler;
     std::function<void(txn&, const recipe_message&)> message_handler;
     std::function<std::optional<std::string>(txn&, const std::string&)> child_guard;
     std::vector<std::function<std::unique_ptr<leader_task>(leader_context&)>> tasks;
+    bool bulk = false;
   };
   [[nodiscard]] handlers take() { return std::move(handlers_); }
 

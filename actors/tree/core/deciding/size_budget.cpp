@@ -1,0 +1,96 @@
+#include "actors/tree/core/deciding/size_budget.hpp"
+
+#include <algorithm>
+
+#include <troupe/base/check.hpp>
+
+namespace troupe::tree {
+namespace {
+
+/// A mount of bulk data can always use this fraction of the share, so that a full queue does not
+/// stop the events of triggers.
+constexpr std::int64_t guaranteed_bulk_divisor = 32;
+
+bool exceeds_budget(std::int64_t bytes, std::uint64_t limit, size_budget::writer by) {
+  const auto allowed = by == size_budget::writer::recipe ? limit + limit / 10 : limit;
+  return limit != 0 && bytes > static_cast<std::int64_t>(allowed);
+}
+
+}  // namespace
+
+std::string size_budget::excess::message() const {
+  const auto bytes = std::to_string(limit) + " bytes";
+  if (of == kind::tree)
+    return "the tree has reached its limit of " + bytes +
+           " (max_bytes of tree.znode); delete znodes";
+  if (of == kind::mount) {
+    return "the mount " + mount + " has reached its limit of " + bytes +
+           " (max_mount_bytes); consume or delete its data";
+  }
+  return "the mount " + mount + " cannot grow, because messages have reached their share of " +
+         bytes +
+         " (three quarters of the room below max_bytes of tree.znode); consume or delete them";
+}
+
+std::int64_t size_budget::tree_bytes() const {
+  return static_cast<std::int64_t>(committed_.size_bytes()) + in_flight_.front();
+}
+
+std::int64_t size_budget::mount_bytes(const mount_table::mount& mount) const {
+  return mount.bytes + (mount.index + 1 < in_flight_.size() ? in_flight_[mount.index + 1] : 0);
+}
+
+size_budget::bulk_usage size_budget::bulk() const {
+  bulk_usage usage;
+  for (const auto& mount : committed_.mounts().all())
+    if (mount.limits.bulk) usage.bytes += mount_bytes(mount);
+  const auto room = static_cast<std::int64_t>(limit_) - (tree_bytes() - usage.bytes);
+  if (limit_ != 0) usage.limit = std::max<std::int64_t>(room / 4 * 3, 1);
+  return usage;
+}
+
+std::optional<size_budget::excess> size_budget::check(const tree_growth& growth, writer by) const {
+  if (growth.total > 0 && exceeds_budget(tree_bytes() + growth.total, limit_, by))
+    return excess{excess::kind::tree, limit_};
+  for (const auto& [mount, more] : growth.by_mount) {
+    // Consuming and deleting work even in a mount whose limit was lowered.
+    const bool consumes =
+        mount->limits.bulk ? by != writer::client : by == writer::recipe && growth.deletes;
+    if (more <= 0 || consumes) continue;
+    const auto bytes = mount_bytes(*mount) + more;
+    if (exceeds_budget(bytes, mount->limits.max_bytes, by))
+      return excess{excess::kind::mount, mount->limits.max_bytes, mount->path};
+    // A message that moves between mounts needs no room.
+    if (!mount->limits.bulk || limit_ == 0 || growth.total <= 0) continue;
+    const auto all = bulk();
+    if (all.bytes + more > all.limit && bytes > all.limit / guaranteed_bulk_divisor)
+      return excess{excess::kind::bulk, static_cast<std::uint64_t>(all.limit), mount->path};
+  }
+  return std::nullopt;
+}
+
+void size_budget::add(pending_growth growth) {
+  if (growth.bytes == 0) return;
+  TROUPE_CHECK(pending_.empty() || pending_.back().at <= growth.at, "zxids are proposed in order");
+  if (in_flight_.size() <= growth.slot) in_flight_.resize(growth.slot + 1);
+  in_flight_[growth.slot] += growth.bytes;
+  pending_.push_back(growth);
+}
+
+void size_budget::proposed(zxid at, const tree_growth& growth) {
+  add({at, 0, growth.total});
+  for (const auto& [mount, bytes] : growth.by_mount)
+    add({at, mount->index + 1, bytes});
+}
+
+void size_budget::applied(zxid at) {
+  for (; !pending_.empty() && pending_.front().at <= at; pending_.pop_front())
+    in_flight_[pending_.front().slot] -= pending_.front().bytes;
+}
+
+void size_budget::clear() {
+  pending_.clear();
+  std::ranges::fill(in_flight_, 0);
+}
+
+}  // namespace troupe::tree

@@ -1,0 +1,46 @@
+/// Makes a recipe's call safe to retry. The typed SDK uses it for every method.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <span>
+#include <string_view>
+
+#include <troupe/sdk/recipe.hpp>
+#include <troupe/sdk/txn.hpp>
+
+namespace troupe::sdk {
+
+/// One call's entry in the retry store, for one run of its decision. It does nothing for a call
+/// without a request id. The arguments must outlive it.
+class call_record {
+public:
+  call_record(decision_tree& tree, std::string_view mount, const recipe_method& method,
+              const recipe_call& call);
+
+  /// Returns the first results if the call is a retry.
+  /// @throws decision_refused with `key_reused` if the id belongs to another request, and with
+  ///         `operation_timeout` if the first results are no longer kept.
+  [[nodiscard]] std::optional<blob> recall();
+  /// Stores the results with the decision. A long field that is a copy from one of `payloads` is
+  /// stored as a reference to that znode.
+  void remember(const blob& results, std::span<const txn::payload> payloads = {});
+
+  /// The request id in the call's `CallOptions`, or zero.
+  [[nodiscard]] std::uint64_t options_id() const noexcept { return options_id_; }
+  /// Whether a member of release 0.2.0, which has no retry store, may receive the retry.
+  [[nodiscard]] bool has_older_members() const;
+
+private:
+  [[nodiscard]] std::uint64_t fingerprint() const;
+
+  decision_tree& tree_;
+  retry_access* const store_;  ///< Null on a tree for tests.
+  const recipe_method& method_;
+  const recipe_call& call_;
+  std::optional<retry_key> key_;
+  std::uint64_t options_id_ = 0;
+  milliseconds wait_{0};  ///< How long the client may wait before it notices a lost answer.
+};
+
+}  // namespace troupe::sdk

@@ -1,0 +1,219 @@
+#include <troupe/sdk/call_record.hpp>
+
+#include <algorithm>
+#include <array>
+#include <cstring>
+#include <string>
+#include <vector>
+
+#include <capnp/any.h>
+#include <capnp/message.h>
+#include <capnp/serialize.h>
+#include <recipe.capnp.h>
+#include <txn.capnp.h>
+#include <xxhash.h>
+
+#include <troupe/base/check.hpp>
+#include <troupe/sdk/typed_recipe.hpp>
+
+namespace troupe::sdk {
+namespace {
+
+/// The longest wait of the HTTP API. A client with a connection notices its loss sooner.
+constexpr std::int64_t max_unnoticed_ms = 300'000;
+
+/// Calls `read` with the root of a flat message, without a copy.
+template <class Read>
+void read_in_place(const blob& message, Read read) {
+  const auto bytes = message.view();
+  TROUPE_CHECK(reinterpret_cast<std::uintptr_t>(bytes.data()) % alignof(capnp::word) == 0,
+               "the bytes of a blob are aligned");
+  const auto words = kj::arrayPtr(reinterpret_cast<const capnp::word*>(bytes.data()),
+                                  bytes.size() / sizeof(capnp::word));
+  try {
+    capnp::ReaderOptions limits;
+    limits.traversalLimitInWords = 8 * words.size() + 1024;
+    capnp::FlatArrayMessageReader reader{words, limits};
+    read(reader.getRoot<capnp::AnyStruct>());
+  } catch (const kj::Exception& error) {
+    txn::refuse(error_code::bad_arguments,
+                "the call cannot be read: " + std::string{error.getDescription().cStr()});
+  }
+}
+
+/// Passes the contents of a message to `visit(bytes, tag)`, independently of its layout. The tags
+/// describe the structure. Fields with default values at the end of a struct do not count.
+template <class Visit>
+class content_walk {
+public:
+  explicit content_walk(Visit visit) : visit_(std::move(visit)) {}
+
+  void of_struct(capnp::AnyStruct::Reader value, std::optional<std::uint32_t> skipped = {}) {
+    const auto data = view_of(capnp::Data::Reader{value.getDataSection()});
+    visit_(data.substr(0, data.find_last_not_of('\0') + 1), 0);
+    of_pointers(value.getPointerSection(), skipped);
+  }
+
+private:
+  void of_pointers(capnp::List<capnp::AnyPointer>::Reader pointers,
+                   std::optional<std::uint32_t> skipped = {}) {
+    for (unsigned i = 0; i < pointers.size(); ++i) {
+      if (i == skipped || pointers[i].isNull()) continue;
+      visit_({}, i + 2);
+      if (pointers[i].isStruct()) of_struct(pointers[i].template getAs<capnp::AnyStruct>());
+      if (pointers[i].isList()) of_list(pointers[i].template getAs<capnp::AnyList>());
+    }
+    visit_({}, 1);
+  }
+
+  void of_list(capnp::AnyList::Reader list) {
+    if (list.getElementSize() == capnp::ElementSize::INLINE_COMPOSITE) {
+      for (const auto element : list.as<capnp::List<capnp::AnyStruct>>())
+        of_struct(element);
+    } else if (list.getElementSize() == capnp::ElementSize::POINTER) {
+      of_pointers(list.as<capnp::List<capnp::AnyPointer>>());
+    } else {
+      visit_(view_of(capnp::Data::Reader{list.getRawBytes()}), 0);
+    }
+    visit_({}, list.size());
+  }
+
+  Visit visit_;
+};
+
+std::uint64_t hash_of_bytes(std::string_view bytes, std::uint64_t seed = 0) {
+  return XXH3_64bits_withSeed(bytes.data(), bytes.size(), seed);
+}
+
+/// A field of the results that a znode also holds.
+struct copied_field {
+  std::string_view bytes;  ///< Inside the results.
+  const txn::payload* source = nullptr;
+  std::size_t offset = 0;
+};
+
+/// Handlers build their results in the order of their accesses, so each search begins behind the
+/// previous match. The work is linear, even if that leaves a copy undetected.
+std::vector<copied_field> find_copies(decision_tree& tree, const blob& results,
+                                      std::span<const txn::payload> payloads) {
+  constexpr std::size_t max_checks = 2000, searches_per_payload = 8;
+  std::vector<copied_field> copies;
+  if (results.size() < txn::payload::min_bytes || payloads.empty()) return copies;
+  std::size_t next = 0, checks = 0, searches = searches_per_payload * payloads.size();
+  content_walk walk{[&](std::string_view field, std::uint64_t) {
+    if (field.size() < txn::payload::min_bytes) return;
+    if (field.back() == '\0') field.remove_suffix(1);  // A znode has no terminator for its text.
+    for (auto left = payloads.size(); left > 0 && searches > 0 && checks < max_checks; --left) {
+      --searches;
+      const auto& source = payloads[next++ % payloads.size()];
+      const auto data = source.data.view();
+      const auto* const at =
+          static_cast<const char*>(::memmem(data.data(), data.size(), field.data(), field.size()));
+      if (at == nullptr) continue;
+      ++checks;
+      const auto now = tree.node(source.path);
+      if (!now || now->data != source.data) continue;
+      return copies.push_back({field, &source, static_cast<std::size_t>(at - data.data())});
+    }
+  }};
+  read_in_place(results, [&](auto root) { walk.of_struct(root); });
+  std::ranges::sort(copies, {}, [](const copied_field& copy) { return copy.bytes.data(); });
+  return copies;
+}
+
+blob pack_results(const blob& results, const std::vector<copied_field>& copies) {
+  std::array<capnp::word, 64> scratch{};
+  capnp::MallocMessageBuilder message{kj::arrayPtr(scratch.data(), scratch.size())};
+  auto root = message.initRoot<wire::CallResults>();
+  auto references = root.initReferences(static_cast<unsigned>(copies.size()));
+  std::string rest;
+  const char* from = results.view().data();
+  for (unsigned i = 0; i < references.size(); ++i) {
+    const auto& [bytes, source, offset] = copies[i];
+    TROUPE_CHECK(from <= bytes.data(), "the fields of a built message do not overlap");
+    rest.append(from, bytes.data());
+    from = bytes.data() + bytes.size();
+    references[i].setPosition(static_cast<std::uint32_t>(rest.size()));
+    references[i].setPath(data_of(source->path));
+    references[i].setOffset(static_cast<std::uint32_t>(offset));
+    references[i].setLength(static_cast<std::uint32_t>(bytes.size()));
+    references[i].setHash(hash_of_bytes(bytes));
+  }
+  root.setRest(data_of(rest.append(from, results.view().data() + results.size())));
+  return blob{view_of(capnp::Data::Reader{capnp::messageToFlatArray(message).asBytes()})};
+}
+
+blob unpack_results(decision_tree& tree, const blob& packed) {
+  std::string results;
+  read_in_place(packed, [&](capnp::AnyStruct::Reader root) {
+    const auto stored = root.as<wire::CallResults>();
+    const auto rest = view_of(stored.getRest());
+    std::size_t used = 0;
+    for (const auto reference : stored.getReferences()) {
+      const auto node = tree.node(view_of(reference.getPath()));
+      const auto data = node ? node->data.view() : std::string_view{};
+      const auto field = data.substr(std::min<std::size_t>(reference.getOffset(), data.size()),
+                                     reference.getLength());
+      if (hash_of_bytes(field) != reference.getHash()) {
+        txn::refuse(error_code::operation_timeout,
+                    "the request has taken effect, but the data in its results has since been "
+                    "deleted or moved; do not repeat it with this key");
+      }
+      results.append(rest.substr(used, reference.getPosition() - used)).append(field);
+      used = reference.getPosition();
+    }
+    results.append(rest.substr(used));
+  });
+  return blob{std::string_view{results}};
+}
+
+}  // namespace
+
+call_record::call_record(decision_tree& tree, std::string_view mount, const recipe_method& method,
+                         const recipe_call& call)
+    : tree_(tree), store_(tree.retries()), method_(method), call_(call) {
+  if (method.options_pointer) {
+    read_in_place(call.params, [&](capnp::AnyStruct::Reader root) {
+      const auto pointers = root.getPointerSection();
+      if (*method.options_pointer >= pointers.size()) return;
+      const auto options = pointers[*method.options_pointer].getAs<api::CallOptions>();
+      options_id_ = options.getRequestId();
+      wait_ = milliseconds{std::clamp<std::int64_t>(options.getTimeoutMs(), 0, max_unnoticed_ms)};
+    });
+  }
+  const auto id = call.scope ? call.request_id : options_id_;
+  if (id == 0 || store_ == nullptr) return;
+  const auto scope = call.scope.value_or(call.session ? retry_scope::session : retry_scope::caller);
+  // Each mount has its own ids. A sum keeps consecutive ids consecutive, which the store exploits.
+  key_ = make_retry_key(scope, call.session, call.who, id + hash_of_bytes(mount));
+}
+
+std::uint64_t call_record::fingerprint() const {
+  std::uint64_t hash = method_.interface_id + method_.ordinal;
+  content_walk walk{
+      [&](std::string_view bytes, std::uint64_t tag) { hash = hash_of_bytes(bytes, hash + tag); }};
+  read_in_place(call_.params, [&](auto root) { walk.of_struct(root, method_.options_pointer); });
+  return hash;
+}
+
+std::optional<blob> call_record::recall() {
+  const auto first = key_ ? store_->find(*key_) : std::nullopt;
+  if (!first) return std::nullopt;
+  if (first->fingerprint != fingerprint()) {
+    txn::refuse(error_code::key_reused, "the idempotency key or request id belongs to a different "
+                                        "request; use a new one for each request");
+  }
+  return unpack_results(tree_, first->reply);
+}
+
+void call_record::remember(const blob& results, std::span<const txn::payload> payloads) {
+  if (!key_) return;
+  store_->add(
+      {*key_, fingerprint(), wait_, pack_results(results, find_copies(tree_, results, payloads))});
+}
+
+bool call_record::has_older_members() const {
+  return store_ != nullptr && store_->has_older_members();
+}
+
+}  // namespace troupe::sdk

@@ -1,0 +1,97 @@
+#!/usr/bin/python3
+"""An Idempotency-Key makes any write take effect once, whatever other clients do."""
+
+import uuid
+
+from support.case import main
+from support.messaging import MessagingCase
+from support.servers import wait_until
+
+LARGE = "x" * 200_000
+
+
+class Keys(MessagingCase):
+    def setUp(self):
+        super().setUp()
+        self.root = f"/{self.name}"
+        self.tree = "/tree" + self.root
+        self.keyed = self.api.with_key(uuid.uuid4())
+
+    def ready(self):
+        return self.api.call("queues", "stats", queue=self.name).ok().json["ready"]
+
+    def test_traffic_on_another_queue_and_a_restart_keep_the_record(self):
+        first = self.keyed.call("queues", "put", queue=self.name, data="once").ok().json
+        for number in range(90):
+            self.api.call("queues", "put", queue="busy", data=LARGE).ok()
+            taken = self.api.with_key(number).call("queues", "take", queue="busy").ok().json
+            self.api.call("queues", "ack", queue="busy",
+                          receipt=taken["messages"][0]["receipt"]).ok()
+        self.assertLess(self.metric("troupe_tree_retry_bytes"), len(LARGE))
+        self.assertEqual(self.server.stop(), 0)
+        self.server.start()
+        wait_until(self.api.serves, "the restarted server")
+        self.assertEqual(self.keyed.call("queues", "put", data="once", queue=self.name).json, first)
+        self.assertEqual(self.ready(), 1)
+
+    def test_a_key_belongs_to_one_request(self):
+        self.keyed.call("queues", "put", queue=self.name, data="a").ok()
+        for other in ({"queue": "billing", "data": "a"}, {"queue": self.name, "data": "b"}):
+            self.assertEqual(self.keyed.call("queues", "put", **other).outcome, (422, "key_reused"))
+        self.keyed.put(self.tree, b"a").ok()
+        self.assertEqual(self.keyed.put(self.tree, b"b").outcome, (422, "key_reused"))
+        self.assertEqual(self.keyed.get(self.tree).body, b"a")
+
+    def test_a_take_is_repeated_as_long_as_its_message_exists(self):
+        for data in (LARGE, "second"):
+            self.api.call("queues", "put", queue=self.name, data=data).ok()
+        first = self.keyed.call("queues", "take", queue=self.name, wait_ms=5000).ok().json
+        self.assertEqual(self.keyed.call("queues", "take", queue=self.name).json, first)
+        receipt = first["messages"][0]["receipt"]
+        self.api.call("queues", "ack", queue=self.name, receipt=receipt).ok()
+        self.assertEqual(self.keyed.call("queues", "take", queue=self.name).outcome,
+                         (504, "outcome_unknown"))
+        self.assertEqual(self.ready(), 1)
+
+    def test_a_retry_does_not_revert_a_job(self):
+        def define(api, task):
+            return api.call("tasks", "define_job",
+                            job={"name": self.name, "tasks": [{"name": task}]}).ok().json
+
+        first = define(self.keyed, "old")
+        for number in range(70):
+            define(self.api.as_user("bob:secret").with_key(number), "new")
+        self.assertEqual(define(self.keyed, "old"), first)
+        self.assertNotIn(b'"old"', self.api.call("tasks", "describe_job", job=self.name).ok().body)
+
+    def test_any_text_is_a_key_for_a_write_to_the_tree(self):
+        acl = {"acl": [{"scheme": "world", "id": "anyone", "permissions": "cdrwa"}]}
+        for caller in (self.api, self.api.session()):
+            for write in (lambda api: api.put(self.tree, b"1"),
+                          lambda api: api.txn({"op": "add", "path": self.root, "amount": 1}),
+                          lambda api: api.put(self.tree + "?acl", acl),
+                          lambda api: api.delete(self.tree)):
+                keyed = caller.with_key(uuid.uuid4())
+                first, again = write(keyed).ok(), write(keyed)
+                self.assertEqual((again.status, again.body), (first.status, first.body))
+
+
+class FullStore(MessagingCase):
+    options = {"tree.max_retry_bytes": "64KiB"}
+
+    def test_only_the_largest_caller_is_throttled_and_can_still_acknowledge(self):
+        def call(user, method, **parameters):
+            api = self.api.as_user(user + ":secret").with_key(uuid.uuid4())
+            return api.call("queues", method, queue="q", **parameters)
+
+        puts = (call("ann", "put", data="m") for _ in range(1000))
+        refused = next(response for response in puts if response.status != 200)
+        self.assertEqual(refused.outcome, (429, "throttled"))
+        self.assertIn("max_retry_bytes", refused.json["detail"])
+        call("bob", "put", data="m").ok()
+        message, = call("ann", "take").ok().json["messages"]
+        call("ann", "ack", receipt=message["receipt"]).ok()
+
+
+if __name__ == "__main__":
+    main()
