@@ -21,7 +21,8 @@ interface Scheduler {
 
   startRun @1 (call :Recipe.CallOptions, job :Text, key :Text, parameters :Data)
       -> (run :Text, begun :Bool $Recipe.jsonName("started")) $Recipe.sessionless;
-  # Starts a run. A key starts only one run, as long as the history has that run.
+  # Starts a run. A key starts no second run until its run is deleted or moves to the history: after
+  # `keep_runs`, or earlier if the job has over 4,000 runs. Then the key starts a new run.
 
   backfill @2 (call :Recipe.CallOptions, job :Text, fromMs :Int64, untilMs :Int64,
                atATime :UInt32 $Recipe.jsonName("max_active")) -> () $Recipe.sessionless;

@@ -164,7 +164,7 @@ void scheduler_actor::changed_inbox(std::string_view rest, bool deleted) {
   assign_ = assign_ || deleted;
   std::vector<std::uint64_t> waiting;
   for (const auto& [call, poll] : polls_)
-    if (poll.what.worker == worker) waiting.push_back(call);
+    if (poll.what.plan.polling_worker == worker) waiting.push_back(call);
   for (const auto call : waiting)
     look_again(call, false);
 }

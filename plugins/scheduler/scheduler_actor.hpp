@@ -13,12 +13,10 @@
 #include <troupe/sdk/recipe.hpp>
 
 #include "bulk_queue.hpp"
-#include "codec/calls_codec.hpp"
-#include "decisions/calls/asked.hpp"
-#include "decisions/calls/rights.hpp"
 #include "decisions/nodes/ready_index.hpp"
 #include "decisions/work.hpp"
 #include "decisions/workers/batch_turns.hpp"
+#include "methods.hpp"
 #include "numbers.hpp"
 #include "zone_files.hpp"
 
@@ -45,57 +43,30 @@ protected:
   void add_facts(std::vector<std::pair<std::string, std::string>>& facts) override;
 
 private:
+  using method = const served_call*;
+
+  struct planned_call {
+    troupe::sdk::recipe_call call;
+    method served = nullptr;
+    call_plan plan;
+  };
+
   /// A worker that waits for something new in its inbox.
   struct waiting_poll {
-    poll_call what;
-    troupe::session_id session;
+    planned_call what;
     troupe::sdk::timer limit;
     bool looking = false;  ///< a decision is under way that looks into the inbox
     bool again = false;    ///< something has changed since that began
     bool last = false;     ///< the time is over: it is answered whatever there is
   };
 
-  using method = void (scheduler_actor::*)(const troupe::sdk::recipe_call&);
-
-  /// A call, who makes it, and what for.
-  struct caller {
-    std::uint64_t call = 0;
-    troupe::identities who;
-    right needs;
-    std::optional<run_name> awaits = {};  ///< The reply waits for this run's bulk operation.
-  };
-
-  /// The answer to a call, and what was done for it.
-  struct call_reply {
-    troupe::blob bytes;
-    tally seen;
-    bool held_back = false;  ///< The bulk operation that the caller awaits is unfinished.
-  };
-
   void serve_all();
   /// Now, or when the beginning is done.
   void handle(const troupe::sdk::recipe_call& call, method how);
-  void define_job(const troupe::sdk::recipe_call& call);
-  void start_run(const troupe::sdk::recipe_call& call);
-  void start_backfill(const troupe::sdk::recipe_call& call);
-  void control(const troupe::sdk::recipe_call& call);
-  void limit_pool(const troupe::sdk::recipe_call& call);
-  void delete_pool(const troupe::sdk::recipe_call& call);
-  void describe_run(const troupe::sdk::recipe_call& call);
-  void describe_task(const troupe::sdk::recipe_call& call);
-  void list_runs(const troupe::sdk::recipe_call& call);
-  void list_jobs(const troupe::sdk::recipe_call& call);
-  void describe_job(const troupe::sdk::recipe_call& call);
-  void list_workers(const troupe::sdk::recipe_call& call);
-  void run_once(const troupe::sdk::recipe_call& call);
-  void register_caller(const troupe::sdk::recipe_call& call);
-  void poll(const troupe::sdk::recipe_call& call);
-  void report(const troupe::sdk::recipe_call& call);
+  auto decision_for(const planned_call& planned);
+  void decide(const planned_call& planned);
+  void poll(const planned_call& planned);
 
-  /// Has `f(book&)` decided and written, and the call answered with what `write` makes of it, or
-  /// with what it was answered before.
-  template <class F, class Write>
-  void decide(const char* what, const caller& by, const asked_call& asked, F f, Write write);
   /// Counts what a decision did, and logs what people should hear of.
   void tell(const tally& seen) const;
   /// Logs what is tried again several times a second: once, as long as the reason stays the same.
@@ -173,36 +144,5 @@ private:
   const numbers numbers_;
   std::unique_ptr<alert_sender> alerts_;  ///< null if nobody wants to be told
 };
-
-template <class F, class Write>
-void scheduler_actor::decide(const char* what, const caller& by, const asked_call& asked, F f,
-                             Write write) {
-  transact(
-      what,
-      [with_all = common(), f, write, by, asked](troupe::decision_tree& tree) {
-        const auto held_back = [&] {
-          return by.awaits && tree.node(with_all->paths.bulk(by.awaits->job, by.awaits->run));
-        };
-        if (auto before = answered_before(tree, with_all->paths, asked)) {
-          return call_reply{std::move(*before), {}, held_back()};
-        }
-        demand_right(tree, with_all->paths, by.who, by.needs);
-        book with{tree, *with_all, by.call};
-        auto reply = write(f(with));
-        with.commit();
-        remember_answer(tree, with_all->paths, asked, reply);
-        return call_reply{std::move(reply), std::move(with.seen), held_back()};
-      },
-      [=, this](const troupe::sdk::decided<call_reply>& outcome) {
-        if (outcome.value != nullptr) {
-          tell(outcome.value->seen);
-          if (!outcome.value->held_back) return answer(by.call, outcome.value->bytes);
-          bulk_.add_call({by.call, *by.awaits, outcome.value->bytes});
-          return pump();
-        }
-        if (put_aside(outcome.error, outcome.why)) return decide(what, by, asked, f, write);
-        refuse(by.call, outcome.error, outcome.why);
-      });
-}
 
 }  // namespace scheduler

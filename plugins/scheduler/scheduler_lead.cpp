@@ -4,6 +4,7 @@
 
 #include <troupe/sdk/log.hpp>
 
+#include "decisions/runs/runs.hpp"
 #include "scheduler_actor.hpp"
 
 namespace scheduler {

@@ -63,6 +63,14 @@ struct run_rows {
   std::string next;  ///< empty: this was the last page
 };
 
+struct explained_run {
+  struct attempt {
+    std::string error, log;
+  };
+  std::string text;
+  std::vector<attempt> attempts;  ///< In the order of `text`. A leader of 0.1.0 sends none.
+};
+
 /// Calls to a scheduler. Each waits for its answer.
 /// @throws call_refused
 /// @throws not_connected if there will be no answer
@@ -87,8 +95,8 @@ public:
                         bool paused) = 0;
   virtual void delete_pool(const std::string& mount, const std::string& pool) = 0;
   /// What became of a run; without one, how the job stands and which instants became no runs.
-  virtual std::string explain(const std::string& mount, const std::string& job,
-                              const std::string& run) = 0;
+  virtual explained_run explain(const std::string& mount, const std::string& job,
+                                const std::string& run) = 0;
   virtual run_rows runs(const std::string& mount, const run_wish& wish) = 0;
 
 protected:

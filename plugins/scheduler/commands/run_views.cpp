@@ -27,6 +27,19 @@ std::optional<task_record> read_task(const task_wish& wish, const std::string& t
   return record;
 }
 
+/// The text has blanks for special characters, so errors and logs come from the call's fields.
+explanation explained_lines(const explained_run& run) {
+  auto lines = parse_explanation(run.text);
+  auto attempt = run.attempts.begin();
+  for (auto& line : lines) {
+    if (line.word(0) != "attempt" || attempt == run.attempts.end()) continue;
+    if (auto* const error = line.field("error")) error->value = attempt->error;
+    if (auto* const log = line.field("log")) log->value = attempt->log;
+    ++attempt;
+  }
+  return lines;
+}
+
 /// The explanation has only the start of each error. Until the run moves to the history, the
 /// task's record has all of it.
 void complete_errors(explanation& lines, const task_wish& wish, workplace& at) {
@@ -133,7 +146,7 @@ int no_result(const task_wish& wish, const std::string& reason, workplace& at) {
 
 /// Explains why the task has no record.
 int missing_task(const task_wish& wish, task_door& door, workplace& at) {
-  const auto text = door.explain(wish.mount, wish.on.job, wish.on.run);
+  const auto text = door.explain(wish.mount, wish.on.job, wish.on.run).text;
   if (!text.starts_with("run ")) return no_result(wish, text.substr(0, text.find('\n')), at);
   const auto run = scheduler::layout{wish.mount}.run(wish.on.job, wish.on.run);
   const auto tasks = at.with.read(get_children_op{run});
@@ -151,10 +164,10 @@ int missing_task(const task_wish& wish, task_door& door, workplace& at) {
 }  // namespace
 
 int explain_run(const task_wish& wish, task_door& door, workplace& at) {
-  const auto text = door.explain(wish.mount, wish.on.job, wish.on.run);
-  auto lines = parse_explanation(text);
+  const auto run = door.explain(wish.mount, wish.on.job, wish.on.run);
+  auto lines = explained_lines(run);
   complete_errors(lines, wish, at);
-  json_value object{{"explanation", text}};
+  json_value object{{"explanation", run.text}};
   object.update(explanation_fields(lines));
   at.show.record(json_line(object), readable_text(lines));
   return exit_ok;
@@ -182,7 +195,7 @@ int wait_for_run(const task_wish& wish, task_door& door, workplace& at) {
   run_follower{wish, at}.follow();
   explanation lines;
   try {
-    lines = parse_explanation(door.explain(wish.mount, wish.on.job, wish.on.run));
+    lines = explained_lines(door.explain(wish.mount, wish.on.job, wish.on.run));
   } catch (const call_refused& error) {
     at.err << "troupe: the outcome of the run " << wish.on.run
            << " is unknown; it may have been deleted: " << error.what() << '\n';

@@ -17,7 +17,7 @@ constexpr const char* scheduler_type = "recipe.scheduler";
 bool run_exists(const std::string& run, const std::string& job, const std::string& mount,
                 task_door& door) {
   try {
-    return door.explain(mount, job, run).starts_with("run ");
+    return door.explain(mount, job, run).text.starts_with("run ");
   } catch (const call_refused&) {
     return false;  // The command's own call reports any other reason.
   }

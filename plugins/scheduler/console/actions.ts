@@ -8,7 +8,7 @@ async function start(context: Context, job: string): Promise<void> {
   let run = "";
   const started = await ui.form({ title: `Run ${job}`, action: "Start" }, [
     { name: "key", label: "Key", value: `manual-${Date.now().toString(36)}`, required: true,
-      help: "Names the run. A key starts only one run." },
+      help: "Names the run. The key can start another run once this one is in the history." },
     { name: "parameters", label: "Parameters", kind: "multiline" },
   ], async ({ key, parameters }) => {
     const reply = await context.call<{ run: string; started: boolean }>(

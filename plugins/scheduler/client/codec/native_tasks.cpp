@@ -117,13 +117,19 @@ void native_tasks::delete_pool(const std::string& mount, const std::string& pool
   });
 }
 
-std::string native_tasks::explain(const std::string& mount, const std::string& job,
-                                  const std::string& run) {
+explained_run native_tasks::explain(const std::string& mount, const std::string& job,
+                                    const std::string& run) {
   return asked(mount, [&](Scheduler::Client& at) {
     auto request = at.describeRunRequest();
     request.setJob(job.c_str());
     request.setRun(run.c_str());
-    return request.send().then([](auto&& response) { return text_of(response.getText()); });
+    return request.send().then([](auto&& response) {
+      explained_run explained{text_of(response.getText()), {}};
+      for (const auto task : response.getTasks())
+        for (const auto attempt : task.getAttempts())
+          explained.attempts.push_back({text_of(attempt.getError()), text_of(attempt.getLog())});
+      return explained;
+    });
   });
 }
 

@@ -22,8 +22,8 @@ public:
   void set_pool(const std::string& mount, const std::string& pool, std::uint32_t limit,
                 bool paused) override;
   void delete_pool(const std::string& mount, const std::string& pool) override;
-  std::string explain(const std::string& mount, const std::string& job,
-                      const std::string& run) override;
+  explained_run explain(const std::string& mount, const std::string& job,
+                        const std::string& run) override;
   run_rows runs(const std::string& mount, const run_wish& wish) override;
 
 private:

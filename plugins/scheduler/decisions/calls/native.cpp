@@ -8,8 +8,6 @@ namespace scheduler {
 
 using troupe::error_code;
 
-namespace {
-
 void check_owner(book& with, const std::string& worker, troupe::session_id session) {
   const auto facts = with.tree().node(with.paths().worker(worker));
   if (!is_name(worker) || !facts || facts->stat.ephemeral_owner != session) {
@@ -17,8 +15,6 @@ void check_owner(book& with, const std::string& worker, troupe::session_id sessi
                                     "\" is not registered by this session; register it");
   }
 }
-
-}  // namespace
 
 void register_worker(book& with, const std::string& worker, const std::string& record,
                      troupe::session_id session) {
@@ -62,24 +58,6 @@ std::vector<std::pair<std::string, std::string>> inbox_of(book& with, const std:
     if (const auto facts = with.tree().node(folder + "/" + name))
       found.emplace_back(name, std::string{facts->data.view()});
   return found;
-}
-
-std::vector<std::optional<hearing>>
-hear(book& with, const std::string& worker,
-     const std::vector<std::pair<std::string, std::string>>& reports, troupe::session_id session) {
-  check_owner(with, worker, session);
-  std::vector<std::optional<hearing>> answers;
-  for (const auto& [name, text] : reports) {
-    const auto task = task_of(name);
-    const auto report = read_report(text);
-    const bool aside = task && with.aside().has_run(with.paths(), task->job, task->run);
-    if (task && report && !aside) {
-      answers.emplace_back(hear_report(with, *task, worker, *report));
-    } else {
-      answers.emplace_back();
-    }
-  }
-  return answers;
 }
 
 }  // namespace scheduler

@@ -21,9 +21,7 @@ void register_worker(book& with, const std::string& worker, const std::string& r
 std::vector<std::pair<std::string, std::string>> inbox_of(book& with, const std::string& worker,
                                                           troupe::session_id session);
 
-/// One answer for each report (name and text); nothing where it is not understood.
-std::vector<std::optional<hearing>>
-hear(book& with, const std::string& worker,
-     const std::vector<std::pair<std::string, std::string>>& reports, troupe::session_id session);
+/// Refuses the decision unless `session` has registered the worker.
+void check_owner(book& with, const std::string& worker, troupe::session_id session);
 
 }  // namespace scheduler

@@ -14,60 +14,14 @@ namespace scheduler {
 namespace {
 
 constexpr duration day = 86'400'000;
-/// Of an error or an explanation, in one line.
-constexpr std::size_t most_in_line = 200;
 /// Outcomes in one folder of a day; where there are more, there is another one beside it.
 constexpr std::size_t most_in_folder = 1'000;
 /// Runs that one decision looks at.
 constexpr std::size_t most_looked_at = 1'000;
-/// A node must be able to hold it.
-constexpr std::size_t most_outcome = 256 * 1024;
 /// Nodes that one decision looks at to find runs, about: one that ends may have many followers.
 constexpr std::size_t most_looked_back = 3'000;
 /// Tasks of a run that goes as a whole, and of a larger one those that go before.
 constexpr std::size_t most_together = 2'000, most_before = 1'500;
-
-std::string_view name_of(run_state state) {
-  switch (state) {
-  case run_state::active:
-    return "ACTIVE";
-  case run_state::succeeded:
-    return "SUCCEEDED";
-  case run_state::failed:
-    return "FAILED";
-  case run_state::cancelled:
-    break;
-  }
-  return "CANCELLED";
-}
-
-std::string quoted(std::string_view text) {
-  std::string result = "\"";
-  for (const char c : text.substr(0, most_in_line)) {
-    const bool printable = c >= ' ' && c != '"' && c != '\\' && c != '\x7f';
-    result += printable || static_cast<unsigned char>(c) >= 0x80 ? c : ' ';
-  }
-  return result + "\"";
-}
-
-std::string line_of(const task_name& name, const task_record& task) {
-  auto line = "task " + name.task + " " + std::string{to_string(task.state)} + " " +
-              std::string{to_string(task.why)} + " ready=" + std::to_string(task.first_ready) +
-              " attempts=" + std::to_string(task.attempt) + (task.overdue ? " overdue=1" : "") +
-              "\n";
-  for (const auto& one : task.attempts) {
-    line += "attempt " + name.task + " " + std::to_string(one.number) +
-            " fence=" + std::to_string(one.fence) + " worker=" + one.worker +
-            " assigned=" + std::to_string(one.assigned) +
-            " started=" + std::to_string(one.started) + " ended=" + std::to_string(one.ended) +
-            " " + std::string{to_string(one.why)};
-    if (!one.error.empty()) line += " error=" + quoted(one.error);
-    if (!one.log.empty()) line += " log=" + quoted(one.log);
-    if (!one.explanation.empty()) line += " chosen=" + quoted(one.explanation);
-    line += "\n";
-  }
-  return line;
-}
 
 /// One of the folders of a day: 20261122, 20261122-0001 and so on.
 std::string folder_of(const std::string& of_day, unsigned number) {
@@ -243,22 +197,6 @@ std::string past_run(book& with, const std::string& job, const std::string& run)
     if (auto path = folder + "/" + run; with.tree().node(path)) return path;
   }
   return {};
-}
-
-std::string outcome_of(book& with, const std::string& job, const std::string& run) {
-  const auto* record = with.run(job, run);
-  if (record == nullptr) return {};
-  auto text =
-      "run " + run + " " + std::string{name_of(record->state)} +
-      " due=" + std::to_string(record->due) + " begun=" + std::to_string(record->begun) +
-      " ended=" + std::to_string(record->ended) + " revision=" + std::to_string(record->revision) +
-      " tasks=" + std::to_string(record->tasks) + (record->overdue ? " overdue=1" : "") + "\n";
-  const auto names = tasks_of(with, job, run);
-  for (const auto& name : names) {
-    if (text.size() > most_outcome) return text + "and more tasks\n";
-    if (const auto* task = with.task(name)) text += line_of(name, *task);
-  }
-  return names.size() < record->tasks ? text + "and more tasks\n" : text;
 }
 
 compact_reply compact(book& with, const std::string& job, instant before, std::size_t most,

@@ -1,12 +1,8 @@
 #include "decisions/runs/queries.hpp"
 
 #include <algorithm>
-#include <array>
-#include <charconv>
 
 #include "codec/record_codec.hpp"
-#include "decisions/runs/explaining.hpp"
-#include "decisions/runs/history.hpp"
 
 namespace scheduler {
 
@@ -132,37 +128,7 @@ private:
   std::size_t looked_at_ = 0, listed_ = 0;
 };
 
-/// The value of " key=value" in a line.
-std::int64_t number_in(std::string_view line, std::string_view key) {
-  std::int64_t number = 0;
-  const auto at = line.find(key);
-  if (at != line.npos)
-    std::from_chars(line.data() + at + key.size(), line.data() + line.size(), number);
-  return number;
-}
-
 }  // namespace
-
-std::optional<run_facts> facts_in(std::string_view outcome) {
-  const auto line = outcome.substr(0, outcome.find('\n'));
-  if (!line.starts_with("run ")) return std::nullopt;
-  const auto name = line.substr(4, line.find(' ', 4) - 4);
-  run_facts facts;
-  facts.run = name;
-  constexpr std::array<std::string_view, 4> states = {" ACTIVE ", " SUCCEEDED ", " FAILED ",
-                                                      " CANCELLED "};
-  for (std::size_t i = 0; i < states.size(); ++i)
-    if (line.substr(std::min(line.size(), 4 + name.size())).starts_with(states[i])) {
-      facts.state = static_cast<run_state>(i);
-    }
-  facts.due = number_in(line, " due=");
-  facts.begun = number_in(line, " begun=");
-  facts.ended = number_in(line, " ended=");
-  facts.tasks = static_cast<std::uint32_t>(number_in(line, " tasks="));
-  facts.revision = static_cast<std::uint32_t>(number_in(line, " revision="));
-  facts.overdue = number_in(line, " overdue=") != 0;
-  return facts;
-}
 
 run_page list_runs(book& with, const run_query& query) {
   if (!query.job.empty() && !with.tree().node(with.paths().job(query.job))) {
@@ -201,18 +167,6 @@ std::vector<run_facts> newest_runs(book& with, const std::string& job, std::size
   });
   runs.resize(std::min(runs.size(), count));
   return runs;
-}
-
-std::string find_outcome(book& with, const std::string& job, const std::string& run) {
-  if (run.empty()) return explain_job(with, job);
-  if (auto text = outcome_of(with, job, run); !text.empty()) return text;
-  const auto folder = with.paths().history(job);
-  for (const auto& day : with.tree().children(folder))
-    if (const auto facts = with.tree().node(folder + "/" + day + "/" + run)) {
-      return std::string{facts->data.view()};
-    }
-  if (const auto due = due_of(run)) return explain_no_run(with, job, *due);
-  refuse(error_code::no_node, "there is no run " + run + " of job " + job);
 }
 
 once_reply run_once(book& with, const std::string& name, std::int64_t slot,

@@ -3,7 +3,6 @@
 #include <troupe/sdk/actor.hpp>
 #include <troupe/sdk/recipe_codec.hpp>
 
-#include "codec/calls_codec.hpp"
 #include "codec/capnp_bytes.hpp"
 #include "codec/job_reader.hpp"
 #include "schemas/scheduler.capnp.h"
@@ -59,7 +58,7 @@ std::uint64_t call_notes::send(const std::string& server, std::uint16_t method, 
   role::recipe::call call;
   call.from = found->second.self;
   call.number = ++last;
-  call.interface_id = scheduler::scheduler_interface_id();
+  call.interface_id = capnp::typeId<api>();
   call.method = method;
   call.params = std::move(params);
   call.session = session;

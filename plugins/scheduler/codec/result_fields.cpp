@@ -1,0 +1,108 @@
+#include "codec/result_fields.hpp"
+
+#include "codec/amounts.hpp"
+
+namespace scheduler {
+namespace {
+
+std::string state_name(std::string_view upper_case) {
+  std::string name{upper_case};
+  for (auto& c : name)
+    if (c >= 'A' && c <= 'Z') c = static_cast<char>(c - 'A' + 'a');
+  return name;
+}
+
+}  // namespace
+
+void put_fields(const assignment_text& assignment, wire::Assignment::Builder to) {
+  to.setJob(text_of(assignment.task.job));
+  to.setRun(text_of(assignment.task.run));
+  to.setTask(text_of(assignment.task.task));
+  to.setAttempt(assignment.attempt);
+  to.setFence(assignment.fence);
+  to.setCancelled(assignment.cancelled);
+  to.setPayload(data_of(assignment.payload));
+  to.setItem(data_of(assignment.item));
+  to.setTimeoutMs(assignment.limits.start_to_close);
+  to.setHeartbeatTimeoutMs(assignment.limits.heartbeat);
+}
+
+void put_fields(const attempt_record& attempt, wire::AttemptFacts::Builder to) {
+  to.setAttempt(attempt.number);
+  to.setFence(attempt.fence);
+  to.setWorker(text_of(attempt.worker));
+  to.setAssignedMs(attempt.assigned);
+  to.setStartedMs(attempt.started);
+  to.setEndedMs(attempt.ended);
+  to.setReason(text_of(std::string{to_string(attempt.why)}));
+  to.setError(text_of(attempt.error));
+  to.setLog(text_of(attempt.log));
+}
+
+void put_fields(const task_outcome& task, wire::TaskFacts::Builder to) {
+  to.setTask(text_of(task.name));
+  to.setState(text_of(state_name(to_string(task.state))));
+  to.setReason(text_of(std::string{to_string(task.why)}));
+  to.setReadyMs(task.first_ready);
+  to.setOverdue(task.overdue);
+  put_each(task.attempts, to.initAttempts(list_size(task.attempts)));
+}
+
+void put_fields(const run_facts& run, wire::RunFacts::Builder to) {
+  to.setRun(text_of(run.run));
+  to.setState(static_cast<std::uint8_t>(run.state));
+  to.setDueMs(run.due);
+  to.setBegunMs(run.begun);
+  to.setEndedMs(run.ended);
+  to.setTasks(run.tasks);
+  to.setOverdue(run.overdue);
+  to.setJob(text_of(run.job));
+  to.setRevision(run.revision);
+}
+
+void put_fields(const task_details& task, wire::TaskDetails::Builder to) {
+  const auto& record = task.record;
+  to.setState(text_of(state_name(to_string(record.state))));
+  to.setReason(text_of(std::string{to_string(record.why)}));
+  to.setAttempt(record.attempt);
+  to.setCommand(text_of(task.definition.command));
+  to.setPayload(data_of(task.definition.payload));
+  to.setItem(data_of(record.item));
+  to.setParameters(data_of(task.parameters));
+  const auto& upstream = task.definition.upstream;
+  put_texts(to.initDependsOn(list_size(upstream)), upstream);
+  to.setItems(record.items);
+  to.setProgress(data_of(record.progress));
+  to.setResult(data_of(record.result));
+  if (!record.attempts.empty()) to.setError(text_of(record.attempts.back().error));
+}
+
+void put_fields(const job_status& job, wire::JobFacts::Builder to) {
+  to.setJob(text_of(job.job));
+  to.setRevision(job.revision);
+  to.setPaused(job.paused);
+  to.setQuarantined(job.quarantined);
+  to.setSchedule(text_of(job.schedule));
+  to.setTimezone(text_of(job.zone));
+  to.setTasks(job.tasks);
+  to.setNextMs(job.next);
+  to.setActiveRuns(job.active_runs);
+  put_each(job.runs, to.initRuns(list_size(job.runs)));
+}
+
+void put_fields(const worker_status& worker, wire::WorkerFacts::Builder to) {
+  to.setWorker(text_of(worker.worker));
+  to.setSession(worker.session.value);
+  to.setSinceMs(worker.since);
+  to.setTasks(worker.tasks);
+  put_texts(to.initAssignments(list_size(worker.assignments)), worker.assignments);
+  const auto& from = worker.settings;
+  auto settings = to.initSettings();
+  settings.setSlots(from.slots);
+  settings.setLoad(from.load);
+  settings.setDraining(from.draining);
+  put_texts(settings.initLabels(list_size(from.labels)), from.labels);
+  put_amounts(from.capacity, settings.initResources(list_size(from.capacity)));
+}
+
+}  // namespace scheduler

@@ -1,0 +1,184 @@
+#include "decisions/runs/outcome.hpp"
+
+#include <algorithm>
+#include <array>
+#include <charconv>
+
+#include "core/explanation_lines.hpp"
+#include "decisions/runs/explaining.hpp"
+#include "decisions/runs/history.hpp"
+#include "decisions/runs/runs.hpp"
+
+namespace scheduler {
+namespace {
+
+constexpr std::size_t max_quoted_bytes = 200;
+constexpr std::size_t max_outcome_bytes = 256 * 1024;
+constexpr std::string_view more_tasks_line = "and more tasks\n";
+constexpr std::array<std::string_view, 4> run_state_words{"ACTIVE", "SUCCEEDED", "FAILED",
+                                                          "CANCELLED"};
+
+enum class outcome_form : std::uint8_t { shown, stored };
+
+/// Quotes, backslashes and control characters become blanks. The stored form then adds the field
+/// KEY_blanks, with the original byte of every blank in hexadecimal.
+std::string quoted_field(const std::string& key, const std::string& value, outcome_form form) {
+  if (value.empty()) return {};
+  constexpr std::string_view digits = "0123456789abcdef";
+  std::string shown = value, blanks;
+  for (auto& c : shown) {
+    const auto byte = static_cast<unsigned char>(c);
+    if (byte > ' ' && c != '"' && c != '\\' && c != '\x7f') continue;
+    blanks += {digits[byte / 16U], digits[byte % 16U]};
+    c = ' ';
+  }
+  const bool adds_blanks = form == outcome_form::stored && shown != value;
+  return " " + key + "=\"" + shown + "\"" + (adds_blanks ? " " + key + "_blanks=" + blanks : "");
+}
+
+run_outcome begin_outcome(const run_facts& run) {
+  return {.summary = run,
+          .text = "run " + run.run + " " +
+                  std::string{run_state_words.at(static_cast<std::size_t>(run.state))} +
+                  " due=" + std::to_string(run.due) + " begun=" + std::to_string(run.begun) +
+                  " ended=" + std::to_string(run.ended) +
+                  " revision=" + std::to_string(run.revision) +
+                  " tasks=" + std::to_string(run.tasks) + (run.overdue ? " overdue=1\n" : "\n")};
+}
+
+std::string task_lines(const task_outcome& task, outcome_form form) {
+  auto text = "task " + task.name + " " + std::string{to_string(task.state)} + " " +
+              std::string{to_string(task.why)} + " ready=" + std::to_string(task.first_ready) +
+              " attempts=" + std::to_string(task.attempt_count) +
+              (task.overdue ? " overdue=1\n" : "\n");
+  for (const auto& attempt : task.attempts) {
+    text += "attempt " + task.name + " " + std::to_string(attempt.number) +
+            " fence=" + std::to_string(attempt.fence) + " worker=" + attempt.worker +
+            " assigned=" + std::to_string(attempt.assigned) +
+            " started=" + std::to_string(attempt.started) +
+            " ended=" + std::to_string(attempt.ended) + " " + std::string{to_string(attempt.why)} +
+            quoted_field("error", attempt.error, form) + quoted_field("log", attempt.log, form) +
+            quoted_field("chosen", attempt.explanation, outcome_form::shown) + "\n";
+  }
+  return text;
+}
+
+run_outcome outcome_from_records(book& with, const std::string& job, const std::string& run,
+                                 outcome_form form) {
+  const auto* const record = with.run(job, run);
+  if (record == nullptr) return {};
+  auto outcome = begin_outcome({run, record->state, record->due, record->begun, record->ended,
+                                record->tasks, record->overdue, "", record->revision});
+  const auto names = tasks_of(with, job, run);
+  auto name = names.begin();
+  for (; name != names.end() && outcome.text.size() <= max_outcome_bytes; ++name) {
+    const auto* const task = with.task(*name);
+    if (task == nullptr) continue;
+    outcome.tasks.push_back({name->task, task->state, task->why, task->first_ready, task->attempt,
+                             task->overdue, task->attempts});
+    for (auto& attempt : outcome.tasks.back().attempts)
+      for (auto* const text : {&attempt.error, &attempt.log, &attempt.explanation})
+        text->resize(std::min(text->size(), max_quoted_bytes));
+    outcome.text += task_lines(outcome.tasks.back(), form);
+  }
+  if (name != names.end() || names.size() < record->tasks) outcome.text += more_tasks_line;
+  return outcome;
+}
+
+template <class Number>
+Number stored_number(std::string_view text, int base = 10) {
+  Number number = 0;
+  std::from_chars(text.data(), text.data() + text.size(), number, base);
+  return number;
+}
+
+template <class Number = instant>
+Number stored_number(explanation_line& line, std::string_view key) {
+  const auto* const field = line.field(key);
+  return field == nullptr ? 0 : stored_number<Number>(field->value);
+}
+
+/// The reverse of `quoted_field`.
+std::string stored_text(explanation_line& line, const std::string& key) {
+  const auto* const field = line.field(key);
+  auto text = field == nullptr ? std::string{} : field->value;
+  if (const auto* const blanks = line.field(key + "_blanks")) {
+    std::string_view rest = blanks->value;
+    for (auto& c : text) {
+      if (c != ' ' || rest.size() < 2) continue;
+      c = static_cast<char>(stored_number<unsigned>(rest.substr(0, 2), 16));
+      rest.remove_prefix(2);
+    }
+  }
+  return text;
+}
+
+template <class Enum>
+Enum stored_enum(const std::string& word, std::size_t count) {
+  for (std::size_t i = 0; i < count; ++i)
+    if (to_string(static_cast<Enum>(i)) == word) return static_cast<Enum>(i);
+  return {};
+}
+
+run_outcome decode_history(std::string_view stored) {
+  const auto summary = facts_in(stored);
+  if (!summary) return {.text = std::string{stored}};
+  auto outcome = begin_outcome(*summary);
+  for (auto& line : parse_explanation(stored)) {
+    if (line.word(0) == "task") {
+      outcome.tasks.push_back(
+          {line.word(1), stored_enum<task_state>(line.word(2), task_states),
+           stored_enum<reason>(line.word(3), reasons), stored_number(line, "ready"),
+           stored_number<std::uint32_t>(line, "attempts"), line.field("overdue") != nullptr});
+    } else if (line.word(0) == "attempt" && !outcome.tasks.empty()) {
+      outcome.tasks.back().attempts.push_back(
+          {stored_number<std::uint32_t>(line.word(2)), stored_number<std::uint64_t>(line, "fence"),
+           stored_text(line, "worker"), stored_number(line, "assigned"),
+           stored_number(line, "started"), stored_number(line, "ended"),
+           stored_enum<reason>(line.word(3), reasons), stored_text(line, "error"),
+           stored_text(line, "chosen"), stored_text(line, "log")});
+    }
+  }
+  for (const auto& task : outcome.tasks)
+    outcome.text += task_lines(task, outcome_form::shown);
+  if (stored.ends_with(more_tasks_line)) outcome.text += more_tasks_line;
+  return outcome;
+}
+
+}  // namespace
+
+std::optional<run_facts> facts_in(std::string_view outcome) {
+  if (!outcome.starts_with("run ")) return std::nullopt;
+  auto line = std::move(parse_explanation(outcome.substr(0, outcome.find('\n'))).front());
+  run_facts run{line.word(1)};
+  for (std::size_t i = 0; i < run_state_words.size(); ++i)
+    if (run_state_words[i] == line.word(2)) run.state = static_cast<run_state>(i);
+  run.due = stored_number(line, "due");
+  run.begun = stored_number(line, "begun");
+  run.ended = stored_number(line, "ended");
+  run.tasks = stored_number<std::uint32_t>(line, "tasks");
+  run.revision = stored_number<std::uint32_t>(line, "revision");
+  run.overdue = line.field("overdue") != nullptr;
+  return run;
+}
+
+std::string outcome_of(book& with, const std::string& job, const std::string& run) {
+  return outcome_from_records(with, job, run, outcome_form::stored).text;
+}
+
+run_outcome load_outcome(book& with, const std::string& job, const std::string& run) {
+  if (run.empty()) return {.text = explain_job(with, job)};
+  if (with.run(job, run)) return outcome_from_records(with, job, run, outcome_form::shown);
+  const auto history = with.paths().history(job);
+  for (const auto& date : with.tree().children(history))
+    if (const auto node = with.tree().node(history + "/" + date + "/" + run))
+      return decode_history(node->data.view());
+  if (const auto due = due_of(run)) return {.text = explain_no_run(with, job, *due)};
+  refuse(troupe::error_code::no_node, "there is no run " + run + " of job " + job);
+}
+
+std::string find_outcome(book& with, const std::string& job, const std::string& run) {
+  return load_outcome(with, job, run).text;
+}
+
+}  // namespace scheduler

@@ -1,0 +1,343 @@
+#include "methods.hpp"
+
+#include <algorithm>
+
+#include <troupe/sdk/typed_recipe.hpp>
+
+#include "codec/amounts.hpp"
+#include "codec/job_reader.hpp"
+#include "codec/result_fields.hpp"
+#include "decisions/calls/control.hpp"
+#include "decisions/calls/native.hpp"
+#include "decisions/runs/deleting.hpp"
+#include "decisions/runs/runs.hpp"
+#include "decisions/runs/triggers.hpp"
+
+namespace scheduler {
+namespace {
+
+namespace sdk = troupe::sdk;
+using calls = wire::Scheduler;
+using troupe::sdk::bad_call;
+
+std::string checked_name(const std::string& what, capnp::Text::Reader text) {
+  auto name = string_of(text);
+  if (is_name(name)) return name;
+  throw bad_call("the " + what + " \"" + name.substr(0, 80) +
+                 "\": a name is 1 to 64 of a-z A-Z 0-9 _ and -");
+}
+
+std::string job_param(auto params) { return checked_name("job", params.getJob()); }
+
+std::string run_param(auto params) {
+  std::string name = string_of(params.getRun());
+  if (is_run(name)) return name;
+  throw bad_call("the run \"" + name.substr(0, 80) +
+                 "\": a run is called after its instant, such as 20261122T050000Z, or k-KEY");
+}
+
+task_name task_param(auto params) {
+  task_name name{job_param(params), run_param(params), string_of(params.getTask())};
+  if (task_of(entry_of(name))) return name;
+  throw bad_call("the task \"" + name.task.substr(0, 80) +
+                 "\": a task is called as in the job's definition, one of many with ~ and its "
+                 "number");
+}
+
+// Jobs and runs.
+
+void normalize_zone(std::string& schedule_text, std::string& zone) {
+  if (const auto error = move_zone_prefix(schedule_text, zone)) throw bad_call(error->message);
+}
+
+void plan_call(calls::DefineJobParams::Reader params, call_plan& plan) {
+  auto schedule_text = string_of(params.getJob().getSchedule());
+  plan.zone = string_of(params.getJob().getZone());
+  normalize_zone(schedule_text, plan.zone);
+}
+
+void serve_define_job(call_context& in, calls::DefineJobParams::Reader params,
+                      calls::DefineJobResults::Builder results) {
+  auto job = job_of(params.getJob());
+  if (!job) throw bad_call("the job uses a rule or policy that this server does not know");
+  normalize_zone(job->schedule, job->zone);
+  results.setRevision(define_job(in.with, *job));
+  results.setKeepsCommands(true);
+}
+
+void serve_start_run(call_context& in, calls::StartRunParams::Reader params,
+                     calls::StartRunResults::Builder results) {
+  const auto reply = request_run(
+      in.with, {job_param(params), string_of(params.getKey()), string_of(params.getParameters())});
+  results.setRun(text_of(reply.run));
+  results.setBegun(reply.begun);
+}
+
+void serve_backfill(call_context& in, calls::BackfillParams::Reader params,
+                    calls::BackfillResults::Builder) {
+  backfill(in.with, job_param(params), params.getFromMs(), params.getUntilMs(),
+           params.getAtATime());
+}
+
+void plan_call(calls::ControlParams::Reader params, call_plan& plan) {
+  using wire::Action;
+  const auto action = params.getAction();
+  if (action == Action::CANCEL_RUN || action == Action::RERUN || action == Action::DELETE_RUN)
+    plan.awaits = run_name{job_param(params), run_param(params)};
+}
+
+void serve_control(call_context& in, calls::ControlParams::Reader params,
+                   calls::ControlResults::Builder results) {
+  using wire::Action;
+  const auto one_task = [&] {
+    results.setTasks(1);
+    return task_param(params);
+  };
+  switch (params.getAction()) {
+  case Action::PAUSE_ALL:
+    return pause_all(in.with, true);
+  case Action::RESUME_ALL:
+    return pause_all(in.with, false);
+  case Action::PAUSE_JOB:
+    return pause_job(in.with, job_param(params), true);
+  case Action::RESUME_JOB:
+    return pause_job(in.with, job_param(params), false);
+  case Action::DELETE_JOB:
+    return delete_job(in.with, job_param(params));
+  case Action::STOP_BACKFILL:
+    return stop_backfill(in.with, job_param(params));
+  case Action::CANCEL_RUN:
+    return cancel_all(in.with, job_param(params), run_param(params));
+  case Action::DELETE_RUN:
+    return delete_run(in.with, job_param(params), run_param(params));
+  case Action::RERUN:
+    return results.setTasks(
+        static_cast<std::uint32_t>(rerun(in.with, job_param(params), run_param(params))));
+  case Action::PAUSE_TASK:
+    return pause_task(in.with, one_task());
+  case Action::RESUME_TASK:
+    return resume_task(in.with, one_task());
+  case Action::CANCEL_TASK:
+    return cancel_task(in.with, one_task());
+  case Action::SKIP_TASK:
+    return skip_task(in.with, one_task());
+  case Action::MARK_SUCCESS:
+    return mark_success(in.with, one_task());
+  case Action::SET_PRIORITY:
+    return set_priority(in.with, one_task(), params.getPriority());
+  }
+  throw bad_call("an action that this server does not know");
+}
+
+void serve_set_pool(call_context& in, calls::SetPoolParams::Reader params,
+                    calls::SetPoolResults::Builder) {
+  set_pool(in.with, string_of(params.getPool()), params.getLimit(), params.getPaused());
+}
+
+void serve_delete_pool(call_context& in, calls::DeletePoolParams::Reader params,
+                       calls::DeletePoolResults::Builder) {
+  delete_pool(in.with, string_of(params.getPool()));
+}
+
+void serve_run_once(call_context& in, calls::RunOnceParams::Reader params,
+                    calls::RunOnceResults::Builder results) {
+  const auto reply =
+      run_once(in.with, string_of(params.getName()), params.getSlot(), in.call.session);
+  results.setMine(reply.mine);
+  results.setNewest(reply.newest);
+}
+
+// Queries.
+
+void serve_describe_run(call_context& in, calls::DescribeRunParams::Reader params,
+                        calls::DescribeRunResults::Builder results) {
+  const auto job = job_param(params);
+  const auto outcome =
+      load_outcome(in.with, job, params.getRun().size() > 0 ? run_param(params) : "");
+  results.setText(text_of(outcome.text));
+  if (!outcome.summary) return;
+  put_fields(*outcome.summary, results.initSummary());
+  put_each(outcome.tasks, results.initTasks(list_size(outcome.tasks)));
+}
+
+void serve_describe_task(call_context& in, calls::DescribeTaskParams::Reader params,
+                         calls::DescribeTaskResults::Builder results) {
+  put_fields(details_of(in.with, task_param(params), in.call.who), results.initDetails());
+}
+
+void serve_describe_job(call_context& in, calls::DescribeJobParams::Reader params,
+                        calls::DescribeJobResults::Builder results) {
+  const auto details = describe_job(in.with, job_param(params), params.getRevision(), in.call.who);
+  put_fields(details.status, results.initSummary());
+  put(details.definition, results.initDefinition());
+}
+
+void serve_list_runs(call_context& in, calls::ListRunsParams::Reader params,
+                     calls::ListRunsResults::Builder results) {
+  run_query query;
+  if (params.getJob().size() > 0) query.job = job_param(params);
+  if (params.getState() != 255 && !read_enum(params.getState(), 4, query.state.emplace()))
+    throw bad_call("a state that this server does not know; 255 means all");
+  query.from = params.getFromMs();
+  query.until = params.getUntilMs();
+  query.limit = params.getLimit();
+  query.after = string_of(params.getAfter());
+  const auto page = list_runs(in.with, query);
+  put_each(page.runs, results.initRuns(list_size(page.runs)));
+  results.setNext(text_of(page.next));
+}
+
+void serve_list_jobs(call_context& in, calls::ListJobsParams::Reader params,
+                     calls::ListJobsResults::Builder results) {
+  const auto page = list_jobs(in.with, string_of(params.getAfter()), in.call.who);
+  put_each(page.jobs, results.initJobs(list_size(page.jobs)));
+  results.setNext(text_of(page.next));
+  results.setAllPaused(page.all_paused);
+}
+
+void serve_list_workers(call_context& in, calls::ListWorkersParams::Reader params,
+                        calls::ListWorkersResults::Builder results) {
+  const auto page = list_workers(in.with, string_of(params.getAfter()), in.call.who);
+  put_each(page.workers, results.initWorkers(list_size(page.workers)));
+  results.setNext(text_of(page.next));
+}
+
+// Workers.
+
+void serve_register(call_context& in, calls::RegisterParams::Reader params,
+                    calls::RegisterResults::Builder) {
+  auto record = string_of(params.getRecord());
+  if (params.hasSettings()) {
+    if (!record.empty()) throw bad_call("give either `record` or the other settings");
+    const auto given = params.getSettings();
+    worker_record worker{given.getSlots(),
+                         given.getLoad(),
+                         amounts_of(given.getResources()),
+                         {},
+                         given.getDraining()};
+    for (const auto label : given.getLabels())
+      worker.labels.push_back(checked_name("label", label));
+    for (const auto resource : given.getResources())
+      checked_name("resource", resource.getName());
+    record = write_worker(worker);
+  }
+  register_worker(in.with, string_of(params.getWorker()), record, in.call.session);
+}
+
+void plan_call(calls::PollParams::Reader params, call_plan& plan) {
+  plan.polling_worker = checked_name("worker", params.getWorker());
+}
+
+void serve_poll(call_context& in, calls::PollParams::Reader params,
+                calls::PollResults::Builder results) {
+  const auto inbox = inbox_of(in.with, string_of(params.getWorker()), in.call.session);
+  std::vector<std::string_view> names, known;
+  auto list = results.initAssignments(list_size(inbox));
+  for (unsigned i = 0; i < list.size(); ++i) {
+    const auto& [name, stored] = inbox[i];
+    names.push_back(name);
+    list[i].setName(text_of(name));
+    list[i].setText(data_of(stored));
+    if (const auto assignment = read_assignment(stored)) put_fields(*assignment, list[i]);
+  }
+  if (params.getKnown().size() != names.size()) return;
+  for (const auto name : params.getKnown())
+    known.push_back(sdk::view_of(name));
+  std::sort(known.begin(), known.end());
+  in.unchanged = names == known;
+}
+
+troupe::result<report_text> report_param(wire::Report::Reader from) {
+  // No assignment has the fence 0, so such a report is not understood.
+  if (from.getText().size() > 0 || from.getFence() == 0)
+    return read_report(sdk::view_of(from.getText()));
+  if (from.getState() > wire::ReportState::CANCELLED)
+    throw bad_call("a report has a state that this server does not know");
+  report_text report;
+  report.state = static_cast<report_text::what>(from.getState());
+  report.attempt = from.getAttempt();
+  report.fence = from.getFence();
+  report.error_class = string_of(from.getErrorClass());
+  report.body = string_of(from.getOutput());
+  for (const auto item : from.getItems())
+    report.items.push_back(string_of(item));
+  report.log = string_of(from.getLog());
+  report.retry = from.getRetry();
+  return report;
+}
+
+void plan_call(calls::ReportParams::Reader params, call_plan& plan) {
+  plan.reports = params.getReports().size();
+  if (plan.reports > 256) throw bad_call("more than 256 reports in one call");
+}
+
+void serve_report(call_context& in, calls::ReportParams::Reader params,
+                  calls::ReportResults::Builder results) {
+  const auto worker = string_of(params.getWorker());
+  check_owner(in.with, worker, in.call.session);
+  const auto reports = params.getReports();
+  auto replies = results.initHearings(reports.size());
+  for (unsigned i = 0; i < replies.size(); ++i) {
+    const auto task = task_of(string_of(reports[i].getName()));
+    const auto report = report_param(reports[i]);
+    if (task && report && !in.with.aside().has_run(in.with.paths(), task->job, task->run))
+      replies.set(i, static_cast<wire::Hearing>(hear_report(in.with, *task, worker, *report)));
+    else
+      replies.set(i, wire::Hearing::NOT_UNDERSTOOD);
+  }
+}
+
+sdk::recipe_method in_snake_case(sdk::recipe_method method) {
+  for (const char c : std::exchange(method.name, {}))
+    method.name +=
+        c >= 'A' && c <= 'Z' ? std::string{'_', static_cast<char>(c - 'A' + 'a')} : std::string{c};
+  return method;
+}
+
+template <class Params, class Results, class Handler>
+served_call typed_method(sdk::request_function<calls::Client, Params, Results> method, right needs,
+                         Handler handler) {
+  const auto make_plan = [](const troupe::blob& bytes) {
+    return sdk::read_params<Params>(bytes, []([[maybe_unused]] auto params) {
+      call_plan plan;
+      if constexpr (requires { params.getCall(); }) {
+        plan.request_id = params.getCall().getRequestId();
+        plan.timeout_ms = params.getCall().getTimeoutMs();
+      }
+      if constexpr (requires { plan_call(params, plan); }) plan_call(params, plan);
+      return plan;
+    });
+  };
+  const auto run = [handler](call_context& in) {
+    return sdk::read_params<Params>(in.call.params, [&](auto params) {
+      return encoded<Results>([&](auto results) { handler(in, params, results); });
+    });
+  };
+  const bool keeps_results = needs == right::to_control || needs == right::to_run_once;
+  return {in_snake_case(sdk::detail::method_of(method)), needs, keeps_results, make_plan, run};
+}
+
+}  // namespace
+
+const std::vector<served_call>& scheduler_methods() {
+  static const std::vector<served_call> all{
+      typed_method(&calls::Client::defineJobRequest, right::to_control, serve_define_job),
+      typed_method(&calls::Client::startRunRequest, right::to_control, serve_start_run),
+      typed_method(&calls::Client::backfillRequest, right::to_control, serve_backfill),
+      typed_method(&calls::Client::controlRequest, right::to_control, serve_control),
+      typed_method(&calls::Client::setPoolRequest, right::to_control, serve_set_pool),
+      typed_method(&calls::Client::deletePoolRequest, right::to_control, serve_delete_pool),
+      typed_method(&calls::Client::runOnceRequest, right::to_run_once, serve_run_once),
+      typed_method(&calls::Client::describeRunRequest, right::to_look, serve_describe_run),
+      typed_method(&calls::Client::describeTaskRequest, right::to_look, serve_describe_task),
+      typed_method(&calls::Client::describeJobRequest, right::to_look, serve_describe_job),
+      typed_method(&calls::Client::listRunsRequest, right::to_look, serve_list_runs),
+      typed_method(&calls::Client::listJobsRequest, right::to_look, serve_list_jobs),
+      typed_method(&calls::Client::listWorkersRequest, right::to_look, serve_list_workers),
+      typed_method(&calls::Client::registerRequest, right::to_work, serve_register),
+      typed_method(&calls::Client::pollRequest, right::of_own_worker, serve_poll),
+      typed_method(&calls::Client::reportRequest, right::of_own_worker, serve_report)};
+  return all;
+}
+
+}  // namespace scheduler
