@@ -102,6 +102,8 @@ interface Session {
   # Begins an online backup (docs/backup.md): a snapshot file of `size` bytes with everything up to
   # `zxid`, which includes every write that was acknowledged before this call.
   backup @7 () -> (refused :Error, file :BackupFile, zxid :UInt64, size :UInt64);
+  # Returns the busiest clients and mounts of this server, as `GET /v1/top` does (docs/monitoring.md).
+  top @8 () -> (refused :Error, json :Data);
 }
 
 # Dropping it ends the backup. So does a pause of 20 seconds between two calls.

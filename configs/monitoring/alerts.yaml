@@ -144,6 +144,32 @@ groups:
           summary: "{{ $labels.instance }} rejects clients: {{ $labels.reason }}."
           description: Raise the limit, or repair the client.
 
+      - alert: TroupeBusyClient
+        expr: >-
+          troupe_busiest_client_requests_per_second > 10000
+          or troupe_busiest_client_bytes_per_second > 50000000
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "One client puts a heavy load on {{ $labels.component }} of {{ $labels.instance }}."
+          description: Run `troupe top` against this member to identify the client.
+
+      - alert: TroupeMountNearlyFull
+        expr: troupe_mount_bytes / (troupe_mount_max_bytes > 0) > 0.8
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.mount }} on {{ $labels.instance }} approaches max_mount_bytes."
+          description: Consume or delete its data, or raise the limit.
+
+      - alert: TroupeBulkDataNearlyFull
+        expr: troupe_tree_bulk_bytes / (troupe_tree_bulk_max_bytes > 0) > 0.8
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} is running out of room for messages and events."
+          description: Run `troupe top` to find the largest mount, and consume or delete its data.
+
       - alert: TroupeFileDescriptorsLow
         expr: process_open_fds / process_max_fds > 0.8 and on (job, instance) troupe_build_info
         for: 5m

@@ -176,3 +176,47 @@ tests:
         eval_time: 20m
         exp_samples:
           - { labels: '{alertname="TroupeNoLeader"}', value: 1 }
+
+  - name: lasting load and nearly full budgets raise alerts, but a burst or no limit does not
+    interval: 1m
+    input_series:
+      - series: 'troupe_busiest_client_requests_per_second{job="troupe", instance="a"}'
+        values: 20000x20
+      - series: 'troupe_busiest_client_requests_per_second{job="troupe", instance="b"}'
+        values: 10x15 20000x4
+      - series: 'troupe_busiest_client_bytes_per_second{job="troupe", instance="b"}'
+        values: 1000x20
+      - series: 'troupe_busiest_client_bytes_per_second{job="troupe", instance="c"}'
+        values: 90000000x20
+      - series: 'troupe_mount_bytes{job="troupe", instance="a"}'
+        values: 90x20
+      - series: 'troupe_mount_max_bytes{job="troupe", instance="a"}'
+        values: 100x20
+      - series: 'troupe_mount_bytes{job="troupe", instance="b"}'
+        values: 90x20
+      - series: 'troupe_mount_max_bytes{job="troupe", instance="b"}'
+        values: 0x20
+      - series: 'troupe_mount_bytes{job="troupe", instance="c"}'
+        values: 90x20
+      - series: 'troupe_mount_max_bytes{job="troupe", instance="c"}'
+        values: 1000x20
+      - series: 'troupe_tree_bulk_bytes{job="troupe", instance="a"}'
+        values: 90x20
+      - series: 'troupe_tree_bulk_max_bytes{job="troupe", instance="a"}'
+        values: 100x20
+      - series: 'troupe_tree_bulk_bytes{job="troupe", instance="b"}'
+        values: 90x20
+      - series: 'troupe_tree_bulk_max_bytes{job="troupe", instance="b"}'
+        values: 0x20
+      - series: 'troupe_tree_bulk_bytes{job="troupe", instance="c"}'
+        values: 90x20
+      - series: 'troupe_tree_bulk_max_bytes{job="troupe", instance="c"}'
+        values: 1000x20
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples:
+          - { labels: '{alertname="TroupeBusyClient", instance="a"}', value: 1 }
+          - { labels: '{alertname="TroupeBusyClient", instance="c"}', value: 1 }
+          - { labels: '{alertname="TroupeMountNearlyFull", instance="a"}', value: 1 }
+          - { labels: '{alertname="TroupeBulkDataNearlyFull", instance="a"}', value: 1 }

@@ -10,6 +10,7 @@
 #include "runtime/cli/migration.hpp"
 #include "runtime/cli/parser.hpp"
 #include "runtime/cli/security/init_security.hpp"
+#include "runtime/cli/shell/top_verb.hpp"
 #include "runtime/cli/zoo_cfg/commands.hpp"
 
 namespace troupe::cli {
@@ -231,6 +232,7 @@ int parse_and_do(int argc, const char* const* argv, const surroundings& around) 
         [&](file_checker checker) { checkers.push_back(std::move(checker)); }};
     for (const auto& declare : modules)
       declare(host);
+    add_top_verb(app, host.take);
     const auto result = commands.parse(words);
     return result.what == parse_result::kind::parsed ? code : report(result, commands, around);
   } catch (const std::exception& problem) {

@@ -41,6 +41,8 @@ kj::Promise<answer> session::backup(backup_writer write) {
   return machine_->backup(std::move(write));
 }
 
+kj::Promise<answer> session::top() { return machine_->top(); }
+
 session_state session::state() const noexcept { return machine_->state(); }
 const std::string& session::last_failure() const noexcept { return machine_->last_failure(); }
 session_id session::id() const noexcept { return machine_->id(); }

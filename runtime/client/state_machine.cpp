@@ -260,20 +260,32 @@ kj::Promise<void> session::state_machine::when_connected() {
   return kj::mv(promise.promise);
 }
 
+namespace {
+
+answer failed_feature(const kj::Exception& error, const std::string& feature) {
+  answer failed;
+  const bool is_old_server = error.getType() == kj::Exception::Type::UNIMPLEMENTED;
+  failed.why.what = is_old_server ? fault::unimplemented : fault::connection_lost;
+  failed.why.text =
+      is_old_server ? "this server's release has no " + feature : error.getDescription().cStr();
+  return failed;
+}
+
+}  // namespace
+
 kj::Promise<answer> session::state_machine::backup(backup_writer write) {
   return when_connected()
       .then([this, write = std::move(write)]() -> kj::Promise<answer> {
         if (state_ != session_state::connected) return backup(write);
         return connection_->backup(write);
       })
-      .catch_([](kj::Exception&& error) {
-        answer failed;
-        const bool is_old_server = error.getType() == kj::Exception::Type::UNIMPLEMENTED;
-        failed.why.what = is_old_server ? fault::unimplemented : fault::connection_lost;
-        failed.why.text = is_old_server ? "this server's release has no online backup"
-                                        : error.getDescription().cStr();
-        return failed;
-      });
+      .catch_([](kj::Exception&& error) { return failed_feature(error, "online backup"); });
+}
+
+kj::Promise<answer> session::state_machine::top() {
+  return when_connected()
+      .then([this] { return state_ == session_state::connected ? connection_->top() : top(); })
+      .catch_([](kj::Exception&& error) { return failed_feature(error, "`top`; upgrade it"); });
 }
 
 kj::Promise<problem> session::state_machine::close() {

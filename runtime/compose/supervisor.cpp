@@ -47,7 +47,11 @@ caf::behavior supervisor::make_behavior() {
   myself_ = self<component::supervisor>();
   start_all();
   return handlers<component::supervisor, supervisor_handle, role::overview::actor,
-                  role::failures::actor>(
+                  role::failures::actor, role::usage::actor>(
+      [this](role::usage::sample& m) { usage_.update(std::move(m)); },
+      [this](const role::usage::request& m) {
+        collect([this, m](const auto& all) { m.to.send(usage_.report(overview(0, all))); });
+      },
       [this](const role::failures::subscribe& m) { failures_.subscribe(m); },
       [this](const component::ready& m) { component_ready(m.component); },
       [](const component::

@@ -14,6 +14,7 @@
 
 #include "runtime/compose/failure_board.hpp"
 #include "runtime/compose/plan.hpp"
+#include "runtime/compose/usage_board.hpp"
 #include "runtime/observe/metric_registry.hpp"
 
 namespace troupe::compose {
@@ -127,6 +128,7 @@ private:
   bool stopping_ = false;
   outcome outcome_;
   failure_board failures_;
+  usage_board usage_;
   sdk::timer deadline_;
   observe::metric_registry metrics_;
   sdk::gauge uptime_;

@@ -43,6 +43,12 @@ class ThirdPartyCommands(CommandCase):
             self.assertIn(f'troupe_greeter_commands.so: the command "{name}" exists', done.stderr)
             self.assertIn("zookeeper", done.stdout)
 
+    def test_a_plugins_top_replaces_the_built_in_one(self):
+        self.environment["GREETER_NAME"] = "top"
+        self.troupe("create", "/top", "plugin")
+        for done in (self.troupe("top", "/top"), self.troupe("shell", stdin="top /top\n")):
+            self.assertEqual((done.stdout, done.stderr), ("hello plugin\n", ""))
+
     def test_a_file_that_is_no_module_is_reported(self):
         (self.home / "troupe_broken_commands.so").write_text("not a library")
         self.environment["TROUPE_PLUGIN_PATH"] = str(self.home)

@@ -29,13 +29,19 @@ kj::Promise<std::size_t> client_socket::tryRead(void* to, std::size_t least, std
     auto* const bytes = static_cast<char*>(to);
     const auto size = unread_.copy(bytes, most);
     unread_.erase(0, size);
+    received_ += size;
     if (size >= least) return size;
     return tryRead(bytes + size, least - size, most - size).then([size](std::size_t more) {
       return size + more;
     });
   }
   if (closed_) return std::size_t{0};
-  if (!reading_) return socket_->tryRead(to, least, most);
+  if (!reading_) {
+    return socket_->tryRead(to, least, most).then([this](std::size_t size) {
+      received_ += size;
+      return size;
+    });
+  }
   return read_ahead_.addBranch().then([this, to, least, most] { return tryRead(to, least, most); });
 }
 

@@ -44,6 +44,7 @@ http_actor::http_actor(caf::actor_config& config, sdk::reactor_unit& home,
       most_entries_(static_cast<std::size_t>(context.options.integer("max_list_entries"))),
       file_limit_(sdk::file_limit()), api_settings_(api_settings_of(context.options)),
       audit_(sdk::gateway_auditor::create(context)), access_(context.options, audit_),
+      usage_(context, "http"),
       allow_(header_builder_.add("Allow")), header_table_(header_builder_.build()),
       listener_(context, {.protocol = "http",
                           .where = address_,
@@ -235,6 +236,7 @@ void http_actor::answered(http_client& by, unsigned status) {
 }
 
 void http_actor::report_status(std::uint64_t token) {
+  usage_.publish();
   connections_.set(static_cast<std::uint64_t>(clients_.size()));
   supervisor_.send(
       role::component::status_report{token,

@@ -18,6 +18,7 @@
 #include <troupe/roles/broadcast.hpp>
 #include <troupe/roles/overview.hpp>
 #include <troupe/roles/recipe.hpp>
+#include <troupe/sdk/client_usage.hpp>
 #include <troupe/sdk/component_context.hpp>
 #include <troupe/sdk/listener.hpp>
 
@@ -87,6 +88,7 @@ private:
                                            kj::Maybe<kj::HttpService::Response&> response) override;
 
   void answered(http_client& by, unsigned status) override;
+  traffic_meter& traffic() override { return usage_.clients(); }
   kj::Timer& timer() override { return ports_.kj_timer; }
   monotonic_time now() override { return ports_.clock.now(); }
   kj::HttpHeaders new_headers() override { return kj::HttpHeaders{*header_table_}; }
@@ -116,6 +118,7 @@ private:
 
   const std::shared_ptr<sdk::auditor> audit_;  ///< Null without an audit log.
   access_control access_;
+  sdk::client_usage usage_;
   health_facts health_;
   bool stopping_ = false;
   bool answer_is_last_ = false;

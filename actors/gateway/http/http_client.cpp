@@ -2,6 +2,7 @@
 
 #include <strings.h>
 
+#include <charconv>
 #include <chrono>
 #include <memory>
 #include <utility>
@@ -62,8 +63,9 @@ kj::Promise<void> send_page(page what, bool head, client_owner& owner,
 }
 
 kj::Own<kj::AsyncIoStream> http_client::adopt(kj::Own<kj::AsyncIoStream> socket) {
-  auto wrapped =
-      kj::heap<client_socket>(kj::mv(socket), [this] { return asked_for_end_ && !in_request_; });
+  auto wrapped = kj::heap<client_socket>(
+      kj::mv(socket), [this] { return asked_for_end_ && !in_request_; },
+      [this](std::size_t received, std::size_t sent) { report_traffic(received, sent); });
   socket_ = wrapped.get();
   return wrapped;
 }
@@ -74,6 +76,9 @@ kj::Promise<void> http_client::request(kj::HttpMethod method, kj::StringPtr url,
   is_http_1_0_ = has_version_1_0(url);
   asked_for_end_ = asks_for_end(headers) || is_http_1_0_;
   in_request_ = true;
+  request_unreported_ = true;
+  session_ = {};
+  caller_.reset();
   status_ = 0;
   response_ = &response;
   auto* const api = owner_.api();
@@ -84,6 +89,7 @@ kj::Promise<void> http_client::request(kj::HttpMethod method, kj::StringPtr url,
                         : serve_page(method, url, headers);
   return answer.attach(kj::defer([this] {
     in_request_ = false;
+    if (request_unreported_) report_traffic(0, 0);
     silent_since_ = owner_.now();
     owner_.answered(*this, status_);
   }));
@@ -123,6 +129,20 @@ kj::Promise<void> http_client::serve_page(kj::HttpMethod method, kj::StringPtr u
         return error_page(504, "no answer in time: a component is stuck or overloaded");
       })
       .then([this, head](page&& what) { return send(kj::mv(what), head, *response_); });
+}
+
+api_caller http_client::identify(const api_headers& headers) {
+  auto caller = owner_.access().identify(identity_, headers);
+  caller_ = caller.all;
+  if (const auto& token = headers.session)
+    std::from_chars(token->data(), token->data() + token->size(), session_.value);
+  return caller;
+}
+
+void http_client::report_traffic(std::size_t received, std::size_t sent) {
+  const auto requests = std::exchange(request_unreported_, false) ? 1U : 0U;
+  owner_.traffic().add(owner_.now(), {requests, received, sent}, identity_.address, session_,
+                       caller_);
 }
 
 void http_client::require_admin(const api_request& request) {

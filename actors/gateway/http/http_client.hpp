@@ -9,6 +9,7 @@
 #include <kj/compat/http.h>
 
 #include <troupe/base/time.hpp>
+#include <troupe/base/traffic_meter.hpp>
 
 #include "actors/gateway/http/access/access_control.hpp"
 #include "actors/gateway/http/api/exchange.hpp"
@@ -29,6 +30,7 @@ public:
   virtual kj::Promise<zookeeper_clients> ask_zookeeper_clients(bool privileged) = 0;
   /// An answer has left, or its client has.
   virtual void answered(http_client& by, unsigned status) = 0;
+  virtual traffic_meter& traffic() = 0;
   virtual kj::Timer& timer() = 0;
   virtual monotonic_time now() = 0;
   /// An empty set of headers, and the number of the header Allow in it.
@@ -69,11 +71,10 @@ private:
   kj::Promise<void> serve_page(kj::HttpMethod method, kj::StringPtr url,
                                const kj::HttpHeaders& headers);
   kj::Promise<void> send(page what, bool head, Response& response);
+  void report_traffic(std::size_t received, std::size_t sent);
 
   [[nodiscard]] const std::string& peer_address() const override { return identity_.address; }
-  api_caller identify(const api_headers& headers) override {
-    return owner_.access().identify(identity_, headers);
-  }
+  api_caller identify(const api_headers& headers) override;
   [[nodiscard]] const access_control& access() const override { return owner_.access(); }
   void require_admin(const api_request& request) override;
   kj::Promise<zookeeper_clients> ask_zookeeper_clients(bool privileged) override;
@@ -99,6 +100,9 @@ private:
   bool is_http_1_0_ = false;
   bool asked_for_end_ = false;
   unsigned status_ = 0;
+  bool request_unreported_ = false;  ///< `troupe top` does not count the current request yet.
+  session_id session_;               ///< The session that the current request names, or zero.
+  identities caller_;                ///< The identities of the current request, once known.
   kj::Promise<void> serving_ = nullptr;
 };
 

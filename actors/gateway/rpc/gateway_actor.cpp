@@ -70,7 +70,7 @@ gateway_actor::gateway_actor(caf::actor_config& config, sdk::reactor_unit& home,
              context.options.bytes("max_reply_bytes"), audit_.get()},
             static_cast<std::uint64_t>(ports_.clock.now().since_start.count()) + 1,
             [this] { schedule_turn(); }),
-      metrics_(context.metrics),
+      metrics_(context.metrics), usage_(context, "native"),
       leader_wait_(component_, context.options, ports_.timers, [this] { turn_clients_away(); }),
       listener_(context, {.protocol = "native",
                           .where = address_,
@@ -81,7 +81,8 @@ caf::behavior gateway_actor::make_behavior() {
   return handlers<role::component::actor, role::tree::lane, role::session::lane,
                   role::broadcast::listener, role::recipe::host, role::recipe::caller,
                   role::recipe::local_host, handle<role::tree::changes>, role::broadcast::asker,
-                  role::peer::client, role::api::host, role::failures::listener>(
+                  role::peer::client, role::api::host, role::failures::listener,
+                  role::usage::asker>(
       [this](role::tree::output& m) {
         if (audit_) audit_->on(m);
         api_.on(m);
@@ -123,6 +124,7 @@ caf::behavior gateway_actor::make_behavior() {
       [this](role::backup::reply& m) { backups_.on(m); },
       [this](const role::api::cancel& m) { api_.on(m); },
       [this](const role::api::changes_sent& m) { api_.on(m); },
+      [this](const role::usage::report& m) { session_admin_.on(m); },
       [this](const recipes_again&) { recipes_->retry(); },
       [this](role::recipe::answered& m) { recipes_->on(m); },
       [this](const listening_failed& m) { fail(m.reason); },
@@ -139,6 +141,7 @@ void gateway_actor::on_exit() {
   links_.clear();
   api_.abort_all("the gateway has stopped");
   backups_.stop();
+  session_admin_.stop();
   recipes_->close();
   if (audit_) audit_->abandon_writes();
 }
@@ -297,6 +300,7 @@ void gateway_actor::remove(link& gone) {
   links_.erase(found);
   counters_.held_bytes -= gone.counted;
   log_closing(gone);
+  gone.report_traffic(usage_.clients(), ports_.clock.now());
   if (gone.warns()) ++counters_.ended_for_cause;
   const auto held = per_address_.find(gone.address());
   if (--held->second == 0) per_address_.erase(held);
@@ -346,6 +350,7 @@ void gateway_actor::tick() {
   std::vector<link*> given_up;
   for (const auto& [number, one] : links_) {
     one->tick(now);
+    one->report_traffic(usage_.clients(), now);
     if (late) given_up.push_back(one.get());
   }
   for (auto* const one : given_up)
@@ -354,7 +359,12 @@ void gateway_actor::tick() {
   start_ticking();
 }
 
+void gateway_actor::request_usage() {
+  role::usage::actor{failures_.pointer()}.send(role::usage::request{self<role::usage::asker>()});
+}
+
 void gateway_actor::report_status(std::uint64_t token) {
+  usage_.publish(&recipes_->traffic());
   const auto& desk = desk_.totals();
   counters_.connections = links_.size();
   metrics_.publish(counters_, desk, desk_.sessions(), desk_.following());

@@ -17,6 +17,7 @@
 #include <troupe/roles/peer.hpp>
 #include <troupe/roles/session.hpp>
 #include <troupe/roles/tree.hpp>
+#include <troupe/sdk/client_usage.hpp>
 #include <troupe/sdk/component_context.hpp>
 #include <troupe/sdk/gateway_auditor.hpp>
 #include <troupe/sdk/leader_wait.hpp>
@@ -78,6 +79,7 @@ private:
     return counters_.held_bytes > limits_.held_bytes / 2;
   }
   backup_service* backups() override { return &backups_; }
+  session_admin* administration() override { return &session_admin_; }
 
   void schedule_turn();
   void take_turn();
@@ -90,6 +92,7 @@ private:
   void start_ticking();
   void tick();
   void report_status(std::uint64_t token);
+  void request_usage();
 
   // gateway_recipes.cpp
   [[nodiscard]] recipe_desk::actor recipe_surroundings();
@@ -125,13 +128,14 @@ private:
 
   desk desk_;
   std::shared_ptr<recipe_desk> recipes_ = std::make_shared<recipe_desk>(recipe_surroundings());
-  session_admin session_admin_{desk_, limits_, ports_.clock};
+  session_admin session_admin_{desk_, limits_, ports_.clock, [this] { request_usage(); }};
   api_host api_{desk_, *recipes_, limits_, session_admin_};
   backup_relay backups_{desk_, limits_,
                         static_cast<std::uint64_t>(ports_.clock.now().since_start.count())};
   std::uint64_t leader_question_ = 0;  ///< the newest; an answer to an older one is not taken
   sdk::timer retry_;
   gateway_metrics metrics_;
+  sdk::client_usage usage_;
   sdk::leader_wait leader_wait_;
   connection_counters counters_;
   std::uint64_t next_link_ = 1;

@@ -20,6 +20,7 @@ namespace troupe::rpc {
 
 class backup_service;
 class link;
+class session_admin;
 
 /// Whom a link tells that it has something to do in the next turn. Called from the event loop; a
 /// link must not be destroyed from inside these calls.
@@ -37,6 +38,8 @@ public:
   [[nodiscard]] virtual bool under_pressure() const noexcept = 0;
   /// Null if the owner offers no backups.
   virtual backup_service* backups() { return nullptr; }
+  /// Null if the owner does not serve `Session.top`.
+  virtual session_admin* administration() { return nullptr; }
 
 protected:
   ~link_owner() = default;
@@ -74,6 +77,8 @@ public:
   virtual void drain() = 0;
   /// Called regularly: looks at deadlines.
   virtual void tick(monotonic_time now) = 0;
+  /// Adds the traffic since the last call to `meter`.
+  virtual void report_traffic(traffic_meter& meter, monotonic_time now) = 0;
 
   [[nodiscard]] virtual std::uint64_t number() const noexcept = 0;
   [[nodiscard]] virtual const std::string& peer() const noexcept = 0;

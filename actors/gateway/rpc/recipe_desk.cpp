@@ -35,6 +35,7 @@ std::uint64_t recipe_desk::call(const std::string& mount, recipe_capability targ
   made.capability = target.number;
   own_call one{mount, target, std::move(made), std::move(sink)};
   one.begun = around_.now();
+  traffic_.add(one.begun, {1, one.made.params.size(), 0}, mount);
   route(calls_.emplace(number, std::move(one)).first);
   return number;
 }
@@ -316,6 +317,7 @@ void recipe_desk::finish(calls::iterator found, role::recipe::answered&& with,
     if (!std::exchange(retrying_, true)) around_.retry_later();
     return;
   }
+  traffic_.add(around_.now(), {0, 0, with.results.size()}, one.mount);
   const auto gone = calls_.extract(found);
   if (gone.mapped().sink)
     gone.mapped().sink->answered(std::move(with), generation);

@@ -15,6 +15,7 @@
 
 #include <troupe/base/ids.hpp>
 #include <troupe/base/time.hpp>
+#include <troupe/base/traffic_meter.hpp>
 #include <troupe/roles/recipe.hpp>
 
 #include "actors/gateway/rpc/failed_recipes.hpp"
@@ -105,6 +106,8 @@ public:
 
   [[nodiscard]] std::size_t open_calls() const noexcept { return calls_.size(); }
   [[nodiscard]] std::size_t guests() const noexcept { return guests_.size(); }
+  /// The calls of this server's clients, by mount.
+  [[nodiscard]] traffic_meter& traffic() noexcept { return traffic_; }
 
 private:
   struct mounted_recipe {
@@ -173,6 +176,7 @@ private:
   const actor around_;
   std::map<std::string, mounted_recipe> mounts_;
   failed_recipes failed_;
+  traffic_meter traffic_;
   calls calls_;
   std::map<std::uint64_t, std::uint64_t> attempts_;  ///< calls that are elsewhere
   /// Calls with an early answer, by what that shows.

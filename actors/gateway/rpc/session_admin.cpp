@@ -54,8 +54,9 @@ role::api::reply report_reply(role::api::session_report report) {
 
 }  // namespace
 
-session_admin::session_admin(desk& sessions, const link_limits& limits, const sdk::clock& clock)
-    : desk_(sessions), limits_(limits), clock_(clock) {
+session_admin::session_admin(desk& sessions, const link_limits& limits, const sdk::clock& clock,
+                             std::function<void()> request_usage)
+    : desk_(sessions), limits_(limits), clock_(clock), request_usage_(std::move(request_usage)) {
   desk_.observe_session_ends([this](const role::tree::session_ended& event) { ended(event); });
 }
 
@@ -80,6 +81,7 @@ void session_admin::execute(role::api::manage_sessions action, identities caller
 
 void session_admin::run(const task& request) {
   if (request.action.what == session_task::list) return list(request);
+  if (request.action.what == session_task::top) return top(request);
   const bool closes = request.action.what == session_task::close;
   if (limits_.audit && (closes || !request.privileged)) {
     limits_.audit->admin(audit_protocol::http, request.caller, request.action.session,
@@ -103,6 +105,21 @@ void session_admin::list(const task& request) {
              report.sessions.push_back(with_client(facts));
            request.done(report_reply(std::move(report)));
          });
+}
+
+void session_admin::top(const task& request) {
+  if (!request.privileged && !desk_.admins().empty()) {
+    return request.done(
+        {0, error_code::no_auth,
+         "listing clients needs an identity from the option admins of gateway.http"});
+  }
+  awaiting_usage_.push_back(request);
+  if (awaiting_usage_.size() == 1) request_usage_();
+}
+
+void session_admin::on(const role::usage::report& report) {
+  for (const auto& request : std::exchange(awaiting_usage_, {}))
+    request.done({.value = request.privileged ? report.full : report.redacted});
 }
 
 void session_admin::describe(const task& request) {

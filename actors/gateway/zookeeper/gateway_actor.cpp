@@ -1,5 +1,6 @@
 #include "actors/gateway/zookeeper/gateway_actor.hpp"
 
+#include <algorithm>
 #include <chrono>
 #include <utility>
 
@@ -28,6 +29,10 @@ std::string full_version(const std::string& own) {
   return "3.9.4-troupe-" + own + ", built on 01/01/2026 00:00 GMT";
 }
 
+bool enables_cons(const std::vector<std::string>& words) {
+  return std::ranges::count(words, "cons") + std::ranges::count(words, "*") > 0;
+}
+
 }  // namespace
 
 gateway_actor::gateway_actor(caf::actor_config& config, sdk::reactor_unit& home,
@@ -47,6 +52,7 @@ gateway_actor::gateway_actor(caf::actor_config& config, sdk::reactor_unit& home,
              static_cast<std::uint64_t>(ports_.clock.now().since_start.count()) + 1,
              ports_.clock.now(), ports_.clock.wall()),
       metrics_(context.metrics),
+      usage_(context, "zookeeper", !enables_cons(context.options.list("four_letter_words"))),
       leader_wait_(component_, context.options, ports_.timers, [this] { turn_clients_away(); }),
       listener_(context, {.protocol = "zookeeper",
                           .where = address_,
@@ -245,6 +251,7 @@ void gateway_actor::advance(connection& one) {
   one.stream->advance();
   if (!one.stream->done()) return;
   log_closing(one);
+  one.stream->report_traffic(usage_.clients(), ports_.clock.now());
   streams_.erase(one.number());
   board_.remove(one);
 }
@@ -297,8 +304,11 @@ void gateway_actor::tick() {
   tell_left_out();
   const auto stopped_for = ports_.clock.now() - stopped_at_;
   if (stopping_ && stopped_for > drain_time) board_.give_up(stopped_for > farewell_time);
-  for (const auto& [number, stream] : streams_)
+  const auto now = ports_.clock.now();
+  for (const auto& [number, stream] : streams_) {
     stream->tick();
+    stream->report_traffic(usage_.clients(), now);
+  }
   schedule_turn();
   start_ticking();
 }
@@ -306,6 +316,7 @@ void gateway_actor::tick() {
 // ---------------------------------------------------------------- status
 
 void gateway_actor::report_status(std::uint64_t token) {
+  usage_.publish();
   const auto& totals = board_.totals();
   metrics_.publish(totals, board_.size());
   supervisor_.send(role::component::status_report{

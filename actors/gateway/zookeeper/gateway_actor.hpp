@@ -16,6 +16,7 @@
 #include <troupe/roles/broadcast.hpp>
 #include <troupe/roles/session.hpp>
 #include <troupe/roles/tree.hpp>
+#include <troupe/sdk/client_usage.hpp>
 #include <troupe/sdk/component_context.hpp>
 #include <troupe/sdk/gateway_auditor.hpp>
 #include <troupe/sdk/leader_wait.hpp>
@@ -106,6 +107,7 @@ private:
   std::unique_ptr<sasl_service> sasl_;  ///< Null if SASL is off.
   switchboard board_;
   gateway_metrics metrics_;
+  sdk::client_usage usage_;
   sdk::leader_wait leader_wait_;
   bool stopping_ = false;
   monotonic_time stopped_at_;

@@ -73,6 +73,7 @@ void socket_stream::read() {
 }
 
 void socket_stream::have_read(std::string_view bytes) {
+  unreported_.bytes_in += bytes.size();
   if (state_.state() != connection::phase::closing) {
     owner_.bytes_arrived(state_, bytes);
     if (wants_to_read()) owner_.stream_changed(state_);
@@ -96,6 +97,7 @@ bool socket_stream::wrote(const sdk::byte_stream::outcome& what) {
     waits_to_write_ = true;
   } else if (what.what == status::done) {
     state_.sent(what.bytes);
+    unreported_.bytes_out += what.bytes;
     // For input held up by the bound of unsent bytes.
     if (state_.wants_turn_after_sending()) owner_.stream_changed(state_);
   } else {
@@ -127,6 +129,15 @@ void socket_stream::tick() {
   state_.abort("the client did not take the end of the conversation");
   done_ = true;
   owner_.stream_changed(state_);
+}
+
+void socket_stream::report_traffic(traffic_meter& meter, monotonic_time now) {
+  const auto packets = state_.past().packets.packets_received;
+  if (packets < reported_packets_) reported_packets_ = 0;  // `crst` has reset the count.
+  unreported_.requests = packets - std::exchange(reported_packets_, packets);
+  const auto session = state_.session();
+  meter.add(now, std::exchange(unreported_, {}), session ? state_.peer() : state_.address(),
+            session, state_.who());
 }
 
 }  // namespace troupe::zk

@@ -7,6 +7,7 @@
 #include <span>
 #include <string_view>
 
+#include <troupe/base/traffic_meter.hpp>
 #include <troupe/sdk/byte_stream.hpp>
 
 #include "actors/gateway/zookeeper/connection/connection.hpp"
@@ -58,6 +59,8 @@ public:
   [[nodiscard]] bool done() const noexcept { return done_; }
   /// Called regularly: bounds the time that the end of a conversation may take.
   void tick();
+  /// Adds the traffic since the last call to `meter`.
+  void report_traffic(traffic_meter& meter, monotonic_time now);
 
 private:
   void readable() override { read(); }
@@ -76,6 +79,8 @@ private:
   bool done_ = false;
   std::uint8_t ticks_at_end_ = 0;
   std::size_t drained_bytes_ = 0;
+  traffic_counts unreported_;
+  std::uint64_t reported_packets_ = 0;
   std::unique_ptr<sdk::byte_stream> socket_;
 };
 

@@ -8,6 +8,7 @@
 #include "runtime/cli/commands.hpp"
 #include "runtime/cli/interrupt.hpp"
 #include "runtime/cli/shell/multi_words.hpp"
+#include "runtime/cli/shell/top_verb.hpp"
 #include "runtime/cli/shell/verbs.hpp"
 #include "runtime/cli/shell/words.hpp"
 
@@ -125,6 +126,7 @@ std::unique_ptr<parser> shell::new_parser(step& chosen) {
   command_host host{made->root(), take, take_standalone, [](const file_checker&) {}};
   for (const auto& declare : modules_)
     declare(host);
+  add_top_verb(made->root(), take);
   add_own_verbs(this, made->root(), [&chosen](step wanted) { chosen = std::move(wanted); });
   return made;
 }

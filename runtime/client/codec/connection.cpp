@@ -159,6 +159,16 @@ public:
   kj::Promise<answer> backup(backup_writer write) override {
     return download_backup(session_, std::move(write));
   }
+
+  kj::Promise<answer> top() override {
+    return session_.topRequest().send().then([](auto&& response) {
+      answer result;
+      if (response.hasRefused()) result.why = decode(response.getRefused());
+      const auto text = response.getJson().asChars();
+      if (text.size() > 0) result.read.data = blob{std::string_view{text.begin(), text.size()}};
+      return result;
+    });
+  }
   kj::Promise<problem> close() override {
     return session_.closeRequest().send().then([](auto&& response) {
       return response.hasRefused() ? decode(response.getRefused()) : problem{};

@@ -199,6 +199,16 @@ api_plan plan_session_admin(const api_request& request) {
   return plan;
 }
 
+api_plan plan_top(const api_request& request) {
+  allow_methods(request, "GET, HEAD");
+  allow_parameters(request, {});
+  api_plan plan{manage_sessions{manage_sessions::kind::top}, [](const role::api::reply& reply) {
+                  return api_response{200, std::string{std::get<blob>(reply.value).view()} + "\n"};
+                }};
+  plan.administrative = true;
+  return plan;
+}
+
 api_response identity_response(const api_request& request, bool has_admins, bool is_admin) {
   allow_methods(request, "GET, HEAD");
   allow_parameters(request, {});

@@ -75,6 +75,11 @@ constexpr const char* openapi_paths = R"({
       "summary": "Ends another client's session. Administrative.",
       "parameters": ["id"],
       "responses": {"204": null}}},
+  "/v1/top": {
+    "get": {
+      "operationId": "top",
+      "summary": "Lists the busiest clients and mounts of this member. Administrative.",
+      "responses": {"200": "Top"}}},
   "/v1/members": {
     "get": {
       "operationId": "list_members",
@@ -160,6 +165,14 @@ constexpr const char* openapi_objects = R"({
   "Sessions": {"sessions": "OpenSession[]", "more": "boolean", "privileged": "boolean"},
   "EndedSession": {"id": "string", "cause": "string", "time_ms": "integer"},
   "EndedSessions": {"sessions": "EndedSession[]"},
+  "TopClient": {"session": "string", "protocol": "string", "address": "string", "user": "string",
+                "requests_per_second": "number", "bytes_in_per_second": "integer",
+                "bytes_out_per_second": "integer"},
+  "TopMount": {"mount": "string", "component": "string", "stored_bytes": "integer",
+               "requests_per_second": "number", "bytes_in_per_second": "integer",
+               "bytes_out_per_second": "integer"},
+  "Top": {"member": "integer", "window_ms": "integer", "privileged": "boolean",
+          "unresponsive": "string[]", "clients": "TopClient[]", "mounts": "TopMount[]"},
   "Member": {"id": "integer", "role": "string", "state": "string", "lag": "integer",
              "address": "string", "client_address": "string"},
   "Members": {"members": "Member[]"},

@@ -25,6 +25,7 @@ api_plan plan_txn(const api_request& request, const api_limits& limits);
 api_plan plan_members(const api_request& request);
 /// Plans `GET /v1/sessions` and the routes that inspect or close other clients' sessions.
 api_plan plan_session_admin(const api_request& request);
+api_plan plan_top(const api_request& request);
 /// Answers `/v1/identity`.
 api_response identity_response(const api_request& request, bool has_admins, bool is_admin);
 

@@ -162,6 +162,8 @@ private:
           auto opening = context.getResults().initOpening();
           if (!result.granted) return put(opening.initRefused(), result.refused, {});
           const auto& session = *result.granted;
+          link->newest_session = session.session;
+          link->newest_login = who.current();
           auto granted = opening.initGranted();
           granted.setSession(
               kj::heap<session_server>(link, session.number, std::move(who), has_watcher));

@@ -20,6 +20,7 @@
 
 namespace troupe::rpc {
 class backup_service;
+class session_admin;
 }  // namespace troupe::rpc
 
 namespace troupe::rpc::codec {
@@ -69,6 +70,10 @@ struct link_context : std::enable_shared_from_this<link_context> {
 
   std::shared_ptr<recipe_desk> recipes;
   backup_service* backups = nullptr;  ///< May be null. Valid as long as `board` is.
+  session_admin* administration = nullptr;  ///< May be null. Valid as long as `board` is.
+  traffic_counts unreported;                ///< The traffic that `troupe top` does not show yet.
+  session_id newest_session;                ///< All traffic of the connection counts for it.
+  identities newest_login;
   std::span<std::uint64_t> answer_buffer;  ///< see link_owner
   std::uint64_t number = 0;
   std::string address;  ///< of the client, an identity

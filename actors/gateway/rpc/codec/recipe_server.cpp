@@ -246,6 +246,7 @@ kj::Promise<recipe_outcome> recipe_server::call(std::uint64_t interface_id, std:
   if (!link_->recipes->is_mounted(mount_))
     return never(refused(error_code::no_node, "nothing is mounted at " + mount_, {mount_}));
   if (interface_id == capnp::typeId<api::DetachedCalls>()) return call_detached(method, params);
+  ++link_->unreported.requests;
   role::recipe::call made;
   made.interface_id = interface_id;
   made.method = method;

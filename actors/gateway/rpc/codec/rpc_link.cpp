@@ -48,6 +48,7 @@ rpc_link::rpc_link(const sdk::ports& ports, kj::Own<kj::AsyncIoStream> socket, l
   context_->recipes = std::move(recipes);
   context_->limits = &limits_;
   context_->backups = owner.backups();
+  context_->administration = owner.administration();
   context_->answer_buffer = owner.answer_buffer();
   context_->number = peer_.number;
   context_->dropped.on_lost = [this] { changed(); };
@@ -201,6 +202,7 @@ void rpc_link::read() {
   switch (got.what) {
   case status::done:
     owner_.received(got.bytes);
+    context_->unreported.bytes_in += got.bytes;
     board_.at(clock_.now());  // the process may have stood still, and not serve any more
     if (why_.empty())
       input_.push({buffer.data(), got.bytes});
@@ -282,6 +284,7 @@ void rpc_link::wrote(const sdk::byte_stream::outcome& what) {
   if (what.what == status::wait) {
     waits_to_write_ = true;
   } else if (what.what == status::done) {
+    context_->unreported.bytes_out += what.bytes;
     sent_ += what.bytes;
     take_away_what_left();
   } else {
@@ -378,6 +381,12 @@ void rpc_link::tick(monotonic_time now) {
     done_ = true;
     changed();
   }
+}
+
+void rpc_link::report_traffic(traffic_meter& meter, monotonic_time now) {
+  const auto session = context_->newest_session;
+  meter.add(now, std::exchange(context_->unreported, {}), session ? peer_.name : peer_.address,
+            session, context_->newest_login);
 }
 
 std::size_t rpc_link::held() const noexcept {

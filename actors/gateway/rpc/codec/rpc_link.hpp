@@ -32,6 +32,7 @@ public:
   void end(std::string why, bool warn) override;
   void drain() override;
   void tick(monotonic_time now) override;
+  void report_traffic(traffic_meter& meter, monotonic_time now) override;
   [[nodiscard]] std::uint64_t number() const noexcept override { return peer_.number; }
   [[nodiscard]] const std::string& peer() const noexcept override { return peer_.name; }
   [[nodiscard]] const std::string& address() const noexcept override { return peer_.address; }

@@ -8,6 +8,7 @@
 #include "actors/gateway/rpc/codec/outcomes.hpp"
 #include "actors/gateway/rpc/codec/recipe_server.hpp"
 #include "actors/gateway/rpc/codec/values.hpp"
+#include "actors/gateway/rpc/session_admin.hpp"
 
 namespace troupe::rpc::codec {
 namespace {
@@ -53,6 +54,7 @@ void session_server::run(std::vector<operation>&& operations,
                          std::unique_ptr<link_context::batch> to) {
   auto& board = link_->live();
   link_->outstanding_operations += operations.size();
+  link_->unreported.requests += operations.size();
   board.submit(number_, std::move(operations), std::move(to));
 }
 
@@ -60,6 +62,7 @@ void session_server::run(std::span<const plain_operation> operations,
                          std::unique_ptr<link_context::batch> to) {
   auto& board = link_->live();
   link_->outstanding_operations += operations.size();
+  link_->unreported.requests += operations.size();
   board.submit(number_, operations, std::move(to));
 }
 
@@ -101,6 +104,7 @@ kj::Promise<void> released(std::shared_ptr<link_context> link, int turns) {
 }  // namespace
 
 kj::Promise<void> session_server::keepAlive(KeepAliveContext context) {
+  ++link_->unreported.requests;
   const capnp::MessageSize size{capnp::sizeInWords<api::Session::KeepAliveResults>(), 0};
   context.getResults(size).setZxid(link_->live().touch(number_).value);
   if (!context.getParams().getReleased()) return kj::READY_NOW;
@@ -116,6 +120,7 @@ kj::Promise<void> session_server::authenticate(AuthenticateContext context) {
   const auto refused =
       take_credential(who_, context.getParams().getCredential(), link_->limits->super_digest);
   link_->limits->logins.grant_super(who_);
+  link_->newest_login = who_.current();
   if (const auto& audit = link_->limits->audit) {
     const auto client = board.client(number_);
     audit->credential(audit_protocol::native, who_.current(), client ? client->first : session_id{},
@@ -167,6 +172,33 @@ kj::Promise<void> session_server::recipe(RecipeContext context) {
       "nothing is mounted here; a recipe in the deployment file is, at its `mount`");
   put(context.getResults().initRefused(), why, mount);
   return kj::READY_NOW;
+}
+
+kj::Promise<void> session_server::top(TopContext context) {
+  ++link_->unreported.requests;
+  const auto client = link_->live().client(number_);
+  if (!client || link_->administration == nullptr) {
+    const auto error = client ? error_code::unimplemented : error_code::session_expired;
+    put(context.getResults().initRefused(), as_problem(error), {});
+    return kj::READY_NOW;
+  }
+  auto pair = kj::newPromiseAndFulfiller<role::api::reply>();
+  link_->administration->execute(
+      {role::api::manage_sessions::kind::top}, client->second,
+      [to = std::make_shared<decltype(pair.fulfiller)>(kj::mv(pair.fulfiller)), client,
+       audit = link_->limits->audit](role::api::reply&& reply) {
+        if (audit)
+          audit->admin(audit_protocol::native, client->second, client->first, "top", "",
+                       reply.error == error_code::ok);
+        (*to)->fulfill(std::move(reply));
+      });
+  return pair.promise.then([context](role::api::reply&& reply) mutable {
+    if (reply.error == error_code::ok)
+      return context.getResults().setJson(bytes_of(std::get<blob>(reply.value).view()));
+    auto error = as_problem(reply.error);
+    error.text = reply.reason;
+    put(context.getResults().initRefused(), error, {});
+  });
 }
 
 std::optional<problem> take_credential(identity_set& into, api::Credential::Reader from,

@@ -31,6 +31,7 @@ public:
   kj::Promise<void> identities(IdentitiesContext context) override;
   kj::Promise<void> close(CloseContext context) override;
   kj::Promise<void> recipe(RecipeContext context) override;
+  kj::Promise<void> top(TopContext context) override;
   kj::Promise<void> stream(StreamContext context) override {
     return open_stream(link_, number_, context);
   }

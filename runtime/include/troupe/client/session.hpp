@@ -115,6 +115,8 @@ public:
   /// Passes an online backup (docs/backup.md) to `write`. The file is complete only if the answer
   /// is ok, and contains everything up to the answer's zxid. A lost connection ends the backup.
   kj::Promise<answer> backup(backup_writer write);
+  /// Returns the server's busiest clients and mounts (docs/monitoring.md) as JSON in `read.data`.
+  kj::Promise<answer> top();
 
   [[nodiscard]] session_state state() const noexcept;
   /// Why the last attempt to connect failed, or why the session is lost; for people. Empty if

@@ -83,7 +83,8 @@ struct manage_sessions {
     list,        ///< Reports up to `limit` sessions with ids above `session`.
     list_ended,  ///< Reports the sessions that have recently ended against their client's will.
     describe,    ///< Reports `session` with its ephemerals. Needs the privilege.
-    close        ///< Ends `session`. Needs the privilege.
+    close,       ///< Ends `session`. Needs the privilege.
+    top          ///< Gives a `blob` instead: the document of a `usage::report`.
   };
   kind what = kind::list;
   session_id session = {};

@@ -16,6 +16,7 @@ import { loginView } from "./views/login";
 import { methodsView, recipeListView } from "./views/methods";
 import { overviewView } from "./views/overview";
 import { sessionsView } from "./views/sessions";
+import { topView } from "./views/top";
 import { treeView } from "./views/tree";
 import { Visit, href } from "./visit";
 
@@ -79,6 +80,8 @@ async function render(current: Visit): Promise<Child> {
     return treeView(current);
   case "sessions":
     return sessionsView(current);
+  case "top":
+    return topView(current);
   default:
     return notFound("The console has no such page");
   }

@@ -31,7 +31,7 @@ interface EndedSession {
 
 const { h, format } = ui;
 const pageSize = 100;
-const protocolNames: Record<string, string> =
+export const protocolNames: Record<string, string> =
   { zookeeper: "ZooKeeper", native: "native", http: "HTTP" };
 
 function closeButton(session: Session): Child {
