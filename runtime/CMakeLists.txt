@@ -73,7 +73,7 @@ sources_below(sources testing)
 add_library(troupe_testing SHARED ${sources})
 troupe_public_library(troupe_testing testing DEVELOPMENT)
 target_include_directories(troupe_testing PRIVATE "${PROJECT_SOURCE_DIR}")
-target_link_libraries(troupe_testing PUBLIC troupe)
+target_link_libraries(troupe_testing PUBLIC troupe PRIVATE nlohmann_json::nlohmann_json)
 
 # The translation of ZooKeeper's configuration. Its tests and its fuzz target link it alone.
 sources_below(zoo_cfg_sources cli/zoo_cfg)

@@ -23,6 +23,7 @@ struct sim_client::state {
   bool serving = false;
   bool leading = false;
   session_id session;
+  identities caller;
   std::uint64_t last_token = 0;
   std::map<std::uint64_t, std::function<void(const write_answer&)>> writes;
   std::map<std::uint64_t, std::function<void(const read_answer&)>> reads;
@@ -133,6 +134,10 @@ bool sim_client::open(milliseconds timeout) {
 
 session_id sim_client::session() const { return state_->session; }
 
+void sim_client::act_as(std::vector<identity> caller) {
+  state_->caller = std::make_shared<const std::vector<identity>>(std::move(caller));
+}
+
 bool sim_client::close() {
   const auto answer = write(close_session_op{});
   return answer && answer->front().error == error_code::ok;
@@ -144,14 +149,14 @@ void sim_client::begin_write(write_op op, std::function<void(const write_answer&
   auto& s = *state_;
   if (!s.usable()) return then(std::nullopt);
   s.writes.emplace(++s.last_token, std::move(then));
-  s.gateway.send(coordinator::write{s.client, s.last_token, s.session, {}, std::move(op)});
+  s.gateway.send(coordinator::write{s.client, s.last_token, s.session, s.caller, std::move(op)});
 }
 
 void sim_client::begin_read(read_op op, std::function<void(const read_answer&)> then) {
   auto& s = *state_;
   if (!s.usable()) return then(std::nullopt);
   s.reads.emplace(++s.last_token, std::move(then));
-  s.gateway.send(coordinator::read{s.client, s.last_token, s.session, {}, std::move(op)});
+  s.gateway.send(coordinator::read{s.client, s.last_token, s.session, s.caller, std::move(op)});
 }
 
 namespace {

@@ -37,7 +37,9 @@ std::string deployment_of(std::uint32_t member, const sim_ensemble_options& opti
          members + " }" + (options.peer_options.empty() ? "" : ", ") + options.peer_options +
          " }\n"
          "  log: { type: storage.wal, first_segment_bytes: 64KiB, segment_bytes: 256KiB }\n"
-         "  tree: { type: tree.znode }\n"
+         "  tree: { type: tree.znode" +
+         (options.tree_options.empty() ? "" : ", ") + options.tree_options +
+         " }\n"
          "  election: { type: election.fast }\n"
          "  broadcast: { type: broadcast.zab, init_limit: 2s, sync_limit: 500ms, "
          "ping_interval: 100ms }\n"

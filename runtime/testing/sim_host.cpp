@@ -16,7 +16,8 @@ public:
   caf::behavior make_behavior() override {
     return handlers<role::component::actor, role::recipe::host, role::recipe::caller>(
         [this](const role::recipe::mounted& m) {
-          owner_.mounted({server_, m.mount}, {m.recipe, self<role::recipe::caller>()});
+          owner_.mounted({server_, m.mount},
+                         {m.recipe, self<role::recipe::caller>(), m.schema, m.interfaces});
         },
         [](const role::recipe::show&) { /* nobody looks */ },
         [this](const role::recipe::answered& m) { owner_.answered(m); },
@@ -46,9 +47,12 @@ std::uint64_t sim_host::begin(std::uint32_t server, const sim_call& what) {
   const auto found = mounts_.find({server, what.mount});
   if (found == mounts_.end()) return 0;
   open_[++last_] = {server, what.mount};
+  std::optional<retry_scope> scope;
+  if (what.request_id != 0) scope = what.session ? retry_scope::session : retry_scope::caller;
   found->second.recipe.send(role::recipe::call{found->second.self, last_, what.capability,
                                                what.method.interface_id, what.method.ordinal,
-                                               what.params, what.session, what.who});
+                                               what.params, what.session, what.who,
+                                               what.request_id, scope});
   return last_;
 }
 
@@ -82,6 +86,12 @@ void sim_host::release(std::uint32_t server, const std::string& mount, std::uint
 int sim_host::times_mounted(std::uint32_t server, const std::string& mount) const {
   const auto found = times_mounted_.find({server, mount});
   return found == times_mounted_.end() ? 0 : found->second;
+}
+
+result<sdk::recipe_schema> sim_host::schema(std::uint32_t server, const std::string& mount) const {
+  const auto found = mounts_.find({server, mount});
+  if (found == mounts_.end()) return failure{"no recipe is mounted at " + mount};
+  return sdk::recipe_schema::load(found->second.schema, found->second.interfaces);
 }
 
 /// One that was made anew knows nothing of the calls before.

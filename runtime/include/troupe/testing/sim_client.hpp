@@ -43,6 +43,8 @@ public:
   /// Zero if there is none, or no more.
   [[nodiscard]] session_id session() const;
   bool close();
+  /// Later reads and writes carry these identities, such as `{{"super", ""}}`.
+  void act_as(std::vector<identity> caller);
 
   using write_answer = std::optional<std::vector<write_result>>;
   using read_answer = std::optional<read_result>;

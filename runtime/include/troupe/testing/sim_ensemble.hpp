@@ -32,6 +32,8 @@ struct sim_ensemble_options {
   std::string plugins = {};
   /// More options of `peer.tcp`, with commas between them: "tls: required, tls_ca: ca.pem".
   std::string peer_options = {};
+  /// Options of `tree.znode`, with commas between them: "max_bytes: 1MiB".
+  std::string tree_options = {};
 };
 
 /// Three servers, or as many as wanted, in one thread and in virtual time, each with a client in

@@ -6,11 +6,13 @@
 #include <optional>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include <troupe/base/blob.hpp>
 #include <troupe/roles/recipe.hpp>
 #include <troupe/sdk/component_type.hpp>
 #include <troupe/sdk/recipe.hpp>
+#include <troupe/sdk/recipe_schema.hpp>
 
 namespace troupe::testing {
 
@@ -22,6 +24,7 @@ struct sim_call {
   session_id session;  ///< of the client
   identities who = {};
   std::uint64_t capability = 0;  ///< of an answer, instead of what is mounted
+  std::uint64_t request_id = 0;  ///< Identifies a retry, also of a method without CallOptions.
 };
 
 /// The host of recipes in all servers of a simulation, in place of a gateway. A call goes to the
@@ -51,12 +54,17 @@ public:
   void release(std::uint32_t server, const std::string& mount, std::uint64_t capability);
   /// How often a recipe was mounted there, in this and former processes of the server.
   [[nodiscard]] int times_mounted(std::uint32_t server, const std::string& mount) const;
+  /// Loads the JSON form of the recipe that is mounted there now.
+  [[nodiscard]] result<sdk::recipe_schema> schema(std::uint32_t server,
+                                                  const std::string& mount) const;
 
 private:
   class desk;
   struct mounted_recipe {
     role::recipe::actor recipe;
     role::recipe::caller self;
+    blob schema;
+    std::vector<std::uint64_t> interfaces;
   };
   struct open_call {
     std::uint32_t server = 0;

@@ -1,0 +1,64 @@
+/// Checks each method of a recipe against the rules for all recipes (docs/recipe-contract.md).
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <string>
+#include <vector>
+
+namespace troupe::sdk {
+class catalog;
+}
+
+namespace troupe::testing {
+
+class sim_client;
+
+/// What a sample does to the znodes of the mount.
+enum class call_effect : std::uint8_t {
+  reads,    ///< Changes nothing.
+  adds,     ///< Accepts new work, so a full mount must refuse it.
+  updates,  ///< Changes existing state. A full mount may refuse it.
+  frees,    ///< Consumes, releases or deletes, so it must work in a full mount.
+  waits,    ///< Cannot complete yet. It does not count as the sample of its method.
+};
+
+struct sample_call {
+  std::string method;
+  call_effect effect = call_effect::reads;
+  /// A JSON object without `wait_ms`. `${take/messages/0/receipt}` stands for that value in the
+  /// latest results of the method `take`, and `${session}` for the id of the caller's session.
+  std::string params = "{}";
+  /// Runs before the call, as a super user, to write znodes that no method writes.
+  std::function<void(sim_client&)> prepare = {};
+};
+
+struct recipe_contract {
+  /// Registers the recipe's type, unless `plugins` loads it.
+  std::function<void(sdk::catalog&)> add_types = {};
+  /// Libraries, as in `sim_ensemble_options`.
+  std::string plugins = {};
+  std::string mount;
+  /// The recipe's entry in a deployment file, without its braces, `mount` and `max_mount_bytes`.
+  std::string component;
+  /// Further components, as in `sim_ensemble_options`.
+  std::string others = {};
+  /// Calls that succeed in this order in an empty mount; at least one for each method.
+  std::vector<sample_call> samples;
+  /// Paths, relative to the mount, at which an invalid znode must not disturb the samples. Each
+  /// znode is created as soon as its parent exists.
+  std::vector<std::string> garbage = {"garbage"};
+  /// Calls that must succeed after the samples, to delete the items that `garbage` has damaged.
+  std::vector<sample_call> garbage_cleanup = {};
+  /// Methods that check no ACL, because they act only on what the caller's session holds.
+  std::vector<std::string> session_scoped = {};
+  /// False if the recipe recognises a retry by its own znodes, and so only while these exist.
+  bool keeps_retry_records = true;
+};
+
+/// Runs the samples on three simulated servers, once or more for each check. Returns one line for
+/// each violation, as "CHECK: METHOD: problem".
+[[nodiscard]] std::vector<std::string> contract_violations(const recipe_contract& contract,
+                                                           std::uint64_t seed = 1);
+
+}  // namespace troupe::testing
