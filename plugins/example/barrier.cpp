@@ -27,6 +27,7 @@ sdk::znode join(sdk::txn& txn, capnp::Text::Reader group_name, capnp::Text::Read
     txn.refuse(troupe::error_code::node_exists, member.path() + " belongs to another session");
   }
   txn.check_limit("max_members", txn.child_count(group) + 1, max_members, group);
+  txn.require_room();
   txn.ensure(group);
   txn.create_ephemeral(member);
   return group;

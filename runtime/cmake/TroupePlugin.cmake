@@ -71,6 +71,7 @@ function(troupe_add_plugin name)
 
   if(arg_TESTS AND (NOT DEFINED TROUPE_PLUGIN_TESTS OR TROUPE_PLUGIN_TESTS))
     _troupe_add_plugin_tests(${name} ${arg_TESTS})
+    _troupe_embed_schemas(plugin_${name}_tests ${arg_SCHEMAS})
   endif()
 endfunction()
 

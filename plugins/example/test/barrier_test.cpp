@@ -4,6 +4,7 @@
 #include <string>
 #include <vector>
 
+#include <troupe/testing/recipe_contract.hpp>
 #include <troupe/testing/recipe_fixture.hpp>
 
 #include "barrier.hpp"
@@ -37,6 +38,20 @@ struct world : troupe::testing::recipe_fixture {
 };
 
 }  // namespace
+
+TEST_CASE("each method keeps the recipe contract", "[simulation]") {
+  using enum troupe::testing::call_effect;
+  const std::vector<troupe::testing::sample_call> samples{
+      {"join", adds, R"({"group": "cooks", "member": "ann"})"},
+      {"meet", waits, R"({"group": "cooks", "member": "ann", "size": 2})"},
+      {"meet", adds, R"({"group": "cooks", "member": "bob", "size": 2})"},
+  };
+  const troupe::testing::recipe_contract contract{.add_types = barrier_recipe::register_types,
+                                                  .mount = "/barrier",
+                                                  .component = "type: recipe.barrier",
+                                                  .samples = samples};
+  CHECK(contract_violations(contract) == std::vector<std::string>{});
+}
 
 TEST_CASE("members join, and leave with their session", "[simulation]") {
   world test{1};
