@@ -300,6 +300,9 @@ served_call typed_method(sdk::request_function<calls::Client, Params, Results> m
   const auto make_plan = [](const troupe::blob& bytes) {
     return sdk::read_params<Params>(bytes, []([[maybe_unused]] auto params) {
       call_plan plan;
+      plan.adds_work = std::is_same_v<Params, calls::DefineJobParams> ||
+                       std::is_same_v<Params, calls::StartRunParams> ||
+                       std::is_same_v<Params, calls::BackfillParams>;
       if constexpr (requires { params.getCall(); }) {
         plan.request_id = params.getCall().getRequestId();
         plan.timeout_ms = params.getCall().getTimeoutMs();
@@ -314,7 +317,9 @@ served_call typed_method(sdk::request_function<calls::Client, Params, Results> m
     });
   };
   const bool keeps_results = needs == right::to_control || needs == right::to_run_once;
-  return {in_snake_case(sdk::detail::method_of(method)), needs, keeps_results, make_plan, run};
+  const bool writes = needs != right::to_look && !std::is_same_v<Params, calls::PollParams>;
+  return {
+      in_snake_case(sdk::detail::method_of(method)), needs, writes, keeps_results, make_plan, run};
 }
 
 }  // namespace

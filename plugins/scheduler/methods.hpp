@@ -22,6 +22,7 @@ struct call_plan {
   std::optional<run_name> awaits;  ///< The reply waits for this run's bulk operation.
   std::string polling_worker;      ///< If set, the call waits for changes of this worker's inbox.
   std::size_t reports = 0;         ///< The reports in the call, for a metric.
+  bool adds_work = false;          ///< A full tree or mount refuses the call.
 };
 
 /// The first argument of a handler.
@@ -35,6 +36,7 @@ struct call_context {
 struct served_call {
   troupe::sdk::recipe_method method;  ///< The name is in snake case, as metrics show it.
   right needs;
+  bool writes;
   bool keeps_results;  ///< A retry gets the first results. The other methods are idempotent.
   std::function<call_plan(const troupe::blob& params)> plan;
   std::function<troupe::blob(call_context&)> run;

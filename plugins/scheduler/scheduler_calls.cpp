@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include <troupe/sdk/call_record.hpp>
+
 #include "decisions/calls/asked.hpp"
 #include "scheduler_actor.hpp"
 
@@ -27,10 +29,14 @@ call_reply run_call(troupe::decision_tree& tree, const settings& common, const s
                     const recipe_call& call, const call_plan& plan) {
   const asked_call asked{call.session, served.keeps_results ? plan.request_id : 0};
   call_reply reply;
-  if (auto before = answered_before(tree, common.paths, asked)) {
+  troupe::sdk::call_record record{tree, common.paths.root(), served.method, call};
+  auto before = served.writes ? record.recall() : std::nullopt;
+  if (!before) before = answered_before(tree, common.paths, asked);
+  if (before) {
     reply.bytes = std::move(*before);
   } else {
     demand_right(tree, common.paths, call.who, served.needs);
+    if (plan.adds_work) tree.spare_reserve();
     book with{tree, common, call.number};
     call_context in{with, call};
     try {
@@ -39,7 +45,10 @@ call_reply run_call(troupe::decision_tree& tree, const settings& common, const s
       refuse(troupe::error_code::bad_arguments, wrong.what());
     }
     with.commit();
-    remember_answer(tree, common.paths, asked, reply.bytes);
+    // A method that is idempotent anyway needs a record only for a key that its client has sent.
+    const bool has_key = call.scope && call.scope != troupe::retry_scope::member;
+    if (served.keeps_results || (served.writes && has_key)) record.remember(reply.bytes);
+    if (record.has_older_members()) remember_answer(tree, common.paths, asked, reply.bytes);
     reply.seen = std::move(with.seen);
     reply.waits = in.unchanged;
   }
@@ -51,6 +60,7 @@ call_reply run_call(troupe::decision_tree& tree, const settings& common, const s
 }  // namespace
 
 void scheduler_actor::serve_all() {
+  use_retry_store();
   for (const auto& served : scheduler_methods())
     serve(served.method, [this, how = &served](const recipe_call& call) { handle(call, how); });
 }

@@ -1,4 +1,4 @@
-/// What calls with a request id were answered.
+/// The retry records of releases before 0.3.0. They are written only while such a member exists.
 #pragma once
 
 #include <cstdint>
