@@ -59,9 +59,9 @@ std::uint64_t client_world::write(zk::connection& from, write_op&& op) {
   return sequence_;
 }
 
-std::uint64_t client_world::read(zk::connection& from, std::uint64_t after, read_op&& op) {
+std::uint64_t client_world::read(zk::connection& from, read_op&& op) {
   ++asked_;
-  jobs_.emplace_back(asked_read{++sequence_, after, std::move(op), from.who()});
+  jobs_.emplace_back(asked_read{++sequence_, std::move(op), from.who()});
   return sequence_;
 }
 

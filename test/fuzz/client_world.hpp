@@ -34,7 +34,6 @@ public:
 private:
   struct asked_read {
     std::uint64_t sequence;
-    std::uint64_t after;
     read_op op;
     identities who;
   };
@@ -51,7 +50,7 @@ private:
   void connect(zk::connection&, zk::connect_request request) override;
   void command(zk::connection&, std::string_view word, std::string_view argument) override;
   std::uint64_t write(zk::connection&, write_op&& op) override;
-  std::uint64_t read(zk::connection&, std::uint64_t after, read_op&& op) override;
+  std::uint64_t read(zk::connection&, read_op&& op) override;
   void flush(zk::connection&) override {}
   void identities_changed(zk::connection&) override;
   [[nodiscard]] zxid applied() const override { return tree_.committed().applied(); }

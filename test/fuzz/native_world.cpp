@@ -144,6 +144,7 @@ void native_world::turn() {
 }
 
 void native_world::carry_out(rpc::desk_turn&& turn) {
+  if (turn.admission_due) desk_.admit_backlog();
   for (auto& one : turn.reads.requests)
     tree_.read(lane, {one.sequence, one.after, one.connection, one.session, std::move(one.who),
                       std::move(one.op)});

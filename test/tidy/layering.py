@@ -15,6 +15,8 @@ PUBLIC_FOR_ROOMS = ("troupe/base/", "troupe/roles/", "troupe/sdk/", "troupe/vers
 KNOWS_BUILT_INS = ("runtime/embed/builtins.cpp",)
 # The offline tools work on stored data, so they use the code of storage and of the tree.
 OFFLINE_MODULES = ("actors/storage/", "actors/tree/")
+# The one module that the gateways share.
+SESSION_CORE = "actors/gateway/sessions/"
 
 
 def room_of(parts):
@@ -82,6 +84,8 @@ def room_is_closed(file, name):
         return None
     if name.startswith("troupe/") and not name.startswith(PUBLIC_FOR_ROOMS):
         return f"room includes {name}; rooms may include base, roles and sdk"
+    if room.startswith("actors/gateway/") and name.startswith(SESSION_CORE):
+        return None
     if name.startswith("actors/") and room_of(tuple(name.split("/"))) != room:
         return f"{room} includes {name}; a room never includes another room"
     return None

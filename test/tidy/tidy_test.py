@@ -25,6 +25,8 @@ VIOLATIONS = [
     ("layering", "actors/tree/a.cpp", '#include "runtime/reactor/reactor.hpp"\n'),
     ("layering", "actors/tree/a.cpp", "#include <troupe/testing/simulator.hpp>\n"),
     ("layering", "actors/gateway/rpc/a.cpp", '#include "actors/gateway/zookeeper/door.hpp"\n'),
+    ("layering", "actors/tree/a.cpp", '#include "actors/gateway/sessions/a.hpp"\n'),
+    ("layering", "actors/gateway/sessions/a.cpp", '#include "actors/gateway/rpc/desk.hpp"\n'),
     ("layering", "plugins/lock/a.cpp", '#include "actors/tree/core/tree.hpp"\n'),
     ("layering", "plugins/lock/a.cpp", '#include "plugins/queue/queue.hpp"\n'),
     ("length", "runtime/base/a.cpp", "\n" * 501),

@@ -24,8 +24,8 @@ read_result* unfinished_part(read_result& result) {
 }  // namespace
 
 void local_gateway::take_output(role::tree::output& message) {
-  serving_.applied = message.applied;
-  if (serving_.serving) told_ = message.applied;
+  core_.delivered_through(message.applied);
+  if (core_.server().serving) told_ = message.applied;
   for (auto& item : message.items) {
     std::visit([this](auto& one) { take(one); }, item);
   }
@@ -57,10 +57,9 @@ void local_gateway::hand_over(client& whom, answer& what) {
 }
 
 void local_gateway::take(role::tree::write_reply& reply) {
-  auto request = answered(reply.sequence);
+  auto request = answered(core_.on(reply).ticket);
   auto* asking = request ? find(request->client) : nullptr;
   if (!asking) return;
-  if (asking->last_write == reply.sequence) asking->last_write = 0;
   if (request->kind == kind::transact) {
     const auto error = reply.results.empty() ? error_code::ok : reply.results.front().error;
     return tell(*asking, decided{std::move(request->to),
@@ -69,20 +68,20 @@ void local_gateway::take(role::tree::write_reply& reply) {
   tell(*asking, coordinator::wrote{request->token, reply.zxid, std::move(reply.results)});
 }
 
-void local_gateway::take(role::tree::session_reply& reply) {
+void local_gateway::handshake_done(gateways::session_client& holder,
+                                   const role::tree::session_reply& reply) {
+  auto& owner = static_cast<client&>(holder);
   const auto request = answered(reply.sequence);
-  auto* asking = request ? find(request->client) : nullptr;
-  if (asking) {
-    if (reply.error == error_code::ok) asking->sessions.insert(reply.session);
-    tell(*asking, coordinator::opened{request->token, reply.error, reply.session, reply.timeout});
+  if (request) {
+    --owner.opening;
+    tell(owner, coordinator::opened{request->token, reply.error, reply.session, reply.timeout});
+  } else {
+    core_.release(owner, reply.session);
   }
   // The client ended or was told that nobody knows, or this gateway is to stop, while the session
   // was being made.
-  if (reply.error == error_code::ok && (!asking || stopping_)) {
-    client gone;
-    gone.sessions.insert(reply.session);
-    close_sessions(gone);
-  }
+  if (reply.error == error_code::ok && (!request || !owner.handle || stopping_))
+    close_session(owner, reply.session);
 }
 
 void local_gateway::take(role::tree::read_reply& reply) {
@@ -128,12 +127,9 @@ void local_gateway::take(role::tree::watch_event& event) {
   }
 }
 
-void local_gateway::take(role::tree::session_ended& ended) {
-  for (auto& [number, one] : clients_) {
-    if (one.sessions.erase(ended.session) > 0) {
-      tell(one, coordinator::session_ended{ended.session, ended.cause});
-    }
-  }
+void local_gateway::session_ended(gateways::session_client& holder,
+                                  const role::tree::session_ended& event) {
+  tell(static_cast<client&>(holder), coordinator::session_ended{event.session, event.cause});
 }
 
 }  // namespace troupe::local

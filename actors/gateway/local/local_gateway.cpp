@@ -11,9 +11,6 @@ namespace coordinator = role::coordinator;
 
 namespace {
 
-/// The tree runs them in one go, during which the server does nothing else.
-constexpr std::size_t max_decisions_at_once = 32;
-
 /// Whether the read may set or remove a watch.
 bool concerns_watches(const read_op& op) {
   return std::visit(
@@ -39,16 +36,17 @@ local_gateway::local_gateway(caf::actor_config& config, sdk::reactor_unit& home,
       max_waiting_(static_cast<std::size_t>(context.options.integer("max_waiting"))),
       // Requests are slower than one a nanosecond, so a restarted gateway, which has the same lane,
       // never takes an outcome of its predecessor for one of its own.
-      next_sequence_(static_cast<std::uint64_t>(context.ports.clock.now().since_start.count()) +
-                     1) {}
+      core_(context.number,
+            static_cast<std::uint64_t>(context.ports.clock.now().since_start.count()) + 1, *this),
+      sender_(context, [this] { core_.admit_backlog(); }) {}
 
 caf::behavior local_gateway::make_behavior() {
   set_down_handler([this](const caf::down_msg& m) { client_down(m); });
   return handlers<role::component::actor, coordinator::actor, role::tree::lane, role::session::lane,
-                  role::broadcast::listener, handle<end_of_decisions>>(
+                  role::broadcast::listener, handle<end_of_turn>>(
       [this](coordinator::write& m) { write(m); }, [this](coordinator::read& m) { read(m); },
       [this](coordinator::transact& m) { transact(m); },
-      [this](const end_of_decisions&) { submit_decisions(); },
+      [this](const end_of_turn&) { send_turn(); },
       [this](coordinator::guard_mount& m) { guard_mount(m); },
       [this](role::tree::output& m) { take_output(m); },
       [this](const coordinator::attach& m) { attach(m); },
@@ -66,7 +64,7 @@ caf::behavior local_gateway::make_behavior() {
 void local_gateway::on_exit() {
   timer_.reset();
   early_.clear();
-  decisions_.clear();
+  sender_.stop();
   pending_.clear();  // it may hold clients
   // A client may hold a handle to this actor for as long as it likes.
   broadcast_.reset();
@@ -92,7 +90,8 @@ void local_gateway::stop() {
   timer_.reset();
   take_early();
   for (auto& [number, one] : clients_) {
-    if (!one.sessions.empty()) close_sessions(one);
+    for (const auto session : one.held_sessions())
+      close_session(one, session);
   }
   if (all_answered()) finish();
 }
@@ -100,7 +99,8 @@ void local_gateway::stop() {
 bool local_gateway::all_answered() const {
   // The decision of a recipe that has ended has no receiver, and without a quorum no outcome.
   const auto is_abandoned = [this](const auto& one) {
-    return one.second.kind == kind::transact && !clients_.contains(one.second.client);
+    const auto owner = clients_.find(one.second.client);
+    return one.second.kind == kind::transact && (owner == clients_.end() || !owner->second.handle);
   };
   return std::all_of(pending_.begin(), pending_.end(), is_abandoned) &&
          std::all_of(clients_.begin(), clients_.end(),
@@ -108,11 +108,11 @@ bool local_gateway::all_answered() const {
 }
 
 void local_gateway::serving_changed(const role::broadcast::serving_changed& message) {
-  submit_decisions();
-  serving_ = message;
-  if (!serving_.serving) return;
-  if (serving_.replaced) begin_anew(told_);
-  told_ = serving_.applied;
+  send_turn();
+  core_.on(message);
+  if (!message.serving) return;
+  if (message.replaced) begin_anew(told_);
+  told_ = message.applied;
   take_early();
 }
 
@@ -140,24 +140,21 @@ void local_gateway::take_early() {
 void local_gateway::attach(const coordinator::attach& message) {
   const auto number = next_client_++;
   clients_[number].handle = message.client;
+  core_.add(clients_[number], number);
   monitor(caf::actor_cast<caf::actor>(message.client.pointer()));
   message.client.send(coordinator::attached{number});
 }
 
-origin local_gateway::next_origin() {
-  return {serving_.server, serving_.start, number_, next_sequence_++};
-}
-
 local_gateway::client* local_gateway::find(std::uint64_t number) {
-  const auto found = clients_.find(number);
-  return found == clients_.end() ? nullptr : &found->second;
+  auto* const found = static_cast<client*>(core_.find(number));
+  return found && found->handle ? found : nullptr;
 }
 
 template <class M>
 bool local_gateway::waits(M& message) {
   // Before that an outcome would find no way back, because the origin is not known, and a read
   // would see a tree that is being recovered.
-  if (serving_.serving || stopping_ || early_.size() >= max_waiting_) return false;
+  if (core_.server().serving || stopping_ || early_.size() >= max_waiting_) return false;
   early_.emplace_back(std::move(message));
   return true;
 }
@@ -165,58 +162,64 @@ bool local_gateway::waits(M& message) {
 void local_gateway::open(coordinator::open& message) {
   auto* asking = find(message.client);
   if (!asking || waits(message)) return;
-  if (stopping_ || !serving_.serving) {
+  if (stopping_ || !core_.server().serving) {
     asking->handle.send(coordinator::opened{message.token, error_code::throttled, {}, {}});
     return;
   }
-  const auto from = next_origin();
-  pending_[from.sequence] = {message.client, message.token, kind::open, 1, {}, {}};
-  sessions_.send(role::session::open{{{from, message.timeout}}});
+  ++asking->opening;
+  const auto ticket = core_.open(*asking, message.timeout);
+  pending_[ticket] = {message.client, message.token, kind::open, 1, {}, {}};
 }
 
 void local_gateway::write(coordinator::write& message) {
   auto* asking = find(message.client);
   if (!asking || waits(message)) return;
-  if (stopping_ || !serving_.serving || pending_.size() >= max_waiting_) {
-    asking->handle.send(coordinator::wrote{
-        message.token, serving_.applied, {write_result{error_code::throttled, {}, {}}}});
+  // The tree would answer it as an `open`, and so never release its room in the write window.
+  const bool invalid = std::holds_alternative<create_session_op>(message.op);
+  if (invalid || stopping_ || !core_.server().serving || pending_.size() >= max_waiting_) {
+    const auto error = invalid ? error_code::bad_arguments : error_code::throttled;
+    asking->handle.send(coordinator::wrote{message.token, core_.applied(), {{error, {}, {}}}});
     return;
   }
-  const auto from = next_origin();
-  pending_[from.sequence] = {
-      message.client, message.token, kind::write, results_of(message.op), {}, {}};
-  asking->last_write = from.sequence;
-  submit_decisions();
-  role::broadcast::submit submit;
-  submit.requests.push_back(
-      {from, message.session, std::move(message.who), message.request_id, std::move(message.op)});
-  broadcast_.send(std::move(submit));
+  const auto results = results_of(message.op);
+  const auto ticket = core_.write(*asking, message.session, std::move(message.who),
+                                  message.request_id, std::move(message.op));
+  pending_[ticket] = {message.client, message.token, kind::write, results, {}, {}};
 }
 
 void local_gateway::transact(coordinator::transact& message) {
   auto* asking = find(message.client);
   if (!asking || waits(message)) return;
-  if (stopping_ || !serving_.serving || pending_.size() >= max_waiting_ || !message.decision) {
+  if (stopping_ || !core_.server().serving || pending_.size() >= max_waiting_ ||
+      !message.decision) {
     const auto error = message.decision ? error_code::throttled : error_code::bad_arguments;
-    message.to.send(coordinator::transacted{message.token, serving_.applied, error, {}});
+    message.to.send(coordinator::transacted{message.token, core_.applied(), error, {}});
     return;
   }
-  const auto from = next_origin();
-  pending_[from.sequence] = {message.client,       message.token, kind::transact, 1, {},
-                             std::move(message.to)};
-  asking->last_write = from.sequence;
-  if (decisions_.empty()) self<handle<end_of_decisions>>().send(end_of_decisions{});
-  decisions_.push_back({from, message.session, {}, 0, decide_op{std::move(message.decision)}});
-  if (decisions_.size() == max_decisions_at_once) submit_decisions();
+  const auto ticket =
+      core_.write(*asking, message.session, {}, 0, decide_op{std::move(message.decision)});
+  pending_[ticket] = {message.client, message.token, kind::transact, 1, {}, std::move(message.to)};
 }
 
-void local_gateway::submit_decisions() {
-  if (decisions_.empty()) return;
-  role::broadcast::submit submit;
-  // Whoever called a recipe waits for this; gateways whose clients read say so themselves.
-  submit.disk_bound = true;
-  submit.requests = std::exchange(decisions_, {});
-  broadcast_.send(std::move(submit));
+void local_gateway::turn_wanted() { self<handle<end_of_turn>>().send(end_of_turn{}); }
+
+void local_gateway::send_turn() {
+  std::erase_if(ended_, [this](std::uint64_t number) {
+    auto& gone = clients_.at(number);
+    if (gone.has_backlog() || gone.opening > 0) return false;
+    core_.drop_watcher(number);
+    core_.remove(gone);
+    clients_.erase(number);
+    return true;
+  });
+  auto turn = core_.take_turn({});
+  // A recipe's caller waits for the disk anyway. Other local clients may share this thread with
+  // actors that do not.
+  turn.opens.disk_bound = turn.readers_wait = false;
+  turn.writes.disk_bound = std::ranges::all_of(turn.writes.requests, [](const auto& request) {
+    return std::holds_alternative<decide_op>(request.op);
+  });
+  sender_.send(turn);
 }
 
 void local_gateway::guard_mount(coordinator::guard_mount& message) {
@@ -228,32 +231,33 @@ void local_gateway::guard_mount(coordinator::guard_mount& message) {
 void local_gateway::read(coordinator::read& message) {
   auto* asking = find(message.client);
   if (!asking || waits(message)) return;
-  if (stopping_ || !serving_.serving || pending_.size() >= max_waiting_) {
+  if (stopping_ || !core_.server().serving || pending_.size() >= max_waiting_) {
     read_result refused;
     refused.error = error_code::throttled;
     asking->handle.send(
-        coordinator::read_done{message.token, serving_.applied, std::move(refused)});
+        coordinator::read_done{message.token, core_.applied(), std::move(refused)});
     return;
   }
-  const auto sequence = next_sequence_++;
-  auto& waiting = pending_[sequence] = {message.client, message.token, kind::read, 0, {}, {}};
+  auto& request = core_.read(*asking, message.session, message.who);
+  auto& waiting = pending_[request.sequence];
+  waiting = {message.client, message.token, kind::read, 0, {}, {}};
   if (concerns_watches(message.op)) {
     waiting.watch = message.op;
     asking->watches_as = message.who;
   }
-  role::tree::read request{number_, {}};
-  request.requests.push_back({sequence, asking->last_write, message.client, message.session,
-                              std::move(message.who), std::move(message.op)});
-  tree_.send(std::move(request));
+  request.op = std::move(message.op);
 }
 
 void local_gateway::client_down(const caf::down_msg& message) {
   for (auto& [number, one] : clients_) {
-    if (one.handle.pointer()->address() != message.source) continue;
-    tree_.send(role::tree::watchers_gone{{{number_, number}}});
+    if (!one.handle || one.handle.pointer()->address() != message.source) continue;
     forget_reads(number);
-    close_sessions(one);
-    clients_.erase(number);
+    for (const auto session : one.held_sessions())
+      close_session(one, session);
+    one.handle.reset();
+    one.later.clear();
+    ended_.push_back(number);
+    core_.want_turn();
     if (stopping_ && all_answered()) finish();
     return;
   }
@@ -266,33 +270,25 @@ void local_gateway::forget_reads(std::uint64_t number) {
   });
 }
 
-void local_gateway::close_sessions(const client& gone) {
-  submit_decisions();
-  role::broadcast::submit submit;
-  for (const auto session : gone.sessions) {
-    // Nobody is told the outcome, but a stop waits for it.
-    const auto from = next_origin();
-    pending_[from.sequence] = {0, 0, kind::write, 1, {}, {}};
-    submit.requests.push_back({from, session, {}, 0, close_session_op{close_cause::client}});
-  }
-  if (!submit.requests.empty()) broadcast_.send(std::move(submit));
+void local_gateway::close_session(client& owner, session_id session) {
+  // Nobody is told the outcome, but a stop waits for it.
+  pending_[core_.write(owner, session, {}, 0, close_session_op{})] = {0, 0, kind::write, 1, {}, {}};
 }
 
 // ------------------------------------------------------------------ upkeep
 
 void local_gateway::keep_alive() {
-  role::session::touch touch;
   for (const auto& [number, one] : clients_) {
-    touch.sessions.insert(touch.sessions.end(), one.sessions.begin(), one.sessions.end());
+    for (const auto session : one.held_sessions())
+      core_.touch(session);
   }
-  if (!touch.sessions.empty()) sessions_.send(std::move(touch));
   timer_ = timers_.after(touch_interval_, [this] { keep_alive(); });
 }
 
 void local_gateway::report_status(std::uint64_t token) {
   std::size_t sessions = 0;
   for (const auto& [number, one] : clients_)
-    sessions += one.sessions.size();
+    sessions += one.held_sessions().size();
   supervisor_.send(
       role::component::status_report{token,
                                      number_,

@@ -6,7 +6,6 @@
 #include <deque>
 #include <map>
 #include <optional>
-#include <set>
 #include <string>
 #include <variant>
 #include <vector>
@@ -18,10 +17,12 @@
 #include <troupe/roles/tree.hpp>
 #include <troupe/sdk/component_context.hpp>
 
+#include "actors/gateway/sessions/turn_sender.hpp"
+
 namespace troupe::local {
 
 /// The gateway sends this to itself, behind the requests that its mailbox already holds.
-struct end_of_decisions {};
+struct end_of_turn {};
 
 /// Passes operations of in-process clients to the tree and the broadcast, keeps their sessions
 /// alive, and closes the sessions of clients that end, and of all when it stops, because nobody can
@@ -30,7 +31,7 @@ struct end_of_decisions {};
 /// tree is replaced as a whole, what had no answer gets `operation_timeout`, because nobody knows
 /// its outcome, and watches are set anew. Clients may live on any thread; those that outlive the
 /// gateway keep nothing of the server in memory but it.
-class local_gateway final : public sdk::pinned_actor {
+class local_gateway final : public sdk::pinned_actor, private gateways::session_listener {
 public:
   local_gateway(caf::actor_config& config, sdk::reactor_unit& home,
                 sdk::component_context& context);
@@ -49,13 +50,12 @@ private:
   using answer = std::variant<role::coordinator::opened, role::coordinator::wrote,
                               role::coordinator::read_done, role::coordinator::event,
                               role::coordinator::session_ended, decided>;
-  struct client {
-    role::coordinator::client handle;
+  struct client : gateways::session_client {
+    role::coordinator::client handle;  ///< Empty after its actor has ended.
     /// What the client is told when a list of children is complete that comes piece by piece: the
     /// first is always the answer with such a list.
     std::deque<answer> later;
-    std::set<session_id> sessions;
-    std::uint64_t last_write = 0;  ///< sequence of its newest write that is not answered yet
+    std::size_t opening = 0;  ///< Its unanswered requests for a session.
     standing_watches watches;
     identities watches_as;  ///< who set the newest of them
   };
@@ -83,21 +83,28 @@ private:
   bool waits(M& message);
   void write(role::coordinator::write& message);
   void transact(role::coordinator::transact& message);
-  void submit_decisions();
   void guard_mount(role::coordinator::guard_mount& message);
   void read(role::coordinator::read& message);
   void client_down(const caf::down_msg& message);
-  void close_sessions(const client& gone);
+  void close_session(client& owner, session_id session);
+  void turn_wanted() override;
+  void send_turn();
   void forget_reads(std::uint64_t client);
 
   // answers.cpp
   void take_output(role::tree::output& message);
   void take(role::tree::write_reply& reply);
-  void take(role::tree::session_reply& reply);
+  void take(role::tree::session_reply& reply) { core_.on(reply); }
   void take(role::tree::read_reply& reply);
   void take(role::tree::read_piece& piece);
   void take(role::tree::watch_event& event);
-  void take(role::tree::session_ended& ended);
+  void take(role::tree::session_ended& ended) { core_.on(ended); }
+  void handshake_done(gateways::session_client& holder,
+                      const role::tree::session_reply& reply) override;
+  /// Local clients never learn a password, so their sessions cannot move.
+  void session_moved(gateways::session_client&, std::size_t) override {}
+  void session_ended(gateways::session_client& holder,
+                     const role::tree::session_ended& event) override;
   std::optional<pending> answered(std::uint64_t sequence);
   static void tell(client& whom, answer what);
   static void hand_over(client& whom, answer& what);
@@ -108,7 +115,7 @@ private:
   void give_up(const pending& request);
 
   void keep_alive();
-  [[nodiscard]] origin next_origin();
+  /// Returns null if the client is unknown or has ended.
   [[nodiscard]] client* find(std::uint64_t number);
   void report_status(std::uint64_t token);
 
@@ -119,17 +126,16 @@ private:
   const nanoseconds touch_interval_;
   const std::size_t max_waiting_;
 
-  role::broadcast::serving_changed serving_;
   /// Requests that came before this server serves, in order.
   std::vector<std::variant<role::coordinator::open, role::coordinator::write,
                            role::coordinator::transact, role::coordinator::read>>
       early_;
-  /// Decisions that go to the broadcast together, so that they share a sync of the log.
-  std::vector<write_request> decisions_;
   std::map<std::uint64_t, client> clients_;
-  std::map<std::uint64_t, pending> pending_;  ///< by sequence
+  std::map<std::uint64_t, pending> pending_;  ///< by ticket
   std::uint64_t next_client_ = 1;
-  std::uint64_t next_sequence_;
+  std::vector<std::uint64_t> ended_;  ///< Clients that stay until their requests have left.
+  gateways::session_core core_;
+  gateways::turn_sender sender_;
   zxid told_;  ///< all events up to here have been told, while this server served
   bool stopping_ = false;
   sdk::timer timer_;
@@ -137,4 +143,4 @@ private:
 
 }  // namespace troupe::local
 
-TROUPE_MESSAGE(troupe::local::end_of_decisions)
+TROUPE_MESSAGE(troupe::local::end_of_turn)

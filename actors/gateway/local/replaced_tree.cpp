@@ -13,13 +13,12 @@ void local_gateway::begin_anew(zxid seen) {
   for (const auto& [sequence, request] : std::exchange(pending_, {}))
     give_up(request);
   for (auto& [number, one] : clients_) {
-    one.last_write = 0;
-    if (one.watches.empty()) continue;
-    const auto sequence = next_sequence_++;
-    pending_[sequence] = {0, 0, kind::read, 0, {}, {}};
-    role::tree::read again{number_, {}};
-    again.requests.push_back({sequence, 0, number, {}, one.watches_as, one.watches.again(seen)});
-    tree_.send(std::move(again));
+    core_.restart(one);
+    one.opening = 0;
+    if (one.watches.empty() || !one.handle) continue;
+    auto& again = core_.read(one, {}, one.watches_as);
+    again.op = one.watches.again(seen);
+    pending_[again.sequence] = {0, 0, kind::read, 0, {}, {}};
   }
   if (stopping_ && all_answered()) finish();
 }
@@ -31,14 +30,14 @@ void local_gateway::give_up(const pending& request) {
   if (request.kind == kind::open)
     return tell(*asking, coordinator::opened{request.token, unknown, {}, {}});
   if (request.kind == kind::transact)
-    return tell(*asking, decided{request.to, {request.token, serving_.applied, unknown, {}}});
+    return tell(*asking, decided{request.to, {request.token, core_.applied(), unknown, {}}});
   if (request.kind == kind::write) {
     std::vector<write_result> results(request.results, write_result{unknown, {}, {}});
-    return tell(*asking, coordinator::wrote{request.token, serving_.applied, std::move(results)});
+    return tell(*asking, coordinator::wrote{request.token, core_.applied(), std::move(results)});
   }
   read_result nothing;
   nothing.error = unknown;
-  tell(*asking, coordinator::read_done{request.token, serving_.applied, std::move(nothing)});
+  tell(*asking, coordinator::read_done{request.token, core_.applied(), std::move(nothing)});
 }
 
 }  // namespace troupe::local

@@ -5,8 +5,6 @@
 #include <iterator>
 #include <utility>
 
-#include <troupe/base/turn_lists.hpp>
-
 namespace troupe::rpc {
 problem ended_as(session_end cause) {
   problem why;
@@ -16,65 +14,41 @@ problem ended_as(session_end cause) {
 }
 
 desk::desk(settings fixed, std::uint64_t first_number, std::function<void()> work)
-    : settings_(fixed), work_(std::move(work)), next_number_(first_number),
+    : settings_(fixed), work_(std::move(work)), core_(fixed.lane, first_number, *this),
       streams_({fixed.lane, fixed.most_stream_bytes, fixed.max_contents_bytes}) {}
 
-desk::member* desk::find(std::uint64_t number) {
-  // Whoever asks is looked for again to be answered.
-  auto*& last = found_[number % found_.size()];
-  if (last && last->number == number) return last;
-  const auto found = by_number_.find(number);
-  if (found == by_number_.end()) return nullptr;
-  last = found->second;
-  return last;
-}
-
-void desk::work() {
-  if (!std::exchange(turn_pending_, true)) work_();
-}
-
 desk_turn desk::take_turn() {
-  turn_.reads.lane = turn_.withdrawn.lane = settings_.lane;
-  note_length(last_turn_.reads, turn_.reads.requests);
-  note_length(last_turn_.writes, turn_.writes.requests);
-  note_length(last_turn_.touches, turn_.touches.sessions);
-  const bool bound = hint_.disk_bound(now_);
-  turn_.writes.disk_bound = turn_.opens.disk_bound = bound;
-  turn_.readers_wait = hint_.must_tell(now_, !turn_.writes.requests.empty());
+  desk_turn turn{core_.take_turn(now_), {}};
   barriers_.turn_ends();
   auto followed = streams_.take_turn();
   const auto move_behind = [](auto& into, auto& from) {
     into.insert(into.end(), std::make_move_iterator(from.begin()),
                 std::make_move_iterator(from.end()));
   };
-  move_behind(turn_.reads.requests, followed.watches);
-  move_behind(turn_.identities, followed.identities);
-  move_behind(turn_.gone.watchers, followed.gone);
-  turn_.questions = std::move(followed.questions);
-  turn_pending_ = false;
-  return std::exchange(turn_, {});
+  move_behind(turn.reads.requests, followed.watches);
+  move_behind(turn.identities, followed.identities);
+  move_behind(turn.gone.watchers, followed.gone);
+  turn.questions = std::move(followed.questions);
+  return turn;
 }
 
 zxid desk::touch(std::uint64_t session) {
   if (const auto* const one = find(session)) heard(*one);
-  return applied_;
+  return told();
 }
 
 void desk::heard(const member& one) {
   if (one.ended || one.passive || !one.session) return;
-  hint_.heard(one.link, now_);
-  expect_as_many(turn_.touches.sessions, last_turn_.touches);
-  turn_.touches.sessions.push_back(one.session);
-  work();
+  core_.hint().heard(one.link, now_);
+  core_.touch(one.session);
 }
 
 void desk::identify(std::uint64_t session, identities who) {
   auto* const one = find(session);
   if (!one) return;
   one->who = std::move(who);
-  turn_.identities.push_back({{settings_.lane, one->number}, one->who});
+  core_.identify(*one, one->who);
   streams_.identify(session, one->who);
-  work();
 }
 
 template <class Operations>
@@ -94,11 +68,11 @@ void desk::start_all(std::uint64_t session, Operations& all, std::unique_ptr<pen
     expected.of = &made;
     expected.index = i;
     if (from->ended || from->closing != 0)
-      settle(*from, expected, {applied_, ended_as(from->ended.value_or(session_end::client))});
+      settle(*from, expected, {told(), ended_as(from->ended.value_or(session_end::client))});
     else
       start(*from, std::move(expected), all[i]);
   }
-  made.result.at = std::max(made.result.at, applied_);
+  made.result.at = std::max(made.result.at, told());
   misses_one_less(*from, made);
 }
 
@@ -132,14 +106,14 @@ void desk::start(member& from, slot&& expected, const plain_operation& op) {
 
 void desk::start(member& from, slot&& expected, operation& op) {
   if (auto* const known = std::get_if<problem>(&op.what))
-    return settle(from, expected, {applied_, std::move(*known)});
+    return settle(from, expected, {told(), std::move(*known)});
   if (auto* const writes = std::get_if<write_op>(&op.what))
     return write(from, std::move(expected), std::move(*writes), op.request_id);
   if (const auto* const listing = std::get_if<read_op>(&op.what);
       listing && std::holds_alternative<list_sessions_op>(*listing) && !may_list_sessions(from)) {
     return settle(
         from, expected,
-        {applied_,
+        {told(),
          problem{problem::kind::of_tree, error_code::no_auth, 0, 0,
                  "listing sessions needs an identity from the option admins of gateway.http"}});
   }
@@ -165,44 +139,25 @@ bool desk::may_list_sessions(const member& caller) const {
 }
 
 std::optional<std::uint64_t> desk::link_of(std::uint64_t number) const {
-  for (const auto* table : {&by_number_, &routes_})
-    if (const auto found = table->find(number); found != table->end()) return found->second->link;
-  return std::nullopt;
+  const auto* found = find(number);
+  if (!found) found = static_cast<const member*>(core_.writer_of(number));
+  return found ? std::optional{found->link} : std::nullopt;
 }
 
 void desk::write(member& from, slot&& expected, write_op&& op, std::uint64_t request_id) {
   ++counters_.writes;
-  expected.sequence = next_sequence();
-  from.newest_write = expected.sequence;
-  if (std::holds_alternative<close_session_op>(op)) from.closing = expected.sequence;
-  routes_.emplace(expected.sequence, &from);
-  expect_as_many(turn_.writes.requests, last_turn_.writes);
-  turn_.writes.requests.push_back(
-      {{serving_.server, serving_.start, settings_.lane, expected.sequence},
-       from.session,
-       from.who,
-       request_id,
-       std::move(op),
-       from.since});
+  const bool closes = std::holds_alternative<close_session_op>(op);
+  expected.sequence = core_.write(from, from.session, from.who, request_id, std::move(op));
+  if (closes) from.closing = expected.sequence;
   from.slots.push(std::move(expected));
-  work();
 }
 
 read_op& desk::read(member& from, slot&& expected) {
   ++counters_.reads;
-  hint_.read(now_);
-  // What comes behind this in the session waits for the same, so that outcomes stay in order.
-  from.newest_write = std::max(from.newest_write, expected.barrier);
-  expected.sequence = next_sequence();
-  expect_as_many(turn_.reads.requests, last_turn_.reads);
-  auto& request = turn_.reads.requests.emplace_back();
-  request.sequence = expected.sequence;
-  request.after = from.newest_write;
-  request.connection = from.number;
-  request.session = from.session;
-  request.who = from.who;
+  core_.hint().read(now_);
+  auto& request = core_.read(from, from.session, from.who, expected.barrier);
+  expected.sequence = request.sequence;
   from.slots.push(std::move(expected));
-  work();
   return request.op;
 }
 
@@ -210,19 +165,12 @@ read_op& desk::read(member& from, slot&& expected) {
 std::uint64_t desk::barrier_for(const freshness& how_new) {
   if (how_new.what == freshness::kind::local) return 0;
   const bool at_least = how_new.what == freshness::kind::at_least;
-  if (at_least && how_new.wanted <= known_applied_) return 0;
+  if (at_least && how_new.wanted <= core_.applied()) return 0;
   // A zxid that anybody was told is committed, so a sync brings it here.
   const auto lag = at_least ? nanoseconds{0} : how_new.lag;
   if (const auto usable = barriers_.usable(now_, lag)) return usable->sequence;
-  const auto sequence = next_sequence();
-  turn_.writes.requests.push_back({{serving_.server, serving_.start, settings_.lane, sequence},
-                                   session_id{},
-                                   nullptr,
-                                   0,
-                                   sync_op{"/"},
-                                   zxid{}});
+  const auto sequence = core_.write_own({}, sync_op{"/"});
   barriers_.begin(sequence, now_);
-  work();
   return sequence;
 }
 

@@ -1,7 +1,6 @@
 /// All sessions of a native gateway, and which of them every message from the other rooms is for.
 #pragma once
 
-#include <array>
 #include <cstddef>
 #include <cstdint>
 #include <deque>
@@ -13,8 +12,6 @@
 #include <vector>
 
 #include <absl/container/btree_map.h>
-#include <absl/container/btree_set.h>
-#include <absl/container/flat_hash_map.h>
 #include <absl/container/node_hash_map.h>
 
 #include <troupe/base/fifo.hpp>
@@ -25,24 +22,14 @@
 
 #include "actors/gateway/rpc/clients.hpp"
 #include "actors/gateway/rpc/core/barriers.hpp"
-#include "actors/gateway/rpc/core/disk_hint.hpp"
 #include "actors/gateway/rpc/core/listing_cache.hpp"
 #include "actors/gateway/rpc/streams.hpp"
+#include "actors/gateway/sessions/session_core.hpp"
 
 namespace troupe::rpc {
 
-/// Everything that one turn of the gateway has for others. Reads must be handed over before writes,
-/// so that a write which comes after them in a session is not applied before them.
-struct desk_turn {
-  role::tree::read reads;
-  role::tree::watchers_gone gone;
-  std::vector<role::tree::watcher_identities> identities;
-  role::broadcast::submit writes;
-  bool readers_wait = false;  ///< `writes` says by `disk_bound` what broadcast must know now
-  role::session::open opens;
-  std::vector<role::session::resume> resumes;
-  role::session::withdraw withdrawn;  ///< behind `resumes`
-  role::session::touch touches;
+/// Everything that one turn of the gateway has for others.
+struct desk_turn : gateways::session_turn {
   std::vector<role::tree::read_changes> questions;  ///< of streams, behind `reads`
 };
 
@@ -60,9 +47,8 @@ struct desk_counters {
 
 /// The gateway without its sockets: no I/O, no clock. Calls say what happened and when; what is to
 /// be told to others is collected until `take_turn`. Outcomes of one session come in the order of
-/// its operations, because a read carries the newest unfinished write of its session, or sync that
-/// it waits for, and is parked behind that in the tree.
-class desk {
+/// its operations.
+class desk final : private gateways::session_listener {
 public:
   struct settings {
     std::uint32_t lane = 0;
@@ -124,19 +110,23 @@ public:
 
   // --------------------------------------------------------- from other rooms
   void on(role::tree::output& message);
-  void on(const role::session::resumed& message);
-  void on(const role::session::moved& message);
+  void on(const role::session::resumed& message) { core_.on(message); }
+  void on(const role::session::moved& message) { core_.on(message); }
   void on(role::tree::changes& message);
   void on(const role::broadcast::serving_changed& message);
 
-  [[nodiscard]] bool has_turn() const noexcept { return turn_pending_ || streams_.has_turn(); }
+  [[nodiscard]] bool has_turn() const noexcept { return core_.has_turn() || streams_.has_turn(); }
   desk_turn take_turn();
+  /// Answers `admission_due` of a turn.
+  void admit_backlog() { core_.admit_backlog(); }
 
-  [[nodiscard]] bool serving() const noexcept { return serving_.serves_at(now_); }
-  [[nodiscard]] const role::broadcast::serving_changed& server() const noexcept { return serving_; }
-  [[nodiscard]] zxid applied() const noexcept { return known_applied_; }
+  [[nodiscard]] bool serving() const noexcept { return core_.server().serves_at(now_); }
+  [[nodiscard]] const role::broadcast::serving_changed& server() const noexcept {
+    return core_.server();
+  }
+  [[nodiscard]] zxid applied() const noexcept { return core_.applied(); }
   /// The newest zxid that sessions may know of.
-  [[nodiscard]] zxid told() const noexcept { return applied_; }
+  [[nodiscard]] zxid told() const noexcept { return core_.delivered(); }
   [[nodiscard]] const desk_counters& totals() const noexcept { return counters_; }
   [[nodiscard]] std::size_t sessions() const noexcept { return members_.size(); }
   /// Whose it is and who that is; nothing if it has ended, or is not there yet.
@@ -178,13 +168,12 @@ private:
     std::size_t here = 0;     ///< bytes of names that have come
   };
   /// One session in one connection.
-  struct member {
+  struct member : gateways::session_client {
     std::uint64_t number = 0;
     std::uint64_t link = 0;
     link_sums* connection = nullptr;
     session_id session;
     identities who;
-    std::uint64_t newest_write = 0;  ///< write or sync, unfinished
     /// The sequence of an unanswered close, or zero. The tree may hold that reply for seconds, so
     /// later operations must not reach the tree.
     std::uint64_t closing = 0;
@@ -196,24 +185,28 @@ private:
     std::size_t held = 0;                                 ///< bytes of what is not complete
     std::uint64_t events_told = 0;
     // What most calls do not need.
-    zxid since;
     std::unique_ptr<opening_sink> opening;  ///< until the session is granted or refused
     std::unique_ptr<watcher_sink> watcher;
-    std::uint64_t handshake = 0;  ///< sequence, while it is opened
-    session_id resumes;
+    bool resumes = false;
+    bool counted = false;  ///< Its session is part of `link_sums::sessions`.
     std::deque<unfinished> lists;
     std::vector<event> events;
   };
 
-  [[nodiscard]] member* find(std::uint64_t number);
-  std::uint64_t next_sequence() noexcept { return next_number_++; }
-  void work();
+  [[nodiscard]] member* find(std::uint64_t number) {
+    return static_cast<member*>(core_.find(number));
+  }
+  [[nodiscard]] const member* find(std::uint64_t number) const {
+    return static_cast<const member*>(core_.find(number));
+  }
+  void work() { core_.want_turn(); }
+  void turn_wanted() override { work_(); }
   // desk_sessions.cpp
-  void grant(member& to, session_id session, milliseconds timeout, std::string_view password,
-             zxid made);
-  void refuse(member& to, problem why);
-  void forget_handshake(member& one);
-  void close_unclaimed(session_id session);
+  void handshake_done(gateways::session_client& holder,
+                      const role::tree::session_reply& reply) override;
+  void session_moved(gateways::session_client& holder, std::size_t dropped) override;
+  void session_ended(gateways::session_client& holder,
+                     const role::tree::session_ended& ended) override;
   void end(member& one, session_end cause);
   void leave_if_answered(member& one);
   void let_go(member& one);
@@ -241,7 +234,7 @@ private:
   void streams_changed();
   // desk_outcomes.cpp
   void deliver(role::tree::write_reply& item);
-  void deliver(role::tree::session_reply& item);
+  void deliver(role::tree::session_reply& item) { core_.on(item); }
   void deliver(role::tree::read_reply& item);
   void deliver(role::tree::read_piece& item);
   void deliver(role::tree::watch_event& item);
@@ -262,16 +255,11 @@ private:
 
   const settings settings_;
   const std::function<void()> work_;
-  std::uint64_t next_number_;
+  gateways::session_core core_;
   monotonic_time now_;
 
   // Ordered where it is walked through, so that equal input gives equal effects.
   absl::btree_map<std::uint64_t, std::unique_ptr<member>> members_;
-  absl::flat_hash_map<std::uint64_t, member*> by_number_;
-  std::array<member*, 256> found_{};                    ///< last, by the low bits of their numbers
-  absl::flat_hash_map<std::uint64_t, member*> routes_;  ///< by sequence: writes and handshakes
-  absl::flat_hash_map<session_id, member*> holders_;
-  absl::btree_set<std::pair<session_id, std::uint64_t>> resuming_;  ///< with the handshake
   absl::node_hash_map<std::uint64_t, link_sums> connections_;       ///< by their numbers
   std::vector<std::uint64_t> with_events_;                          ///< members
 
@@ -280,16 +268,7 @@ private:
   streams streams_;
   listing_cache listings_;
   barriers barriers_;
-  disk_hint hint_{role::broadcast::submit::disk_bound_again / 2};
-  role::broadcast::serving_changed serving_;
-  zxid applied_;        ///< everything up to here has been handed to the clients
-  zxid known_applied_;  ///< at least this is in the tree
   desk_counters counters_;
-  bool turn_pending_ = false;
-  desk_turn turn_;
-  struct {
-    std::size_t reads = 0, writes = 0, touches = 0;
-  } last_turn_;  ///< how long its lists were
 };
 
 }  // namespace troupe::rpc

@@ -27,19 +27,16 @@ std::optional<name_page> desk::make_page(const slot& expected, read_result&& res
   }
   // A list shows every child, whatever the child's own ACL, so the watch must report every child.
   auto super_user = std::make_shared<const std::vector<identity>>(1, identity{"super", ""});
-  const auto watcher = next_sequence();
+  const auto watcher = core_.next_number();
   listings_.track(request.path, watcher, now_);
-  turn_.reads.requests.push_back({watcher, 0, watcher, session_id{}, std::move(super_user),
-                                  add_watch_op{request.path, watch_mode::persistent_recursive}});
-  work();
+  core_.read_own({watcher, 0, watcher, session_id{}, std::move(super_user),
+                  add_watch_op{request.path, watch_mode::persistent_recursive}});
   return page;
 }
 
 void desk::expire_listings(bool all) {
-  for (const auto watcher : listings_.expire(now_, all)) {
-    turn_.gone.watchers.push_back({settings_.lane, watcher});
-    work();
-  }
+  for (const auto watcher : listings_.expire(now_, all))
+    core_.drop_watcher(watcher);
 }
 
 }  // namespace troupe::rpc

@@ -58,8 +58,7 @@ void desk::on(role::tree::output& message) {
     else
       std::visit([this](auto& one) { deliver(one); }, item);
   }
-  applied_ = std::max(applied_, message.applied);
-  known_applied_ = std::max(known_applied_, applied_);
+  core_.delivered_through(message.applied);
   tell_events();
   streams_changed();
 }
@@ -128,17 +127,12 @@ void desk::let_go(member& one, std::size_t less) {
 void desk::deliver(role::tree::write_reply& item) {
   const bool succeeded = item.results.empty() || item.results.front().error == error_code::ok;
   if (barriers_.finish(item.sequence, succeeded)) return;
-  const auto found = routes_.find(item.sequence);
-  if (found == routes_.end()) return;
-  auto& from = *found->second;
-  routes_.erase(found);
-  const auto expected = take_slot(from, item.sequence);
-  if (from.newest_write == item.sequence) from.newest_write = 0;
-  if (from.closing == item.sequence) from.closing = 0;
-  const bool moved = std::any_of(item.results.begin(), item.results.end(), [](const auto& one) {
-    return one.error == error_code::session_moved;
-  });
-  if (moved) end(from, session_end::moved);
+  const auto [writer, ticket] = core_.on(item);
+  if (!writer) return;
+  auto& from = static_cast<member&>(*writer);
+  const auto expected = take_slot(from, ticket);
+  if (from.closing == ticket) from.closing = 0;
+  if (gateways::reports_move(item)) core_.evict(from);
   // The answer to a `member_request` has a text beside its Stat.
   const bool only_stat = item.results.size() == 1 && item.results.front().path.empty();
   if (succeeded && only_stat && !expected.of->result.plain.empty())

@@ -8,46 +8,32 @@
 namespace troupe::rpc {
 
 void desk::open(session_wish wish, std::unique_ptr<opening_sink> sink) {
-  if (wish.seen > known_applied_) {
+  if (wish.seen > core_.applied()) {
     problem behind;
     behind.what = problem::kind::behind;
-    behind.limit = known_applied_.value;
+    behind.limit = core_.applied().value;
     behind.text = "the client has seen a later state than this server has; ask another one";
     return sink->refused(std::move(behind));
   }
-  auto made = std::make_unique<member>();
-  auto& one = *made;
-  one.number = next_sequence();
-  one.link = wish.link;
-  one.connection = &connections_[wish.link];
-  one.who = std::move(wish.who);
+  auto& one = *find(join(wish.link, std::move(wish.who), {}));
   one.opening = std::move(sink);
   one.watcher = std::move(wish.watcher);
-  one.handshake = next_sequence();
-  one.resumes = wish.resumes;
-  by_number_.emplace(one.number, &one);
-  members_.emplace(one.number, std::move(made));
-  routes_.emplace(one.handshake, &one);
-  if (wish.resumes) {
-    resuming_.emplace(wish.resumes, one.handshake);
-    turn_.resumes.push_back(
-        {settings_.lane, one.handshake, wish.resumes, std::move(wish.password), wish.timeout});
-  } else {
-    turn_.opens.sessions.push_back(
-        {{serving_.server, serving_.start, settings_.lane, one.handshake}, wish.timeout});
-  }
-  hint_.heard(one.link, now_);
-  work();
+  one.resumes = static_cast<bool>(wish.resumes);
+  if (one.resumes)
+    core_.resume(one, wish.resumes, std::move(wish.password), wish.timeout);
+  else
+    core_.open(one, wish.timeout);
+  core_.hint().heard(one.link, now_);
 }
 
 std::uint64_t desk::join(std::uint64_t link, identities who, session_id session) {
   auto made = std::make_unique<member>();
-  const auto number = made->number = next_sequence();
+  const auto number = made->number = core_.next_number();
   made->link = link;
   made->connection = &connections_[link];
   made->session = session;
   made->who = std::move(who);
-  by_number_.emplace(number, made.get());
+  core_.add(*made, number);
   members_.emplace(number, std::move(made));
   return number;
 }
@@ -59,66 +45,69 @@ std::uint64_t desk::join_passively(std::uint64_t link, identities who, session_i
 }
 
 identities desk::holder_of(session_id session) const {
-  const auto found = holders_.find(session);
-  return found == holders_.end() ? nullptr : found->second->who;
+  const auto* const holder = static_cast<const member*>(core_.holder_of(session));
+  return holder ? holder->who : nullptr;
 }
 
-void desk::forget_handshake(member& one) {
-  if (one.handshake == 0) return;
-  routes_.erase(one.handshake);
-  resuming_.erase({one.resumes, one.handshake});
-  one.handshake = 0;
-}
-
-/// `made`: the transaction that began the session, if that is known. Whoever resumes it says that
-/// it has seen this, so that nobody who has not can say that there is no such session.
-void desk::grant(member& to, session_id session, milliseconds timeout, std::string_view password,
-                 zxid made) {
-  forget_handshake(to);
-  if (const auto held = holders_.find(session); held != holders_.end())
-    end(*held->second, session_end::moved);
-  holders_.emplace(session, &to);
-  ++to.connection->sessions;
-  to.session = session;
-  // Zero would mean that it is not known.
-  to.since = std::max(applied_, zxid{1});
-  ++(to.resumes ? counters_.sessions_resumed : counters_.sessions_opened);
+void desk::handshake_done(gateways::session_client& holder,
+                          const role::tree::session_reply& reply) {
+  auto& to = static_cast<member&>(holder);
   const auto sink = std::move(to.opening);
-  sink->granted({to.number, session, timeout, std::string{password}, std::max(applied_, made)});
-}
-
-/// The member is gone after this.
-void desk::refuse(member& to, problem why) {
-  const auto sink = std::move(to.opening);
-  forget_handshake(to);
+  if (reply.error == error_code::ok) {
+    to.session = reply.session;
+    to.counted = true;
+    ++to.connection->sessions;
+    ++(to.resumes ? counters_.sessions_resumed : counters_.sessions_opened);
+    // A client resumes with this zxid, so a server that lacks the session cannot call it expired.
+    return sink->granted(
+        {to.number, reply.session, reply.timeout, reply.password, std::max(told(), reply.zxid)});
+  }
+  auto error = to.resumes ? ended_as(session_end::expired) : problem{};
+  if (!to.resumes) error.error = reply.error;
+  if (reply.error == error_code::not_read_only)
+    error.text = "there is no space for its log, and so none for new sessions";
   remove(to);
-  sink->refused(std::move(why));
+  sink->refused(std::move(error));
+}
+
+void desk::session_moved(gateways::session_client& holder, std::size_t dropped) {
+  auto& former = static_cast<member&>(holder);
+  if (dropped == 0) return end(former, session_end::moved);
+  auto unanswered = std::exchange(former.slots, {});
+  while (unanswered.size() > dropped)
+    former.slots.push(unanswered.pop());
+  end(former, session_end::moved);  // The member stays, because it has unanswered batches.
+  for (const auto& expected : unanswered)
+    settle(former, expected, {told(), ended_as(session_end::moved)});
+  leave_if_answered(former);
+}
+
+void desk::session_ended(gateways::session_client& holder, const role::tree::session_ended& ended) {
+  const auto cause = ended.cause == close_cause::client    ? session_end::client
+                     : ended.cause == close_cause::expired ? session_end::expired
+                                                           : session_end::administrator;
+  end(static_cast<member&>(holder), cause);
 }
 
 /// The session is not in this connection any more.
 void desk::let_go(member& one) {
-  const auto held = holders_.find(one.session);
-  if (held == holders_.end() || held->second != &one) return;
-  holders_.erase(held);
-  --one.connection->sessions;
+  if (std::exchange(one.counted, false)) --one.connection->sessions;
 }
 
 std::optional<std::pair<session_id, identities>> desk::client(std::uint64_t session) const {
-  const auto found = by_number_.find(session);
-  if (found == by_number_.end()) return std::nullopt;
-  const auto& one = *found->second;
-  if (one.ended || !one.session) return std::nullopt;
-  return std::pair{one.session, one.who};
+  const auto* const one = find(session);
+  if (!one || one->ended || !one->session) return std::nullopt;
+  return std::pair{one->session, one->who};
 }
 
 std::optional<session_end> desk::end_of(std::uint64_t session) const {
-  const auto found = by_number_.find(session);
-  return found == by_number_.end() ? std::nullopt : found->second->ended;
+  const auto* const one = find(session);
+  return one ? one->ended : std::nullopt;
 }
 
 std::uint64_t desk::events_told(std::uint64_t session) const {
-  const auto found = by_number_.find(session);
-  return found == by_number_.end() ? 0 : found->second->events_told;
+  const auto* const one = find(session);
+  return one ? one->events_told : 0;
 }
 
 /// What was asked for is still answered; what is asked for from now on is refused.
@@ -137,26 +126,19 @@ void desk::end(member& one, session_end cause) {
 void desk::leave_if_answered(member& one) {
   if (one.dropped && one.batches.empty()) return remove(one);
   if (!one.ended || !one.slots.empty() || !one.lists.empty()) return;
-  turn_.gone.watchers.push_back({settings_.lane, one.number});
-  work();
+  core_.drop_watcher(one.number);
 }
 
 void desk::remove(member& one) {
-  if (one.handshake != 0 && one.resumes) turn_.withdrawn.sequences.push_back(one.handshake);
-  forget_handshake(one);
-  for (const auto& expected : one.slots)
-    routes_.erase(expected.sequence);
   for (const auto& waiting : one.batches)
     counters_.outstanding -= waiting->missing;
   let_go(one);
   let_go(one, one.held);
-  turn_.gone.watchers.push_back({settings_.lane, one.number});
-  work();
+  core_.drop_watcher(one.number);
   streams_.drop_session(one.number);
   std::erase(with_events_, one.number);
-  hint_.left(one.link);
-  by_number_.erase(one.number);
-  if (auto*& last = found_[one.number % found_.size()]; last == &one) last = nullptr;
+  core_.hint().left(one.link);
+  core_.remove(one);
   // Its watcher may be the last to hold another session, which then comes here, too.
   const auto gone = members_.extract(one.number);
 }
@@ -179,77 +161,15 @@ void desk::release_link(std::uint64_t link) {
 
 // ---------------------------------------------------------- from other rooms
 
-void desk::on(const role::session::resumed& message) {
-  const auto found = routes_.find(message.sequence);
-  if (found == routes_.end()) return;
-  auto& to = *found->second;
-  if (message.ok) return grant(to, message.session, message.timeout, message.password, {});
-  problem gone;
-  gone.what = problem::kind::session_expired;
-  refuse(to, std::move(gone));
-}
-
-void desk::on(const role::session::moved& message) {
-  const auto found = holders_.find(message.session);
-  if (found != holders_.end()) end(*found->second, session_end::moved);
-}
-
 void desk::on(const role::broadcast::serving_changed& message) {
-  serving_ = message;
-  known_applied_ = std::max(known_applied_, message.applied);
-  // Before the first session no event can be overtaken.
-  if (holders_.empty()) applied_ = std::max(applied_, message.applied);
+  core_.on(message);
   if (message.replaced) barriers_.begin_anew();
   if (message.replaced) expire_listings(true);  // their watches are gone
 }
 
-/// Nobody knows its password, and nobody ever will.
-void desk::close_unclaimed(session_id session) {
-  turn_.writes.requests.push_back(
-      {{serving_.server, serving_.start, settings_.lane, next_sequence()},
-       session,
-       nullptr,
-       0,
-       close_session_op{close_cause::client},
-       zxid{}});
-  work();
-}
-
-void desk::deliver(role::tree::session_reply& item) {
-  const auto found = routes_.find(item.sequence);
-  if (found == routes_.end()) {
-    // Its client has gone meanwhile.
-    if (item.error == error_code::ok && !holders_.contains(item.session))
-      close_unclaimed(item.session);
-    return;
-  }
-  auto& to = *found->second;
-  if (item.error == error_code::ok)
-    return grant(to, item.session, item.timeout, item.password, item.zxid);
-  problem none;
-  none.error = item.error;
-  if (item.error == error_code::not_read_only)
-    none.text = "there is no space for its log, and so none for new sessions";
-  refuse(to, std::move(none));
-}
-
 void desk::deliver(role::tree::session_ended& item) {
   if (end_observer_) end_observer_(item);
-  // The session component may have said yes to a client before it heard of the end; that answer
-  // comes by another way than this, and must find nobody.
-  for (auto one = resuming_.lower_bound({item.session, 0});
-       one != resuming_.end() && one->first == item.session;
-       one = resuming_.lower_bound({item.session, 0})) {
-    problem gone;
-    gone.what = problem::kind::session_expired;
-    refuse(*routes_.at(one->second), std::move(gone));
-  }
-  const auto found = holders_.find(item.session);
-  if (found == holders_.end()) return;
-  const auto cause = item.cause == close_cause::client    ? session_end::client
-                     : item.cause == close_cause::expired ? session_end::expired
-                                                          : session_end::administrator;
-  end(*found->second, cause);
+  core_.on(item);
 }
 
 }  // namespace troupe::rpc

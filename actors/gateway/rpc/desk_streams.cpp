@@ -42,7 +42,8 @@ void desk::begin_stream(std::uint64_t session, stream_wish&& wish,
                         std::unique_ptr<stream_sink> sink) {
   const auto* const by = find(session);
   if (!by || by->ended) return sink->refused(ended_as(by ? *by->ended : session_end::expired));
-  streams_.open(next_sequence(), session, by->link, by->who, std::move(wish), std::move(sink));
+  streams_.open(core_.next_number(), session, by->link, by->who, std::move(wish),
+                std::move(sink));
   work();
 }
 
@@ -58,7 +59,7 @@ void desk::close_stream(std::uint64_t stream) {
 
 void desk::tick(bool modest) {
   streams_.be_modest(modest);
-  streams_.tick(applied_);
+  streams_.tick(core_.delivered());
   expire_listings(modest);
   for (const auto& [number, one] : members_)
     one->slots.release();

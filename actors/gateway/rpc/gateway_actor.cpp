@@ -70,7 +70,8 @@ gateway_actor::gateway_actor(caf::actor_config& config, sdk::reactor_unit& home,
              context.options.bytes("max_reply_bytes"), audit_.get()},
             static_cast<std::uint64_t>(ports_.clock.now().since_start.count()) + 1,
             [this] { schedule_turn(); }),
-      metrics_(context.metrics), usage_(context, "native"),
+      sender_(context, [this] { desk_.admit_backlog(); }), metrics_(context.metrics),
+      usage_(context, "native"),
       leader_wait_(component_, context.options, ports_.timers, [this] { turn_clients_away(); }),
       listener_(context, {.protocol = "native",
                           .where = address_,
@@ -137,6 +138,7 @@ void gateway_actor::on_exit() {
   timer_.reset();
   leader_wait_.stop();
   retry_.reset();
+  sender_.stop();
   listener_.stop();
   links_.clear();
   api_.abort_all("the gateway has stopped");
@@ -267,21 +269,11 @@ void gateway_actor::tell_others() {
       return desk_.link_of(number) == api_link ? audit_protocol::http : audit_protocol::native;
     });
   }
-  // Reads first: a write that comes after them in a session must not be applied before them.
-  if (!turn.reads.requests.empty()) tree_.send(std::move(turn.reads));
+  sender_.send(turn);
   for (auto& one : turn.questions) {
     one.to = self<handle<role::tree::changes>>();
     tree_.send(std::move(one));
   }
-  for (auto& one : turn.identities)
-    tree_.send(std::move(one));
-  if (!turn.gone.watchers.empty()) tree_.send(std::move(turn.gone));
-  if (!turn.writes.requests.empty() || turn.readers_wait) broadcast_.send(std::move(turn.writes));
-  if (!turn.opens.sessions.empty()) sessions_.send(std::move(turn.opens));
-  for (auto& one : turn.resumes)
-    sessions_.send(std::move(one));
-  if (!turn.withdrawn.sequences.empty()) sessions_.send(std::move(turn.withdrawn));
-  if (!turn.touches.sessions.empty()) sessions_.send(std::move(turn.touches));
 }
 
 void gateway_actor::advance(link& one) {

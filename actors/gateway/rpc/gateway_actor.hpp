@@ -30,6 +30,7 @@
 #include "actors/gateway/rpc/gateway_metrics.hpp"
 #include "actors/gateway/rpc/link.hpp"
 #include "actors/gateway/rpc/recipe_desk.hpp"
+#include "actors/gateway/sessions/turn_sender.hpp"
 
 namespace troupe::rpc {
 
@@ -134,6 +135,7 @@ private:
                         static_cast<std::uint64_t>(ports_.clock.now().since_start.count())};
   std::uint64_t leader_question_ = 0;  ///< the newest; an answer to an older one is not taken
   sdk::timer retry_;
+  gateways::turn_sender sender_;
   gateway_metrics metrics_;
   sdk::client_usage usage_;
   sdk::leader_wait leader_wait_;

@@ -51,6 +51,11 @@ gateway_actor::gateway_actor(caf::actor_config& config, sdk::reactor_unit& home,
       board_(settings_of(context),
              static_cast<std::uint64_t>(ports_.clock.now().since_start.count()) + 1,
              ports_.clock.now(), ports_.clock.wall()),
+      sender_(context,
+              [this] {
+                board_.admit_backlog();
+                schedule_turn();
+              }),
       metrics_(context.metrics),
       usage_(context, "zookeeper", !enables_cons(context.options.list("four_letter_words"))),
       leader_wait_(component_, context.options, ports_.timers, [this] { turn_clients_away(); }),
@@ -136,6 +141,7 @@ void gateway_actor::on_exit() {
   *alive_ = nullptr;
   if (audit_) audit_->abandon_writes();
   sasl_.reset();
+  sender_.stop();
   timer_.reset();
   leader_wait_.stop();
   listener_.stop();
@@ -221,17 +227,7 @@ void gateway_actor::tell_others() {
     audit_->on_sending(turn.reads, turn.writes, turn.gone,
                        [](std::uint64_t) { return audit_protocol::zookeeper; });
   }
-  // Reads first: a write that comes after them in a connection must not be applied before them.
-  if (!turn.reads.requests.empty()) tree_.send(std::move(turn.reads));
-  for (auto& one : turn.identities)
-    tree_.send(std::move(one));
-  if (!turn.gone.watchers.empty()) tree_.send(std::move(turn.gone));
-  if (!turn.writes.requests.empty() || turn.readers_wait) broadcast_.send(std::move(turn.writes));
-  if (!turn.opens.sessions.empty()) sessions_.send(std::move(turn.opens));
-  for (auto& one : turn.resumes)
-    sessions_.send(std::move(one));
-  if (!turn.withdrawn.sequences.empty()) sessions_.send(std::move(turn.withdrawn));
-  if (!turn.touches.sessions.empty()) sessions_.send(std::move(turn.touches));
+  sender_.send(turn);
   for (auto& one : turn.tree_questions)
     tree_.send(one);
   for (auto& one : turn.session_questions)

@@ -23,6 +23,7 @@
 #include <troupe/sdk/listener.hpp>
 #include <troupe/sdk/log_budget.hpp>
 
+#include "actors/gateway/sessions/turn_sender.hpp"
 #include "actors/gateway/zookeeper/gateway_metrics.hpp"
 #include "actors/gateway/zookeeper/sasl/sasl_service.hpp"
 #include "actors/gateway/zookeeper/socket_stream.hpp"
@@ -106,6 +107,7 @@ private:
 
   std::unique_ptr<sasl_service> sasl_;  ///< Null if SASL is off.
   switchboard board_;
+  gateways::turn_sender sender_;
   gateway_metrics metrics_;
   sdk::client_usage usage_;
   sdk::leader_wait leader_wait_;

@@ -3,20 +3,10 @@
 #include <algorithm>
 #include <variant>
 
-#include <troupe/base/turn_lists.hpp>
-
 #include "actors/gateway/zookeeper/socket_stream.hpp"
 
 namespace troupe::zk {
 namespace {
-
-using namespace std::chrono_literals;
-
-/// So long a connection that alternated with another is not taken for the only one in use, and
-/// somebody who reads is expected to read again.
-constexpr nanoseconds heard_lately = 20ms;
-/// How often others are told that the disk must not be waited for.
-constexpr nanoseconds told_again = role::broadcast::submit::disk_bound_again / 2;
 
 /// A connection that holds so much more than was counted is counted at once.
 constexpr std::size_t large_growth = 1 << 20;
@@ -26,7 +16,7 @@ constexpr std::size_t large_growth = 1 << 20;
 switchboard::switchboard(gateway_settings settings, std::uint64_t first_number, monotonic_time now,
                          wall_time wall)
     : settings_(std::move(settings)), words_(settings_.four_letter_words),
-      next_number_(first_number), now_(now), wall_(wall), started_(now) {}
+      core_(settings_.lane, first_number, *this), now_(now), wall_(wall), started_(now) {}
 
 // --------------------------------------------------------------- connections
 
@@ -45,53 +35,35 @@ std::optional<refusal> switchboard::refuses(const std::string& address) const {
 }
 
 connection& switchboard::accept(std::string peer, std::string address) {
-  const auto number = next_number_++;
+  const auto number = core_.next_number();
   ++per_address_[address];
   auto made =
       std::make_unique<connection>(number, std::move(peer), std::move(address), settings_.limits,
                                    static_cast<connection_host&>(*this), now_);
   auto& result = *made;
-  by_number_.emplace(number, made.get());
+  core_.add(result, number);
   connections_.emplace(number, std::move(made));
   mark(result);
   return result;
 }
 
 void switchboard::remove(connection& gone) {
-  gone.each_outstanding([this](std::uint64_t sequence) { routes_.erase(sequence); });
-  if (gone.handshake != 0 && gone.resumes) {
-    turn_.withdrawn.lane = settings_.lane;
-    turn_.withdrawn.sequences.push_back(gone.handshake);
-    turn_pending_ = true;
-  }
-  forget_handshake(gone);
+  core_.remove(gone);
   counters_.outstanding -= gone.outstanding();
   counters_.held_bytes -= gone.counted_held;
   std::erase_if(arrivals_, [&](const auto& one) { return one.connection == gone.number(); });
   std::erase_if(questions_,
                 [&](const auto& one) { return one.second.connection == gone.number(); });
   if (gone.marked) std::erase(marked_, &gone);
-  if (gone.session()) {
-    if (const auto own = sessions_.find(gone.session());
-        own != sessions_.end() && own->second == &gone) {
-      sessions_.erase(own);
-    }
-    turn_.gone.watchers.push_back({settings_.lane, gone.number()});
-    turn_pending_ = true;
-  }
+  if (gone.session()) core_.drop_watcher(gone.number());
   const auto held = per_address_.find(gone.address());
   if (--held->second == 0) per_address_.erase(held);
-  // A client that comes in place of one that left is as alone as that was.
-  if (gone.number() == last_heard_) last_heard_ = 0;
-  by_number_.erase(gone.number());
+  core_.hint().left(gone.number());
   connections_.erase(gone.number());
-  newest_number_ = 0;
-  newest_ = nullptr;
 }
 
 connection* switchboard::find(std::uint64_t number) {
-  const auto found = by_number_.find(number);
-  return found == by_number_.end() ? nullptr : found->second;
+  return static_cast<connection*>(core_.find(number));
 }
 
 void switchboard::mark(connection& one) {
@@ -147,14 +119,9 @@ void switchboard::close_for_memory(connection& one) {
 }
 
 void switchboard::receive(connection& from, std::string_view bytes) {
-  const auto before = std::exchange(last_heard_, from.number());
-  if (before != 0 && before != from.number()) others_heard_ = now_;
+  core_.hint().heard(from.number(), now_);
   from.receive(bytes, now_);
-  if (from.session() && !from.read_only()) {
-    expect_as_many(turn_.touches.sessions, last_turn_.touches);
-    turn_.touches.sessions.push_back(from.session());
-    turn_pending_ = true;
-  }
+  if (from.session() && !from.read_only()) core_.touch(from.session());
   recount(from);
   // Most requests leave nothing to do for their connection until they are answered.
   if (from.wants_turn() || counters_.held_bytes > settings_.limits.held_bytes) mark(from);
@@ -191,8 +158,8 @@ void switchboard::turn_away(std::string_view reason, bool sessions) {
   if (!sessions || !read_only_.enabled()) return;
   read_only_.set_leaderless(true);
   // The answer carries the bounds of session timeouts.
-  turn_.session_questions.push_back({settings_.lane, next_number_++, 0});
-  turn_pending_ = true;
+  turn_.session_questions.push_back({settings_.lane, core_.next_number(), 0});
+  core_.want_turn();
 }
 
 void switchboard::drain() {
@@ -212,62 +179,28 @@ void switchboard::give_up(bool farewells) {
 
 gateway_turn switchboard::take_turn() {
   if (read_only()) admit_arrivals();
-  turn_.reads.lane = settings_.lane;
-  turn_.writes.disk_bound = turn_.opens.disk_bound = disk_bound();
-  turn_.readers_wait = !turn_.writes.disk_bound && now_ - readers_told_ >= told_again;
-  if (!turn_.writes.disk_bound && (turn_.readers_wait || !turn_.writes.requests.empty()))
-    readers_told_ = now_;
-  note_length(last_turn_.reads, turn_.reads.requests);
-  note_length(last_turn_.writes, turn_.writes.requests);
-  note_length(last_turn_.touches, turn_.touches.sessions);
-  turn_pending_ = false;
+  static_cast<gateways::session_turn&>(turn_) = core_.take_turn(now_);
   return std::exchange(turn_, {});
 }
 
 // ------------------------------------------------------------------ requests
 
-bool switchboard::disk_bound() const noexcept {
-  return now_ - others_heard_ > heard_lately || now_ - read_heard_ > heard_lately;
-}
-
-std::uint64_t switchboard::next_sequence(connection& from) {
-  const auto sequence = next_number_++;
-  routes_.emplace(sequence, &from);
-  turn_pending_ = true;
-  return sequence;
-}
-
 std::uint64_t switchboard::write(connection& from, write_op&& op) {
-  const auto sequence = next_sequence(from);
-  expect_as_many(turn_.writes.requests, last_turn_.writes);
-  turn_.writes.requests.push_back({{serving_.server, serving_.start, settings_.lane, sequence},
-                                   from.session(),
-                                   from.who(),
-                                   0,
-                                   std::move(op),
-                                   from.since()});
-  return sequence;
+  return core_.write(from, from.session(), from.who(), 0, std::move(op));
 }
 
-std::uint64_t switchboard::read(connection& from, std::uint64_t after, read_op&& op) {
-  // The reply says for whom it is, so the way back need not be kept.
-  turn_pending_ = true;
-  read_heard_ = now_;
-  const auto sequence = next_number_++;
-  auto& requests = turn_.reads.requests;
-  expect_as_many(requests, last_turn_.reads);
-  requests.push_back({sequence, after, from.number(), from.session(), from.who(), std::move(op)});
-  return sequence;
+std::uint64_t switchboard::read(connection& from, read_op&& op) {
+  core_.hint().read(now_);
+  auto& request = core_.read(from, from.session(), from.who());
+  request.op = std::move(op);
+  return request.sequence;
 }
 
-void switchboard::identities_changed(connection& from) {
-  turn_.identities.push_back({{settings_.lane, from.number()}, from.who()});
-  turn_pending_ = true;
-}
+void switchboard::identities_changed(connection& from) { core_.identify(from, from.who()); }
 
 void switchboard::sasl_step(connection& from, std::string_view token) {
   turn_.sasl_tokens.emplace_back(from.number(), token);
-  turn_pending_ = true;
+  core_.want_turn();
 }
 
 void switchboard::on_sasl(std::uint64_t number, const sasl_result& outcome) {
@@ -288,20 +221,12 @@ void switchboard::connect(connection& from, connect_request request) {
 }
 
 void switchboard::admit(connection& from, const connect_request& request) {
-  if (request.last_zxid_seen > static_cast<std::int64_t>(known_applied_.value)) {
+  if (request.last_zxid_seen > static_cast<std::int64_t>(core_.applied().value)) {
     return from.close("the client has seen a later state than this server has");
   }
-  from.handshake = next_sequence(from);
   const milliseconds timeout{request.timeout_ms};
-  if (request.session) {
-    from.resumes = request.session;
-    resuming_.emplace(request.session, from.handshake);
-    turn_.resumes.push_back(
-        {settings_.lane, from.handshake, request.session, request.password, timeout});
-  } else {
-    turn_.opens.sessions.push_back(
-        {{serving_.server, serving_.start, settings_.lane, from.handshake}, timeout});
-  }
+  if (request.session) return core_.resume(from, request.session, request.password, timeout);
+  core_.open(from, timeout);
 }
 
 void switchboard::admit_read_only(connection& from, const connect_request& request) {
@@ -315,7 +240,8 @@ void switchboard::admit_read_only(connection& from, const connect_request& reque
   const milliseconds timeout{request.timeout_ms};
   const auto local = request.session ? read_only_.resume(request.session, request.password, timeout)
                                      : read_only_.open(from.number(), timeout);
-  local ? take_session(from, local->id, local->timeout, local->password) : from.expired();
+  if (!local) return from.expired();
+  core_.grant(from, {0, {}, error_code::ok, local->id, local->timeout, local->password});
 }
 
 void switchboard::close_read_only(std::string_view reason) {
@@ -326,19 +252,9 @@ void switchboard::close_read_only(std::string_view reason) {
   }
 }
 
-void switchboard::forget_handshake(connection& one) {
-  if (one.handshake == 0) return;
-  routes_.erase(one.handshake);
-  resuming_.erase({one.resumes, one.handshake});
-  one.handshake = 0;
-}
-
 void switchboard::on(const role::broadcast::serving_changed& message) {
-  serving_ = message;
-  known_applied_ = std::max(known_applied_, message.applied);
-  // Before the first connection no event can be overtaken.
-  if (sessions_.empty()) applied_ = std::max(applied_, message.applied);
-  if (!serving_.serving) return;
+  core_.on(message);
+  if (!message.serving) return;
   turning_away_.clear();
   if (read_only()) close_read_only("this server has a leader again");
   read_only_.set_leaderless(false);
@@ -359,45 +275,32 @@ void switchboard::admit_arrivals() {
   }
 }
 
-void switchboard::take_session(connection& owner, session_id session, milliseconds timeout,
-                               std::string_view password) {
-  forget_handshake(owner);
-  if (owner.state() != connection::phase::connecting) return;  // it closed meanwhile
-  auto& holder = sessions_[session];
-  if (holder && holder != &owner) {
-    holder->close("its session was resumed by another connection");
-    mark(*holder);
-  }
-  holder = &owner;
-  owner.connected(session, timeout, password, now_);
-  mark(owner);
+void switchboard::handshake_done(gateways::session_client& client,
+                                 const role::tree::session_reply& reply) {
+  auto& to = static_cast<connection&>(client);
+  if (reply.error == error_code::ok)
+    to.connected(reply.session, reply.timeout, reply.password, now_);
+  else if (reply.error == error_code::session_expired)
+    to.expired();
+  else
+    to.close("no session: " + std::string{to_string(reply.error)}, true);
+  mark(to);
 }
 
-void switchboard::on(role::session::resumed& message) {
-  auto* to = take_route(message.sequence);
-  if (!to) return;
-  if (message.ok) return take_session(*to, message.session, message.timeout, message.password);
-  forget_handshake(*to);
-  to->expired();
-  mark(*to);
+void switchboard::session_moved(gateways::session_client& client, std::size_t /*dropped*/) {
+  auto& former = static_cast<connection&>(client);
+  former.close("its session was resumed by another connection");
+  mark(former);
 }
 
-void switchboard::on(const role::session::moved& message) {
-  const auto found = sessions_.find(message.session);
-  if (found == sessions_.end()) return;
-  found->second->close("its session was resumed elsewhere");
-  mark(*found->second);
+void switchboard::session_ended(gateways::session_client& client,
+                                const role::tree::session_ended& event) {
+  auto& holder = static_cast<connection&>(client);
+  holder.session_gone("its session ended: " + std::string{to_string(event.cause)});
+  mark(holder);
 }
 
 // ------------------------------------------------------------------ outcomes
-
-connection* switchboard::take_route(std::uint64_t sequence) {
-  const auto found = routes_.find(sequence);
-  if (found == routes_.end()) return nullptr;
-  auto* const result = found->second;
-  routes_.erase(found);
-  return result;
-}
 
 void switchboard::on(role::tree::output& message) {
   // The tree reports zxid 0 when it starts to load a leader's snapshot.
@@ -410,23 +313,20 @@ void switchboard::on(role::tree::output& message) {
       std::visit([this](auto& one) { deliver(one); }, item);
     }
   }
-  applied_ = std::max(applied_, message.applied);
-  known_applied_ = std::max(known_applied_, applied_);
+  core_.delivered_through(message.applied);
 }
 
 void switchboard::deliver(role::tree::write_reply& item) {
-  if (auto* to = take_route(item.sequence)) {
-    to->write_done(item.sequence, item.zxid, item.results, now_);
+  const auto [client, ticket] = core_.on(item);
+  if (auto* to = static_cast<connection*>(client)) {
+    to->write_done(ticket, item.zxid, item.results, now_);
+    if (gateways::reports_move(item)) core_.evict(*to);
     mark(*to);
   }
 }
 
 void switchboard::deliver(role::tree::read_reply& item) {
-  if (item.connection != newest_number_) {
-    newest_number_ = item.connection;
-    newest_ = find(item.connection);
-  }
-  if (auto* to = newest_) {
+  if (auto* to = find(item.connection)) {
     to->read_done(item.sequence, item.zxid, item.result, now_);
     mark(*to);
     // One batch may hold large answers for many.
@@ -448,17 +348,6 @@ void switchboard::deliver(role::tree::read_piece& item) {
   if (to->held() > to->counted_held + large_growth) count_held(*to);
 }
 
-void switchboard::deliver(role::tree::session_reply& item) {
-  auto* to = take_route(item.sequence);
-  if (!to) return;
-  if (item.error == error_code::ok) {
-    return take_session(*to, item.session, item.timeout, item.password);
-  }
-  forget_handshake(*to);
-  to->close("no session: " + std::string{to_string(item.error)}, true);
-  mark(*to);
-}
-
 void switchboard::deliver(role::tree::watch_event& item) {
   event_frame_.clear();
   encode_event(event_frame_, item.kind, item.path, item.zxid);
@@ -469,23 +358,6 @@ void switchboard::deliver(role::tree::watch_event& item) {
       if (to->held() > to->counted_held + large_growth) count_held(*to);
     }
   }
-}
-
-void switchboard::deliver(role::tree::session_ended& item) {
-  // The session component may have said yes to a client before it heard of the end; that answer
-  // comes by another way than this, and must find nobody.
-  for (auto one = resuming_.lower_bound({item.session, 0});
-       one != resuming_.end() && one->first == item.session;
-       one = resuming_.lower_bound({item.session, 0})) {
-    auto& client = *routes_.at(one->second);
-    forget_handshake(client);
-    client.expired();
-    mark(client);
-  }
-  const auto found = sessions_.find(item.session);
-  if (found == sessions_.end()) return;
-  found->second->session_gone("its session ended: " + std::string{to_string(item.cause)});
-  mark(*found->second);
 }
 
 }  // namespace troupe::zk

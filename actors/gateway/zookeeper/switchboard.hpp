@@ -12,7 +12,6 @@
 #include <vector>
 
 #include <absl/container/btree_map.h>
-#include <absl/container/btree_set.h>
 #include <absl/container/flat_hash_map.h>
 
 #include <troupe/roles/admin.hpp>
@@ -20,6 +19,7 @@
 #include <troupe/roles/session.hpp>
 #include <troupe/roles/tree.hpp>
 
+#include "actors/gateway/sessions/session_core.hpp"
 #include "actors/gateway/zookeeper/connection/connection.hpp"
 #include "actors/gateway/zookeeper/words/admin_command.hpp"
 #include "actors/gateway/zookeeper/words/four_letter_word.hpp"
@@ -41,18 +41,8 @@ struct gateway_settings {
   std::function<std::pair<std::uint64_t, std::uint64_t>()> open_and_most_files;
 };
 
-/// Everything that one turn of the gateway has for others. Reads must be handed over before writes:
-/// see the comment on `connection`.
-struct gateway_turn {
-  role::tree::read reads;
-  std::vector<role::tree::watcher_identities> identities;
-  role::tree::watchers_gone gone;
-  role::broadcast::submit writes;
-  bool readers_wait = false;  ///< `writes` says by `disk_bound` what broadcast must know now
-  role::session::open opens;
-  std::vector<role::session::resume> resumes;
-  role::session::withdraw withdrawn;  ///< behind `resumes`
-  role::session::touch touches;
+/// Everything that one turn of the gateway has for others.
+struct gateway_turn : gateways::session_turn {
   std::vector<role::tree::inspect> tree_questions;
   std::vector<role::session::inspect> session_questions;
   std::vector<std::uint64_t> ensemble_questions;  ///< tokens
@@ -71,7 +61,7 @@ struct refusal {
 /// The gateway without its sockets: no I/O, no clock. Calls say what happened and when; what is to
 /// be told to others is collected until `take_turn`, and connections with something to do until
 /// `take_marked`.
-class switchboard final : private connection_host {
+class switchboard final : private connection_host, private gateways::session_listener {
 public:
   /// Numbers of connections and requests begin at `first_number`, which must be larger than any
   /// that a predecessor of this gateway, with the same lane, can have used.
@@ -102,8 +92,8 @@ public:
 
   void on(role::tree::output& message);
   void on(role::tree::inspection& message);
-  void on(role::session::resumed& message);
-  void on(const role::session::moved& message);
+  void on(const role::session::resumed& message) { core_.on(message); }
+  void on(const role::session::moved& message) { core_.on(message); }
   void on(role::session::inspection& message);
   void on(role::broadcast::inspection& message);
   void on(const role::broadcast::serving_changed& message);
@@ -124,13 +114,15 @@ public:
   /// not taken their last answers yet.
   void give_up(bool farewells);
 
-  [[nodiscard]] bool has_turn() const noexcept { return turn_pending_; }
+  [[nodiscard]] bool has_turn() const noexcept { return core_.has_turn(); }
   gateway_turn take_turn();
+  /// Answers `admission_due` of a turn.
+  void admit_backlog() { core_.admit_backlog(); }
   [[nodiscard]] bool has_marked() const noexcept { return !marked_.empty(); }
   std::vector<connection*> take_marked() { return std::exchange(marked_, {}); }
 
   [[nodiscard]] std::size_t size() const noexcept { return connections_.size(); }
-  [[nodiscard]] bool serving() const noexcept { return serving_.serving; }
+  [[nodiscard]] bool serving() const noexcept { return core_.server().serving; }
   [[nodiscard]] bool read_only() const noexcept { return read_only_.active(); }
   [[nodiscard]] const gateway_counters& totals() const noexcept { return counters_; }
 
@@ -159,36 +151,35 @@ private:
   void connect(connection& from, connect_request request) override;
   void command(connection& from, std::string_view word, std::string_view argument) override;
   std::uint64_t write(connection& from, write_op&& op) override;
-  std::uint64_t read(connection& from, std::uint64_t after, read_op&& op) override;
+  std::uint64_t read(connection& from, read_op&& op) override;
   void flush(connection& to) override;
   void identities_changed(connection& from) override;
   void sasl_step(connection& from, std::string_view token) override;
-  [[nodiscard]] zxid applied() const override { return applied_; }
+  [[nodiscard]] zxid applied() const override { return core_.delivered(); }
   [[nodiscard]] bool takes_requests() const override {
-    return serving_.serves_at(now_) || read_only();
+    return core_.server().serves_at(now_) || read_only();
   }
   [[nodiscard]] gateway_counters& counters() override { return counters_; }
 
-  /// Whether only one client has been heard of lately, or nobody has read anything.
-  [[nodiscard]] bool disk_bound() const noexcept;
+  void handshake_done(gateways::session_client& client,
+                      const role::tree::session_reply& reply) override;
+  void session_moved(gateways::session_client& client, std::size_t dropped) override;
+  void session_ended(gateways::session_client& client,
+                     const role::tree::session_ended& event) override;
+
   void recount(connection& one) noexcept;
   void close_largest();
   void close_for_memory(connection& one);
-  std::uint64_t next_sequence(connection& from);
-  connection* take_route(std::uint64_t sequence);
   void admit(connection& from, const connect_request& request);
   void admit_arrivals();
   void admit_read_only(connection& from, const connect_request& request);
   void close_read_only(std::string_view reason);
-  void forget_handshake(connection& one);
-  void take_session(connection& owner, session_id session, milliseconds timeout,
-                    std::string_view password);
   void deliver(role::tree::write_reply& item);
-  void deliver(role::tree::session_reply& item);
+  void deliver(role::tree::session_reply& item) { core_.on(item); }
   void deliver(role::tree::read_reply& item);
   void deliver(role::tree::read_piece& item);
   void deliver(role::tree::watch_event& item);
-  void deliver(role::tree::session_ended& item);
+  void deliver(role::tree::session_ended& item) { core_.on(item); }
 
   [[nodiscard]] std::optional<std::string> answer_at_once(std::string_view word,
                                                           std::string_view argument);
@@ -212,44 +203,25 @@ private:
 
   const gateway_settings settings_;
   const word_list words_;
-  std::uint64_t next_number_;
+  gateways::session_core core_;
   monotonic_time now_;
   wall_time wall_;
   const monotonic_time started_;
 
   // Ordered where it is walked through, so that equal input gives equal effects.
   absl::btree_map<std::uint64_t, std::unique_ptr<connection>> connections_;
-  absl::flat_hash_map<std::uint64_t, connection*> by_number_;  ///< for answers and events
-  absl::flat_hash_map<std::uint64_t, connection*> routes_;     ///< by sequence, but for reads
-  std::uint64_t newest_number_ = 0;  ///< of the connection that a read was answered for last
-  connection* newest_ = nullptr;
-  absl::flat_hash_map<session_id, connection*> sessions_;
   absl::flat_hash_map<std::string, std::size_t> per_address_;
   std::vector<arrival> arrivals_;
-  /// Resumes that are not answered, by session, with their sequence.
-  absl::btree_set<std::pair<session_id, std::uint64_t>> resuming_;
   std::map<std::uint64_t, question> questions_;  ///< by token
   std::size_t commands_waiting_ = 0;             ///< of them, administrative ones
 
-  std::uint64_t last_heard_ = 0;  ///< the connection that sent something last
-  monotonic_time others_heard_;   ///< when it was another one than the time before
-  monotonic_time read_heard_;     ///< when anybody asked for what needs no disk
-  monotonic_time readers_told_;   ///< when broadcast was told that somebody reads
-
   read_only_mode read_only_{settings_.read_only_secret};
-  role::broadcast::serving_changed serving_;
   std::string turning_away_;  ///< The reason; empty while connections may wait for a leader.
-  zxid applied_;        ///< everything up to here has been handed to the connections
-  zxid known_applied_;  ///< at least this is in the tree
   gateway_counters counters_;
   std::uint64_t trace_mask_ = 306;  ///< ZooKeeper's default; it can be read and set, no more
 
-  bool turn_pending_ = false;
-  gateway_turn turn_;
+  gateway_turn turn_;  ///< Without the core's part.
   std::string event_frame_;  ///< of the event that is being delivered
-  struct {
-    std::size_t reads = 0, writes = 0, touches = 0;
-  } last_turn_;  ///< a guess how many there will be
   std::vector<connection*> marked_;
 };
 

@@ -54,7 +54,7 @@ document watch_counts(const role::tree::inspection& tree) {
 void switchboard::reply(const role::admin::command& to, std::string media_type, std::string body) {
   turn_.admin_answers.emplace_back(
       to.to, role::admin::answer{to.token, std::move(media_type), std::move(body)});
-  turn_pending_ = true;
+  core_.want_turn();
 }
 
 void switchboard::on(role::admin::command& message) {
@@ -69,7 +69,7 @@ void switchboard::on(role::admin::command& message) {
     return reply(message, json, admin_text({}, kind->name, error));
   }
   // Scrapes keep failing in read-only mode, so that the mode does not hide a lost quorum.
-  const bool answers = serving_.serving || (read_only() && !is_for_metrics(message));
+  const bool answers = core_.server().serving || (read_only() && !is_for_metrics(message));
   if (kind->wants(need_serving) && !answers) {
     return reply(message, json, admin_text({}, kind->name, not_serving));
   }
@@ -83,7 +83,7 @@ void switchboard::on(role::admin::command& message) {
 }
 
 void switchboard::ask(const admin_command& kind, role::admin::command&& command) {
-  const auto token = next_number_++;
+  const auto token = core_.next_number();
   const auto most = command.most_entries;
   if (kind.wants(need_tree)) {
     turn_.tree_questions.push_back({settings_.lane, token, kind.wants(need_lists), most});
@@ -100,7 +100,7 @@ void switchboard::ask(const admin_command& kind, role::admin::command&& command)
   asked.command = std::move(command);
   questions_.emplace(token, std::move(asked));
   ++commands_waiting_;
-  turn_pending_ = true;
+  core_.want_turn();
 }
 
 /// Commands that ask nobody else.

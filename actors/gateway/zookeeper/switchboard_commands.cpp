@@ -66,11 +66,6 @@ std::string watch_summary(const role::tree::inspection& tree) {
   return render_wchs(tree.watches.size(), paths.size(), total);
 }
 
-std::size_t local_session_count(const absl::flat_hash_map<session_id, connection*>& sessions) {
-  return static_cast<std::size_t>(std::count_if(
-      sessions.begin(), sessions.end(), [](const auto& one) { return one.second->read_only(); }));
-}
-
 }  // namespace
 
 void switchboard::command(connection& from, std::string_view word, std::string_view argument) {
@@ -83,7 +78,7 @@ void switchboard::command(connection& from, std::string_view word, std::string_v
                        " is not executed because it is not in the whitelist.\n");
   }
   if (const auto text = answer_at_once(word, argument)) return from.report(*text);
-  if (!serving_.serving && !read_only()) return from.report(not_serving);
+  if (!core_.server().serving && !read_only()) return from.report(not_serving);
   ask(from, word);
 }
 
@@ -92,14 +87,14 @@ std::optional<std::string> switchboard::answer_at_once(std::string_view word,
                                                        std::string_view argument) {
   if (word == "ruok") return "imok";
   if (word == "isro" && read_only()) return "ro";
-  if (word == "isro") return serving_.serving ? "rw" : "null";
+  if (word == "isro") return core_.server().serving ? "rw" : "null";
   if (word == "stmk") {
     jute_reader mask{argument};
     trace_mask_ = static_cast<std::uint64_t>(mask.int64());
   }
   if (word == "gtmk" || word == "stmk") return std::to_string(trace_mask_);
   if (word == "envi") return "Environment:\n" + render_values(settings_.environment());
-  if (!serving_.serving && !read_only()) return std::nullopt;
+  if (!core_.server().serving && !read_only()) return std::nullopt;
   if (word == "cons") return render_cons(connection_list());
   if (word == "crst") {
     for (const auto& [number, one] : connections_)
@@ -122,7 +117,7 @@ void switchboard::reset_statistics() noexcept {
 }
 
 void switchboard::ask(connection& from, std::string_view word) {
-  const auto token = next_number_++;
+  const auto token = core_.next_number();
   question asked;
   asked.connection = from.number();
   asked.word = word;
@@ -139,7 +134,7 @@ void switchboard::ask(connection& from, std::string_view word) {
   if (asked.needs_size) turn_.size_questions.push_back(token);
   if (asked.needs_ensemble) turn_.ensemble_questions.push_back(token);
   questions_.emplace(token, std::move(asked));
-  turn_pending_ = true;
+  core_.want_turn();
 }
 
 void switchboard::on(role::tree::inspection& message) {
@@ -217,8 +212,11 @@ server_facts switchboard::server(const question& asked) const {
   server_facts facts;
   facts.version = settings_.version;
   facts.read_only = read_only();
-  facts.mode = facts.read_only ? "read-only" : mode_name(serving_.mode);
-  facts.local_sessions = facts.read_only ? local_session_count(sessions_) : 0;
+  facts.mode = facts.read_only ? "read-only" : mode_name(core_.server().mode);
+  if (facts.read_only) {
+    for (const auto& [number, client] : connections_)
+      if (client->read_only()) facts.local_sessions += client->held_sessions().size();
+  }
   facts.counters = counters_;
   facts.connections = connections_.size();
   facts.sessions = tree.session_count;

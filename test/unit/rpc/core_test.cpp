@@ -11,8 +11,8 @@
 #include "actors/gateway/rpc/codec/message_queue.hpp"
 #include "actors/gateway/rpc/core/barriers.hpp"
 #include "actors/gateway/rpc/core/call_numbers.hpp"
-#include "actors/gateway/rpc/core/disk_hint.hpp"
 #include "actors/gateway/rpc/core/pages.hpp"
+#include "actors/gateway/sessions/disk_hint.hpp"
 
 using namespace troupe;
 using namespace troupe::rpc;
@@ -109,7 +109,7 @@ TEST_CASE("native barriers: a sync that failed serves nobody") {
 }
 
 TEST_CASE("native disk hint: somebody else who reads waits for something else") {
-  disk_hint hint{10ms};
+  gateways::disk_hint hint{10ms};
   hint.heard(1, at(1s));
   hint.read(at(1s));
   CHECK(hint.disk_bound(at(1s)));  // alone

@@ -121,6 +121,18 @@ TEST_CASE("native recipes: a call in the name of the session, and a capability i
   CHECK(world.heard->released == std::vector<std::uint64_t>{77});
 }
 
+TEST_CASE("native recipes: every call is a heartbeat of its session") {
+  recipe_world world{1};
+  const auto on = world.connect();
+  auto session = world.open(*on, 1000);
+  auto locks = world.recipe(session);
+  for (int call = 0; call < 20; ++call) {
+    world.wait(recipe_world::acquire(locks, "/a").then([](auto&&) { return true; }));
+    world.sim.run_for(300ms);
+  }
+  CHECK_FALSE(session.seen->ended);
+}
+
 TEST_CASE("native recipes: what is not there, and what is wrong, is told") {
   recipe_world world{2};
   const auto on = world.connect();

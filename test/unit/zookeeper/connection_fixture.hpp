@@ -16,7 +16,6 @@ namespace troupe::zk::test {
 struct recorder final : connection_host {
   struct asked_read {
     std::uint64_t sequence;
-    std::uint64_t after;
     read_op op;
     identities who;
   };
@@ -34,8 +33,8 @@ struct recorder final : connection_host {
     writes.push_back({++sequence, std::move(op), from.who()});
     return sequence;
   }
-  std::uint64_t read(connection& from, std::uint64_t after, read_op&& op) override {
-    reads.push_back({++sequence, after, std::move(op), from.who()});
+  std::uint64_t read(connection& from, read_op&& op) override {
+    reads.push_back({++sequence, std::move(op), from.who()});
     return sequence;
   }
   void flush(connection&) override {}

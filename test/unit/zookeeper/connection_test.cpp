@@ -35,20 +35,6 @@ TEST_CASE_METHOD(fixture, "a first packet that is no connect request closes with
   CHECK_FALSE(it.has_output());
 }
 
-TEST_CASE_METHOD(fixture, "a read behind an unfinished write names it, later ones do not") {
-  establish();
-  send(set_data_request(1, "/a") + read_request(2, opcode::get_data, "/a"));
-  CHECK(host.reads.at(0).after == host.writes.at(0).sequence);
-  send(set_data_request(3, "/a"));
-  reply_write(0);
-  send(read_request(4, opcode::get_data, "/a"));
-  CHECK(host.reads.at(1).after == host.writes.at(1).sequence);
-  reply_read(0);
-  reply_write(1);
-  send(read_request(5, opcode::get_data, "/a"));
-  CHECK(host.reads.at(2).after == 0);
-}
-
 TEST_CASE_METHOD(fixture, "replies made here leave in request order, with those of the tree") {
   establish();
   send(set_data_request(1, "/a") + auth_request_bytes(-4, "digest", "u:p") +

@@ -243,6 +243,7 @@ kj::Promise<recipe_outcome> recipe_server::call(std::uint64_t interface_id, std:
         moved ? refused(error_code::session_moved, "the session goes on in another connection")
               : refused(error_code::session_expired, "the session has ended"));
   }
+  link_->live().touch(session_);
   if (!link_->recipes->is_mounted(mount_))
     return never(refused(error_code::no_node, "nothing is mounted at " + mount_, {mount_}));
   if (interface_id == capnp::typeId<api::DetachedCalls>()) return call_detached(method, params);

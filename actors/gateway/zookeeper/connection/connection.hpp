@@ -13,6 +13,7 @@
 #include <troupe/base/login_policy.hpp>
 #include <troupe/sdk/auditor.hpp>
 
+#include "actors/gateway/sessions/session_client.hpp"
 #include "actors/gateway/zookeeper/codec/replies.hpp"
 #include "actors/gateway/zookeeper/connection/connection_host.hpp"
 #include "actors/gateway/zookeeper/core/frame_splitter.hpp"
@@ -54,9 +55,7 @@ struct connection_limits {
 /// which an event stands before every reply that shows what it announces; so it is enough that this
 /// connection writes in the order of that stream. Events are appended when they come. A reply is
 /// too, because it never has to wait here for an earlier one:
-/// - Replies from the tree come in request order. A read carries the newest unfinished write of its
-///   connection and is parked behind it; a write is submitted after the reads before it were handed
-///   to the tree, so those run, or are parked behind an earlier write, before it can be applied.
+/// - Replies from the tree come in request order. The session core ensures that.
 /// - Replies made here (auth, refusals) stand between them, and leave together with the reply
 ///   before. They carry no state: what needs a zxid asks the tree, by a *probe*.
 /// - Of a long list of children the names come later, in pieces. Its reply stands where it came,
@@ -65,7 +64,7 @@ struct connection_limits {
 /// turn, which clients allow, with a zxid whose events have all been appended before.
 ///
 /// Protocol sections 1 to 4, 8 and 16.
-class connection {
+class connection : public gateways::session_client {
 public:
   enum class phase : std::uint8_t {
     greeting,    ///< nothing of the client is known yet
@@ -146,8 +145,6 @@ public:
   /// Whether the session is a local one of read-only mode, whose writes are refused.
   [[nodiscard]] bool read_only() const noexcept { return read_only_mode::is_local(session_); }
   [[nodiscard]] milliseconds timeout() const noexcept { return timeout_; }
-  /// What this server had applied when the session came to this connection.
-  [[nodiscard]] zxid since() const noexcept { return since_; }
   [[nodiscard]] const identities& who() const noexcept { return identities_.current(); }
   [[nodiscard]] const std::string& address() const noexcept { return who()->front().id; }
   [[nodiscard]] const std::string& peer() const noexcept { return peer_; }
@@ -159,13 +156,6 @@ public:
   }
   [[nodiscard]] std::string_view why() const noexcept { return why_; }
   [[nodiscard]] bool warns() const noexcept { return warns_; }
-  /// Calls `take` with the number of every request that is still expected from outside.
-  template <class F>
-  void each_outstanding(F take) {
-    for (auto& one : slots_) {
-      if (one.sequence != 0) take(one.sequence);
-    }
-  }
 
   struct history {
     traffic packets;
@@ -184,8 +174,6 @@ public:
   // Notes of the host.
   std::size_t counted_held = 0;     ///< its part of what all connections are known to hold
   bool marked = false;              ///< it is in the list of connections with something to do
-  std::uint64_t handshake = 0;      ///< request number of its first packet, while unanswered
-  session_id resumes;               ///< the session that its first packet asked for, if any
   socket_stream* stream = nullptr;  ///< its bytes' way; the host's
   /// The host's state of a SASL login.
   std::shared_ptr<sasl_login> login;
@@ -255,7 +243,6 @@ private:
   identity_set identities_;
   session_id session_;
   milliseconds timeout_{0};
-  zxid since_;
   monotonic_time last_heard_;
 
   fifo<slot> slots_;
@@ -265,7 +252,6 @@ private:
   std::size_t outstanding_listings_ = 0;
   std::size_t expected_reply_bytes_;  ///< of a read, as those before it were
   std::size_t outstanding_bytes_ = 0;
-  std::uint64_t newest_write_ = 0;  ///< unfinished; zero if none
 
   outbox output_;
   std::string last_words_;  ///< why the slot that closes does

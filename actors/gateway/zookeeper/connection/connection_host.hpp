@@ -23,9 +23,9 @@ public:
   virtual void command(connection& from, std::string_view word, std::string_view argument) = 0;
   /// Sends a write to the broadcast; answered by `write_done` with the number that is returned.
   virtual std::uint64_t write(connection& from, write_op&& op) = 0;
-  /// Sends a read to the tree, to be run after the write `after` if that is not zero; answered by
+  /// Sends a read to the tree, to be run after the connection's earlier writes; answered by
   /// `read_done` with the number that is returned.
-  virtual std::uint64_t read(connection& from, std::uint64_t after, read_op&& op) = 0;
+  virtual std::uint64_t read(connection& from, read_op&& op) = 0;
   /// Gives the socket what it takes at once, before a client is judged by what waits for it.
   virtual void flush(connection& to) = 0;
   /// The connection has more identities than before.

@@ -135,7 +135,7 @@ void connection::send_to_tree(slot&& reply, operation&& asked) {
 }
 
 void connection::read(slot&& reply, read_op&& op) {
-  reply.sequence = host_.read(*this, newest_write_, std::move(op));
+  reply.sequence = host_.read(*this, std::move(op));
   ++outstanding_reads_;
   if (is_listing(reply)) ++outstanding_listings_;
   expect(std::move(reply));
@@ -144,7 +144,6 @@ void connection::read(slot&& reply, read_op&& op) {
 void connection::write(slot&& reply, write_op&& op) {
   if (read_only()) return answer_read_only_write(std::move(reply));
   reply.sequence = host_.write(*this, std::move(op));
-  newest_write_ = reply.sequence;
   expect(std::move(reply));
 }
 
@@ -196,7 +195,6 @@ void connection::write_done(std::uint64_t sequence, zxid at, std::span<const wri
                             monotonic_time now) {
   if (phase_ != phase::serving) return;
   const auto reply = take_slot(sequence);
-  if (newest_write_ == sequence) newest_write_ = 0;
   for (const auto& one : results) {
     // The client has a newer connection elsewhere; an answer here would only confuse it.
     if (one.error == error_code::session_moved) return close("session moved to another server");

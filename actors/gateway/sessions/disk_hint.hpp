@@ -6,7 +6,7 @@
 
 #include <troupe/base/time.hpp>
 
-namespace troupe::rpc {
+namespace troupe::gateways {
 
 /// Says of a gateway's clients whether all who were heard of lately write, or whether there is one
 /// only: then whoever waits for the disk on their thread makes nobody wait in vain. Pure.
@@ -44,4 +44,4 @@ private:
   monotonic_time others_heard_, read_heard_, told_;
 };
 
-}  // namespace troupe::rpc
+}  // namespace troupe::gateways

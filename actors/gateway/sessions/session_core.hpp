@@ -1,0 +1,219 @@
+/// Sessions, request order and admission, for the ZooKeeper, native and local gateways.
+#pragma once
+
+#include <algorithm>
+#include <array>
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include <absl/container/btree_set.h>
+#include <absl/container/flat_hash_map.h>
+
+#include <troupe/roles/broadcast.hpp>
+#include <troupe/roles/session.hpp>
+#include <troupe/roles/tree.hpp>
+
+#include "actors/gateway/sessions/disk_hint.hpp"
+#include "actors/gateway/sessions/session_client.hpp"
+
+namespace troupe::gateways {
+
+/// The messages that one turn of a gateway has for other components, in the order of sending. Reads
+/// leave before writes, so that a read never sees a later write of its client.
+struct session_turn {
+  role::tree::read reads;
+  std::vector<role::tree::watcher_identities> identities;
+  role::tree::watchers_gone gone;
+  role::broadcast::submit writes;
+  role::session::open opens;
+  std::vector<role::session::resume> resumes;
+  role::session::withdraw withdrawn;
+  role::session::touch touches;
+  bool readers_wait = false;   ///< `writes` must be sent for its `disk_bound`, even if it is empty.
+  bool admission_due = false;  ///< The gateway must call `admit_backlog`.
+};
+
+/// Whether the leader has refused the write because its session is on another server.
+inline bool reports_move(const role::tree::write_reply& reply) {
+  return std::any_of(reply.results.begin(), reply.results.end(),
+                     [](const auto& result) { return result.error == error_code::session_moved; });
+}
+
+/// The gateway, as its core sees it. Each function may call the core, and may remove the client.
+class session_listener {
+public:
+  /// The next turn is no longer empty.
+  virtual void turn_wanted() {}
+  /// Answers `open` or `resume`; `reply.sequence` is the ticket. A failed resume has the error
+  /// `session_expired`.
+  virtual void handshake_done(session_client& client, const role::tree::session_reply& reply) = 0;
+  /// Another connection has the client's session. The client's newest `dropped` requests were not
+  /// executed and get no reply.
+  virtual void session_moved(session_client& client, std::size_t dropped) = 0;
+  virtual void session_ended(session_client& client, const role::tree::session_ended& event) = 0;
+
+protected:
+  ~session_listener() = default;
+};
+
+/// A pure state machine. Each request gets a *ticket*, which its reply carries. A client's replies
+/// come in the order of its requests, and a read sees exactly the client's earlier writes.
+///
+/// A write that finds no room in the `write_window` waits in its client's backlog, and all later
+/// requests of that client wait behind it. The gateway bounds the backlog, because it counts these
+/// requests as unanswered. The tree needs the sequence numbers of a lane's writes in ascending
+/// order, so a write gets its number only when it is admitted.
+class session_core {
+public:
+  /// The receiver of a write's reply.
+  struct addressee {
+    session_client* client = nullptr;  ///< Null if it was removed, or the reply is for no client.
+    std::uint64_t ticket = 0;
+  };
+
+  /// `first_number` must exceed every number that an earlier gateway on this lane has used.
+  session_core(std::uint32_t lane, std::uint64_t first_number, session_listener& listener)
+      : lane_(lane), listener_(listener), next_number_(first_number) {}
+
+  /// Returns a number that is unique on this lane.
+  std::uint64_t next_number() noexcept { return next_number_++; }
+
+  // Clients.
+
+  /// `id` also names the client's watches. The client must stay in place until `remove`.
+  void add(session_client& client, std::uint64_t id);
+  /// Drops the client's backlog, except for requests to close a session. Its sessions stay open.
+  void remove(session_client& client);
+  /// Returns null for an unknown id.
+  [[nodiscard]] session_client* find(std::uint64_t id);
+  [[nodiscard]] const session_client* find(std::uint64_t id) const;
+  /// Returns the client of an unanswered write, or null.
+  [[nodiscard]] const session_client* writer_of(std::uint64_t sequence) const;
+  /// Removes the watches and the parked reads of a client, or of the gateway's own watcher.
+  void drop_watcher(std::uint64_t id);
+  void identify(const session_client& client, identities caller);
+
+  // Sessions.
+
+  /// Returns the ticket. A session whose client is removed before it exists is closed again.
+  std::uint64_t open(session_client& client, milliseconds timeout);
+  void resume(session_client& client, session_id session, std::string password,
+              milliseconds timeout);
+  /// Gives a session to the client, and takes it from its previous holder.
+  void grant(session_client& client, const role::tree::session_reply& reply);
+  /// The client no longer holds the session, and is not notified of its end.
+  void release(session_client& client, session_id session);
+  /// The client's session is now in another connection. Its backlog is dropped, because those
+  /// writes could otherwise overwrite the newer ones of that connection.
+  void evict(session_client& client);
+  /// Restarts the session's timeout.
+  void touch(session_id session);
+  /// Returns null if no client of this gateway holds the session.
+  [[nodiscard]] session_client* holder_of(session_id session) const;
+
+  // Requests.
+
+  /// Returns the ticket.
+  std::uint64_t write(session_client& client, session_id session, identities caller,
+                      std::uint64_t request_id, write_op&& op);
+  /// Returns the request, whose `sequence` is the ticket. The gateway must set its `op` before the
+  /// next call. The read also waits for `barrier`, a result of `write_own`, unless that is zero.
+  role::tree::read_request& read(session_client& client, session_id session,
+                                 const identities& caller, std::uint64_t barrier = 0);
+  /// Submits a write of the gateway itself without admission, and returns its sequence number.
+  std::uint64_t write_own(session_id session, write_op&& op);
+  /// Sends a read of the gateway itself.
+  void read_own(role::tree::read_request&& request);
+  /// Lets the clients with a backlog take turns until the window is full.
+  void admit_backlog();
+  /// Drops the client's backlog. Its next requests do not wait for its earlier ones.
+  void restart(session_client& client);
+
+  // Messages from other components.
+
+  [[nodiscard]] addressee on(const role::tree::write_reply& reply);
+  void on(const role::tree::session_reply& reply);
+  void on(const role::tree::session_ended& event);
+  void on(const role::session::resumed& message);
+  void on(const role::session::moved& message);
+  /// If the tree was replaced, writes in flight may be lost, so the backlogs behind them must not
+  /// run. They stay blocked until the gateway calls `remove` or `restart`.
+  void on(const role::broadcast::serving_changed& message);
+  /// The gateway has passed all replies and events up to `applied` to its clients.
+  void delivered_through(zxid applied) noexcept;
+
+  [[nodiscard]] bool has_turn() const noexcept { return turn_pending_; }
+  /// Makes `has_turn` true, for messages that the gateway adds to the turn.
+  void want_turn() {
+    if (!std::exchange(turn_pending_, true)) listener_.turn_wanted();
+  }
+  session_turn take_turn(monotonic_time now);
+
+  /// The gateway reports its clients' activity here.
+  [[nodiscard]] disk_hint& hint() noexcept { return hint_; }
+  [[nodiscard]] const role::broadcast::serving_changed& server() const noexcept { return server_; }
+  /// The newest zxid that clients may learn: no event up to it is still to come.
+  [[nodiscard]] zxid delivered() const noexcept { return delivered_; }
+  /// The tree has applied at least this.
+  [[nodiscard]] zxid applied() const noexcept { return applied_; }
+
+private:
+  struct write_route {
+    std::uint64_t client = 0;
+    std::uint64_t ticket = 0;
+    write_weight weight = 0;  ///< Zero if the tree was replaced after the write was submitted.
+    write_window::pool pool = write_window::pool::express;
+    bool is_decision = false;
+  };
+  struct handshake {
+    std::uint64_t client = 0;
+    session_id resumes;  ///< Zero for a new session.
+  };
+
+  [[nodiscard]] origin origin_of(std::uint64_t sequence) const noexcept {
+    return {server_.server, server_.start, lane_, sequence};
+  }
+  [[nodiscard]] bool admission_due() const noexcept {
+    return !rotation_.empty() && server_.serving && window_.has_bulk_room();
+  }
+  /// Forgets the handshake. Returns its client, or null.
+  session_client* take_handshake(std::uint64_t ticket);
+  void refuse_resume(std::uint64_t ticket);
+  void submit(session_client& client, write_request&& request, write_weight weight,
+              write_window::pool pool);
+  role::tree::read_request& next_read();
+  /// Admits as much of the backlog as the client's credit pays for.
+  void spend_credit(session_client& client);
+  /// Returns the number of requests dropped.
+  std::size_t drop_backlog(session_client& client);
+  void forget_writes_in_flight();
+
+  const std::uint32_t lane_;
+  session_listener& listener_;
+  std::uint64_t next_number_;
+
+  absl::flat_hash_map<std::uint64_t, session_client*> clients_;  ///< The key is the id.
+  std::array<session_client*, 256> recent_{};  ///< A cache of `clients_`, by the id's low bits.
+  absl::flat_hash_map<session_id, session_client*> holders_;
+  absl::flat_hash_map<std::uint64_t, handshake> handshakes_;        ///< The key is the ticket.
+  absl::btree_set<std::pair<session_id, std::uint64_t>> resuming_;  ///< With their tickets.
+  absl::flat_hash_map<std::uint64_t, write_route> routes_;  ///< The key is the sequence number.
+  write_window window_;
+  std::deque<session_client*> rotation_;  ///< Clients with a backlog; the first has the next turn.
+
+  role::broadcast::serving_changed server_;
+  zxid delivered_;
+  zxid applied_;
+  disk_hint hint_{role::broadcast::submit::disk_bound_again / 2};
+  bool turn_pending_ = false;
+  session_turn turn_;
+  struct {
+    std::size_t reads = 0, writes = 0, touches = 0;
+  } last_turn_;  ///< The lengths of its lists, to reserve as much for the next.
+};
+
+}  // namespace troupe::gateways
