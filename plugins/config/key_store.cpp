@@ -1,7 +1,9 @@
 #include "key_store.hpp"
 
 #include <algorithm>
+#include <charconv>
 
+#include <troupe/base/check.hpp>
 #include <troupe/sdk/typed_recipe.hpp>
 
 namespace configuration {
@@ -36,6 +38,15 @@ sdk::znode public_node(const sdk::txn& txn, const std::string& key) {
   return node;
 }
 
+bool is_valid_key(const sdk::txn& txn, const std::string& key) {
+  try {
+    public_node(txn, key);
+    return true;
+  } catch (const troupe::decision_refused&) {
+    return false;
+  }
+}
+
 /// Prefers a user to an address. Leaves out a digest's hash, which would allow guessing a password.
 std::string author_of(const troupe::identities& caller) {
   std::string author = "anonymous";
@@ -68,9 +79,16 @@ void require_valid(const std::string& subject, Check check) {
 }  // namespace
 
 std::vector<std::string> keys_after(sdk::txn& txn, std::string_view after, std::size_t limit) {
-  auto keys = txn.children(txn.private_data() / "keys", limit, replaced(after, '/', separator));
-  for (auto& key : keys)
-    key = replaced(key, separator, '/');
+  std::vector<std::string> keys;
+  for (auto last = replaced(after, '/', separator); keys.size() < limit;) {
+    const auto wanted = limit - keys.size();
+    const auto names = txn.children(txn.private_data() / "keys", wanted, last);
+    for (const auto& name : names)
+      if (auto key = replaced(name, separator, '/'); is_valid_key(txn, key))
+        keys.push_back(std::move(key));
+    if (names.size() < wanted) break;
+    last = names.back();
+  }
   return keys;
 }
 
@@ -81,26 +99,34 @@ std::optional<std::string> key_at(sdk::txn& txn, std::string_view path) {
   const auto key = path.substr(prefix.size());
   const sdk::znode record{txn.private_data().path() + "/keys/" + replaced(key, '/', separator)};
   if (key.find(separator) != std::string_view::npos || !txn.find(record)) return std::nullopt;
+  if (!is_valid_key(txn, std::string{key})) return std::nullopt;
   return std::string{key};
 }
 
 key_store::key_store(sdk::txn& txn, const settings& options, std::string_view key)
     : txn_(txn), options_(options), key_(key), node_(public_node(txn, key_)) {
-  const auto found = sdk::read_record<api::StoredKey>(txn_, record());
-  if (!found) return;
-  const auto stored = **found;
-  state_ = {.latest = stored.getLatest(),
-            .current = stored.getCurrent(),
-            .staged = stored.getStaged(),
-            .percent = stored.getTarget().getPercent(),
-            .label = stored.getTarget().getLabel().cStr(),
-            .czxid = stored.getCzxid(),
-            .last_deletion = stored.getLastDeletion(),
-            .reverted_write = stored.getRevertedWrite().cStr(),
-            .was_closed = stored.getWasClosed()};
+  const auto found =
+      find_record<api::StoredKey>(txn_, record(), [&](api::StoredKey::Reader stored) {
+        state_ = {.latest = stored.getLatest(),
+                  .current = stored.getCurrent(),
+                  .staged = stored.getStaged(),
+                  .percent = stored.getTarget().getPercent(),
+                  .label = stored.getTarget().getLabel().cStr(),
+                  .czxid = stored.getCzxid(),
+                  .last_deletion = stored.getLastDeletion(),
+                  .reverted_write = stored.getRevertedWrite().cStr(),
+                  .was_closed = stored.getWasClosed()};
+      });
+  const auto is_lost = [&](std::int64_t revision) {
+    return revision != 0 && !txn_.find(revision_node("values", revision));
+  };
+  corrupt_ =
+      found ? is_lost(state_.current) || is_lost(state_.staged) : txn_.find(record()).has_value();
+  if (corrupt_) state_ = {};
 }
 
 void key_store::save() {
+  TROUPE_CHECK(!corrupt_, "a corrupt key is not saved");
   if (!txn_.find(record()))
     sdk::txn::check_limit("max_keys", txn_.child_count(txn_.private_data() / "keys") + 1,
                           options_.max_keys, txn_.mount());
@@ -128,8 +154,11 @@ std::vector<std::int64_t> key_store::revisions_after(std::int64_t after, std::si
   const auto start = static_cast<std::uint64_t>(std::max<std::int64_t>(after, 0));
   std::vector<std::int64_t> numbers;
   for (const auto& name :
-       txn_.children(private_node("revisions"), limit, sdk::sortable_name(start)))
-    numbers.push_back(std::stoll(name));
+       txn_.children(private_node("revisions"), limit, sdk::sortable_name(start))) {
+    std::int64_t number = 0;
+    std::from_chars(name.data(), name.data() + name.size(), number);
+    if (name == sdk::sortable_name(static_cast<std::uint64_t>(number))) numbers.push_back(number);
+  }
   return numbers;
 }
 
@@ -137,8 +166,19 @@ sdk::znode key_store::revision_node(std::string_view parent, std::int64_t revisi
   return private_node(parent) / sdk::sortable_name(static_cast<std::uint64_t>(revision));
 }
 
+std::optional<sdk::record<api::Revision>> key_store::find_info(std::int64_t revision) const {
+  return find_record<api::Revision>(txn_, revision_node("revisions", revision), [](auto stored) {
+    stored.getAuthor();
+    stored.getMessage();
+  });
+}
+
 sdk::record<api::Revision> key_store::info(std::int64_t revision) const {
-  const auto found = sdk::read_record<api::Revision>(txn_, revision_node("revisions", revision));
+  const auto found = find_info(revision);
+  if (!found && txn_.find(revision_node("revisions", revision)))
+    sdk::txn::refuse(error_code::marshalling_error,
+                     revision_node("revisions", revision).path() +
+                         " holds no valid record; use another revision, or set a new value");
   if (!found) refuse_missing(key_, revision);
   return *found;
 }
@@ -172,8 +212,8 @@ void key_store::trim() {
   if (count <= options_.max_revisions) return;
   for (const auto revision : revisions_after(0, 5)) {
     if (revision == state_.current || revision == state_.latest) continue;
-    txn_.remove(revision_node("revisions", revision));
-    txn_.remove(revision_node("values", revision));
+    txn_.remove_some(revision_node("revisions", revision));
+    txn_.remove_some(revision_node("values", revision));
     txn_.count(options_.trimmed);
     if (--count <= options_.max_revisions) return;
   }
@@ -280,13 +320,16 @@ void key_store::record_deletion(std::string_view author, std::string_view messag
   save();
 }
 
-void key_store::erase(std::string_view message) {
+bool key_store::erase(std::string_view message) {
   require_no_rollout();
-  txn_.remove(node_);
+  if (!txn_.remove_some(node_)) return false;
   record_deletion(author_of(txn_.caller()), message);
+  return true;
 }
 
 void key_store::purge() {
+  // A corrupt record may be a stray one, at a prefix of other keys.
+  if (corrupt_ && txn_.child_count(node_) == 0) txn_.remove(node_);
   for (const auto* parent : {"keys", "revisions", "values", "schemas", "subscribers"})
     if (!txn_.remove_some(private_node(parent), 2 * subscribers_limit))
       sdk::txn::refuse(error_code::limit_exceeded,
@@ -301,7 +344,7 @@ std::string key_store::schema() const {
 
 void key_store::set_schema(std::string_view text) {
   if (text.empty()) {
-    txn_.remove(private_node("schemas"));
+    txn_.remove_some(private_node("schemas"));
     return;
   }
   sdk::txn::check_limit("the size of a schema", text.size(), max_schema_bytes, node_);
@@ -358,15 +401,16 @@ void key_store::abort() {
 }
 
 void key_store::end_rollout(api::Kind outcome) {
-  const auto staged = info(state_.staged);
+  const auto staged = find_info(state_.staged);
   const auto number = state_.staged;
   sdk::write_record<api::Revision>(txn_, revision_node("revisions", number), [&](auto revision) {
-    revision.setRevision(staged->getRevision());
+    revision.setRevision(number);
     revision.setKind(outcome);
-    revision.setAuthor(staged->getAuthor());
-    revision.setTimeMs(staged->getTimeMs());
-    revision.setMessage(staged->getMessage());
-    revision.setZxid(staged->getZxid());
+    if (!staged) return;
+    revision.setAuthor((*staged)->getAuthor());
+    revision.setTimeMs((*staged)->getTimeMs());
+    revision.setMessage((*staged)->getMessage());
+    revision.setZxid((*staged)->getZxid());
   });
   state_.staged = 0;
   state_.percent = 0;

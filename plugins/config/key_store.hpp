@@ -32,6 +32,21 @@ std::vector<std::string> keys_after(sdk::txn& txn, std::string_view after, std::
 /// Returns the stored key whose public znode is `path`, if there is one.
 std::optional<std::string> key_at(sdk::txn& txn, std::string_view path);
 
+/// Returns nothing if the znode is missing or corrupt. `touch` reads the record's texts and lists,
+/// which throws if a pointer has the wrong type.
+template <class Struct, class Touch>
+std::optional<sdk::record<Struct>> find_record(sdk::txn& txn, const sdk::znode& node, Touch touch) {
+  try {
+    auto found = sdk::read_record<Struct>(txn, node);
+    if (found) touch(**found);
+    return found;
+  } catch (const troupe::decision_refused&) {
+    return std::nullopt;
+  } catch (const kj::Exception&) {
+    return std::nullopt;
+  }
+}
+
 struct key_state {
   std::int64_t latest = 0;   ///< The highest revision number so far.
   std::int64_t current = 0;  ///< The revision in the znode. Zero if the key has no value.
@@ -59,6 +74,8 @@ public:
   [[nodiscard]] sdk::znode record() const { return private_node("keys"); }
   [[nodiscard]] sdk::znode subscribers() const { return private_node("subscribers"); }
 
+  /// The record is not valid. The key then has the empty state, and can only be purged.
+  [[nodiscard]] bool is_corrupt() const noexcept { return corrupt_; }
   /// Whether the key has a value, and no client has deleted its znode since.
   [[nodiscard]] bool has_znode() const;
   /// Records a direct write or deletion as a revision. Undoes a write that `set` would refuse.
@@ -66,6 +83,8 @@ public:
 
   [[nodiscard]] std::vector<std::int64_t> revisions_after(std::int64_t after,
                                                           std::size_t limit) const;
+  /// Returns nothing if the revision is missing or corrupt.
+  [[nodiscard]] std::optional<sdk::record<api::Revision>> find_info(std::int64_t revision) const;
   /// Both refuse the call if the revision is not retained.
   [[nodiscard]] sdk::record<api::Revision> info(std::int64_t revision) const;
   [[nodiscard]] troupe::blob value(std::int64_t revision) const;
@@ -75,7 +94,8 @@ public:
 
   /// Returns false if the key has this value already.
   bool set(std::string_view data, api::Kind kind, std::string_view message, work_budget& budget);
-  void erase(std::string_view message);
+  /// Returns false if stray znodes have filled the transaction; call it again in the next one.
+  [[nodiscard]] bool erase(std::string_view message);
   /// Deletes the private znodes.
   void purge();
 
@@ -107,6 +127,7 @@ private:
   std::string key_;
   sdk::znode node_;
   key_state state_;
+  bool corrupt_ = false;
 };
 
 }  // namespace configuration

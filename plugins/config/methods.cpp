@@ -27,6 +27,9 @@ key_store open_key(sdk::txn& txn, const settings& options, capnp::Text::Reader n
   key_store key{txn, options, view_of(name)};
   const bool creates = wanted == troupe::permission_write && !txn.find(key.node());
   txn.require(key.node(), creates ? troupe::permission_create : wanted);
+  if (key.is_corrupt())
+    sdk::txn::refuse(error_code::marshalling_error,
+                     key.record().path() + " holds no valid record; delete the key with purge");
   key.reconcile();
   return key;
 }
@@ -132,16 +135,25 @@ void rollback(sdk::txn& txn, const settings& options, Config::RollbackParams::Re
   write_outcome(key, changed, results.initOutcome());
 }
 
+/// Accepts a corrupt key.
+key_store open_for_purge(sdk::txn& txn, const settings& options, capnp::Text::Reader name) {
+  key_store key{txn, options, view_of(name)};
+  txn.require(key.node(), troupe::permission_admin);
+  key.reconcile();
+  return key;
+}
+
 void delete_key(sdk::txn& txn, const settings& options, Config::DeleteParams::Reader params,
                 Config::DeleteResults::Builder /*results*/) {
-  auto key = open_key(txn, options, params.getKey(),
-                      params.getPurge() ? troupe::permission_admin : troupe::permission_write);
+  auto key = params.getPurge() ? open_for_purge(txn, options, params.getKey())
+                               : open_key(txn, options, params.getKey(), troupe::permission_write);
   txn.require(sdk::znode{std::string{troupe::parent_path(key.node().path())}},
               troupe::permission_delete);
   require_known(txn, key);
   require_current(key, params.getExpectedRevision());
   if (!params.getPurge()) require_value(key);
-  if (key.state().current != 0) key.erase(checked_message(txn, params.getMessage()));
+  if (key.state().current != 0 && !key.erase(checked_message(txn, params.getMessage())))
+    return txn.run_again();
   if (params.getPurge()) key.purge();
 }
 
@@ -178,12 +190,12 @@ void history(sdk::txn& txn, const settings& options, Config::HistoryParams::Read
   if (!may_read_revision(txn, key, key.state().last_deletion))
     results.setHidden(static_cast<std::uint32_t>(std::erase_if(
         numbers, [&](std::int64_t number) { return number <= key.state().last_deletion; })));
-  auto revisions =
-      results.initRevisions(static_cast<unsigned>(std::min<std::size_t>(numbers.size(), 100)));
-  for (unsigned i = 0; i < revisions.size(); ++i) {
-    const auto info = key.info(numbers[i]);
-    revisions.setWithCaveats(i, *info);
-  }
+  std::vector<sdk::record<api::Revision>> page;
+  for (std::size_t i = 0; i < numbers.size() && page.size() < 100; ++i)
+    if (auto info = key.find_info(numbers[i])) page.push_back(*std::move(info));
+  auto revisions = results.initRevisions(static_cast<unsigned>(page.size()));
+  for (unsigned i = 0; i < revisions.size(); ++i)
+    revisions.setWithCaveats(i, *page[i]);
 }
 
 /// Bounds the tree accesses of one page.
@@ -203,6 +215,7 @@ void list_keys(sdk::txn& txn, const settings& options, Config::ListParams::Reade
     troupe::blob data;
   };
   std::vector<listed> page;
+  std::vector<std::string> corrupt;
   std::size_t hidden = 0, bytes = 0;
   for (const auto& name :
        keys_after(txn, after.empty() ? prefix : after, max_batch_keys + max_hidden_keys + 1)) {
@@ -223,8 +236,12 @@ void list_keys(sdk::txn& txn, const settings& options, Config::ListParams::Reade
       break;
     }
     page.push_back({name, revision, key.state().staged, data});
+    if (key.is_corrupt()) corrupt.push_back(name);
   }
   results.setOmitted(hidden > 0);
+  auto corrupt_keys = results.initCorrupt(static_cast<unsigned>(corrupt.size()));
+  for (unsigned i = 0; i < corrupt_keys.size(); ++i)
+    corrupt_keys.set(i, corrupt[i]);
   auto entries = results.initKeys(static_cast<unsigned>(page.size()));
   for (unsigned i = 0; i < entries.size(); ++i) {
     entries[i].setKey(page[i].key);
@@ -309,7 +326,7 @@ void acknowledge(sdk::txn& txn, const settings& options, Config::AcknowledgePara
     if (found->data.view() != data.view()) txn.put(node, data.view());
     return;
   }
-  txn.remove(node);  // A restarted subscriber replaces the entry of its previous session.
+  txn.remove_some(node);  // A restarted subscriber replaces the entry of its previous session.
   sdk::txn::check_limit("max_subscribers", txn.child_count(key.subscribers()) + 1,
                         options.max_subscribers, key.node());
   txn.ensure(key.subscribers());
@@ -335,13 +352,22 @@ void status(sdk::txn& txn, const settings& options, Config::StatusParams::Reader
   results.setRevertedWrite(key.state().reverted_write);
   results.setSchema(key.schema());
   const auto parent = key.subscribers();
-  const auto names = txn.children(parent, subscribers_limit);
-  auto all = results.initSubscribers(static_cast<unsigned>(names.size()));
+  std::vector<std::pair<std::string, sdk::record<api::StoredSubscriber>>> valid;
+  const auto read_labels = [](api::StoredSubscriber::Reader stored) {
+    for (const auto label : stored.getLabels())
+      static_cast<void>(label);
+  };
+  for (const auto& name : txn.children(parent, subscribers_limit)) {
+    const sdk::znode node{parent.path() + "/" + name};
+    if (auto stored = find_record<api::StoredSubscriber>(txn, node, read_labels))
+      valid.emplace_back(name, *std::move(stored));
+  }
+  auto all = results.initSubscribers(static_cast<unsigned>(valid.size()));
   for (unsigned i = 0; i < all.size(); ++i) {
-    const auto stored = sdk::read_record<api::StoredSubscriber>(txn, parent / names[i]).value();
-    all[i].setSubscriber(names[i]);
+    const auto& [name, stored] = valid[i];
+    all[i].setSubscriber(name);
     all[i].setApplied(stored->getApplied());
-    all[i].setWanted(key.revision_for(names[i], stored->getLabels()));
+    all[i].setWanted(key.revision_for(name, stored->getLabels()));
     if (all[i].getApplied() != all[i].getWanted()) results.setLagging(results.getLagging() + 1);
   }
 }

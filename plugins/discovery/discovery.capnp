@@ -80,11 +80,13 @@ interface Services {
   # Chooses an available instance that has `tag` and whose id is not in `exclude`, preferably in
   # `zone`. The strategy `hash` needs a `key`. Fails with `no_node` if there is no such instance.
 
-  list @7 (call :Recipe.CallOptions, service :Text, version :UInt64)
+  list @7 (call :Recipe.CallOptions, service :Text, version :UInt64, max :UInt32, after :Text)
        -> (version :UInt64, complete :Bool, instances :List(Instance), removed :List(Text))
        $Recipe.sessionless;
   # Returns a service's instances. With the `version` of an earlier answer, it waits for a change.
   # If `complete` is false, the answer holds only the changes since that version.
+  # With `max`, a complete answer ends after so many instances, in the order of their ids. Get the
+  # next page with the last id as `after` and without `version`, and keep the first page's version.
 
   get @8 (service :Text, id :Text) -> (instance :Instance $Recipe.jsonInline) $Recipe.sessionless;
   # Returns one instance.

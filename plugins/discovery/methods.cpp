@@ -112,7 +112,7 @@ void deregister(sdk::txn& txn, const registry& shared, Services::DeregisterParam
   txn.require(service.root(), troupe::permission_delete);
   const auto found = service.find((service.root() / params.getId()).name());
   if (!found || (params.getToken() != 0 && params.getToken() != found->token)) return;
-  service.remove(found->endpoint.id);
+  if (!service.remove(found->endpoint.id)) return txn.run_again();
   results.setRemoved(true);
 }
 
@@ -206,7 +206,7 @@ void list_instances(sdk::txn& txn, const registry& shared, Services::ListParams:
   txn.require(service, troupe::permission_read);
   const auto* view = shared.cache->load_for_call(txn, service);
   if (view == nullptr) return;
-  const auto changes = view->changes_since(params.getVersion());
+  const auto changes = view->changes_since(params.getVersion(), params.getMax(), params.getAfter());
   results.setVersion(view->version());
   results.setComplete(changes.complete);
   auto instances = results.initInstances(static_cast<unsigned>(changes.instances.size()));
@@ -237,13 +237,27 @@ void delete_service(sdk::txn& txn, Services::DeleteParams::Reader params,
   const auto service = txn.mount() / params.getService();
   txn.require(service, troupe::permission_delete);
   txn.require(txn.mount(), troupe::permission_delete);
-  if (txn.child_count(service) > 0)
-    sdk::txn::refuse(error_code::not_empty, service.path() + " has instances; deregister them");
+  // Each run deletes one stray znode, which `deregister` may be unable to name.
+  if (const auto ids = txn.children(service, 1); !ids.empty()) {
+    const auto& id = ids.front();
+    const auto node = existing_child(service, id);
+    const auto found = txn.find(node).value();
+    if (id.size() <= sdk::znode::max_name_bytes && (found.kind == troupe::node_kind::ephemeral ||
+                                                    decode_instance(id, found.data.view()).valid))
+      sdk::txn::refuse(error_code::not_empty, service.path() + " has instances; deregister them");
+    txn.remove_some(node);
+    return txn.run_again();
+  }
   if (!txn.remove(service))
     sdk::txn::refuse(error_code::no_node, "there is no service " + service.name());
 }
 
 // ---------------------------------------------------------------- Prometheus
+
+std::string json_text(const std::string& text) {
+  if (consists_of(text, "._-:=/,")) return '"' + text + '"';
+  return nlohmann::json(text).dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
+}
 
 void append_targets(std::string& page, const std::string& service, const service_view& view) {
   for (const auto& [id, cached] : view.entries()) {
@@ -252,13 +266,16 @@ void append_targets(std::string& page, const std::string& service, const service
     std::string tags = endpoint.tags.empty() ? "" : ",";
     for (const auto& tag : endpoint.tags)
       tags.append(tag).append(",");
-    nlohmann::json group;
-    group["targets"].push_back(host_and_port(endpoint));
-    group["labels"] = {{"__meta_troupe_service", service},
-                       {"__meta_troupe_zone", endpoint.zone},
-                       {"__meta_troupe_tags", tags}};
     page.append(page.empty() ? "" : ",")
-        .append(group.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace));
+        .append(R"({"labels":{"__meta_troupe_service":)")
+        .append(json_text(service))
+        .append(R"(,"__meta_troupe_tags":)")
+        .append(json_text(tags))
+        .append(R"(,"__meta_troupe_zone":)")
+        .append(json_text(endpoint.zone))
+        .append(R"(},"targets":[)")
+        .append(json_text(host_and_port(endpoint)))
+        .append("]}");
   }
 }
 
@@ -269,6 +286,10 @@ std::string http_sd_page(sdk::txn& txn, const registry& shared, std::string_view
     sdk::txn::check_limit("the services of one page", txn.child_count(txn.mount()),
                           max_listed_services, txn.mount());
     names = txn.readable_children(txn.mount(), max_listed_services);
+    // The page of such a service reports the limit.
+    std::erase_if(names, [&](const std::string& name) {
+      return txn.child_count(txn.mount() / name) > max_cached_instances;
+    });
   } else if (troupe::parent_path(path) == txn.mount().path()) {
     names.emplace_back(troupe::base_name(path));
     txn.require(txn.mount() / names.front(), troupe::permission_read);

@@ -7,15 +7,20 @@ namespace services {
 namespace {
 
 constexpr std::size_t max_log_entries = 1000;
+/// A refresh decodes so many instances of its backlog. It also decodes as many as have changed
+/// since the backlog began, so that writers cannot keep it from finishing.
+constexpr std::size_t refresh_slice = 100;
 
 }  // namespace
 
-service_view::changes service_view::changes_since(std::uint64_t known) const {
+service_view::changes service_view::changes_since(std::uint64_t known, std::size_t max,
+                                                  const std::string& after) const {
   changes found;
   found.complete = known == 0 || known < log_start_ || known > version_;
   if (found.complete) {
-    for (const auto& [id, cached] : entries_)
-      found.instances.push_back(&cached.decoded);
+    for (auto cached = entries_.upper_bound(after);
+         cached != entries_.end() && (max == 0 || found.instances.size() < max); ++cached)
+      found.instances.push_back(&cached->second.decoded);
     return found;
   }
   std::set<std::string> ids;
@@ -41,8 +46,10 @@ bool service_view::refresh(sdk::txn& txn, const sdk::znode& service, const troup
     listed_ = stat.pzxid;
   }
   const auto current = std::max(stat.mzxid, stat.pzxid);
+  if (backlog_ == 0) backlog_ = stale_.size();
+  backlog_ -= std::min(backlog_, refresh_slice);
   for (; !stale_.empty(); --budget) {
-    if (budget == 0) return false;
+    if (budget == 0 || stale_.size() <= backlog_) return false;
     if (reread(txn, service, *stale_.begin()) && version_ != 0) {
       // Watchers may already have `version_`, so the change belongs to a later one.
       newest_change_ = std::max(current.value, version_ + 1);

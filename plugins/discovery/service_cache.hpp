@@ -47,12 +47,15 @@ public:
   [[nodiscard]] std::uint64_t version() const noexcept { return version_; }
   [[nodiscard]] const std::map<std::string, entry>& entries() const noexcept { return entries_; }
   [[nodiscard]] troupe::discovery::picker& picker() noexcept { return picker_; }
-  [[nodiscard]] changes changes_since(std::uint64_t known) const;
+  /// A complete result begins behind the id `after`, and has up to `max` instances unless that is
+  /// 0.
+  [[nodiscard]] changes changes_since(std::uint64_t known, std::size_t max = 0,
+                                      const std::string& after = {}) const;
   /// Whether watchers can miss a change until the service's znode is written.
   [[nodiscard]] bool needs_new_version() const noexcept { return newest_change_ > version_; }
 
   void invalidate(const std::string& id) { stale_.insert(id); }
-  /// Returns false if the budget has run out. The next call continues the work.
+  /// Returns false if the budget or the slice has run out. The next call continues the work.
   bool refresh(sdk::txn& txn, const sdk::znode& service, const troupe::stat& stat,
                std::size_t& budget);
 
@@ -66,6 +69,7 @@ private:
   std::uint64_t version_ = 0;  ///< At the last complete refresh; zero before the first.
   std::map<std::string, entry> entries_;
   std::set<std::string> stale_;  ///< The ids whose znodes must be read again.
+  std::size_t backlog_ = 0;      ///< The stale ids that the last refresh has left over.
   /// Each changed id, with the first version that includes the change, in ascending order.
   std::deque<std::pair<std::uint64_t, std::string>> log_;
   std::uint64_t log_start_ = 0;  ///< `log_` has all changes after this version.

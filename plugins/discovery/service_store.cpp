@@ -60,7 +60,7 @@ void service_store::add(const instance& added) {
                           options_.max_services, txn_.mount());
     txn_.ensure(root_);
   }
-  txn_.remove(node);
+  txn_.remove_some(node);
   sdk::txn::check_limit("max_instances", txn_.child_count(root_) + 1, options_.max_instances,
                         root_);
   const auto data = encode_instance(curator_document(root_.name(), added, txn_.now().ms), added);
@@ -83,8 +83,10 @@ void service_store::save(const instance& changed) {
   publish(changed.endpoint.id, changed.is_withheld());
 }
 
-void service_store::remove(const std::string& id) {
-  if (txn_.remove(existing_child(root_, id))) publish(id, false);
+bool service_store::remove(const std::string& id) {
+  if (!txn_.remove_some(existing_child(root_, id))) return false;
+  publish(id, false);
+  return true;
 }
 
 void service_store::publish(const std::string& id, bool withheld) {
@@ -189,11 +191,11 @@ void service_store::restart_timers(const instance& of) {
 
 /// The timer may stem from an earlier registration with the same id.
 void service_store::fire(std::string_view timer, const std::string& id) {
-  txn_.remove(timer_znode(timer, id));
+  txn_.remove_some(timer_znode(timer, id));
   auto found = find(id);
   if (!found || !found->valid) return;
   if (timer == expiry_timer && found->ttl_ms != 0) {
-    remove(id);
+    if (!remove(id)) return txn_.start_batch(timer, timer_key(id));
     txn_.count(options_.expired);
   } else if (timer == silence_timer && found->check == "ttl") {
     set_health(*found, state::failing, "the instance has stopped sending heartbeats");

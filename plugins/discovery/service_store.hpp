@@ -41,7 +41,8 @@ public:
   /// Replaces an instance with the same id.
   void add(const instance& added);
   void save(const instance& changed);
-  void remove(const std::string& id);
+  /// Returns false if stray znodes below the instance have filled the transaction.
+  [[nodiscard]] bool remove(const std::string& id);
 
   void heartbeat(instance beating);
   /// `reason` is logged for a failure.

@@ -17,6 +17,7 @@ using troupe::milliseconds;
 
 /// A round costs time linear in the number of instances, so a burst of changes shares one.
 constexpr milliseconds round_pause{20};
+constexpr milliseconds slice_pause{1};
 constexpr milliseconds busy_pause{200}, error_pause{10'000};
 
 /// What one transaction has found out about a service.
@@ -128,7 +129,7 @@ private:
     if (own.version == 0 && !own.wanted)
       lanes_.erase(service);
     else
-      rest_for(service, round_pause);
+      rest_for(service, result.loaded ? round_pause : slice_pause);
   }
 
   void rest_for(const std::string& service, milliseconds pause) {

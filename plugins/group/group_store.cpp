@@ -18,6 +18,23 @@ member_index position_in(const std::vector<group_member>& sorted, std::string_vi
   return static_cast<member_index>(found - sorted.begin());
 }
 
+/// A binary search, which reads only a few of the members.
+member_index stored_index(capnp::List<api::StoredMember>::Reader sorted, std::string_view name,
+                          std::uint64_t incarnation) {
+  for (unsigned low = 0, high = sorted.size(); low < high;) {
+    const auto middle = low + (high - low) / 2;
+    const auto member = sorted[middle].getMember();
+    const auto order = sdk::view_of(member.getMember()).compare(name);
+    if (order == 0)
+      return member.getIncarnation() == incarnation ? static_cast<member_index>(middle) : no_member;
+    if (order < 0)
+      low = middle + 1;
+    else
+      high = middle;
+  }
+  return no_member;
+}
+
 std::vector<group_member> read_members(capnp::List<api::StoredMember>::Reader stored) {
   std::vector<group_member> members;
   for (const auto entry : stored) {
@@ -35,6 +52,24 @@ void write_members(const std::vector<group_member>& members,
     stored[i].setNative(members[i].native);
     stored[i].setState(members[i].state);
   }
+}
+
+/// Passes the record in a znode, if that exists, to `read`. Returns false if it is corrupt.
+template <class Read>
+bool read_header(sdk::txn& txn, const sdk::znode& header, Read read) {
+  const auto found = txn.find(header);
+  if (!found) return true;
+  try {
+    return found->data.size() > 0 && sdk::read_params<api::StoredGroup>(found->data, read);
+  } catch (const sdk::bad_call&) {
+    return false;
+  }
+}
+
+bool is_valid_member(const group_member& member) {
+  return !member.name.empty() && is_usable_name(member.name) &&
+         member.name.find('/') == std::string::npos && member.state != api::State::JOINING &&
+         member.state <= api::State::GONE;
 }
 
 }  // namespace
@@ -59,23 +94,85 @@ void write_member(const group_member& member, api::Member::Builder out) {
   out.setWeight(member.weight);
 }
 
-group_store::group_store(sdk::txn& txn, const settings& options, std::string_view name)
-    : txn_(txn), options_(options), name_(name), root_(txn.mount() / name),
-      header_(group_headers(txn) / name), views_(txn.private_data() / "views" / name) {
-  const auto record = sdk::read_record<api::StoredGroup>(txn_, header_);
-  if (!record) return;
-  const auto stored = **record;
-  exists_ = true;
-  view_ = stored.getView();
-  settle_ms_ = stored.getSettleMs();
-  timer_ = stored.getTimer();
-  members_ = read_members(stored.getMembers());
-  joins_ = read_members(stored.getJoins());
-  for (const auto partition : stored.getPartitions())
-    partitions_.push_back({partition.getAssignee(), partition.getOwner(), partition.getToken()});
+// ---------------------------------------------------------------- single facts
+
+group_reader::group_reader(sdk::txn& txn, std::string_view name)
+    : txn_(txn), name_(name), root_(txn.mount() / name), header_(group_headers(txn) / name),
+      views_(txn.private_data() / "views" / name) {}
+
+void group_reader::refuse_corrupt() const {
+  sdk::txn::refuse(troupe::error_code::marshalling_error,
+                   header_.path() + " holds no valid record; delete the group " + name_);
+}
+
+std::optional<troupe::tree_view::node_facts>
+group_reader::znode_of(std::string_view member, std::uint64_t incarnation) const {
+  auto found = txn_.find(root_ / member);
+  if (found && found->stat.czxid.value != incarnation) found.reset();
+  return found;
+}
+
+std::int64_t group_reader::stored_view() const {
+  std::int64_t view = 0;
+  const auto read = [&](api::StoredGroup::Reader stored) {
+    view = stored.getView();
+    return view >= 0;
+  };
+  if (!read_header(txn_, header_, read)) refuse_corrupt();
+  return view;
+}
+
+std::vector<owned_partition> group_reader::stored_partitions(std::string_view member,
+                                                             std::uint64_t incarnation) const {
+  std::vector<owned_partition> owned;
+  const auto read = [&](api::StoredGroup::Reader stored) {
+    const auto index = stored_index(stored.getMembers(), member, incarnation);
+    if (index == no_member) return true;
+    std::uint32_t number = 0;
+    for (const auto partition : stored.getPartitions()) {
+      if (partition.getOwner() == index)
+        owned.push_back({number, partition.getToken(), partition.getAssignee() != index});
+      ++number;
+    }
+    return true;
+  };
+  if (!read_header(txn_, header_, read)) refuse_corrupt();
+  return owned;
 }
 
 // ---------------------------------------------------------------- reading
+
+group_store::group_store(sdk::txn& txn, const settings& options, std::string_view name)
+    : group_reader(txn, name), options_(options) {
+  corrupt_ =
+      !read_header(txn, header_, [this](api::StoredGroup::Reader stored) { return load(stored); });
+}
+
+bool group_store::load(api::StoredGroup::Reader stored) {
+  auto members = read_members(stored.getMembers());
+  auto joins = read_members(stored.getJoins());
+  const auto is_index = [&](member_index index) {
+    return index >= no_member && index < std::ssize(members);
+  };
+  std::vector<group_partition> partitions;
+  for (const auto partition : stored.getPartitions()) {
+    if (!is_index(partition.getAssignee()) || !is_index(partition.getOwner())) return false;
+    partitions.push_back({partition.getAssignee(), partition.getOwner(), partition.getToken()});
+  }
+  if (stored.getView() < 0 || !std::ranges::all_of(members, is_valid_member) ||
+      !std::ranges::all_of(joins, is_valid_member) ||
+      std::ranges::adjacent_find(members, std::greater_equal{}, &group_member::name) !=
+          members.end())
+    return false;
+  timer_ = stored.getTimer();
+  exists_ = true;
+  view_ = stored.getView();
+  settle_ms_ = stored.getSettleMs();
+  members_ = std::move(members);
+  joins_ = std::move(joins);
+  partitions_ = std::move(partitions);
+  return true;
+}
 
 std::size_t group_store::alive_count() const {
   return static_cast<std::size_t>(std::ranges::count_if(members_, is_alive));
@@ -110,11 +207,16 @@ member_index group_store::index_of(std::string_view member, std::uint64_t incarn
   return members_[static_cast<std::size_t>(index)].incarnation == incarnation ? index : no_member;
 }
 
-std::optional<troupe::tree_view::node_facts>
-group_store::znode_of(std::string_view member, std::uint64_t incarnation) const {
-  auto found = txn_.find(root_ / member);
-  if (found && found->stat.czxid.value != incarnation) found.reset();
-  return found;
+std::vector<owned_partition> group_store::owned_by(member_index member) const {
+  std::vector<owned_partition> owned;
+  for (std::uint32_t i = 0; i < partitions_.size(); ++i)
+    if (partitions_[i].owner == member)
+      owned.push_back({i, partitions_[i].token, partitions_[i].is_revoked()});
+  return owned;
+}
+
+void group_store::require_valid() const {
+  if (corrupt_) refuse_corrupt();
 }
 
 void group_store::require_slot() const {
@@ -138,7 +240,7 @@ void group_store::join(std::string_view member, std::string_view data, std::uint
 void group_store::depart(std::string_view member, api::State reason) {
   const auto node = root_ / member;
   const auto index = index_of(member, txn_.find(node).value().stat.czxid.value);
-  txn_.remove(node);
+  if (!txn_.remove_some(node)) return txn_.run_again();
   if (index != no_member) mark_departed(index, reason);
   refresh();
 }
@@ -174,6 +276,7 @@ void group_store::configure(std::size_t partitions, std::int64_t settle_ms) {
 }
 
 void group_store::refresh() {
+  if (corrupt_) return;
   if (!exists_ && txn_.child_count(group_headers(txn_)) >= options_.max_groups) return;
   mark_departures();
   if (timer_.empty() && needs_view()) {
@@ -194,13 +297,9 @@ void group_store::end_settle_period() {
   save();
 }
 
-void group_store::erase() {
+bool group_store::erase() {
   cancel_timer();
-  for (const auto& number : txn_.children(views_, txn_.child_count(views_)))
-    txn_.remove(views_ / number);
-  txn_.remove(views_);
-  txn_.remove(header_);
-  txn_.remove(root_);
+  return txn_.remove_some(views_) && txn_.remove_some(root_) && txn_.remove_some(header_);
 }
 
 // ---------------------------------------------------------------- views and owners
@@ -284,8 +383,12 @@ void group_store::store_view(const std::vector<group_member>& next,
   });
   txn_.count(options_.views);
   txn_.count(options_.joined, joined.size());
-  while (txn_.child_count(views_) > options_.max_views)
-    txn_.remove(views_ / txn_.children(views_, 1).front());
+  // Only the age counts, so that stray znodes cannot displace the latest views.
+  if (std::cmp_less_equal(view_, options_.max_views)) return;
+  const auto last = sdk::sortable_name(static_cast<std::uint64_t>(view_) - options_.max_views);
+  for (auto oldest = txn_.children(views_, 1); oldest.front() <= last;
+       oldest = txn_.children(views_, 1))
+    if (!txn_.remove_some(sdk::znode{views_.path() + "/" + oldest.front()})) return;
 }
 
 void group_store::grant_unowned() {
@@ -306,6 +409,7 @@ void group_store::cancel_timer() {
 
 void group_store::save() {
   if (!std::exchange(dirty_, false)) return;
+  TROUPE_CHECK(!corrupt_, "a corrupt group is not saved");
   grant_unowned();
   sdk::write_record<api::StoredGroup>(txn_, header_, [&](api::StoredGroup::Builder record) {
     record.setView(view_);

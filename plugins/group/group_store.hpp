@@ -47,12 +47,18 @@ struct group_partition {
   [[nodiscard]] bool is_revoked() const noexcept { return owner != no_member && owner != assignee; }
 };
 
-/// Valid for one transaction. The members' znodes decide who is in the group, and the store follows
-/// them. Each method that changes the group also saves it.
-class group_store {
+struct owned_partition {
+  std::uint32_t number = 0;
+  std::uint64_t token = 0;
+  bool is_revoked = false;
+};
+
+/// Reads single facts from a group's header without decoding all members. It serves the waiting
+/// calls, of which each change of the group runs one per member. Valid for one transaction.
+class group_reader {
 public:
   /// Refuses the call if the name is invalid.
-  group_store(sdk::txn& txn, const settings& options, std::string_view name);
+  group_reader(sdk::txn& txn, std::string_view name);
 
   [[nodiscard]] const std::string& name() const noexcept { return name_; }
   /// The parent of the members' znodes. It carries the ACL.
@@ -61,7 +67,33 @@ public:
   [[nodiscard]] const sdk::znode& header() const noexcept { return header_; }
   /// Has a child for each view that is kept.
   [[nodiscard]] const sdk::znode& views() const noexcept { return views_; }
+  /// Returns the member's znode, if it is that of this incarnation.
+  [[nodiscard]] std::optional<troupe::tree_view::node_facts>
+  znode_of(std::string_view member, std::uint64_t incarnation) const;
+
+  /// Both refuse the call if the header is corrupt.
+  [[nodiscard]] std::int64_t stored_view() const;
+  [[nodiscard]] std::vector<owned_partition> stored_partitions(std::string_view member,
+                                                               std::uint64_t incarnation) const;
+
+protected:
+  [[noreturn]] void refuse_corrupt() const;
+
+  sdk::txn& txn_;
+  const std::string name_;
+  const sdk::znode root_, header_, views_;
+};
+
+/// Valid for one transaction. The members' znodes decide who is in the group, and the store follows
+/// them. Each method that changes the group also saves it.
+class group_store : public group_reader {
+public:
+  /// Refuses the call if the name is invalid.
+  group_store(sdk::txn& txn, const settings& options, std::string_view name);
+
   [[nodiscard]] bool exists() const noexcept { return exists_; }
+  /// The header holds no valid record. The group then looks missing, and must not be changed.
+  [[nodiscard]] bool is_corrupt() const noexcept { return corrupt_; }
   [[nodiscard]] std::int64_t view() const noexcept { return view_; }
   [[nodiscard]] std::int64_t settle_ms() const noexcept { return settle_ms_; }
   /// The members of the current view by name, including those that have departed since.
@@ -75,10 +107,10 @@ public:
   [[nodiscard]] std::size_t excluded() const;
   /// Returns `no_member` if the current view lacks this incarnation.
   [[nodiscard]] member_index index_of(std::string_view member, std::uint64_t incarnation) const;
-  /// Returns the member's znode, if it is that of this incarnation.
-  [[nodiscard]] std::optional<troupe::tree_view::node_facts>
-  znode_of(std::string_view member, std::uint64_t incarnation) const;
+  [[nodiscard]] std::vector<owned_partition> owned_by(member_index member) const;
 
+  /// Refuses the call if the header is corrupt.
+  void require_valid() const;
   /// Refuses the call if the group is missing and the mount has no room for it.
   void require_slot() const;
   /// Creates the member's znode in the caller's session. Its incarnation is `txn.id()`.
@@ -91,9 +123,12 @@ public:
   /// Catches up with the members' znodes. A new view follows at once, or after the settle period.
   void refresh();
   void end_settle_period();
-  void erase();
+  /// Deletes some of the group's znodes. Returns true when all are gone.
+  [[nodiscard]] bool erase();
 
 private:
+  /// Returns false, and changes nothing, if the record breaks an invariant.
+  [[nodiscard]] bool load(api::StoredGroup::Reader stored);
   [[nodiscard]] std::size_t alive_count() const;
   [[nodiscard]] bool needs_view() const;
   void mark_departures();
@@ -105,11 +140,8 @@ private:
   void cancel_timer();
   void save();
 
-  sdk::txn& txn_;
   const settings& options_;
-  const std::string name_;
-  const sdk::znode root_, header_, views_;
-  bool exists_ = false;
+  bool exists_ = false, corrupt_ = false;
   bool dirty_ = false;  ///< The fields below differ from the header.
   std::int64_t view_ = 0, settle_ms_ = 0;
   std::string timer_;  ///< Set during a settle period.

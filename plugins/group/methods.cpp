@@ -20,11 +20,12 @@ group_store open_group(sdk::txn& txn, const settings& options, capnp::Text::Read
                        troupe::permission wanted) {
   group_store group{txn, options, view_of(name)};
   txn.require(group.root(), wanted);
+  group.require_valid();
   return group;
 }
 
 void require_exists(sdk::txn& txn, const group_store& group) {
-  if (!group.exists() && !txn.find(group.root()))
+  if (!group.exists() && !group.is_corrupt() && !txn.find(group.root()))
     sdk::txn::refuse(error_code::no_node, "there is no group " + group.name());
 }
 
@@ -38,7 +39,7 @@ void require_own(sdk::txn& txn, const troupe::stat& znode, std::string_view memb
 }
 
 template <class Params>
-troupe::stat require_member(const group_store& group, Params params) {
+troupe::stat require_member(const group_reader& group, Params params) {
   const auto member = view_of(params.getMember());
   if (const auto znode = group.znode_of(member, params.getIncarnation())) return znode->stat;
   sdk::txn::refuse(error_code::fenced, "this incarnation of " + std::string{member} +
@@ -78,25 +79,43 @@ void remove_member(sdk::txn& txn, const settings& options, Groups::RemoveParams:
   group.depart(member, api::State::REMOVED);
 }
 
+/// Returns nothing if the view is no longer kept, or corrupt.
+std::optional<sdk::record<api::View>> find_view(sdk::txn& txn, const group_reader& group,
+                                                std::int64_t number) {
+  try {
+    auto view = sdk::read_record<api::View>(
+        txn, group.views() / sdk::sortable_name(static_cast<std::uint64_t>(number)));
+    if (view && (*view)->getNumber() != number) view.reset();
+    return view;
+  } catch (const troupe::decision_refused&) {
+    return std::nullopt;
+  }
+}
+
 void read_views(sdk::txn& txn, const settings& options, Groups::ViewsParams::Reader params,
                 Groups::ViewsResults::Builder results) {
-  const auto group = open_group(txn, options, params.getGroup(), troupe::permission_read);
-  group.require_slot();
+  const group_reader group{txn, view_of(params.getGroup())};
+  txn.require(group.root(), troupe::permission_read);
+  const auto current = group.stored_view();
+  if (current == 0) group_store{txn, options, group.name()}.require_slot();
   const auto after =
-      params.getAfter() == -1 ? std::max<std::int64_t>(group.view() - 1, 0) : params.getAfter();
-  if (after < 0 || after > group.view()) {
+      params.getAfter() == -1 ? std::max<std::int64_t>(current - 1, 0) : params.getAfter();
+  if (after < 0 || after > current) {
     sdk::txn::refuse(error_code::bad_arguments,
                      "the group " + group.name() + " has no view " + std::to_string(after) +
-                         "; its current view is " + std::to_string(group.view()) +
+                         "; its current view is " + std::to_string(current) +
                          ". If it was deleted, start again without after");
   }
   std::vector<sdk::record<api::View>> found;
   std::size_t bytes = 0;
-  const auto last = sdk::sortable_name(static_cast<std::uint64_t>(after));
-  for (const auto& number : txn.children(group.views(), page_views, last)) {
-    found.push_back(sdk::read_record<api::View>(txn, group.views() / number).value());
-    bytes += found.back()->totalSize().wordCount * sizeof(capnp::word);
-    if (bytes > page_bytes) break;
+  const auto kept = static_cast<std::int64_t>(txn.child_count(group.views()));
+  for (auto number = std::max(after, current - kept);
+       number < current && found.size() < page_views && bytes <= page_bytes;) {
+    auto view = find_view(txn, group, ++number);
+    if (!view && found.empty()) continue;
+    if (!view) break;  // A page has no holes; the next one reports this view as missed.
+    if (number < current) bytes += (*view)->totalSize().wordCount * sizeof(capnp::word);
+    found.push_back(*std::move(view));
   }
   if (found.empty()) return txn.wait_for(group.views());
   results.setMissed(found.front()->getNumber() - after - 1);
@@ -108,34 +127,32 @@ void read_views(sdk::txn& txn, const settings& options, Groups::ViewsParams::Rea
 // ---------------------------------------------------------------- partitions
 
 /// Returns a text that differs for different assignments.
-std::string write_assignment(const group_store& group, member_index member,
+std::string write_assignment(const std::vector<owned_partition>& partitions,
                              api::Assignment::Builder out) {
-  const auto& partitions = group.partitions();
   std::string text;
   for (const bool revoked : {false, true}) {
-    std::vector<std::uint32_t> numbers;
-    for (std::uint32_t i = 0; member != no_member && i < partitions.size(); ++i)
-      if (partitions[i].owner == member && partitions[i].is_revoked() == revoked)
-        numbers.push_back(i);
-    const auto count = static_cast<unsigned>(numbers.size());
+    const auto count = static_cast<unsigned>(
+        std::ranges::count(partitions, revoked, &owned_partition::is_revoked));
     auto grants = revoked ? out.initRevoked(count) : out.initOwned(count);
-    for (unsigned i = 0; i < count; ++i) {
-      grants[i].setPartition(numbers[i]);
-      grants[i].setToken(partitions[numbers[i]].token);
-      text += std::to_string(numbers[i]) + ":" + std::to_string(grants[i].getToken()) + " ";
+    unsigned written = 0;
+    for (const auto& partition : partitions) {
+      if (partition.is_revoked != revoked) continue;
+      grants[written].setPartition(partition.number);
+      grants[written++].setToken(partition.token);
+      text += std::to_string(partition.number) + ":" + std::to_string(partition.token) + " ";
     }
     text += "/";
   }
   return text;
 }
 
-void read_assignment(sdk::txn& txn, const settings& options,
-                     Groups::AssignmentParams::Reader params,
+void read_assignment(sdk::txn& txn, Groups::AssignmentParams::Reader params,
                      Groups::AssignmentResults::Builder results) {
-  const auto group = open_group(txn, options, params.getGroup(), troupe::permission_read);
+  const group_reader group{txn, view_of(params.getGroup())};
+  txn.require(group.root(), troupe::permission_read);
   require_member(group, params);
-  const auto member = group.index_of(view_of(params.getMember()), params.getIncarnation());
-  const auto etag = sdk::hashed_name(write_assignment(group, member, results.initAssignment()));
+  const auto owned = group.stored_partitions(view_of(params.getMember()), params.getIncarnation());
+  const auto etag = sdk::hashed_name(write_assignment(owned, results.initAssignment()));
   results.setEtag(etag);
   if (etag == view_of(params.getEtag())) txn.wait_for(group.header());
 }
@@ -153,6 +170,7 @@ void release(sdk::txn& txn, const settings& options, Groups::ReleaseParams::Read
   group_store group{txn, options, view_of(params.getGroup())};
   const auto name = view_of(params.getMember());
   require_own(txn, require_member(group, params), name);
+  group.require_valid();
   for (const auto grant : params.getGrants())
     check_partition(group, grant.getPartition());
   const auto member = group.index_of(name, params.getIncarnation());
@@ -225,7 +243,7 @@ void describe(sdk::txn& txn, const settings& options, Groups::DescribeParams::Re
     const auto& member = members[i];
     write_member(member, all[i].initMember());
     all[i].setState(member.state);
-    write_assignment(group, static_cast<member_index>(i), all[i].initAssignment());
+    write_assignment(group.owned_by(static_cast<member_index>(i)), all[i].initAssignment());
     const auto znode = group.znode_of(member.name, member.incarnation);
     if (!znode) continue;
     all[i].setDataBytes(static_cast<std::uint32_t>(znode->data.size()));
@@ -253,15 +271,22 @@ void list(sdk::txn& txn, const settings& options, Groups::ListParams::Reader par
     write_summary(group_store{txn, options, names[i]}, all[i]);
 }
 
+/// A stray znode with a name that `remove` refuses is no member.
+bool has_members(sdk::txn& txn, const settings& options, const group_store& group) {
+  const auto names = txn.children(group.root(), options.max_members + 1);
+  return names.size() > options.max_members || std::ranges::any_of(names, is_usable_name);
+}
+
 void erase(sdk::txn& txn, const settings& options, Groups::DeleteParams::Reader params,
            Groups::DeleteResults::Builder /*results*/) {
-  auto group = open_group(txn, options, params.getGroup(), troupe::permission_delete);
+  group_store group{txn, options, view_of(params.getGroup())};
+  txn.require(group.root(), troupe::permission_delete);
   txn.require(txn.mount(), troupe::permission_delete);
   require_exists(txn, group);
-  if (txn.child_count(group.root()) != 0)
+  if (!group.is_corrupt() && has_members(txn, options, group))
     sdk::txn::refuse(error_code::not_empty,
                      "the group " + group.name() + " has members; stop or remove them first");
-  group.erase();
+  if (!group.erase()) txn.run_again();
 }
 
 }  // namespace
@@ -271,7 +296,7 @@ void serve_methods(sdk::recipe& recipe, const shared_settings& options) {
   recipe.serve(&methods::joinRequest, options, join);
   recipe.serve(&methods::leaveRequest, options, leave);
   recipe.serve(&methods::viewsRequest, options, read_views);
-  recipe.serve(&methods::assignmentRequest, options, read_assignment);
+  recipe.serve(&methods::assignmentRequest, read_assignment);
   recipe.serve(&methods::releaseRequest, options, release);
   recipe.serve(&methods::verifyRequest, options, verify);
   recipe.serve(&methods::configureRequest, options, configure);

@@ -10,7 +10,8 @@ endif()
 troupe_publish_schema(queue.capnp schema)
 troupe_add_plugin(
   queue
-  SOURCES component.cpp methods.cpp queue_store.cpp upkeep.cpp core/curator_frame.cpp
+  SOURCES component.cpp holder_index.cpp methods.cpp queue_store.cpp reviewer.cpp upkeep.cpp
+          core/curator_frame.cpp core/review_schedule.cpp
   SCHEMAS "${TROUPE_SCHEMA_DIR}/recipe.capnp" "${schema}"
   CONSOLE_PAGE console/page.ts
   COMMANDS commands/consumer.cpp commands/queue_commands.cpp

@@ -350,6 +350,7 @@ void stats(sdk::txn& txn, const settings& options, Queues::StatsParams::Reader p
   queue_store queue{txn, options, sdk::view_of(params.getQueue())};
   queue.require(troupe::permission_read);
   require_exists(txn, queue);
+  queue.require_one_format();
   write_stats(txn, queue, results.initStats());
 }
 
@@ -400,12 +401,13 @@ void erase(sdk::txn& txn, const settings& options, Queues::DeleteParams::Reader 
   txn.require(txn.mount(), troupe::permission_delete);
   queue.require(troupe::permission_delete);
   require_exists(txn, queue);
-  if (const auto size = queue.size(); size > 0) {
+  queue.require_one_format();
+  if (queue.has_messages()) {
     sdk::txn::refuse(error_code::not_empty, "the queue " + queue.name() + " has " +
-                                                std::to_string(size) +
+                                                std::to_string(queue.size()) +
                                                 " messages or dead letters; purge them first");
   }
-  queue.erase();
+  if (!queue.erase()) txn.run_again();
 }
 
 }  // namespace

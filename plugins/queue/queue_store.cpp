@@ -18,15 +18,41 @@ constexpr std::string_view curator_prefix = "queue-";
 /// Leaves room for a suffix within the limit of a name.
 constexpr std::size_t max_id_bytes = 180;
 constexpr std::size_t frame_bytes = 10;
+constexpr std::size_t max_writes = 5000;
 
 /// For names that exist in the tree, where they need not follow the SDK's rules.
 sdk::znode existing_child(const sdk::znode& parent, std::string_view name) {
   return sdk::znode{parent.path() + "/" + std::string{name}};
 }
 
+std::optional<message> decode_message(const troupe::blob& record) {
+  if (record.size() == 0) return std::nullopt;
+  try {
+    return sdk::read_params<StoredMessage>(record, [](StoredMessage::Reader stored) {
+      return message{stored.getId(),
+                     std::string{sdk::view_of(stored.getData())},
+                     std::string{sdk::view_of(stored.getGroup())},
+                     stored.getReason(),
+                     stored.getTimer(),
+                     stored.getDeliveries(),
+                     stored.getPutAtMs(),
+                     stored.getDueAtMs(),
+                     stored.getExpiresAtMs(),
+                     stored.getToken(),
+                     troupe::session_id{stored.getSession()}};
+    });
+  } catch (const sdk::bad_call&) {
+    return std::nullopt;
+  }
+}
+
 }  // namespace
 
 sdk::znode private_queues(sdk::txn& txn) { return txn.private_data() / "queues"; }
+
+bool is_queue_name(std::string_view name) {
+  return name.size() <= sdk::znode::max_name_bytes && name != ".sdk";
+}
 
 queue_store::queue_store(sdk::txn& txn, const settings& options, std::string_view name)
     : txn_(txn), options_(options), name_(name), root_(txn.mount() / name),
@@ -45,17 +71,25 @@ sdk::znode queue_store::marker_of(const std::string& group) const {
 void queue_store::require(troupe::permission wanted) {
   txn_.require(root_, wanted);
   txn_.require(parent(state::ready), wanted);
-  if (has_other_format()) {
+  const bool has_entries = txn_.find(root_ / "entries").has_value();
+  if (options_.curator
+          ? has_entries && txn_.child_count(root_ / "entries") > 0 && !has_curator_messages()
+          : !has_entries)
+    require_one_format();
+}
+
+void queue_store::require_one_format() {
+  if (options_.curator ? txn_.find(root_ / "entries").has_value() : has_curator_messages()) {
     sdk::txn::refuse(troupe::error_code::bad_arguments,
                      root_.path() + " is in another format than its mount; restore the option "
                                     "format, or delete these znodes");
   }
 }
 
-bool queue_store::has_other_format() {
-  if (options_.curator) return txn_.find(root_ / "entries").has_value();
-  const auto next = txn_.children(root_, 1, curator_prefix);
-  return !next.empty() && next.front().starts_with(curator_prefix);
+/// Curator appends a sequence number to the prefix, and ':' follows the digits in ASCII.
+bool queue_store::has_curator_messages() {
+  const auto next = txn_.children(root_, 1, std::string{curator_prefix} + "0");
+  return !next.empty() && next.front() < std::string{curator_prefix} + ":";
 }
 
 std::size_t queue_store::size() {
@@ -64,26 +98,27 @@ std::size_t queue_store::size() {
 }
 
 bool queue_store::has_budget() const noexcept {
-  return bytes_written_ < troupe::decision_tree::most_bytes / 4;
+  return bytes_written_ < troupe::decision_tree::most_bytes / 4 && txn_.writes() < max_writes;
 }
 
 // ---------------------------------------------------------------- records
 
-std::optional<message> queue_store::read(const sdk::znode& node) {
-  const auto record = sdk::read_record<StoredMessage>(txn_, node);
-  if (!record) return std::nullopt;
-  const auto stored = **record;
-  return message{stored.getId(),
-                 std::string{sdk::view_of(stored.getData())},
-                 std::string{sdk::view_of(stored.getGroup())},
-                 stored.getReason(),
-                 stored.getTimer(),
-                 stored.getDeliveries(),
-                 stored.getPutAtMs(),
-                 stored.getDueAtMs(),
-                 stored.getExpiresAtMs(),
-                 stored.getToken(),
-                 troupe::session_id{stored.getSession()}};
+std::optional<message> queue_store::read(const sdk::znode& node, bool named_by_id) {
+  const auto found = txn_.find(node);
+  if (!found) return std::nullopt;
+  auto stored = decode_message(found->data);
+  if (stored && (named_by_id ? stored->id == node.name() : !stored->id.empty())) return stored;
+  return message{.id = node.name(),
+                 .data = std::string{found->data.view().substr(0, max_data_bytes)},
+                 .reason = "the message's znode held no valid record",
+                 .put_at_ms = found->stat.ctime_ms,
+                 .is_corrupt = true};
+}
+
+std::optional<message> queue_store::read_details(const std::string& id) {
+  auto known = read(existing_child(details(), id));
+  if (known && known->is_corrupt) known.reset();
+  return known;
 }
 
 void queue_store::write(const sdk::znode& node, const message& stored, bool with_data) {
@@ -104,7 +139,7 @@ void queue_store::write(const sdk::znode& node, const message& stored, bool with
 }
 
 std::optional<message> queue_store::find(state in, std::string_view name) {
-  return read(existing_child(parent(in), name));
+  return read(existing_child(parent(in), name), in != state::blocked);
 }
 
 // ---------------------------------------------------------------- ids
@@ -150,8 +185,7 @@ std::optional<message> queue_store::find_ready(const std::string& id) {
   if (!options_.curator && txn_.find(existing_child(claims(), id))) return std::nullopt;
   if (!txn_.allows(node, troupe::permission_read, txn_.caller())) return std::nullopt;
 
-  auto found = read(existing_child(details(), id))
-                   .value_or(message{.id = id, .put_at_ms = entry->stat.ctime_ms});
+  auto found = read_details(id).value_or(message{.id = id, .put_at_ms = entry->stat.ctime_ms});
   auto data = entry->data.view();
   if (options_.curator) {
     const auto items = read_frame(data);
@@ -165,7 +199,7 @@ std::optional<message> queue_store::find_ready(const std::string& id) {
 }
 
 std::int64_t queue_store::put_time(const std::string& id) {
-  if (const auto known = read(existing_child(details(), id))) return known->put_at_ms;
+  if (const auto known = read_details(id)) return known->put_at_ms;
   return txn_.find(existing_child(parent(state::ready), id)).value().stat.ctime_ms;
 }
 
@@ -182,7 +216,7 @@ void queue_store::remove_ready(message& found) {
     }
   }
   txn_.remove(node);
-  txn_.remove(existing_child(details(), found.id));
+  txn_.remove_some(existing_child(details(), found.id));
 }
 
 // ---------------------------------------------------------------- moves
@@ -218,20 +252,32 @@ void queue_store::schedule(message due) {
 }
 
 void queue_store::hold(message& taken, troupe::wall_time deadline) {
+  auto& holders = *options_.holders;
+  if (holders.scan_position(txn_.id(), name_) && count(state::in_flight) == 0)
+    holders.set_scan_position(txn_.id(), name_, std::nullopt);
   store_with_timer(state::in_flight, taken, deadline);
+  if (taken.session) holders.add(txn_.id(), name_, taken.session, taken.id);
+}
+
+void queue_store::forget_holder(troupe::session_id session, const std::string& id) {
+  txn_.after_commit([holders = options_.holders, now = txn_.id(), queue = name_, session, id] {
+    holders->remove(now, queue, session, id);
+  });
 }
 
 void queue_store::remove(state from, const message& found) {
-  txn_.remove(existing_child(parent(from), found.id));
+  txn_.remove_some(existing_child(parent(from), found.id));
+  if (found.session) forget_holder(found.session, found.id);
   if (!found.timer.empty()) txn_.cancel_timer(found.timer);
 }
 
 bool queue_store::give_back(message held, std::string reason, std::int64_t delay_ms) {
   remove(state::in_flight, held);
-  held.reason = std::move(reason);
+  if (!held.is_corrupt) held.reason = std::move(reason);
   held.token = 0;
   held.session = {};
-  if (options_.max_deliveries != 0 && held.deliveries >= options_.max_deliveries) {
+  if (held.is_corrupt ||
+      (options_.max_deliveries != 0 && held.deliveries >= options_.max_deliveries)) {
     bury(std::move(held));
     return true;
   }
@@ -254,44 +300,61 @@ void queue_store::finish(const message& gone) {
   const auto marker = marker_of(gone.group);
   const auto next = txn_.children(parent(state::blocked), 1, marker.name());
   if (next.empty() || !next.front().starts_with(marker.name())) {
-    txn_.remove(marker);
+    txn_.remove_some(marker);
     return;
   }
+  if (!has_budget()) return finish_later(gone.group);
   auto unblocked = find(state::blocked, next.front()).value();
-  txn_.remove(parent(state::blocked) / next.front());
-  schedule(std::move(unblocked));
+  txn_.remove_some(existing_child(parent(state::blocked), next.front()));
+  if (!unblocked.is_corrupt) return schedule(std::move(unblocked));
+  bury(std::move(unblocked));
+  finish_later(gone.group);
+}
+
+/// Leaves details without a message, as a ZooKeeper client does that deletes a ready message.
+void queue_store::finish_later(const std::string& group) {
+  const message finished{.id = std::string{finished_prefix} + unique_suffix(), .group = group};
+  write(details() / finished.id, finished, false);
 }
 
 // ---------------------------------------------------------------- cleaning up
 
-void queue_store::review(const std::string& id) {
+std::optional<std::int64_t> queue_store::review(const std::string& id) {
   const auto known = read(existing_child(details(), id));
-  if (!known) return;
+  if (!known) return std::nullopt;
   if (const auto entry = txn_.find(existing_child(parent(state::ready), id))) {
-    if (known->expires_at_ms == 0 || known->expires_at_ms > txn_.now().ms ||
-        entry->stat.num_children > 0 || txn_.find(existing_child(claims(), id)))
-      return;
+    if (known->expires_at_ms > txn_.now().ms) return known->expires_at_ms;
+    if (known->expires_at_ms == 0 || entry->stat.num_children > 0 ||
+        txn_.find(existing_child(claims(), id)))
+      return std::nullopt;
     txn_.count(options_.expired);
   }
   discard(state::ready, id);
+  return std::nullopt;
 }
 
 void queue_store::discard(state from, const std::string& name) {
   const auto node = existing_child(parent(from), name);
   const auto record = from == state::ready ? existing_child(details(), name) : node;
-  const auto known = read(record);
-  txn_.remove(node);
-  if (!known) return;
-  txn_.remove(record);
+  const auto known = read(record, from != state::blocked);
+  if (!txn_.remove_some(node) || !known) return;
+  txn_.remove_some(record);
   if (!known->timer.empty()) txn_.cancel_timer(known->timer);
   if (from == state::ready || from == state::delayed) finish(*known);
 }
 
-void queue_store::erase() {
-  if (!txn_.remove_some(private_) || !txn_.remove_some(root_)) {
-    sdk::txn::refuse(troupe::error_code::not_empty,
-                     root_.path() + " is still being cleaned up; try again in a minute");
-  }
+bool queue_store::has_messages() {
+  if (!ready_ids({}, 1).empty() || count(state::in_flight) > max_batch ||
+      count(state::delayed) + count(state::blocked) + count(state::dead) > 0)
+    return true;
+  return std::ranges::any_of(
+      txn_.children(parent(state::in_flight), max_batch),
+      [&](const std::string& id) { return !find(state::in_flight, id).value().is_corrupt; });
+}
+
+bool queue_store::erase() {
+  options_.holders->remove_queue(name_);
+  return txn_.remove_some(private_) && txn_.remove_some(root_);
 }
 
 }  // namespace queues

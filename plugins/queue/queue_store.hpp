@@ -24,6 +24,7 @@ struct message {
   std::int64_t expires_at_ms = 0;   ///< Zero: never.
   std::uint64_t token = 0;          ///< The zxid of the take, while in flight.
   troupe::session_id session = {};  ///< If set, its end returns the message.
+  bool is_corrupt = false;  ///< Its znode holds no valid record, and `data` is what it holds.
 };
 
 /// A message has exactly one znode, below the parent of its state. Ready messages are in the format
@@ -50,8 +51,10 @@ public:
   [[nodiscard]] sdk::znode details() const { return private_ / "details"; }
 
   /// Refuses the call unless the caller has the permission at the queue and at its ready messages,
-  /// and the queue has the mount's format.
+  /// and the queue is not wholly in another format than the mount.
   void require(troupe::permission wanted);
+  /// Refuses the call if the queue has any znodes of the other format, which no take delivers.
+  void require_one_format();
   [[nodiscard]] std::size_t count(state of) { return txn_.child_count(parent(of)); }
   /// All messages, including dead letters.
   [[nodiscard]] std::size_t size();
@@ -82,23 +85,34 @@ public:
   /// Ends a delivery that has failed. Returns true if the message has become a dead letter.
   bool give_back(message held, std::string reason, std::int64_t delay_ms = 0);
   void bury(message failed);
-  /// A message without a znode is gone for good. Unblocks the next one of its group.
+  /// A message without a znode is gone for good. Unblocks the next one of its group, or leaves
+  /// that to a review if the transaction has no budget left.
   void finish(const message& gone);
 
   /// Cleans up after a ready message that a ZooKeeper client has deleted, or that has expired.
-  void review(const std::string& id);
+  /// Returns the time of an expiry that is still to come.
+  std::optional<std::int64_t> review(const std::string& id);
   /// Deletes one message without a delivery. `name` is that of its znode.
   void discard(state from, const std::string& name);
-  /// Deletes the znodes of an empty queue.
-  void erase();
+  /// Whether a message or dead letter exists. Stray znodes that no purge deletes do not count.
+  [[nodiscard]] bool has_messages();
+  /// Deletes some znodes of a queue without messages. Returns true when all are gone.
+  [[nodiscard]] bool erase();
+  /// Removes a message from the holder index once the transaction has committed.
+  void forget_holder(troupe::session_id session, const std::string& id);
 
   /// Set by `find_ready` as the reason of a message that is no frame of Curator.
   static constexpr std::string_view malformed = "the znode is not in Curator's format";
+  /// Begins the id of details that stand for a finished message, until its group is unblocked.
+  static constexpr std::string_view finished_prefix = "done";
 
 private:
-  [[nodiscard]] bool has_other_format();
+  [[nodiscard]] bool has_curator_messages();
+  void finish_later(const std::string& group);
   [[nodiscard]] sdk::znode marker_of(const std::string& group) const;
-  [[nodiscard]] std::optional<message> read(const sdk::znode& node);
+  [[nodiscard]] std::optional<message> read(const sdk::znode& node, bool named_by_id = true);
+  /// Returns nothing if the details are missing or corrupt.
+  [[nodiscard]] std::optional<message> read_details(const std::string& id);
   void write(const sdk::znode& node, const message& stored, bool with_data);
   /// Changes the id if it is taken: ZooKeeper clients reuse names when they create a queue again.
   void make_id_unique(const sdk::znode& below, message& stored);
@@ -115,5 +129,7 @@ private:
 
 /// The private parent of all queues' private znodes.
 [[nodiscard]] sdk::znode private_queues(sdk::txn& txn);
+/// False for the name of a stray znode that `queue_store` would refuse.
+[[nodiscard]] bool is_queue_name(std::string_view name);
 
 }  // namespace queues

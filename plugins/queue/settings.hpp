@@ -1,4 +1,4 @@
-/// The options and counters of one mount, which all its handlers share.
+/// The options, counters and index of one mount, which all its handlers share.
 #pragma once
 
 #include <cstddef>
@@ -7,6 +7,8 @@
 
 #include <troupe/base/time.hpp>
 #include <troupe/sdk/metrics.hpp>
+
+#include "holder_index.hpp"
 
 namespace queues {
 
@@ -23,6 +25,7 @@ struct settings {
   std::uint64_t max_queues = 0, max_messages = 0, max_message_bytes = 0, max_deliveries = 0;
   troupe::milliseconds visibility{}, dedup_window{};
   sdk::counter put, duplicate, delivered, acked, returned, dead, expired;
+  std::shared_ptr<holder_index> holders = std::make_shared<holder_index>();
 };
 
 using shared_settings = std::shared_ptr<const settings>;

@@ -2,12 +2,11 @@
 
 #include <algorithm>
 #include <array>
-#include <chrono>
 #include <sstream>
 #include <string>
 #include <utility>
 
-#include <troupe/base/znode_path.hpp>
+#include "reviewer.hpp"
 
 namespace queues {
 namespace {
@@ -15,6 +14,8 @@ namespace {
 constexpr const char* purge_timer = "purge";
 constexpr const char* release_timer = "release";
 constexpr std::size_t upkeep_page = 200;
+/// Small, because many steps of a batch that writes little run back to back.
+constexpr std::size_t index_page = 32, index_page_bytes = std::size_t{128} << 10U;
 
 /// Splits at the first slash, which no name contains.
 std::pair<std::string, std::string> split_key(std::string_view key) {
@@ -38,6 +39,7 @@ void end_delay(sdk::txn& txn, const settings& options, const std::string& key) {
   auto due = queue.find(state::delayed, id);
   if (!due) return;
   queue.remove(state::delayed, *due);
+  if (due->is_corrupt) return queue.bury(*std::move(due));
   queue.schedule(*std::move(due));
 }
 
@@ -46,23 +48,52 @@ sdk::znode queues_of(sdk::txn& txn, const std::string& session) {
   return txn.private_data() / "sessions" / session;
 }
 
-/// One step through the messages in flight. The key is the session, a slash, and the last id.
+/// Indexes some of the messages that earlier leaders have handed out. Returns false, and reads
+/// nothing, if the queue is fully indexed.
+bool index_more(sdk::txn& txn, holder_index& holders, queue_store& queue) {
+  const auto after = holders.scan_position(txn.id(), queue.name());
+  if (!after) return false;
+  std::optional<std::string> last;
+  std::size_t bytes = 0;
+  for (const auto& id : txn.children(queue.parent(state::in_flight), index_page, *after)) {
+    const auto held = queue.find(state::in_flight, id).value();
+    if (held.session) holders.add(txn.id(), queue.name(), held.session, id);
+    last = id;
+    bytes += held.data.size();
+    if (bytes > index_page_bytes) break;
+  }
+  holders.set_scan_position(txn.id(), queue.name(), std::move(last));
+  return true;
+}
+
+/// Returns a page of the session's messages to the queue, and advances `after`. Returns true if
+/// none was left.
+bool release_page(sdk::txn& txn, const settings& options, const std::string& name,
+                  troupe::session_id session, std::string& after) {
+  queue_store queue{txn, options, name};
+  if (!txn.find(queue.parent(state::in_flight))) return true;
+  if (index_more(txn, *options.holders, queue)) return false;
+  const auto ids = options.holders->held_by(txn.id(), name, session, after, upkeep_page);
+  for (const auto& id : ids) {
+    if (!queue.has_budget()) break;
+    after = id;
+    if (auto held = queue.find(state::in_flight, id); held && held->session == session)
+      queue.give_back(*std::move(held), "the consumer's session has ended");
+    else
+      queue.forget_holder(session, id);
+  }
+  return ids.empty();
+}
+
+/// One step through a session's messages. The key is the session, a slash, and the last id.
 void release_messages(sdk::txn& txn, const settings& options, const std::string& key) {
   auto [session, after] = split_key(key);
   const auto used = queues_of(txn, session);
   const auto names = txn.children(used, 1);
   if (names.empty()) return void(txn.remove(used));
-  queue_store queue{txn, options, names.front()};
-  const auto ids = txn.children(queue.parent(state::in_flight), upkeep_page, after);
-  for (const auto& id : ids) {
-    if (!queue.has_budget()) break;
-    after = id;
-    auto held = queue.find(state::in_flight, id).value();
-    if (std::to_string(held.session.value) == session)
-      queue.give_back(std::move(held), "the consumer's session has ended");
-  }
-  if (ids.empty()) {
-    txn.remove(used / names.front());
+  if (!is_queue_name(names.front()) ||
+      release_page(txn, options, names.front(), troupe::session_id{std::stoull(session)}, after)) {
+    txn.remove_some(sdk::znode{used.path() + "/" + names.front()});
     after.clear();
   }
   txn.start_batch(release_timer, session + "/" + after);
@@ -90,8 +121,7 @@ bool purge_page(sdk::txn& txn, queue_store& queue, purge_position& at) {
     at.after = name;
     const auto stat = txn.find(sdk::znode{parent.path() + "/" + name}).value().stat;
     const bool claimed = txn.find(sdk::znode{queue.claims().path() + "/" + name}).has_value();
-    if (stat.czxid.value < at.cutoff && stat.num_children == 0 && !claimed)
-      queue.discard(from, name);
+    if (stat.czxid.value < at.cutoff && !claimed) queue.discard(from, name);
   }
   return names.size() < upkeep_page;
 }
@@ -112,57 +142,6 @@ void resume_purge(sdk::txn& txn, const settings& options, const std::string& key
   std::istringstream{numbers} >> at.cutoff >> at.stage;
   queue_store queue{txn, options, name};
   continue_purge(txn, queue, at);
-}
-
-// ---------------------------------------------------------------- ZooKeeper clients
-
-/// Reacts at once when a kazoo consumer has consumed or released a message. If the reaction is
-/// lost, a new leader runs all waiting calls again, and `review_details` finds the rest.
-class claim_watcher final : public sdk::leader_task {
-public:
-  claim_watcher(sdk::leader_context& context, shared_settings options, std::string mount)
-      : context_(context), options_(std::move(options)), mount_(std::move(mount)) {}
-
-  void changed(const sdk::recipe_change& change) override {
-    if (change.kind != troupe::event_kind::node_deleted) return;
-    const auto claims = troupe::parent_path(change.path);
-    if (!claims.ends_with("/taken") || troupe::parent_path(troupe::parent_path(claims)) != mount_)
-      return;
-    context_.decide(
-        "claim ended",
-        [options = options_, name = std::string{troupe::base_name(troupe::parent_path(claims))},
-         id = std::string{troupe::base_name(change.path)}](sdk::txn& txn) {
-          queue_store queue{txn, *options, name};
-          queue.review(id);
-          if (txn.find(queue.parent(state::ready) / id)) wake_consumer(txn, queue);
-        },
-        [](error_code, const std::string&) {});
-  }
-
-private:
-  using error_code = troupe::error_code;
-
-  sdk::leader_context& context_;
-  const shared_settings options_;
-  const std::string mount_;
-};
-
-/// The position is a queue's name, a slash, and the last id. The id "/" ends that queue.
-std::string review_details(sdk::txn& txn, const settings& options, const std::string& position) {
-  auto [name, after] = split_key(position);
-  if (name.empty() || after == "/") {
-    const auto next = txn.children(private_queues(txn), 1, name);
-    if (next.empty()) return {};
-    name = next.front();
-    after.clear();
-  }
-  queue_store queue{txn, options, name};
-  const auto ids = txn.children(queue.details(), upkeep_page, after);
-  for (const auto& id : ids) {
-    if (!queue.has_budget()) return name + "/" + after;
-    queue.review(after = id);
-  }
-  return name + "/" + (ids.size() < upkeep_page ? "/" : after);
 }
 
 // ---------------------------------------------------------------- gauges
@@ -228,10 +207,9 @@ void define_upkeep(sdk::recipe& recipe, const shared_settings& options) {
   recipe.on_session_end([options](sdk::txn& txn, troupe::session_id session) {
     release_messages(txn, *options, std::to_string(session.value));
   });
-  recipe.patrol(std::chrono::seconds{1}, with_options(review_details));
   recipe.while_leading(
       [options, mount = recipe.options().text("mount")](sdk::leader_context& context) {
-        return std::make_unique<claim_watcher>(context, options, mount);
+        return start_reviewer(context, options, mount);
       });
   recipe.guard_children(
       [options](sdk::txn& txn, const std::string& name) -> std::optional<std::string> {

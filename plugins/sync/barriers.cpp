@@ -24,8 +24,8 @@ void remove_barrier(sdk::txn& txn, const settings& options,
   const auto parent = txn.mount() / barriers_znode;
   const auto node = parent / params.getName();
   require_delete(txn, parent, node);
-  results.setRemoved(txn.remove(node));
-  if (results.getRemoved()) txn.count(options.barrier_removed);
+  results.setRemoved(remove_object(txn, node));
+  if (results.getRemoved() && !txn.find(node)) txn.count(options.barrier_removed);
 }
 
 void wait_barrier(sdk::txn& txn, Sync::WaitBarrierParams::Reader params,
@@ -46,7 +46,9 @@ double_barrier open_double_barrier(sdk::txn& txn, const settings& options, capnp
   const auto root = txn.mount() / double_barriers_znode / name;
   txn.require(root, troupe::permission_read);
   txn.require(root, wanted);
-  return {txn, options, root};
+  double_barrier barrier{txn, options, root};
+  barrier.require_valid();
+  return barrier;
 }
 
 void enter(sdk::txn& txn, const settings& options, Sync::EnterParams::Reader params,
@@ -156,7 +158,8 @@ void delete_latch(sdk::txn& txn, Sync::DeleteLatchParams::Reader params,
   const auto parent = txn.mount() / latches_znode;
   const auto node = parent / params.getName();
   require_delete(txn, parent, node);
-  if (!txn.remove(node)) sdk::txn::refuse(error_code::no_node, "there is no latch " + node.name());
+  if (!remove_object(txn, node))
+    sdk::txn::refuse(error_code::no_node, "there is no latch " + node.name());
 }
 
 }  // namespace

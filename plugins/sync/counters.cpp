@@ -170,16 +170,16 @@ void delete_counter(sdk::txn& txn, Sync::DeleteCounterParams::Reader params,
   const auto parent = txn.mount() / counters_znode;
   const auto node = parent / params.getName();
   require_delete(txn, parent, node);
-  if (!txn.remove(node))
+  const bool had_record = remove_object(txn, encoding_record(txn, node.name()));
+  if (!remove_object(txn, node) && !had_record)
     sdk::txn::refuse(error_code::no_node, "there is no counter " + node.name());
-  txn.remove(encoding_record(txn, node.name()));
 }
 
 }  // namespace
 
 void forget_deleted_counter(sdk::txn& txn, std::string_view name) {
   if (!txn.find(listed_child(txn.mount() / counters_znode, name)))
-    txn.remove(encoding_record(txn, name));
+    txn.remove_some(encoding_record(txn, name));
 }
 
 void serve_counters(sdk::recipe& recipe, const shared_settings& options) {

@@ -20,13 +20,20 @@ double_barrier::double_barrier(sdk::txn& txn, const settings& options, sdk::znod
     : txn_(txn), options_(options), root_(std::move(root)), ready_(root_ / ready_name),
       record_(listed_child(txn.private_data() / double_barriers_znode, root_.name())),
       roster_(listed_child(txn.private_data() / "rosters", root_.name())) {
-  const auto stored = sdk::read_record<api::StoredDoubleBarrier>(txn_, record_);
-  if (!stored) return;
-  stored_ = true;
-  generation_ = (*stored)->getGeneration();
-  parties_ = (*stored)->getParties();
-  running_ = (*stored)->getRunning();
-  broken_ = (*stored)->getBroken();
+  corrupt_ = !load_record<api::StoredDoubleBarrier>(txn_, record_, [&](auto stored) {
+    stored_ = true;
+    generation_ = stored.getGeneration();
+    parties_ = stored.getParties();
+    running_ = stored.getRunning();
+    broken_ = stored.getBroken();
+    return true;
+  });
+}
+
+void double_barrier::require_valid() const {
+  if (!corrupt_) return;
+  sdk::txn::refuse(error_code::marshalling_error,
+                   record_.path() + " holds no valid record; delete the double barrier");
 }
 
 std::size_t double_barrier::member_count() {
@@ -51,11 +58,11 @@ void double_barrier::settle() {
     const auto first = txn_.children(roster_, 1);
     if (first.empty()) {
       running_ = false;
-      txn_.remove(ready_);
+      txn_.remove_some(ready_);
       return save();
     }
     if (txn_.find(listed_child(root_, first.front()))) return;
-    txn_.remove(listed_child(roster_, first.front()));
+    txn_.remove_some(listed_child(roster_, first.front()));
     if (first.front().starts_with(native_prefix)) mark_broken();
   }
 }
@@ -73,7 +80,7 @@ bool double_barrier::enter(std::string_view member, std::uint32_t parties) {
   if (const auto ready = txn_.find(ready_); ready && !running_) {
     follow_ready(ready->stat.czxid);
     // ZooKeeper clients leave `ready` behind when all of them fail.
-    if (!running_ && !has_member_older_than(ready->stat.czxid)) txn_.remove(ready_);
+    if (!running_ && !has_member_older_than(ready->stat.czxid)) txn_.remove_some(ready_);
   }
   if (!running_ && !txn_.find(own) && !txn_.find(ready_)) join(own, parties);
   if (is_on_roster(own)) return true;
@@ -107,14 +114,17 @@ void double_barrier::withdraw(std::string_view member) {
 }
 
 void double_barrier::erase() {
-  if (member_count() > 0)
+  const auto is_member = [&](const std::string& name) {
+    return name != ready_name &&
+           txn_.find(listed_child(root_, name)).value().kind == troupe::node_kind::ephemeral;
+  };
+  if (!corrupt_ && (member_count() > max_members ||
+                    std::ranges::any_of(txn_.children(root_, max_members + 1), is_member)))
     sdk::txn::refuse(error_code::not_empty, "the double barrier " + root_.name() +
                                                 " has members; delete it after they have left");
   settle();
-  txn_.remove(ready_);
-  txn_.remove(roster_);
-  txn_.remove(record_);
-  if (!txn_.remove(root_) && !stored_)
+  if (!txn_.remove_some(roster_) || !txn_.remove_some(record_)) return txn_.run_again();
+  if (!remove_object(txn_, root_) && !stored_ && !corrupt_)
     sdk::txn::refuse(error_code::no_node, "there is no double barrier " + root_.name());
 }
 
@@ -162,7 +172,7 @@ void double_barrier::join(const sdk::znode& member, std::uint32_t parties) {
 void double_barrier::start_generation() {
   txn_.ensure(roster_);
   for (const auto& name : txn_.children(root_, max_members + 1))
-    if (name != ready_name) txn_.create(listed_child(roster_, name));
+    if (name != ready_name) txn_.ensure(listed_child(roster_, name));
   ++generation_;
   running_ = true;
   broken_ <<= 1U;

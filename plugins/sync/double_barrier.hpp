@@ -32,6 +32,9 @@ public:
   /// Whether a native member of the latest generation has gone without leaving.
   [[nodiscard]] bool is_broken();
 
+  /// Refuses the call if the record is corrupt.
+  void require_valid() const;
+
   /// Ends the running generation if all its members have gone.
   void settle();
   /// Starts a generation, because a ZooKeeper client has created `ready` in the transaction `at`.
@@ -58,7 +61,8 @@ private:
   sdk::txn& txn_;
   const settings& options_;
   const sdk::znode root_, ready_, record_, roster_;
-  bool stored_ = false;  ///< The record exists, because a native member has joined before.
+  bool stored_ = false;   ///< The record exists, because a native member has joined before.
+  bool corrupt_ = false;  ///< The record is not valid, and counts as missing.
   std::int64_t generation_ = 0;
   std::uint32_t parties_ = 0;
   bool running_ = false;      ///< The roster may have entries. No native member joins meanwhile.

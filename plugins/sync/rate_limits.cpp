@@ -1,10 +1,31 @@
+#include <map>
+#include <utility>
+
 #include "core/token_bucket.hpp"
+#include "core/waiting_line.hpp"
 #include "methods.hpp"
 
 namespace synchronization {
 namespace {
 
 constexpr const char* refill_timer = "refill";
+/// Stands for a wait without limit, and cannot overflow a deadline.
+constexpr std::int64_t endless_wait_ms = std::int64_t{1} << 60U;
+
+/// Used only inside transactions, which share one thread. Like the waiting calls themselves, the
+/// lines last for one leader's epoch.
+class waiting_lines {
+public:
+  waiting_line& of(const sdk::txn& txn, const std::string& name) {
+    if (std::exchange(epoch_, txn.id().epoch()) != txn.id().epoch()) lines_.clear();
+    return lines_[name];
+  }
+  void erase(const std::string& name) { lines_.erase(name); }
+
+private:
+  std::uint32_t epoch_ = 0;
+  std::map<std::string, waiting_line> lines_;  ///< By rate limit.
+};
 
 /// One rate limit within one transaction. The public znode only carries the ACL.
 class bucket_store {
@@ -12,19 +33,26 @@ public:
   bucket_store(sdk::txn& txn, std::string_view name)
       : root(txn.mount() / rate_limits_znode / name),
         record(txn.private_data() / rate_limits_znode / name), txn_(txn) {
-    const auto stored = sdk::read_record<api::StoredBucket>(txn, record);
-    if (!stored) return;
-    const auto limit = (*stored)->getLimit();
-    exists = true;
-    bucket = {limit.getRate(), limit.getPeriodMs(), limit.getBurst(), (*stored)->getCredit(),
-              (*stored)->getUpdatedMs()};
-    bucket.refill(txn.now().ms);
-    timer_ = view_of((*stored)->getTimer());
-    timer_at_ms_ = (*stored)->getTimerAtMs();
+    is_corrupt =
+        !load_record<api::StoredBucket>(txn, record, [&](api::StoredBucket::Reader stored) {
+          const auto limit = stored.getLimit();
+          const token_bucket loaded{limit.getRate(), limit.getPeriodMs(), limit.getBurst(),
+                                    stored.getCredit(), stored.getUpdatedMs()};
+          if (!loaded.is_valid()) return false;
+          timer_ = view_of(stored.getTimer());
+          timer_at_ms_ = stored.getTimerAtMs();
+          exists = true;
+          bucket = loaded;
+          bucket.refill(txn.now().ms);
+          return true;
+        });
   }
 
   void require_exists(troupe::permission wanted) {
     txn_.require(root, wanted);
+    if (is_corrupt)
+      sdk::txn::refuse(error_code::marshalling_error,
+                       record.path() + " holds no valid record; set or delete the rate limit");
     if (!exists)
       sdk::txn::refuse(error_code::no_node, "there is no rate limit " + root.name() + "; set it");
   }
@@ -43,9 +71,18 @@ public:
     timer_.clear();
   }
 
-  void timer_fired() {
-    timer_.clear();
-    if (exists) save();
+  /// A cancelled call delays no other one before the bucket has a token.
+  [[nodiscard]] std::int64_t next_probe_ms() const {
+    return std::max(txn_.now().ms + waiting_line::probe_period_ms, bucket.time_of(1));
+  }
+
+  void timer_fired(waiting_line& line) {
+    cancel_timer();
+    line.probe(txn_.now().ms);
+    if (line.empty())
+      save();
+    else
+      wake_by(next_probe_ms());
   }
 
   void write_limit(api::Rate::Builder limit) const {
@@ -66,7 +103,8 @@ public:
 
   const sdk::znode root, record;
   bool exists = false;
-  token_bucket bucket;  ///< Refilled up to the time of the transaction.
+  bool is_corrupt = false;  ///< The record is not valid, and counts as missing.
+  token_bucket bucket;      ///< Refilled up to the time of the transaction.
 
 private:
   sdk::txn& txn_;
@@ -111,22 +149,30 @@ void set_rate_limit(sdk::txn& txn, const settings& options, Sync::SetRateLimitPa
   store.save();
 }
 
-void acquire(sdk::txn& txn, const settings& options, Sync::AcquireParams::Reader params,
-             Sync::AcquireResults::Builder results) {
+void acquire(sdk::txn& txn, const settings& options, waiting_lines& lines,
+             Sync::AcquireParams::Reader params, Sync::AcquireResults::Builder results) {
   bucket_store store{txn, view_of(params.getName())};
   store.require_exists(troupe::permission_write);
   const auto tokens =
       checked("tokens", params.getTokens(), "the burst", store.bucket.burst, store.root);
-  results.setGranted(store.bucket.take(tokens));
+  auto& line = lines.of(txn, store.root.name());
+  const waiting_line::request call{txn.session().value, params.getCall().getRequestId(), tokens};
+  const auto needed = line.tokens_ahead_of(call, txn.now().ms) + tokens;
+  results.setGranted(store.bucket.available() >= needed && store.bucket.take(tokens));
   results.setAvailable(store.bucket.available());
   if (results.getGranted()) {
+    line.leave(call);
     txn.count(options.rate_granted);
     return store.save();
   }
-  const auto due_ms = store.bucket.time_of(tokens);
+  const auto due_ms = store.bucket.time_of(std::min(needed, token_bucket::max_tokens));
   results.setRetryAfterMs(due_ms - txn.now().ms);
-  if (params.getCall().getTimeoutMs() == 0) return txn.count(options.rate_denied);
-  store.wake_by(due_ms);
+  if (needed > tokens) store.wake_by(store.next_probe_ms());
+  const auto wait_ms = params.getCall().getTimeoutMs();
+  if (wait_ms == 0) return txn.count(options.rate_denied);
+  line.wait(call,
+            txn.now().ms + (wait_ms < 0 ? endless_wait_ms : std::min(wait_ms, endless_wait_ms)));
+  if (needed == tokens) store.wake_by(due_ms);
   txn.wait_for(store.record, sdk::wake::one);
 }
 
@@ -138,26 +184,33 @@ void get_rate_limit(sdk::txn& txn, Sync::GetRateLimitParams::Reader params,
   results.setAvailable(store.bucket.available());
 }
 
-void delete_rate_limit(sdk::txn& txn, Sync::DeleteRateLimitParams::Reader params,
+void delete_rate_limit(sdk::txn& txn, waiting_lines& lines,
+                       Sync::DeleteRateLimitParams::Reader params,
                        Sync::DeleteRateLimitResults::Builder /*results*/) {
   bucket_store store{txn, view_of(params.getName())};
-  txn.require(txn.mount() / rate_limits_znode, troupe::permission_delete);
-  store.require_exists(troupe::permission_delete);
+  require_delete(txn, txn.mount() / rate_limits_znode, store.root);
+  if (!store.is_corrupt && !txn.find(store.root)) store.require_exists(troupe::permission_delete);
   store.cancel_timer();
-  txn.remove(store.record);
-  txn.remove(store.root);
+  lines.erase(store.root.name());
+  if (!txn.remove_some(store.record) || !txn.remove_some(store.root)) txn.run_again();
 }
 
 }  // namespace
 
 void serve_rate_limits(sdk::recipe& recipe, const shared_settings& options) {
   using methods = Sync::Client;
+  const auto lines = std::make_shared<waiting_lines>();
   recipe.serve(&methods::setRateLimitRequest, options, set_rate_limit);
-  recipe.serve(&methods::acquireRequest, options, acquire);
+  recipe.serve(&methods::acquireRequest,
+               [options, lines](sdk::txn& txn, auto params, auto results) {
+                 acquire(txn, *options, *lines, params, results);
+               });
   recipe.serve(&methods::getRateLimitRequest, get_rate_limit);
-  recipe.serve(&methods::deleteRateLimitRequest, delete_rate_limit);
-  recipe.on_timer(refill_timer, [](sdk::txn& txn, const std::string& name) {
-    bucket_store{txn, name}.timer_fired();
+  recipe.serve(&methods::deleteRateLimitRequest, [lines](sdk::txn& txn, auto params, auto results) {
+    delete_rate_limit(txn, *lines, params, results);
+  });
+  recipe.on_timer(refill_timer, [lines](sdk::txn& txn, const std::string& name) {
+    if (bucket_store store{txn, name}; store.exists) store.timer_fired(lines->of(txn, name));
   });
 }
 

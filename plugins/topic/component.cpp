@@ -68,8 +68,7 @@ void define_gauges(sdk::recipe& recipe, const shared_settings& options) {
         topic_store topic{txn, *options, name};
         values[0] += static_cast<double>(topic.next() - topic.first());
         values[1] += static_cast<double>(topic.bytes());
-        for (const auto& group : txn.children(topic.groups(), options->max_groups)) {
-          const auto cursor = topic.cursor(group).value();
+        for (const auto& [group, cursor] : topic.cursors()) {
           values[2] = std::max(values[2], static_cast<double>(topic.next() - cursor));
           values[3] += cursor < topic.first() ? 1 : 0;
         }
@@ -89,7 +88,8 @@ void define(sdk::recipe& recipe) {
   });
   recipe.guard_children(
       [options](sdk::txn& txn, const std::string& name) -> std::optional<std::string> {
-        if (!topic_store{txn, *options, name}.exists()) return std::nullopt;
+        const topic_store topic{txn, *options, name};
+        if (!topic.exists() && !topic.is_corrupt()) return std::nullopt;
         return "this znode holds the ACL of a topic; use `troupe topic delete`";
       });
   define_gauges(recipe, options);

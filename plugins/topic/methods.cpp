@@ -26,6 +26,7 @@ topic_store open_topic(sdk::txn& txn, const settings& options, capnp::Text::Read
   topic_store topic{txn, options, view_of(name)};
   for (const auto permission : wanted)
     txn.require(topic.root(), permission);
+  topic.require_valid();
   return topic;
 }
 
@@ -86,6 +87,7 @@ void publish_from_recipe(sdk::txn& txn, const settings& options,
                          const troupe::recipe_message& sent) {
   topic_store topic{txn, options, sent.target};
   txn.require(topic.root(), troupe::permission_create);
+  topic.require_valid();
   if (sent.check_only) return;
   topic.ensure_exists();
   topic.append(sent.data);
@@ -145,7 +147,7 @@ std::int64_t require_active(sdk::txn& txn, topic_store& topic, std::string_view 
 
 /// Also ends the consumer's waiting `fetch`.
 void fence(sdk::txn& txn, topic_store& topic, std::string_view group) {
-  if (txn.remove(topic.consumer(group))) topic.save();
+  if (txn.find(topic.consumer(group)) && txn.remove_some(topic.consumer(group))) topic.save();
 }
 
 void join(sdk::txn& txn, const settings& options, Topics::JoinParams::Reader params,
@@ -226,8 +228,9 @@ void delete_group(sdk::txn& txn, const settings& options, Topics::DeleteGroupPar
   auto topic = open_for_group(txn, options, params.getTopic());
   const std::string group{view_of(params.getGroup())};
   topic.require_exists();
-  if (!txn.remove(topic.groups() / group))
+  if (!txn.find(topic.groups() / group))
     sdk::txn::refuse(error_code::no_node, "the topic " + topic.name() + " has no group " + group);
+  if (!txn.remove_some(topic.groups() / group)) return txn.run_again();
   fence(txn, topic, group);
 }
 
@@ -250,16 +253,17 @@ void stats(sdk::txn& txn, const settings& options, Topics::StatsParams::Reader p
   auto topic = open_topic(txn, options, params.getTopic(), {troupe::permission_read});
   topic.require_exists();
   write_stats(topic, results.initStats());
-  const auto names = txn.children(topic.groups(), txn.child_count(topic.groups()));
-  auto groups = results.initGroups(static_cast<unsigned>(names.size()));
-  for (unsigned i = 0; i < groups.size(); ++i) {
-    const auto cursor = topic.cursor(names[i]).value();
-    const auto consumer = txn.find(topic.consumer(names[i]));
-    groups[i].setGroup(names[i]);
-    groups[i].setOffset(cursor);
-    groups[i].setLag(topic.next() - cursor);
-    groups[i].setMissed(std::max<std::int64_t>(topic.first() - cursor, 0));
-    if (consumer) groups[i].setConsumer(std::string{consumer->data.view()});
+  const auto cursors = topic.cursors();
+  auto groups = results.initGroups(static_cast<unsigned>(cursors.size()));
+  unsigned count = 0;
+  for (const auto& [name, cursor] : cursors) {
+    auto group = groups[count++];
+    group.setGroup(name);
+    group.setOffset(cursor);
+    group.setLag(topic.next() - cursor);
+    group.setMissed(std::max<std::int64_t>(topic.first() - cursor, 0));
+    if (const auto consumer = txn.find(topic.consumer(name)))
+      group.setConsumer(std::string{consumer->data.view()});
   }
 }
 
@@ -291,10 +295,11 @@ void list(sdk::txn& txn, const settings& options, Topics::ListParams::Reader par
 
 void erase(sdk::txn& txn, const settings& options, Topics::DeleteParams::Reader params,
            Topics::DeleteResults::Builder /*results*/) {
-  auto topic = open_topic(txn, options, params.getTopic(), {troupe::permission_delete});
+  topic_store topic{txn, options, view_of(params.getTopic())};
+  txn.require(topic.root(), troupe::permission_delete);
   txn.require(txn.mount(), troupe::permission_delete);
-  topic.require_exists();
-  topic.erase();
+  if (!topic.is_corrupt() && !txn.find(topic.root())) topic.require_exists();
+  if (!topic.erase()) txn.run_again();
 }
 
 }  // namespace

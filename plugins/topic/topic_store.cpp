@@ -1,6 +1,7 @@
 #include "topic_store.hpp"
 
 #include <algorithm>
+#include <charconv>
 
 #include <troupe/base/check.hpp>
 #include <troupe/sdk/typed_recipe.hpp>
@@ -16,6 +17,15 @@ using troupe::api::topics::StoredTopic;
 constexpr int max_trimmed = 1000;
 /// Old messages are deleted together, at most so often.
 constexpr std::int64_t trim_period_ms = 1000;
+/// More than the topics that one transaction creates, and than the groups of a topic.
+constexpr std::size_t max_examined = 2000;
+
+std::optional<std::int64_t> parse_cursor(std::string_view text) {
+  std::int64_t offset = 0;
+  const auto [end, error] = std::from_chars(text.begin(), text.end(), offset);
+  if (error != std::errc{} || end != text.end() || offset < 0) return std::nullopt;
+  return offset;
+}
 
 }  // namespace
 
@@ -26,17 +36,42 @@ sdk::znode contents_of(sdk::txn& txn, const std::string& generation) {
 topic_store::topic_store(sdk::txn& txn, const settings& options, std::string_view name)
     : txn_(txn), options_(options), name_(name), root_(txn.mount() / name),
       header_(txn.private_data() / "topics" / name) {
-  const auto record = sdk::read_record<StoredTopic>(txn_, header_);
-  if (!record) return;
-  const auto stored = **record;
-  generation_ = stored.getGeneration();
-  first_ = stored.getFirstOffset();
-  next_ = stored.getNextOffset();
-  bytes_ = stored.getBytes();
-  const auto own = stored.getRetention();
-  own_ = {own.getMaxMessages(), own.getMaxBytes(), own.getMaxAgeMs()};
-  timer_ = stored.getTimer();
-  timer_at_ms_ = stored.getTimerAtMs();
+  if (const auto found = txn_.find(header_)) corrupt_ = !load(found->data);
+}
+
+bool topic_store::load(const troupe::blob& record) {
+  const auto read = [&](StoredTopic::Reader stored) {
+    if (stored.getGeneration() == 0 || stored.getFirstOffset() < 0 ||
+        stored.getFirstOffset() > stored.getNextOffset())
+      return false;
+    const auto own = stored.getRetention();
+    timer_ = stored.getTimer();  // The last access that can throw.
+    timer_at_ms_ = stored.getTimerAtMs();
+    own_ = {own.getMaxMessages(), own.getMaxBytes(), own.getMaxAgeMs()};
+    generation_ = stored.getGeneration();
+    first_ = stored.getFirstOffset();
+    next_ = stored.getNextOffset();
+    bytes_ = stored.getBytes();
+    return true;
+  };
+  try {
+    return record.size() > 0 && sdk::read_params<StoredTopic>(record, read);
+  } catch (const sdk::bad_call&) {
+    return false;
+  }
+}
+
+/// One transaction creates the header and the contents, and numbers its topics from its zxid.
+std::uint64_t topic_store::recover_generation() {
+  const auto created = txn_.find(header_).value().stat.czxid;
+  std::uint64_t match = 0;
+  for (auto number = created.value; number < created.value + max_examined; ++number) {
+    const auto found = txn_.find(contents_of(txn_, std::to_string(number)));
+    if (!found || found->stat.czxid != created) continue;
+    if (match != 0) return 0;
+    match = number;
+  }
+  return match;
 }
 
 sdk::znode topic_store::contents() const { return contents_of(txn_, generation()); }
@@ -52,6 +87,12 @@ retention topic_store::limits() const noexcept {
   const auto& mount = options_.limits;
   return {lower(own_.max_messages, mount.max_messages), lower(own_.max_bytes, mount.max_bytes),
           lower(own_.max_age_ms, mount.max_age_ms)};
+}
+
+void topic_store::require_valid() const {
+  if (!corrupt_) return;
+  sdk::txn::refuse(troupe::error_code::marshalling_error,
+                   header_.path() + " holds no valid record; delete the topic " + name_);
 }
 
 void topic_store::require_exists() const {
@@ -73,11 +114,13 @@ void topic_store::ensure_exists() {
   txn_.ensure(root_);
 }
 
-void topic_store::erase() {
+bool topic_store::erase() {
+  if (corrupt_) generation_ = recover_generation();
+  // The root carries the ACL, so it must not go before the header.
+  if (!txn_.remove_some(header_)) return false;
   if (!timer_.empty()) txn_.cancel_timer(timer_);
-  txn_.remove(header_);
-  txn_.remove(root_);
-  txn_.start_batch(erase_batch, generation());
+  if (exists()) txn_.start_batch(erase_batch, generation());
+  return txn_.remove_some(root_);
 }
 
 std::int64_t topic_store::append(std::string_view data) {
@@ -100,7 +143,7 @@ std::optional<troupe::wall_time> topic_store::trim() {
     const auto expiry = oldest.ctime_ms + allowed.max_age_ms;
     if (next_ - first_ <= allowed.max_messages && bytes_ <= allowed.max_bytes && expiry > now.ms)
       return troupe::wall_time{std::max(expiry, now.ms + trim_period_ms)};
-    txn_.remove(message_node(first_++));
+    txn_.remove_some(message_node(first_++));
     txn_.count(options_.trimmed);
     bytes_ -= oldest.data_length;
   }
@@ -108,6 +151,7 @@ std::optional<troupe::wall_time> topic_store::trim() {
 }
 
 void topic_store::save() {
+  TROUPE_CHECK(!corrupt_, "a corrupt topic is not saved");
   const auto due = trim();
   TROUPE_CHECK(first_ <= next_, "a topic's offsets are in order");
   // A timer that fires too early only sets the next one, so it need not move at every publish.
@@ -131,7 +175,9 @@ void topic_store::save() {
 }
 
 troupe::tree_view::node_facts topic_store::message(std::int64_t offset) {
-  return txn_.find(message_node(offset)).value();
+  if (auto found = txn_.find(message_node(offset))) return *std::move(found);
+  sdk::txn::refuse(troupe::error_code::marshalling_error,
+                   message_node(offset).path() + " is missing; delete the topic " + name_);
 }
 
 std::int64_t topic_store::offset_at(std::int64_t time_ms) {
@@ -149,7 +195,19 @@ std::int64_t topic_store::offset_at(std::int64_t time_ms) {
 std::optional<std::int64_t> topic_store::cursor(std::string_view group) {
   const auto found = txn_.find(groups() / group);
   if (!found) return std::nullopt;
-  return std::stoll(std::string{found->data.view()});
+  if (const auto offset = parse_cursor(found->data.view())) return offset;
+  sdk::txn::refuse(troupe::error_code::marshalling_error,
+                   (groups() / group).path() + " holds no offset; seek, or delete the group");
+}
+
+std::map<std::string, std::int64_t> topic_store::cursors() {
+  std::map<std::string, std::int64_t> valid;
+  for (const auto& group : txn_.children(groups(), max_examined)) {
+    if (group.size() > sdk::znode::max_name_bytes || group == ".sdk") continue;
+    if (const auto offset = parse_cursor(txn_.find(groups() / group).value().data.view()))
+      valid.emplace(group, *offset);
+  }
+  return valid;
 }
 
 void topic_store::set_cursor(std::string_view group, std::int64_t offset) {

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -45,6 +46,8 @@ public:
   /// Changes whenever messages are added.
   [[nodiscard]] const sdk::znode& header() const noexcept { return header_; }
   [[nodiscard]] bool exists() const noexcept { return generation_ != 0; }
+  /// The header holds no valid record. The topic then looks missing, and must not be saved.
+  [[nodiscard]] bool is_corrupt() const noexcept { return corrupt_; }
   /// Tells this topic from an earlier one with the same name.
   [[nodiscard]] std::string generation() const { return std::to_string(generation_); }
   [[nodiscard]] std::int64_t first() const noexcept { return first_; }
@@ -53,11 +56,14 @@ public:
   /// The topic's own limits where it has lower ones, otherwise the mount's.
   [[nodiscard]] retention limits() const noexcept;
 
+  /// Refuses the call if the header is corrupt.
+  void require_valid() const;
   /// Refuses the call with `no_node` if the topic is missing.
   void require_exists() const;
   /// Needs the permission CREATE if the topic is missing.
   void ensure_exists();
-  void erase();
+  /// Returns false if stray znodes have filled the transaction; call it again in the next one.
+  [[nodiscard]] bool erase();
 
   /// These two take effect with `save`.
   void set_retention(const retention& own) { own_ = own; }
@@ -76,11 +82,18 @@ public:
   [[nodiscard]] sdk::znode consumer(std::string_view group) const {
     return contents() / "consumers" / group;
   }
+  /// Returns the cursors by group, without stray and corrupt znodes.
+  [[nodiscard]] std::map<std::string, std::int64_t> cursors();
+  /// Refuses the call if the cursor is corrupt.
   [[nodiscard]] std::optional<std::int64_t> cursor(std::string_view group);
   /// Creates a missing group.
   void set_cursor(std::string_view group, std::int64_t offset);
 
 private:
+  /// Returns false, and changes nothing, if the record is not valid.
+  [[nodiscard]] bool load(const troupe::blob& record);
+  /// For a corrupt header. Returns zero unless the generation is certain.
+  [[nodiscard]] std::uint64_t recover_generation();
   [[nodiscard]] sdk::znode contents() const;
   [[nodiscard]] sdk::znode message_node(std::int64_t offset) const;
   /// Returns when the next message must be deleted, if there is one.
@@ -90,6 +103,7 @@ private:
   const settings& options_;
   const std::string name_;
   const sdk::znode root_, header_;
+  bool corrupt_ = false;
   std::uint64_t generation_ = 0;  ///< The zxid of the topic's creation.
   std::int64_t first_ = 0, next_ = 0, bytes_ = 0;
   retention own_;

@@ -131,6 +131,8 @@ json_value all_keys(recipe_client& client, const std::string& prefix, bool with_
     all.insert(all.end(), page.at("keys").begin(), page.at("keys").end());
     params["after"] = page.at("next");
     omitted = omitted || page.at("omitted") == true;
+    for (const auto& key : page.value("corrupt", json_value::array()))
+      client.at.err << "troupe: the key " << key.dump() << " is corrupt; delete it with --purge\n";
   } while (!params.at("after").get<std::string>().empty());
   if (omitted) client.at.err << "troupe: keys that you may not read are left out; pass --auth\n";
   return all;

@@ -106,10 +106,24 @@ function instanceColumns(context: Context, service: string, available: Instance[
   return columns;
 }
 
+async function allInstances(context: Context, service: string): Promise<Instance[]> {
+  const max = 500;
+  const found = new Map<string, Instance>();
+  for (let after = "", added = max; added === max;) {
+    const page = await context.call<{ instances: Instance[] }>("list", { service, max, after });
+    const before = found.size;
+    for (const instance of page.instances) {
+      found.set(instance.id, instance);
+      after = instance.id;
+    }
+    added = found.size - before;
+  }
+  return [...found.values()].sort((left, right) => left.id < right.id ? -1 : 1);
+}
+
 function serviceView(context: Context, service: string, after: string): Child {
   const { ui } = context;
-  const load = async () => (await context.call<{ instances: Instance[] }>("list", { service }))
-    .instances.sort((left, right) => left.id < right.id ? -1 : 1);
+  const load = () => allInstances(context, service);
   return [
     ui.header(service, { trail: [["Services", context.href()]] }),
     context.live(load, instances => {

@@ -98,6 +98,40 @@ TEST_CASE("the end of a session returns its messages and no others", "[simulatio
   CHECK(test.drain() == texts{"mine"});
 }
 
+TEST_CASE("a new leader expires and releases the messages of its predecessor", "[simulation]") {
+  world test;
+  const auto leader = test.ensemble().leader().value(), follower = leader % 3 + 1;
+  const auto session = test.session(follower);
+  test.fill(100);
+  test.finish(test.begin_take({}, 600'000, 100));
+  test.put("before");
+  test.put("after");
+  test.take({session}, 600'000);
+  test.fill(250, 20'000);
+  test.fill(250, 10'000);
+  test.ensemble().crash(leader);
+  const auto receipt = test.take({session}, 600'000);
+  REQUIRE(test.finish(test.begin_with_receipt(&methods::extendRequest, receipt)).error ==
+          error_code::ok);
+  test.run_for(12s);
+  CHECK(test.on_queue(&methods::statsRequest)->getStats().getReady() == 250);
+  REQUIRE(test.ensemble().client(follower).close());
+  test.run_for(10s);
+  CHECK(test.on_queue(&methods::statsRequest)->getStats().getReady() == 2);
+  CHECK(test.drain() == texts{"before", "after"});
+}
+
+TEST_CASE("a group goes on after a ZooKeeper client has deleted its message", "[simulation]") {
+  const bool curator = GENERATE(false, true);
+  world test{curator ? ", format: curator" : ""};
+  const std::string id = test.put("first", {.group = "g"})->getIds()[0];
+  test.put("second", {.group = "g"});
+  test.run_for(3s);
+  test.zookeeper_client().remove((curator ? "/queues/q/" : "/queues/q/entries/") + id);
+  test.run_for(2s);
+  CHECK(test.drain() == texts{"second"});
+}
+
 TEST_CASE("a purge keeps later messages and those in flight", "[simulation]") {
   world test;
   test.put("taken");

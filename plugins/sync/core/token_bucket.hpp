@@ -18,9 +18,16 @@ struct token_bucket {
   /// Never decreases, so that a clock that was set back does not add the same tokens twice.
   std::int64_t updated_ms = 0;
 
+  /// Whether the arithmetic below is safe.
+  [[nodiscard]] constexpr bool is_valid() const {
+    return std::min({rate, period_ms, burst}) >= 1 && std::max(rate, burst) <= max_tokens &&
+           period_ms <= max_period_ms && credit >= 0 && credit <= burst * period_ms &&
+           updated_ms >= 0 && updated_ms <= max_tokens * max_period_ms;
+  }
+
   [[nodiscard]] constexpr std::int64_t available() const { return credit / period_ms; }
 
-  /// Returns the first time at which the bucket has `tokens`, which must not exceed `burst`.
+  /// Returns the first time by which the bucket can have supplied `tokens`, up to `max_tokens`.
   [[nodiscard]] constexpr std::int64_t time_of(std::int64_t tokens) const {
     return updated_ms + (std::max<std::int64_t>(tokens * period_ms - credit, 0) + rate - 1) / rate;
   }

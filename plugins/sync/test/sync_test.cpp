@@ -382,6 +382,53 @@ TEST_CASE("a latch counts each call once, and a bucket keeps its rate, whatever 
   }
 }
 
+TEST_CASE("waiting calls get their tokens oldest first, whatever their size", "[simulation]") {
+  world test;
+  test.set_rate(5, 5);
+  test.finish(test.acquire(5));
+  std::vector<int> order;
+  for (int number = 0; number < 12; ++number)
+    test.then(test.acquire(number % 4 == 1 ? 5 : 1, -1),
+              [&, number](const auto& /*reply*/) { order.push_back(number); });
+  test.run_until([&] {
+    if (order.size() < 11) REQUIRE_FALSE(test.finish(test.acquire(1))->getGranted());
+    return test.steps.empty();
+  });
+  CHECK(std::ranges::is_sorted(order));
+}
+
+TEST_CASE("calls that are cancelled or time out hold no tokens back", "[simulation]") {
+  world test;
+  test.set_rate(5, 1000);
+  test.finish(test.acquire(1000));
+  const bool cancelled = GENERATE(false, true);
+  const auto first = test.acquire(1000, cancelled ? -1 : 2000);
+  const auto second = test.acquire(1000, cancelled ? -1 : 2000);
+  const auto small = test.acquire(1, -1);
+  test.run_for(1900ms);
+  CHECK_FALSE(test.is_answered(small));
+  if (cancelled) {
+    test.cancel(first);
+    test.cancel(second);
+  }
+  test.run_for(1200ms);
+  CHECK(test.is_answered(small));
+  CHECK(test.finish(test.acquire(1))->getGranted());
+}
+
+TEST_CASE("a cancelled call does not slow down the line behind it", "[simulation]") {
+  world test;
+  test.set_rate(20, 3);
+  test.finish(test.acquire(3));
+  const auto cancelled = test.acquire(2, -1);
+  for (int number = 0; number < 39; ++number)
+    test.acquire(1, -1);
+  const auto last = test.acquire(1, -1);
+  test.cancel(cancelled);
+  test.run_for(4s);
+  CHECK(test.is_answered(last));
+}
+
 TEST_CASE("a waiting acquire follows a change of the limit", "[simulation]") {
   world test;
   test.set_rate(1, 1000);

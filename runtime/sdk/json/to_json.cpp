@@ -52,63 +52,82 @@ output real_json(double number) {
   return number;
 }
 
-/// A value that the schema does not name stays a number.
-output named_json(std::uint64_t number, const property& what) {
-  return number < what.values.size() ? output(what.values[number].name) : output(number);
+/// Replaces invalid UTF-8, which a recipe's Text may contain.
+void append_json_string(std::string& out, std::string_view text) {
+  const auto is_plain = [](char byte) {
+    return byte >= ' ' && byte <= '~' && byte != '"' && byte != '\\';
+  };
+  if (std::ranges::all_of(text, is_plain)) {
+    out += '"';
+    out += text;
+    out += '"';
+  } else {
+    out += output(text).dump(-1, ' ', false, output::error_handler_t::replace);
+  }
 }
 
-output object_json(DynamicStruct::Reader object, const object_shape& shape);
+/// A value that the schema does not name stays a number.
+void append_named(std::string& out, std::uint64_t number, const property& what) {
+  if (number < what.values.size()) return append_json_string(out, what.values[number].name);
+  out += std::to_string(number);
+}
 
-output value_json(const DynamicValue::Reader& value, const property& what, bool as_base64) {
+void append_object(std::string& out, DynamicStruct::Reader object, const object_shape& shape);
+
+/// Writes the text directly, because a document of a long list takes many allocations.
+void append_value(std::string& out, const DynamicValue::Reader& value, const property& what,
+                  bool as_base64) {
   switch (value.getType()) {
   case DynamicValue::BOOL:
-    return value.as<bool>();
+    out += value.as<bool>() ? "true" : "false";
+    return;
   case DynamicValue::INT:
-    if (value.as<std::int64_t>() < 0) return value.as<std::int64_t>();
-    return named_json(value.as<std::uint64_t>(), what);
+    if (value.as<std::int64_t>() >= 0) return append_named(out, value.as<std::uint64_t>(), what);
+    out += std::to_string(value.as<std::int64_t>());
+    return;
   case DynamicValue::UINT:
     // JavaScript's numbers cannot hold every id of 64 bits.
-    if (innermost(what.type()).isUInt64() && what.values.empty())
-      return std::to_string(value.as<std::uint64_t>());
-    return named_json(value.as<std::uint64_t>(), what);
+    if (what.values.empty() && innermost(what.type()).isUInt64())
+      return append_json_string(out, std::to_string(value.as<std::uint64_t>()));
+    return append_named(out, value.as<std::uint64_t>(), what);
   case DynamicValue::ENUM:
-    return named_json(value.as<capnp::DynamicEnum>().getRaw(), what);
+    return append_named(out, value.as<capnp::DynamicEnum>().getRaw(), what);
   case DynamicValue::FLOAT:
-    return real_json(value.as<double>());
+    out += real_json(value.as<double>()).dump();
+    return;
   case DynamicValue::TEXT:
   case DynamicValue::DATA: {
     const auto bytes = value.as<capnp::Data>();
-    if (as_base64) return kj::encodeBase64(bytes).cStr();
-    return std::string{bytes.asChars().begin(), bytes.asChars().end()};
+    if (as_base64) return append_json_string(out, kj::encodeBase64(bytes).cStr());
+    return append_json_string(out, {bytes.asChars().begin(), bytes.size()});
   }
-  case DynamicValue::LIST: {
-    auto array = output::array();
-    for (const auto& element : value.as<DynamicList>())
-      array.push_back(value_json(element, what, as_base64));
-    return array;
-  }
+  case DynamicValue::LIST:
+    out += '[';
+    for (const auto& element : value.as<DynamicList>()) {
+      if (out.back() != '[') out += ',';
+      append_value(out, element, what, as_base64);
+    }
+    out += ']';
+    return;
   case DynamicValue::STRUCT:
-    return object_json(value.as<DynamicStruct>(), *what.object);
+    return append_object(out, value.as<DynamicStruct>(), *what.object);
   default:
-    return nullptr;
+    out += "null";
   }
 }
 
-output object_json(DynamicStruct::Reader object, const object_shape& shape) {
-  auto made = output::object();
+void append_object(std::string& out, DynamicStruct::Reader object, const object_shape& shape) {
+  out += '{';
   for (const auto& one : shape.properties) {
     const auto value = value_in(object, one);
     if (!value) continue;
     const bool as_base64 = one.is_data && is_binary(*value);
-    made[as_base64 ? one.name + std::string{base64_suffix} : one.name] =
-        value_json(*value, one, as_base64);
+    if (out.back() != '{') out += ',';
+    append_json_string(out, as_base64 ? one.name + std::string{base64_suffix} : one.name);
+    out += ':';
+    append_value(out, *value, one, as_base64);
   }
-  return made;
-}
-
-/// Replaces invalid UTF-8, which a recipe's Text may contain.
-std::string text_of(const output& value) {
-  return value.dump(-1, ' ', false, output::error_handler_t::replace);
+  out += '}';
 }
 
 json_error error_in(DynamicStruct::Reader error, const object_shape& shape) {
@@ -119,7 +138,9 @@ json_error error_in(DynamicStruct::Reader error, const object_shape& shape) {
     const bool is_code = one.type().isEnum() && made.code.empty();
     const bool is_message = one.type().isText() && made.message.empty();
     if (!value || !(is_code || is_message)) continue;
-    const auto text = output::parse(text_of(value_json(*value, one, false)));
+    std::string encoded;
+    append_value(encoded, *value, one, false);
+    const auto text = output::parse(encoded);
     if (text.is_string()) (is_code ? made.code : made.message) = text.get<std::string>();
   }
   if (made.code.empty()) made.code = "failed";
@@ -141,7 +162,9 @@ result<std::string, json_error> decode_results(const method_shape& method, std::
     for (const auto& one : method.errors)
       if (const auto error = value_in(root, one))
         return error_in(error->as<DynamicStruct>(), *one.object);
-    return text_of(object_json(root, method.results));
+    std::string text;
+    append_object(text, root, method.results);
+    return text;
   } catch (const kj::Exception& error) {
     return json_error{"invalid_results", "the recipe's results do not fit its schema: " +
                                              quoted_excerpt(error.getDescription().cStr())};

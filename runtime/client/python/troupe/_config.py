@@ -89,6 +89,8 @@ class Config:
         after = ""
         while True:
             page = self._call("list", prefix=prefix, after=after, with_data=True)
+            for key in page.get("corrupt", ()):
+                log.warning("the key %s is corrupt and left out; purge it", key)
             found.update((entry["key"], bytes_in(entry, "data"))
                          for entry in page["keys"] if entry["revision"])
             if not (after := page["next"]):

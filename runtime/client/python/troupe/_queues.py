@@ -38,11 +38,11 @@ def milliseconds(seconds: float | None) -> int:
     return 0 if seconds is None else math.ceil(seconds * 1000)
 
 
-def polls(wait: float | None) -> Iterator[int]:
+def polls(wait: float | None, max_poll: float = POLL_S) -> Iterator[int]:
     """Yields the `wait_ms` of at least one call, until `wait` seconds have passed."""
     deadline = time.monotonic() + (math.inf if wait is None else wait)
     while True:
-        yield milliseconds(min(max(deadline - time.monotonic(), 0), POLL_S))
+        yield milliseconds(min(max(deadline - time.monotonic(), 0), max_poll))
         if time.monotonic() >= deadline:
             return
 

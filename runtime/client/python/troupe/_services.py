@@ -10,10 +10,29 @@ from ._session import Session
 from ._transport import log
 from ._values import Json
 
+PAGE_INSTANCES = 500
+
 
 def _instance_from(fields: Json) -> Instance:
     return Instance(fields["id"], fields["address"], fields["port"], fields["weight"],
                     fields["zone"], tuple(fields["tags"]), fields["load"], fields["state"])
+
+
+def _list_in_pages(call: Calls, **parameters: object) -> Json:
+    """Returns the results of `list`. Changes during later pages are newer than their version."""
+    try:
+        results = call("list", max=PAGE_INSTANCES, **parameters)
+        page = results["instances"]
+        while results["complete"] and len(page) == PAGE_INSTANCES:
+            after = page[-1]["id"]
+            page = [fields for fields in call("list", max=PAGE_INSTANCES, after=after)["instances"]
+                    if fields["id"] > after]  # A leader of release 0.2 ignores `after`.
+            results["instances"] += page
+        return results
+    except Error as error:
+        if error.code != "unknown_field":
+            raise
+        return call("list", **parameters)  # A member of release 0.2 has no pages.
 
 
 def _strings(given: Collection[str]) -> list[str]:
@@ -72,7 +91,7 @@ class Balancer:
             raise self._failure
 
     def _update(self, wait: float) -> None:
-        results = self._call("list", version=self._version, wait_ms=milliseconds(wait))
+        results = _list_in_pages(self._call, version=self._version, wait_ms=milliseconds(wait))
         listed = {fields["id"]: _instance_from(fields) for fields in results["instances"]}
         with self._mutex:
             gone = self._instances.keys() - listed if results["complete"] else results["removed"]
@@ -139,7 +158,7 @@ class Service:
 
     def instances(self) -> list[Instance]:
         """Returns all instances, whatever their state."""
-        return [_instance_from(fields) for fields in self._call("list")["instances"]]
+        return [_instance_from(fields) for fields in _list_in_pages(self._call)["instances"]]
 
     def pick(self, strategy: Strategy = "weighted", *, key: str = "", zone: str = "", tag: str = "",
              canary_tag: str = "", canary_percent: int = 0,

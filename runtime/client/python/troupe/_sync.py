@@ -8,7 +8,7 @@ from typing import Literal
 
 from ._errors import Error
 from ._queues import Calls, milliseconds, polls
-from ._session import Session
+from ._session import MAX_WAIT_MS, Session
 
 Encoding = Literal["ascii", "i32be", "i64be"]
 Overflow = Literal["error", "saturate", "wrap"]
@@ -168,8 +168,9 @@ class RateLimit:
 
     def acquire(self, tokens: int = 1, *, wait: float | None = 0) -> bool:
         """Takes all the tokens or none, and returns which. `wait=None` sets no limit."""
+        # Each call starts at the end of the line, so one call waits as long as it can.
         return any(self._call("acquire", tokens=tokens, wait_ms=wait_ms)["granted"]
-                   for wait_ms in polls(wait))
+                   for wait_ms in polls(wait, MAX_WAIT_MS / 1000))
 
     def available(self) -> int:
         """Returns the whole tokens in the bucket."""
