@@ -471,6 +471,10 @@ components:
     allowed_hosts: []
     # Largest body of a request to the API. (size, from 1KiB to 64MiB)
     max_body_bytes: 2MiB
+    # Memory of the API: half for request bodies, which wait for room, and half for unsent output,
+    # whose slowest readers are disconnected. If left out, an eighth of the available memory, from
+    # 16MiB to 512MiB. (size, from 1MiB to 1TiB)
+    # max_held_bytes: 64MiB
     # Largest data of one znode that the API writes. (size, from 1KiB to 32MiB)
     max_data_bytes: 1048575B
     # File of bearer tokens. Each line has a token, or sha256: and its hash, and then the

@@ -33,6 +33,7 @@ struct RecipeCall {
   # Replaces `mount` for a key that outlives the call's temporary session. `mount` then names no
   # recipe, so that a leader without the retry store refuses the call instead of ignoring the key.
   keyedMount @12 :Text;
+  keepsResults @13 :Bool;        # The sender understands `RecipeAnswer.slot`.
 }
 
 struct RecipeCaller {
@@ -58,4 +59,7 @@ struct RecipeAnswer {
   path @7 :Text;                 # of the error, as far as it has them
   limit @8 :UInt64;
   size @9 :UInt64;
+  slot @10 :UInt8;
+  # From 1 to 4; 0: none. The receiver keeps `results` in this slot while the link lasts. Empty
+  # `results` stand for those that the slot holds.
 }

@@ -1,19 +1,18 @@
-/// Finds out how much memory this process may use.
+/// The tree's share of the available memory.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
-#include <optional>
 
-#include <troupe/sdk/disk.hpp>
+#include <troupe/sdk/available_memory.hpp>
 
 namespace troupe::tree {
 
-/// The smallest of the physical memory, the limits of the process's cgroups, and its resource
-/// limits, read from /proc and /sys. Nothing if none is known, as in the simulator.
-std::optional<std::uint64_t> available_memory(sdk::disk& disk);
-
 /// The default of `max_bytes` for so much memory. The rest is for connections, transactions in
 /// flight, and znodes that change while a snapshot is written.
-std::uint64_t default_max_bytes(std::uint64_t memory);
+constexpr std::uint64_t default_max_bytes(std::uint64_t memory) {
+  constexpr std::uint64_t mebibyte = std::uint64_t{1} << 20U, fixed_cost = 64 * mebibyte;
+  return std::max({(memory - std::min(memory, fixed_cost)) / 2, memory / 8, mebibyte});
+}
 
 }  // namespace troupe::tree

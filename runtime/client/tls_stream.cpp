@@ -48,16 +48,11 @@ public:
   }
 
   kj::Promise<void> write(const void* buffer, std::size_t size) override {
-    if (!engine_.write({static_cast<const char*>(buffer), size}))
-      return tls_exception(engine_.error());
-    return flush();
+    return write_in_steps({static_cast<const char*>(buffer), size}, nullptr);
   }
 
   kj::Promise<void> write(kj::ArrayPtr<const kj::ArrayPtr<const kj::byte>> pieces) override {
-    std::string joined;  // One record is cheaper than one for each piece.
-    for (const auto& piece : pieces)
-      joined.append(piece.asChars().begin(), piece.size());
-    return write(joined.data(), joined.size());
+    return write_in_steps({}, pieces);
   }
 
   void shutdownWrite() override {
@@ -87,6 +82,24 @@ public:
   [[nodiscard]] kj::Maybe<int> getFd() const override { return connection_->getFd(); }
 
 private:
+  /// Encrypts a little at a time, so that a slow reader holds no copy of a large payload.
+  kj::Promise<void> write_in_steps(std::string_view first,
+                                   kj::ArrayPtr<const kj::ArrayPtr<const kj::byte>> rest) {
+    constexpr std::size_t step_bytes = 32 * 1024;
+    std::string joined;  // One record is cheaper than one for each piece.
+    for (;;) {
+      const auto part = first.substr(0, step_bytes - joined.size());
+      joined.append(part);
+      first.remove_prefix(part.size());
+      if (!first.empty() || rest.size() == 0) break;
+      first = {rest[0].asChars().begin(), rest[0].size()};
+      rest = rest.slice(1, rest.size());
+    }
+    if (!engine_.write(joined)) return tls_exception(engine_.error());
+    if (first.empty()) return flush();
+    return flush().then([this, first, rest] { return write_in_steps(first, rest); });
+  }
+
   kj::Promise<std::size_t> read_into(std::span<char> to, std::size_t min, std::size_t total) {
     for (;;) {
       const auto got = engine_.read(to.subspan(total));

@@ -139,6 +139,7 @@ void native_world::turn() {
     if (link_->done()) link_.reset();
     scope_.poll();
   }
+  desk_.begin_stream_slice();
   if (desk_.has_turn()) carry_out(desk_.take_turn());
   scope_.poll();
 }

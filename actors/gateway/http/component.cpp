@@ -55,6 +55,13 @@ std::vector<option_spec> options() {
       option_spec::bytes("max_body_bytes", "Largest body of a request to the API.")
           .by_default(2 << 20)
           .between(1 << 10, 64 << 20),
+      option_spec::bytes("max_held_bytes",
+                         "Memory of the API: half for request bodies, which wait for room, and "
+                         "half for unsent output, whose slowest readers are disconnected. If left "
+                         "out, an eighth of the available memory, from 16MiB to 512MiB.")
+          .not_required()
+          .between(1 << 20, std::int64_t{1} << 40)
+          .for_example("64MiB"),
       option_spec::bytes("max_data_bytes", "Largest data of one znode that the API writes.")
           .by_default(0xfffff)
           .between(1 << 10, 32 << 20)};

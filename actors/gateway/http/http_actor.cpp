@@ -4,6 +4,7 @@
 #include <chrono>
 #include <utility>
 
+#include <troupe/sdk/available_memory.hpp>
 #include <troupe/sdk/gateway_auditor.hpp>
 #include <troupe/sdk/log.hpp>
 #include <troupe/sdk/sockets.hpp>
@@ -20,13 +21,22 @@ constexpr auto drain_time = 1s;
 /// still works when clients have taken all others.
 constexpr std::size_t privileged_connections = 64;
 
-std::optional<api_settings> api_settings_of(const sdk::option_values& options) {
+/// The default is a small share, because a body is copied several times on its way to the log.
+std::size_t max_held_bytes_of(const sdk::option_values& options, sdk::disk& disk) {
+  if (options.has("max_held_bytes")) return options.bytes("max_held_bytes");
+  constexpr std::uint64_t min_default = 16 << 20, max_default = 512 << 20;
+  const auto memory = sdk::available_memory(disk);
+  return memory ? std::clamp(*memory / 8, min_default, max_default) : max_default;
+}
+
+std::optional<api_settings> api_settings_of(const sdk::option_values& options, sdk::disk& disk) {
   if (!options.boolean("api")) return std::nullopt;
   // A quarter of the connections stays free for keepalives, releases and health checks.
   return api_settings{{options.bytes("max_body_bytes"), options.bytes("max_data_bytes")},
                       options.list("allowed_hosts"),
                       static_cast<std::size_t>(options.integer("max_connections")) * 3 / 4,
-                      options.duration("request_timeout")};
+                      options.duration("request_timeout"),
+                      max_held_bytes_of(options, disk)};
 }
 
 }  // namespace
@@ -42,7 +52,7 @@ http_actor::http_actor(caf::actor_config& config, sdk::reactor_unit& home,
       request_timeout_(context.options.duration("request_timeout")),
       idle_timeout_(context.options.duration("idle_timeout")),
       most_entries_(static_cast<std::size_t>(context.options.integer("max_list_entries"))),
-      file_limit_(sdk::file_limit()), api_settings_(api_settings_of(context.options)),
+      file_limit_(sdk::file_limit()), api_settings_(api_settings_of(context.options, ports_.disk)),
       audit_(sdk::gateway_auditor::create(context)), access_(context.options, audit_),
       usage_(context, "http"),
       allow_(header_builder_.add("Allow")), header_table_(header_builder_.build()),
@@ -53,6 +63,8 @@ http_actor::http_actor(caf::actor_config& config, sdk::reactor_unit& home,
       metrics_(context.metrics) {
   health_.has_broadcast = static_cast<bool>(broadcast_);
   connections_ = metrics_->gauge("troupe_http_connections", "Open connections of HTTP clients.");
+  held_bytes_ = metrics_->gauge("troupe_http_held_bytes",
+                                "Request bodies and unsent output that count in max_held_bytes.");
   closed_for_room_ =
       metrics_->counter("troupe_http_connections_closed_for_room_total",
                         "HTTP connections closed or refused because of max_connections.");
@@ -131,11 +143,9 @@ void http_actor::start() {
           api_settings_ ? std::optional{api_settings_->allowed_hosts} : std::nullopt},
       ports_.kj_timer);
   if (api_settings_) {
-    api_.emplace(api_context{
-        *api_settings_,
-        ports_,
-        {role::api::host{recipes_.pointer()}, self<role::api::client>(), {number_, first}},
-        access_.bearer_challenge()});
+    host_calls host{
+        role::api::host{recipes_.pointer()}, self<role::api::client>(), {number_, first}};
+    api_.emplace(*api_settings_, ports_, std::move(host), access_.bearer_challenge(), *metrics_);
   }
   if (broadcast_) {
     broadcast_.send(role::broadcast::attach{self<role::broadcast::listener>()});
@@ -238,6 +248,7 @@ void http_actor::answered(http_client& by, unsigned status) {
 void http_actor::report_status(std::uint64_t token) {
   usage_.publish();
   connections_.set(static_cast<std::uint64_t>(clients_.size()));
+  if (api_) held_bytes_.set(api_->input.held() + api_->output.held());
   supervisor_.send(
       role::component::status_report{token,
                                      number_,

@@ -140,7 +140,7 @@ private:
   sdk::listener listener_;
 
   const std::shared_ptr<sdk::metrics> metrics_;
-  sdk::gauge connections_;
+  sdk::gauge connections_, held_bytes_;
   sdk::counter closed_for_room_;
   std::array<sdk::counter, 6> answers_;  ///< by the first digit of the status; 0: not sent
 };

@@ -23,6 +23,7 @@
 #include "actors/gateway/rpc/clients.hpp"
 #include "actors/gateway/rpc/core/barriers.hpp"
 #include "actors/gateway/rpc/core/listing_cache.hpp"
+#include "actors/gateway/rpc/core/listing_scan.hpp"
 #include "actors/gateway/rpc/streams.hpp"
 #include "actors/gateway/sessions/session_core.hpp"
 
@@ -98,6 +99,8 @@ public:
   void stream_taken(std::uint64_t stream, std::size_t bytes);
   /// The client dropped it.
   void close_stream(std::uint64_t stream);
+  /// Resumes the streams after `streams::paused`.
+  void begin_stream_slice();
   /// From now on, only a caller with one of these identities may list the sessions.
   void set_admins(std::vector<identity> admins) { admins_ = std::move(admins); }
   [[nodiscard]] const std::vector<identity>& admins() const noexcept { return admins_; }
@@ -156,6 +159,7 @@ private:
     std::unique_ptr<list_op> listed;  ///< of a list whose names are asked for
     bool has_names = false;           ///< and have come: its nodes are asked for
     bool uses_index = false;          ///< Only the Stat is read; `listings_` has the names.
+    std::unique_ptr<listing_scan> scan = {};  ///< Set while the names of `listed` arrive.
   };
   /// Whose names come in pieces.
   struct unfinished {
@@ -227,7 +231,7 @@ private:
   /// Asks the tree for what the page of `expected.listed` needs.
   void start_page(member& from, slot&& expected);
   /// Makes the page from the tree's answer. Returns nothing if the index was out of date.
-  std::optional<name_page> make_page(const slot& expected, read_result&& result);
+  std::optional<name_page> make_page(slot& expected, read_result&& result);
   void expire_listings(bool all);
   // desk_streams.cpp
   void begin_stream(std::uint64_t session, stream_wish&& wish, std::unique_ptr<stream_sink> sink);

@@ -175,8 +175,11 @@ void desk::deliver(role::tree::read_piece& item) {
     part.names_to_come = 0;
   } else {
     part.names_to_come -= item.names.bytes().size();
-    if (!first.too_large) part.names.append(item.names);
     const auto more = first.too_large ? 0 : item.names.bytes().size();
+    if (!first.too_large && first.of.scan)
+      first.of.scan->add(std::move(item.names), *first.of.listed);
+    else if (!first.too_large)
+      part.names.append(item.names);
     first.here += more;
     hold(*from, more);
   }

@@ -57,6 +57,11 @@ void desk::close_stream(std::uint64_t stream) {
   streams_changed();
 }
 
+void desk::begin_stream_slice() {
+  streams_.begin_slice();
+  streams_changed();
+}
+
 void desk::tick(bool modest) {
   streams_.be_modest(modest);
   streams_.tick(core_.delivered());

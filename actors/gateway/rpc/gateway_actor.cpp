@@ -145,6 +145,8 @@ void gateway_actor::on_exit() {
   backups_.stop();
   session_admin_.stop();
   recipes_->close();
+  pacer_.reset();
+  stream_slice_.reset();
   if (audit_) audit_->abandon_writes();
 }
 
@@ -264,6 +266,7 @@ void gateway_actor::write_together(const std::vector<link*>& those) {
 
 void gateway_actor::tell_others() {
   auto turn = desk_.take_turn();
+  schedule_stream_slice();
   if (audit_) {
     audit_->on_sending(turn.reads, turn.writes, turn.gone, [this](std::uint64_t number) {
       return desk_.link_of(number) == api_link ? audit_protocol::http : audit_protocol::native;
@@ -274,6 +277,15 @@ void gateway_actor::tell_others() {
     one.to = self<handle<role::tree::changes>>();
     tree_.send(std::move(one));
   }
+}
+
+/// Unlike a message, a timer waits until the loop has polled its sockets.
+void gateway_actor::schedule_stream_slice() {
+  if (stream_slice_ || !desk_.following().paused()) return;
+  stream_slice_ = ports_.timers.after(0ns, [this] {
+    stream_slice_.reset();
+    desk_.begin_stream_slice();
+  });
 }
 
 void gateway_actor::advance(link& one) {

@@ -81,11 +81,13 @@ private:
   }
   backup_service* backups() override { return &backups_; }
   session_admin* administration() override { return &session_admin_; }
+  sdk::pacer* result_pacer() override { return &*pacer_; }
 
   void schedule_turn();
   void take_turn();
   void write_together(const std::vector<link*>& those);
   void tell_others();
+  void schedule_stream_slice();
   void advance(link& one);
   void remove(link& gone);
   void end_largest();
@@ -136,6 +138,8 @@ private:
   std::uint64_t leader_question_ = 0;  ///< the newest; an answer to an older one is not taken
   sdk::timer retry_;
   gateways::turn_sender sender_;
+  std::optional<sdk::pacer> pacer_{std::in_place, ports_.timers};  ///< Exists until the exit.
+  sdk::timer stream_slice_;  ///< Set while the streams wait for their next slice.
   gateway_metrics metrics_;
   sdk::client_usage usage_;
   sdk::leader_wait leader_wait_;

@@ -11,7 +11,9 @@
 #include <kj/async-io.h>
 
 #include <troupe/sdk/byte_stream.hpp>
+#include <troupe/sdk/pacer.hpp>
 
+#include "actors/gateway/rpc/core/output_buffer.hpp"
 #include "actors/gateway/rpc/desk.hpp"
 #include "actors/gateway/rpc/limits.hpp"
 #include "actors/gateway/rpc/recipe_desk.hpp"
@@ -40,6 +42,10 @@ public:
   virtual backup_service* backups() { return nullptr; }
   /// Null if the owner does not serve `Session.top`.
   virtual session_admin* administration() { return nullptr; }
+  /// Paces the large results of recipe calls. Null if they are sent at once.
+  virtual sdk::pacer* result_pacer() { return nullptr; }
+
+  chunk_pool unsent_chunks;  ///< The large message segments that the links have not sent yet.
 
 protected:
   ~link_owner() = default;

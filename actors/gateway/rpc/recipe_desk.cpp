@@ -110,6 +110,7 @@ void recipe_desk::close() {
   guest_numbers_.clear();
   mounts_.clear();
   links_.clear();
+  repeated_.clear();
   leader_.reset();
   leads_ = false;
 }
@@ -225,6 +226,7 @@ void recipe_desk::leader_is(std::optional<server_id> leader, bool this_server) {
 
 void recipe_desk::link_up(server_id peer, std::uint64_t link) {
   links_[peer] = link;
+  repeated_.erase(peer);
   if (leader_ == peer) route_all(place::elsewhere);
 }
 
@@ -232,6 +234,7 @@ void recipe_desk::link_down(server_id peer, std::uint64_t link) {
   const auto found = links_.find(peer);
   if (found == links_.end() || found->second != link) return;
   links_.erase(found);
+  repeated_.erase(peer);
   forget_guests(peer);
   if (leader_ == peer) route_all(place::elsewhere);
 }

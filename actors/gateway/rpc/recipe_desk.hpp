@@ -20,6 +20,7 @@
 
 #include "actors/gateway/rpc/failed_recipes.hpp"
 #include "actors/gateway/rpc/recipe_messages.hpp"
+#include "actors/gateway/rpc/repeated_results.hpp"
 
 namespace troupe::rpc {
 
@@ -185,6 +186,7 @@ private:
   std::map<std::uint64_t, guest> guests_;  ///< by our own number
   std::map<std::pair<server_id, std::uint64_t>, std::uint64_t> guest_numbers_;
   std::map<server_id, std::uint64_t> links_;
+  std::map<server_id, repeated_results> repeated_;  ///< For the current link to each member.
   std::optional<server_id> leader_;
   bool leads_ = false;
   std::uint32_t epoch_ = 0;

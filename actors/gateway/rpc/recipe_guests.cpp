@@ -35,6 +35,7 @@ std::optional<role::recipe::answered> recipe_desk::refusal(const std::string& mo
 }
 
 void recipe_desk::take(server_id from, remote_call& call) {
+  if (call.keeps_results) repeated_[from].enable();
   auto why = leads_ ? refusal(call.mount, call.target)
                     : refused(error_code::not_leader, "this server does not lead");
   if (why) {
@@ -80,6 +81,7 @@ void recipe_desk::take(server_id from, const remote_release& message) {
 
 /// A call that was made again meanwhile, or given up, has another attempt or none.
 void recipe_desk::take(server_id from, remote_answer& message) {
+  repeated_[from].expand(message);
   const auto attempt = attempts_.find(message.what.call);
   if (attempt == attempts_.end() || leader_ != from) return;
   const auto found = calls_.find(attempt->second);
@@ -112,7 +114,9 @@ void recipe_desk::finish_early(calls::iterator one) {
 void recipe_desk::tell(server_id to, role::recipe::answered&& what, std::uint64_t generation) {
   const auto link = links_.find(to);
   if (link == links_.end()) return;  // the call will be made again
-  around_.send(to, link->second, remote_answer{std::move(what), generation});
+  remote_answer answer{std::move(what), generation};
+  repeated_[to].compress(answer);
+  around_.send(to, link->second, std::move(answer));
 }
 
 void recipe_desk::forget_guests(server_id from) {

@@ -32,6 +32,7 @@ struct remote_call {
   identities who;
   std::uint64_t request_id = 0;
   std::optional<retry_scope> scope = {};
+  bool keeps_results = true;  ///< The sender understands `remote_answer::slot`.
 };
 struct remote_cancel {
   std::uint64_t number = 0;
@@ -50,6 +51,7 @@ struct remote_release {
 struct remote_answer {
   role::recipe::answered what;  ///< `call` is the number
   std::uint64_t generation = 0;
+  std::uint8_t slot = 0;  ///< Set by `repeated_results`; zero for none.
 };
 
 using recipe_message =

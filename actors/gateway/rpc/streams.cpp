@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include <troupe/sdk/pacer.hpp>
+
 namespace troupe::rpc {
 namespace {
 
@@ -18,6 +20,10 @@ constexpr std::size_t piece_bytes = 256 * 1024;
 constexpr std::uint64_t worth_a_mark = 1000;
 /// A stream has this power of two as the part of its bound while all connections hold too much.
 constexpr unsigned shift_of_the_modest = 4;
+/// What a question costs in a slice, beside the bytes of its answer.
+constexpr std::size_t question_cost = 16 * 1024;
+/// The memory of an unacknowledged message. Its connection counts the bytes until they are sent.
+constexpr std::size_t max_call_bytes = 1024;
 
 std::size_t size_of(const tree_change& one) {
   return change_bytes + one.path.size() + one.data.size();
@@ -70,11 +76,13 @@ void streams::open(std::uint64_t number, std::uint64_t session, std::uint64_t li
   // The watch comes before the question, so whatever follows the answer fires it.
   turn_.watches.push_back({number, 0, number, session_id{}, one.who,
                            add_watch_op{one.wish.path, watch_mode::persistent_recursive}});
-  ask(one);
+  advance(one);
 }
 
 void streams::ask(stream& one) {
   one.asking = true;
+  ++questions_;
+  spend(question_cost);
   one.behind = false;
   read_changes question;
   question.token = one.number;
@@ -96,10 +104,43 @@ std::size_t streams::room(const stream& one) const noexcept {
 
 /// Does what there is room for.
 void streams::advance(stream& one) {
-  if (!one.opened || one.asking) return;
-  while (!one.contents.empty() && room(one) > 0)
-    tell_contents(one);
-  if (one.contents.empty() && one.behind && room(one) > 0) ask(one);
+  if (one.queued || !has_work(one)) return;
+  one.queued = true;
+  ready_.push(one.wish.path, one.number);
+  serve_ready();
+}
+
+bool streams::has_work(const stream& one) const noexcept {
+  return !one.asking && room(one) > 0 && (!one.opened || one.behind || !one.contents.empty());
+}
+
+void streams::serve_ready() {
+  while (!ready_.empty() && !paused() && questions_ < max_questions) {
+    const auto found = all_.find(ready_.pop());
+    if (found == all_.end()) continue;
+    auto& one = *found->second;
+    if (has_work(one)) one.contents.empty() ? ask(one) : tell_contents(one);
+    one.queued = has_work(one);
+    if (one.queued) ready_.push(one.wish.path, one.number);
+  }
+}
+
+bool streams::paused() const noexcept { return spent_ >= sdk::pacer::slice_bytes; }
+
+void streams::begin_slice() {
+  spent_ = 0;
+  serve_ready();
+}
+
+void streams::spend(std::size_t bytes) {
+  spent_ += bytes;
+  turn_.slice_ended = paused();
+}
+
+void streams::count_sent(stream& one, std::size_t bytes) {
+  one.untaken += bytes;
+  hold(one, one.call_bytes, std::min(bytes, max_call_bytes));
+  spend(bytes);
 }
 
 // ------------------------------------------------------------- from clients
@@ -107,8 +148,10 @@ void streams::advance(stream& one) {
 void streams::taken(std::uint64_t number, std::size_t bytes) {
   const auto found = all_.find(number);
   if (found == all_.end()) return;
-  let_go(*found->second, found->second->untaken, bytes);
-  advance(*found->second);
+  auto& one = *found->second;
+  one.untaken -= std::min(bytes, one.untaken);
+  let_go(one, one.call_bytes, std::min(bytes, max_call_bytes));
+  advance(one);
 }
 
 void streams::close(std::uint64_t number) {
@@ -118,7 +161,7 @@ void streams::close(std::uint64_t number) {
 void streams::remove(std::uint64_t number) {
   const auto found = all_.find(number);
   auto& one = *found->second;
-  let_go(one, one.untaken, one.untaken);
+  let_go(one, one.call_bytes, one.call_bytes);
   let_go(one, one.contents_bytes, one.contents_bytes);
   turn_.gone.push_back({settings_.lane, number});
   // The sink may hold what closes other streams.
@@ -174,6 +217,12 @@ void streams::tick(zxid applied) {
 }
 
 void streams::on(role::tree::changes& message) {
+  if (questions_ > 0) --questions_;
+  take_answer(message);
+  serve_ready();
+}
+
+void streams::take_answer(role::tree::changes& message) {
   const auto found = all_.find(message.token);
   if (found == all_.end()) return;
   auto& one = *found->second;
@@ -225,7 +274,7 @@ void streams::tell(stream& one, std::vector<tree_change>&& changes, zxid through
   }
   told_ += changes.size();
   one.announced = through;
-  hold(one, one.untaken, bytes);
+  count_sent(one, bytes);
   one.sink->happened(changes, through, bytes);
 }
 
@@ -239,7 +288,7 @@ void streams::tell_contents(stream& one) {
     one.contents.pop_front();
   }
   let_go(one, one.contents_bytes, bytes);
-  hold(one, one.untaken, bytes);
+  count_sent(one, bytes);
   told_ += piece.size();
   one.sink->happened(piece, one.contents.empty() ? one.position : zxid{}, bytes);
 }
@@ -268,7 +317,7 @@ std::size_t streams::held(std::uint64_t link) const {
 
 bool streams::has_turn() const noexcept {
   return !turn_.watches.empty() || !turn_.gone.empty() || !turn_.identities.empty() ||
-         !turn_.questions.empty();
+         !turn_.questions.empty() || turn_.slice_ended;
 }
 
 }  // namespace troupe::rpc

@@ -11,6 +11,7 @@
 #include <absl/container/btree_map.h>
 #include <absl/container/flat_hash_map.h>
 
+#include <troupe/base/round_robin_queue.hpp>
 #include <troupe/roles/tree.hpp>
 
 #include "actors/gateway/rpc/clients.hpp"
@@ -23,6 +24,7 @@ struct stream_turn {
   std::vector<watcher_id> gone;
   std::vector<role::tree::watcher_identities> identities;
   std::vector<role::tree::read_changes> questions;  ///< without whom to answer
+  bool slice_ended = false;                         ///< `streams::paused` has become true.
 };
 
 /// The streams of a gateway. Pure. Changes stay in the tree until a client has room for them: a
@@ -30,8 +32,14 @@ struct stream_turn {
 /// subtree has fired, and now and then without that, because access control lists fire none and
 /// because a position that does not move leaves the tree's window. So a client that is slow costs
 /// no more than what it may have on its way, and is told of an overrun when it comes too late.
+///
+/// Streams are served in slices, and their paths take turns. Many streams of one subtree therefore
+/// delay neither the event loop nor a stream of another subtree.
 class streams {
 public:
+  /// Bounds the answers that are in memory at once. The tree must answer every question.
+  static constexpr std::size_t max_questions = 8;
+
   struct settings {
     std::uint32_t lane = 0;
     std::size_t most_untaken_bytes = 1 << 20;  ///< of one stream
@@ -60,6 +68,10 @@ public:
   /// Called now and then, with how far the tree is.
   void tick(zxid applied);
 
+  /// Whether the current slice is used up. The owner then serves its sockets, and begins the next.
+  [[nodiscard]] bool paused() const noexcept;
+  void begin_slice();
+
   /// While all connections hold too much, each stream has a share of its bound.
   void be_modest(bool modest) noexcept { modest_ = modest; }
   [[nodiscard]] bool has_turn() const noexcept;
@@ -81,14 +93,21 @@ private:
     zxid announced;  ///< the newest `through` that the client was told
     bool opened = false;
     bool asking = false;
+    bool queued = false;  ///< It is in `ready_`.
     bool behind = false;  ///< there may be something after `position`
     std::size_t untaken = 0;
+    std::size_t call_bytes = 0;  ///< The memory for tracking the unacknowledged messages.
     std::deque<role::tree::tree_change> contents;  ///< not told yet
     std::size_t contents_bytes = 0;
   };
 
   void ask(stream& one);
   void advance(stream& one);
+  [[nodiscard]] bool has_work(const stream& one) const noexcept;
+  void serve_ready();
+  void spend(std::size_t bytes);
+  void count_sent(stream& one, std::size_t bytes);
+  void take_answer(role::tree::changes& message);
   void begin(stream& one, role::tree::changes& message);
   void tell(stream& one, std::vector<role::tree::tree_change>&& changes, zxid through);
   void tell_contents(stream& one);
@@ -101,6 +120,9 @@ private:
   const settings settings_;
   absl::btree_map<std::uint64_t, std::unique_ptr<stream>> all_;
   absl::flat_hash_map<std::uint64_t, std::size_t> held_;  ///< bytes, by connection
+  round_robin_queue<std::string, std::uint64_t> ready_;   ///< Streams with work, by path.
+  std::size_t questions_ = 0;                             ///< Questions without an answer.
+  std::size_t spent_ = 0;                                 ///< The bytes of the current slice.
   bool modest_ = false;
   std::uint64_t told_ = 0;
   stream_turn turn_;

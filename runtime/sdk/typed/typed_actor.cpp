@@ -109,6 +109,7 @@ void typed_actor::run(const running_call& running) {
 
 void typed_actor::ran(std::uint64_t number, const decided<run_result>& outcome,
                       const role::recipe::refusal_facts& facts) {
+  woken_->finished(number);
   if (outcome.value != nullptr) run_all(outcome.value->after_commit);
   const auto found = running_.find(number);
   if (found == running_.end()) return;
@@ -122,10 +123,10 @@ void typed_actor::ran(std::uint64_t number, const decided<run_result>& outcome,
   if (result.waits_for && running.may_wait) {
     running.parked = true;
     running.waits_for = result.waits_for;
-    running.results = result.results;
+    running.results = results_.share(result.results);
     return waiting_.add(*result.waits_for, number);
   }
-  answer(number, result.results);
+  answer(number, results_.share(result.results));
   if (result.changed && running.waits_for && running.waits_for->how == wake::one_per_child)
     running.waits_for.reset();  // The call has used the change that woke it.
   drop(number);
@@ -154,8 +155,18 @@ void typed_actor::wake_calls(std::string_view path, wake which) {
   for (const auto number : waiting_.take(path, which)) {
     auto& running = running_.at(number);
     running.parked = false;
-    go_on_with(number, [&] { run(running); });
+    if (which == wake::all)
+      woken_->add(std::string{path}, number, running.results);
+    else
+      run_woken(number);
   }
+}
+
+bool typed_actor::run_woken(std::uint64_t number) {
+  const auto found = running_.find(number);
+  if (found == running_.end()) return false;
+  go_on_with(number, [&] { run(found->second); });
+  return true;
 }
 
 // ---------------------------------------------------------------- leadership and changes
@@ -163,6 +174,8 @@ void typed_actor::wake_calls(std::string_view path, wake which) {
 void typed_actor::on_leader(bool leading) {
   running_.clear();
   waiting_.clear();
+  woken_.reset();
+  results_.clear();
   timers_.reset();
   sessions_.reset();
   changes_.reset();
@@ -171,6 +184,7 @@ void typed_actor::on_leader(bool leading) {
   changes_token_ = whole_tree_token_ = 0;
   if (!leading) return;
   decider& actor = *this;
+  woken_.emplace(actor, [this](std::uint64_t number) { return run_woken(number); });
   timers_.emplace(actor, handlers_, mount());
   sessions_.emplace(actor);
   if (handlers_->change_handler) {

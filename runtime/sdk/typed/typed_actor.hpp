@@ -12,9 +12,11 @@
 
 #include "runtime/sdk/typed/change_follower.hpp"
 #include "runtime/sdk/typed/session_watcher.hpp"
+#include "runtime/sdk/typed/shared_results.hpp"
 #include "runtime/sdk/typed/timer_driver.hpp"
 #include "runtime/sdk/typed/tree_follower.hpp"
 #include "runtime/sdk/typed/wait_queues.hpp"
+#include "runtime/sdk/typed/woken_calls.hpp"
 
 namespace troupe::sdk::typed {
 
@@ -35,7 +37,7 @@ private:
     recipe_call call;
     const recipe::served* method = nullptr;
     bool may_wait = false;  ///< False once its time is over or the caller has cancelled.
-    bool parked = false;    ///< It is in `waiting_`; otherwise a decision for it is in flight.
+    bool parked = false;    ///< It is in `waiting_`; otherwise it is in `woken_` or being decided.
     std::optional<txn::wait> waits_for = {};  ///< Of its last run that waited.
     blob results = {};                        ///< Of that run.
     timer deadline = {};
@@ -55,6 +57,8 @@ private:
   void stop_waiting(std::uint64_t number);
   void drop(std::uint64_t number);
   void wake_calls(std::string_view path, wake which);
+  /// Runs a woken call again. Returns false if the call has ended.
+  bool run_woken(std::uint64_t number);
   void wake_for(const recipe_change& change);
   void on_private_change(const recipe_change& change);
   /// Returns the token of the answer.
@@ -75,6 +79,8 @@ private:
   const std::string private_root_;
   std::map<std::uint64_t, running_call> running_;
   wait_queues waiting_;
+  std::optional<woken_calls> woken_;
+  shared_results results_{*this};
   std::optional<timer_driver> timers_;
   std::optional<session_watcher> sessions_;
   std::optional<change_follower> changes_;

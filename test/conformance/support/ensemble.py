@@ -91,6 +91,9 @@ class Ensemble:
                 self.start(number)
         return self.wait()
 
+    def pid(self, number):
+        return self._processes[number].pid
+
     def send(self, number, which):
         self._processes[number].send_signal(which)
 

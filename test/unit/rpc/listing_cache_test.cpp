@@ -1,12 +1,15 @@
 // Pages from the listing cache equal the pages made from all children.
 #include <catch2/catch.hpp>
 
+#include <algorithm>
 #include <cstdint>
 #include <random>
 #include <set>
 #include <string>
+#include <vector>
 
 #include "actors/gateway/rpc/core/listing_cache.hpp"
+#include "actors/gateway/rpc/core/listing_scan.hpp"
 #include "actors/gateway/rpc/core/pages.hpp"
 
 using namespace troupe;
@@ -41,7 +44,22 @@ struct tracked_directory {
       all.push_back(*name);
     return all;
   }
-  void offer() { cache.offer("/d", names(), parent, {}); }
+  /// Scans the children in chunks of very different sizes, some of them empty.
+  listing_scan scan(const list_op& request, bool for_index) {
+    std::vector<name_list> chunks(20);
+    const auto all = names();
+    for (const auto name : all)
+      chunks[std::min<std::size_t>(std::geometric_distribution<std::size_t>{}(random), 19)]
+          .push_back(name);
+    std::ranges::shuffle(chunks, random);
+    listing_scan made;
+    if (for_index) made.snapshot.emplace();
+    for (auto& chunk : chunks)
+      made.add(std::move(chunk), request);
+    return made;
+  }
+  sorted_runs snapshot() { return *scan({"/d", "", "", 1}, true).snapshot; }
+  void offer() { cache.offer("/d", snapshot(), parent, {}); }
   bool serves() { return cache.page({"/d", "", "", 1}, parent, {}).has_value(); }
 
   std::mt19937 random{1};
@@ -55,7 +73,7 @@ struct tracked_directory {
 TEST_CASE("listing cache: pages follow changes before, during and after the snapshot") {
   tracked_directory d;
   d.toggle("before");
-  auto snapshot = d.names();
+  auto snapshot = d.snapshot();
   const auto snapshot_stat = d.parent;
   d.toggle("during");
   d.cache.offer("/d", std::move(snapshot), snapshot_stat, {});
@@ -71,6 +89,10 @@ TEST_CASE("listing cache: pages follow changes before, during and after the snap
     REQUIRE(page);
     REQUIRE(page->names == expected.names);
     REQUIRE(page->more == expected.more);
+    if (round % 5 != 0) continue;
+    const auto scanned = d.scan(request, false).page;
+    REQUIRE(scanned.names == expected.names);
+    REQUIRE(scanned.more == expected.more);
   }
 }
 

@@ -86,6 +86,8 @@ TEST_CASE("tree size: the available memory is the smallest of all limits", "[tre
   disk.put("/sys/fs/cgroup/system.slice/troupe.service/memory.max", "max\n");
   disk.put("/sys/fs/cgroup/system.slice/memory.max", "7000000\n");
   CHECK(available_memory(disk) == 7'000'000U);
+  disk.put("/sys/fs/cgroup/system.slice/troupe.service/memory.high", "6500000\n");
+  CHECK(available_memory(disk) == 6'500'000U);
   // A container sees its own cgroup at the root.
   disk.put("/sys/fs/cgroup/memory/memory.limit_in_bytes", "6000000\n");
   CHECK(available_memory(disk) == 6'000'000U);

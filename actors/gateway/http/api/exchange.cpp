@@ -7,11 +7,14 @@
 #include <utility>
 #include <variant>
 
+#include <troupe/base/fifo.hpp>
 #include <troupe/base/znode_path.hpp>
 
+#include "actors/gateway/http/api/body_reader.hpp"
 #include "actors/gateway/http/api/errors.hpp"
 #include "actors/gateway/http/api/headers.hpp"
 #include "actors/gateway/http/api/routes.hpp"
+#include "actors/gateway/http/api/watch_events.hpp"
 #include "actors/gateway/http/console/assets.hpp"
 
 namespace troupe::http {
@@ -21,10 +24,8 @@ namespace {
 constexpr auto host_timeout = 10 * kj::SECONDS;
 /// A silent watch sends a comment this often, so that both ends notice a dead connection.
 constexpr auto heartbeat_interval = 10 * kj::SECONDS;
-/// The server reads and discards this much of a refused body. Many clients read the response only
-/// after they have sent the whole request.
-constexpr std::size_t max_discarded_bytes = 64 << 20;
-constexpr std::size_t body_chunk_bytes = 64 * 1024;
+/// Enough for the events of the largest transaction.
+constexpr std::size_t max_cached_bytes = 16 << 20;
 
 constexpr std::pair<const char*, std::optional<std::string> api_headers::*> header_fields[] = {
     {"Host", &api_headers::host},
@@ -43,9 +44,9 @@ constexpr std::pair<const char*, std::optional<std::string> api_headers::*> head
 class api_exchange {
 public:
   api_exchange(api_context& context, api_connection& connection, kj::AsyncInputStream& body)
-      : context_(context), connection_(connection), body_(body) {}
+      : context_(context), connection_(connection), body_(body),
+        reader_(context, connection, body, request_) {}
   ~api_exchange() noexcept(false) {
-    context_.body_bytes -= counted_bytes_;
     if (is_waiting_) --context_.waiting;
   }
   api_exchange(const api_exchange&) = delete;
@@ -59,20 +60,8 @@ public:
     const auto length = body_.tryGetLength();
     KJ_IF_MAYBE (declared, length) {
       if (*declared == 0) return dispatch();
-      // One more byte, so that a single read also finds the end of a short body.
-      chunk_.resize(std::min<std::uint64_t>(*declared, body_chunk_bytes - 1) + 1);
-      if (*declared > context_.settings.limits.body_bytes) refusal_ = body_too_large(*declared);
-    } else {
-      chunk_.resize(body_chunk_bytes);
     }
-    if (refusal_ && expects_continue) return dispatch();
-    auto reading =
-        expects_continue ? connection_.send_continue().then([this] { return read(); }) : read();
-    return reading
-        .exclusiveJoin(timer().afterDelay(io_timeout()).then([this] {
-          refusal_ = {408, "request_timeout", "the body did not arrive within request_timeout"};
-        }))
-        .then([this] { return dispatch(); });
+    return reader_.read(expects_continue).then([this] { return dispatch(); });
   }
 
 private:
@@ -87,38 +76,6 @@ private:
       if (strcasecmp(name.cStr(), "Expect") == 0) expects_continue = !connection_.is_http_1_0();
     });
     return expects_continue;
-  }
-
-  api_error body_too_large(std::uint64_t size) const {
-    const auto limit = context_.settings.limits.body_bytes;
-    return {413, "limit_exceeded", "the body exceeds max_body_bytes", {}, limit, size};
-  }
-
-  kj::Promise<void> read() {
-    return body_.tryRead(chunk_.data(), chunk_.size(), chunk_.size())
-        .then([this](std::size_t size) -> kj::Promise<void> {
-          received_bytes_ += size;
-          if (!refusal_) keep(size);
-          if (size < chunk_.size() || (refusal_ && received_bytes_ > max_discarded_bytes))
-            return kj::READY_NOW;
-          return read();
-        });
-  }
-
-  void keep(std::size_t size) {
-    if (received_bytes_ > context_.settings.limits.body_bytes) {
-      refusal_ = body_too_large(received_bytes_);
-    } else if (context_.body_bytes + size > api_limits::all_body_bytes) {
-      refusal_ = {429,
-                  "throttled",
-                  "the bodies of the requests in progress are too large",
-                  {},
-                  api_limits::all_body_bytes};
-    } else {
-      request_.body.append(chunk_.data(), size);
-      counted_bytes_ += size;
-      context_.body_bytes += size;
-    }
   }
 
   /// Runs a step, and turns its `api_error` into the response.
@@ -146,10 +103,9 @@ private:
 
   kj::Promise<void> dispatch() {
     connection_.body_received();
-    chunk_ = {};
-    if (refusal_) {
+    if (reader_.error) {
       connection_.close_after_response();
-      return fail(*std::move(refusal_));
+      return fail(*std::move(reader_.error));
     }
     return guarded([this] {
       check_origin(request_, context_.settings.allowed_hosts);
@@ -210,6 +166,7 @@ private:
                            request_.body.size() + request_.target.path.size(),
                            request_.caller.verified})
                     .then([this] { return guarded([this] { return finish(); }); });
+    if (is_watch) call_->on_changes = [this](const auto& changes) { queue_events(changes); };
     if (!is_waiting_) return done;
     return done.exclusiveJoin(connection_.when_closed().then([]() -> kj::Promise<void> {
       return kj::Exception{kj::Exception::Type::DISCONNECTED, __FILE__, __LINE__};
@@ -230,7 +187,7 @@ private:
   }
 
   kj::Promise<void> finish() {
-    if (!call_->changes.empty()) {
+    if (unsent_) {
       send_head({200, {}, "text/event-stream"}, nullptr);
       if (is_head_) return kj::READY_NOW;
       return send_events();
@@ -249,13 +206,17 @@ private:
     return respond(std::move(response));
   }
 
+  /// Encodes at once, so that a slow client holds only shared and counted memory.
+  void queue_events(const role::api::changes& changes) {
+    if (!unsent_) unsent_.emplace(context_.output);
+    unsent_->push(change_events(changes, plan_, context_.encodings));
+    unacknowledged_.push(std::size_t{changes.bytes});
+  }
+
   kj::Promise<void> send_events() {
-    if (!call_->changes.empty()) {
-      const auto bytes = call_->changes.front().bytes;
-      auto text = change_events(call_->changes.front(), plan_);
-      call_->changes.pop_front();
-      return write(std::move(text)).then([this, bytes] {
-        call_->acknowledge(bytes);
+    if (unsent_->has_next()) {
+      return send_batch().then([this] {
+        call_->acknowledge(unacknowledged_.pop());
         return send_events();
       });
     }
@@ -266,7 +227,7 @@ private:
     return call_->ready()
         .exclusiveJoin(timer().afterDelay(heartbeat_interval))
         .then([this]() -> kj::Promise<void> {
-          if (call_->reply || !call_->changes.empty()) return send_events();
+          if (call_->reply || unsent_->has_next()) return send_events();
           return write(": keepalive\n\n").then([this] { return send_events(); });
         });
   }
@@ -285,9 +246,39 @@ private:
 
   kj::Promise<void> respond(api_response response) {
     call_.reset();
-    send_head(response, response.body.size());
-    if (is_head_ || response.body.empty()) return kj::READY_NOW;
-    return write(std::move(response.body));
+    const auto encode = [&response] { return response.encode(response.source); };
+    if (response.source.size() >= sdk::large_payload_bytes)
+      return respond_large(response,
+                           context_.encodings.get(request_.target.path, response.source, encode));
+    auto body = response.encode ? encode() : std::move(response.body);
+    if (body.size() >= sdk::large_payload_bytes)
+      return respond_large(response, std::make_shared<payload>(payload{std::move(body)}));
+    send_head(response, body.size());
+    if (is_head_ || body.empty()) return kj::READY_NOW;
+    return write(std::move(body));
+  }
+
+  kj::Promise<void> respond_large(const api_response& head, const shared_payload& body) {
+    send_head(head, body->text.size());
+    if (is_head_) return kj::READY_NOW;
+    unsent_.emplace(context_.output).push({body});
+    return send_batch();
+  }
+
+  kj::Promise<void> send_batch() {
+    return unsent_->send_next([this](const output_budget::batch& payloads) {
+      auto chunks = kj::heapArrayBuilder<kj::ArrayPtr<const kj::byte>>(payloads.size());
+      // Only fan-out is paced. Delaying a payload with one receiver would cost memory.
+      std::size_t reused_bytes = 0;
+      for (const auto& item : payloads) {
+        chunks.add(kj::arrayPtr(item->text.c_str(), item->text.size()).asBytes());
+        if (item->reused) reused_bytes += item->text.size();
+      }
+      return context_.pacer.admit(reused_bytes).then([this, all = chunks.finish()]() mutable {
+        auto written = output_->write(all.asPtr());
+        return timer().timeoutAfter(io_timeout(), written.attach(kj::mv(all)));
+      });
+    });
   }
 
   kj::Promise<void> write(std::string bytes) {
@@ -301,17 +292,28 @@ private:
   api_request request_;
   bool is_head_ = false;
   bool is_waiting_ = false;  ///< The request counts in `api_context::waiting`.
-  std::vector<char> chunk_;  ///< The buffer for reads of the body.
-  std::size_t received_bytes_ = 0;
-  std::size_t counted_bytes_ = 0;     ///< The request's share of `api_context::body_bytes`.
-  std::optional<api_error> refusal_;  ///< Set once the body is known to be unacceptable.
+  body_reader reader_;
   api_plan plan_;
   std::optional<host_calls::call> call_;
-  std::string sending_;  ///< The bytes of the write in progress.
+  std::string sending_;  ///< The bytes of a small write in progress.
   kj::Own<kj::AsyncOutputStream> output_;
+  std::optional<output_budget::queue> unsent_;  ///< Set for an open watch or a large response.
+  fifo<std::size_t> unacknowledged_;  ///< `changes::bytes` of each batch of events in `unsent_`.
 };
 
 }  // namespace
+
+api_context::api_context(api_settings configured, sdk::ports& system, host_calls calls,
+                         const char* challenge, sdk::metrics& metrics)
+    : settings(std::move(configured)), ports(system), host(std::move(calls)),
+      bearer_challenge(challenge), pacer(ports.timers),
+      encodings(ports.timers, std::min(settings.max_held_bytes / 4, max_cached_bytes),
+                metrics.counter("troupe_http_payloads_shared_total",
+                                "Events and large responses that reused an earlier encoding.")),
+      input(settings.max_held_bytes / 2),
+      output(settings.max_held_bytes / 2,
+             metrics.counter("troupe_http_slow_readers_closed_total",
+                             "HTTP connections closed because of max_held_bytes.")) {}
 
 bool is_api_path(std::string_view path) noexcept {
   return is_at_or_below(path, "/v1") || is_at_or_below(path, "/ui");

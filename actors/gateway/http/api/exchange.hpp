@@ -8,11 +8,14 @@
 
 #include <kj/compat/http.h>
 
+#include <troupe/sdk/pacer.hpp>
 #include <troupe/sdk/ports.hpp>
 
 #include "actors/gateway/http/access/access_control.hpp"
 #include "actors/gateway/http/api/host_calls.hpp"
+#include "actors/gateway/http/api/input_budget.hpp"
 #include "actors/gateway/http/api/message.hpp"
+#include "actors/gateway/http/api/output_budget.hpp"
 #include "actors/gateway/http/api/recipe_catalog.hpp"
 
 namespace troupe::http {
@@ -20,19 +23,26 @@ namespace troupe::http {
 struct api_settings {
   api_limits limits;
   std::vector<std::string> allowed_hosts;
-  std::size_t max_waiting = 0;  ///< The limit of watches and blocking calls together.
-  nanoseconds io_timeout{0};    ///< The time to read a body, or to write a response or an event.
+  std::size_t max_waiting = 0;     ///< The limit of watches and blocking calls together.
+  nanoseconds io_timeout{0};       ///< The time to read a body, or to write a response or an event.
+  std::size_t max_held_bytes = 0;  ///< Half is for input, and half for output.
 };
 
 /// What all requests of one gateway share.
 struct api_context {
+  api_context(api_settings configured, sdk::ports& system, host_calls calls, const char* challenge,
+              sdk::metrics& metrics);
+
   api_settings settings;
   sdk::ports& ports;
   host_calls host;
   const char* bearer_challenge = nullptr;  ///< For status 401; null if there are no tokens.
   recipe_catalog recipes = {};
-  std::size_t waiting = 0;     ///< The watches and blocking calls in progress.
-  std::size_t body_bytes = 0;  ///< The size of the bodies of the requests in progress.
+  std::size_t waiting = 0;  ///< The watches and blocking calls in progress.
+  sdk::pacer pacer;
+  encoding_cache encodings;
+  input_budget input;
+  output_budget output;
 };
 
 /// A connection as the API sees it.

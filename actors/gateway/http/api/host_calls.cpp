@@ -19,7 +19,7 @@ host_calls::call::~call() {
 }
 
 kj::Promise<void> host_calls::call::ready() {
-  if (reply || !changes.empty()) return kj::READY_NOW;
+  if (reply) return kj::READY_NOW;
   auto pair = kj::newPromiseAndFulfiller<void>();
   waiter_ = kj::mv(pair.fulfiller);
   return kj::mv(pair.promise);
@@ -39,7 +39,7 @@ void host_calls::on(role::api::reply& message) {
 void host_calls::on(role::api::changes& message) {
   const auto found = calls_.find(message.number);
   if (found == calls_.end()) return;
-  found->second->changes.push_back(std::move(message));
+  found->second->on_changes(message);
   if (found->second->waiter_.get()) found->second->waiter_->fulfill();
 }
 

@@ -2,7 +2,7 @@
 #pragma once
 
 #include <cstdint>
-#include <deque>
+#include <functional>
 #include <map>
 #include <optional>
 #include <utility>
@@ -25,13 +25,13 @@ public:
     call(const call&) = delete;
     call& operator=(const call&) = delete;
 
-    /// Resolves when `reply` or `changes` has a value.
+    /// Resolves when `reply` has a value, or after the next call of `on_changes`.
     kj::Promise<void> ready();
     void acknowledge(std::size_t bytes);
 
     std::optional<role::api::reply> reply;
-    /// The host pauses a watch whose changes are unacknowledged, which bounds this queue.
-    std::deque<role::api::changes> changes;
+    /// A watch must set it. The host pauses a watch whose changes are unacknowledged.
+    std::function<void(const role::api::changes&)> on_changes;
 
   private:
     friend class host_calls;

@@ -25,8 +25,6 @@ struct api_limits {
   static constexpr std::uint32_t page_names = 1000;
   static constexpr std::size_t key_bytes = 256;
   static constexpr milliseconds wait{300'000};
-  /// The bodies of all requests in progress.
-  static constexpr std::size_t all_body_bytes = 256 << 20;
 };
 
 /// The values of the headers that the API reads.
@@ -58,6 +56,10 @@ struct api_response {
   const char* media_type = "application/json";
   std::vector<std::pair<const char*, std::string>> headers = {};
   const char* cache_control = "no-store";
+  /// If set, it makes the body from `source`, and may throw `api_error`. Requests with the same
+  /// path and source share one body.
+  std::function<std::string(const blob&)> encode = {};
+  blob source = {};
 };
 
 /// The API throws this for a request that fails. It becomes an `application/problem+json` response.

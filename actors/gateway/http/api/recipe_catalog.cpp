@@ -115,9 +115,14 @@ api_plan recipe_catalog::plan_call(const api_request& request, std::uint64_t ran
                           temporary_session,
                           recipe.uses_retry_store ? std::optional{scope} : std::nullopt},
           [&schema, &method](const role::api::reply& reply) {
-            const auto results = schema.decode(method, std::get<blob>(reply.value));
-            if (!results) throw mapping_error(results.error());
-            return api_response{200, *results + "\n"};
+            api_response response;
+            response.source = std::get<blob>(reply.value);
+            response.encode = [&schema, &method](const blob& message) {
+              const auto results = schema.decode(method, message);
+              if (!results) throw mapping_error(results.error());
+              return *results + "\n";
+            };
+            return response;
           },
           {},
           milliseconds{params->wait_ms}};

@@ -33,8 +33,6 @@ script_op as_script(write_op op) {
   return {{script_step{std::get<set_acl_op>(std::move(op))}}};
 }
 
-using change_kind = role::tree::tree_change::kind;
-
 /// Returns the znode path that follows `route`, or nothing if the request is for another route.
 std::optional<std::string> znode_below(const api_request& request, std::string_view route) {
   if (!is_at_or_below(request.target.path, route)) return std::nullopt;
@@ -96,21 +94,6 @@ api_plan plan_keep_alive(const api_request& request) {
           }};
 }
 
-const char* name_of(change_kind kind) {
-  switch (kind) {
-  case change_kind::created:
-  case change_kind::present:
-    return "created";
-  case change_kind::deleted:
-    return "deleted";
-  case change_kind::data_changed:
-    return "data_changed";
-  case change_kind::acl_changed:
-    break;
-  }
-  return "acl_changed";
-}
-
 }  // namespace
 
 api_plan plan_request(const api_request& request, const api_limits& limits) {
@@ -130,29 +113,6 @@ api_plan plan_request(const api_request& request, const api_limits& limits) {
   if (route == "/v1/members" || route == "/v1/members/transfer-leader")
     return plan_members(request);
   throw api_error{404, "unknown_route", "there is no such route; /v1/openapi.json lists them"};
-}
-
-std::string change_events(const role::api::changes& changes, const api_plan& plan) {
-  std::vector<const role::tree::tree_change*> shown;
-  for (const auto& change : changes.items)
-    if (plan.recursive || change.path == plan.path) shown.push_back(&change);
-  std::string text;
-  for (std::size_t i = 0; i < shown.size(); ++i) {
-    const auto& change = *shown[i];
-    const auto id = std::to_string(change.zxid.value);
-    json event = {{"type", name_of(change.what)}, {"path", change.path}, {"zxid", id}};
-    if (change.what != change_kind::deleted) event["stat"] = stat_json(change.stat);
-    if (change.what != change_kind::deleted && change.what != change_kind::acl_changed)
-      put_data(event, change.data.view());
-    // Only a transaction's last event has an id, so a resumed watch skips no part of it.
-    if (i + 1 == shown.size() || shown[i + 1]->zxid != change.zxid) text += "id: " + id + "\n";
-    text += "data: " + dump(event) + "\n\n";
-  }
-  if (shown.empty()) {
-    const auto id = std::to_string(changes.through.value);
-    text = "event: progress\nid: " + id + "\ndata: {\"zxid\":\"" + id + "\"}\n\n";
-  }
-  return text;
 }
 
 void allow_methods(const api_request& request, std::string_view methods) {

@@ -14,9 +14,6 @@ namespace troupe::http {
 /// Plans every route except those of `recipe_catalog`.
 api_plan plan_request(const api_request& request, const api_limits& limits);
 
-/// Returns the server-sent events for `changes` of the watch that `plan` describes.
-std::string change_events(const role::api::changes& changes, const api_plan& plan);
-
 // For the files that implement routes.
 
 api_plan plan_tree(const api_request& request, const std::string& path, const api_limits& limits);

@@ -73,8 +73,10 @@ api_plan plan_get(const api_request& request, const std::string& path) {
     });
   }
   return plan(get_data_op{path, false}, [](const read_result& node) {
-    return with_etag({200, std::string{node.data.view()}, "application/octet-stream"},
-                     node.stat.version);
+    api_response response{200, {}, "application/octet-stream"};
+    response.source = node.data;
+    response.encode = [](const blob& data) { return std::string{data.view()}; };
+    return with_etag(std::move(response), node.stat.version);
   });
 }
 

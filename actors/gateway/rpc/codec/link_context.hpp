@@ -12,6 +12,7 @@
 #include <kj/debug.h>
 
 #include <troupe/base/fifo.hpp>
+#include <troupe/sdk/pacer.hpp>
 
 #include "actors/gateway/rpc/codec/releases.hpp"
 #include "actors/gateway/rpc/desk.hpp"
@@ -58,6 +59,7 @@ struct link_context : std::enable_shared_from_this<link_context> {
   std::size_t event_bytes = 0;        ///< the client has not taken
   std::size_t unsent_bytes = 0;       ///< the connection has not taken
   std::size_t promised_bytes = 0;     ///< of answers that are being written
+  std::size_t paced_bytes = 0;        ///< Results of recipe calls that wait for `pacer`.
   /// Answers that wait until the client has taken others.
   fifo<std::unique_ptr<batch>> waiting;
   std::size_t waiting_bytes = 0;
@@ -74,6 +76,7 @@ struct link_context : std::enable_shared_from_this<link_context> {
   traffic_counts unreported;                ///< The traffic that `troupe top` does not show yet.
   session_id newest_session;                ///< All traffic of the connection counts for it.
   identities newest_login;
+  sdk::pacer* pacer = nullptr;        ///< May be null. Valid as long as `board` is.
   std::span<std::uint64_t> answer_buffer;  ///< see link_owner
   std::uint64_t number = 0;
   std::string address;  ///< of the client, an identity

@@ -33,6 +33,7 @@ void put(wire::RecipeMessage::Builder into, const remote_call& from) {
   call.setSession(from.session.value);
   call.setAnonymous(!from.who);
   call.setRequestId(from.request_id);
+  call.setKeepsResults(from.keeps_results);
   if (!from.who) return;
   auto who = call.initWho(static_cast<unsigned>(from.who->size()));
   for (unsigned i = 0; i < who.size(); ++i) {
@@ -63,6 +64,7 @@ void put(wire::RecipeMessage::Builder into, const remote_answer& from) {
   for (unsigned i = 0; i < capabilities.size(); ++i)
     capabilities.set(i, from.what.capabilities[i]);
   answer.setGeneration(from.generation);
+  answer.setSlot(from.slot);
   answer.setZxid(from.what.zxid.value);
   const auto& about = from.what.about;
   if (!about.path.empty()) put_text([&](unsigned n) { return answer.initPath(n); }, about.path);
@@ -91,7 +93,8 @@ remote_call call_of(wire::RecipeCall::Reader from) {
           {from.getSession()},
           who_of(from),
           from.getRequestId(),
-          scope};
+          scope,
+          from.getKeepsResults()};
 }
 
 remote_answer answer_of(wire::RecipeAnswer::Reader from) {
@@ -103,6 +106,7 @@ remote_answer answer_of(wire::RecipeAnswer::Reader from) {
   for (const auto one : from.getCapabilities())
     answer.what.capabilities.push_back(one);
   answer.generation = from.getGeneration();
+  answer.slot = from.getSlot();
   answer.what.zxid = {from.getZxid()};
   answer.what.about = {text_of(from.getPath()), from.getLimit(), from.getSize()};
   return answer;

@@ -1,5 +1,6 @@
 #include "actors/gateway/rpc/codec/recipe_server.hpp"
 
+#include <algorithm>
 #include <cstring>
 #include <utility>
 
@@ -137,7 +138,20 @@ kj::Exception::Type type_of(error_code error) {
 /// Of the whole answer, so that no more memory than that is made zero for it.
 capnp::MessageSize size_of(const role::recipe::answered& what) {
   constexpr std::size_t words_around = 32;
-  return {what.results.size() / sizeof(capnp::word) + words_around, 0};
+  // Large results get segments of their own, which the links share.
+  const auto first = std::min(what.results.size(), sdk::large_payload_bytes);
+  return {first / sizeof(capnp::word) + words_around, 0};
+}
+
+/// Many calls can end at once, and each copies its results into a message.
+kj::Promise<recipe_outcome> paced(recipe_outcome&& outcome) {
+  const auto bytes = outcome.what.results.size();
+  const auto link = outcome.link;
+  if (bytes < sdk::large_payload_bytes || !link->board || !link->pacer) return kj::mv(outcome);
+  link->paced_bytes += bytes;
+  return link->pacer->admit(bytes)
+      .attach(kj::defer([link, bytes] { link->paced_bytes -= bytes; }))
+      .then([admitted = kj::mv(outcome)]() mutable { return kj::mv(admitted); });
 }
 
 /// Why a call never comes to a recipe.
@@ -273,6 +287,7 @@ kj::Promise<recipe_outcome> recipe_server::call(std::uint64_t interface_id, std:
               std::make_unique<call_sink>(link_, session_, mount_, kj::mv(promise.fulfiller)));
   const auto number = link_->recipes->call(mount_, capability_, std::move(made), std::move(sink));
   return promise.promise.attach(kj::heap<open_call>(link_, number, bytes))
+      .then([](recipe_outcome&& with) { return paced(kj::mv(with)); })
       .then([](recipe_outcome&& with) {
         if (!with.what.capabilities.empty() && with.era != with.link->recipes->era()) {
           with.what.error = error_code::operation_timeout;

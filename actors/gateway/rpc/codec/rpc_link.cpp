@@ -21,8 +21,6 @@ using status = sdk::byte_stream::status;
 
 /// A connection has this power of two as the part of its limits while all together hold too much.
 constexpr unsigned shift_under_pressure = 4;
-/// Buffers above this size are given back after use.
-constexpr std::size_t kept_bytes = 16 * 1024;
 /// Input that is thrown away at the end of a conversation, at most.
 constexpr std::size_t most_drained_bytes = 256 * 1024;
 /// How long a client may take to take the end of the conversation.
@@ -49,6 +47,7 @@ rpc_link::rpc_link(const sdk::ports& ports, kj::Own<kj::AsyncIoStream> socket, l
   context_->limits = &limits_;
   context_->backups = owner.backups();
   context_->administration = owner.administration();
+  context_->pacer = owner.result_pacer();
   context_->answer_buffer = owner.answer_buffer();
   context_->number = peer_.number;
   context_->dropped.on_lost = [this] { changed(); };
@@ -186,7 +185,8 @@ bool rpc_link::over_limits(unsigned shift) const noexcept {
   };
   return reached(context_->outstanding_operations, limits_.outstanding_operations) ||
          reached(context_->outstanding_bytes, limits_.outstanding_bytes) ||
-         reached(context_->unsent_bytes, limits_.unsent_bytes) || !context_->waiting.empty();
+         reached(context_->unsent_bytes + context_->paced_bytes, limits_.unsent_bytes) ||
+         !context_->waiting.empty();
 }
 
 inline bool rpc_link::takes_input() const noexcept {
@@ -229,34 +229,38 @@ kj::Promise<void>
 rpc_link::writeMessage(kj::ArrayPtr<const int>,
                        kj::ArrayPtr<const kj::ArrayPtr<const capnp::word>> segments) {
   count_return(segments);
-  append(segments);
+  append(segments, true);
   return kj::READY_NOW;
 }
 
-void rpc_link::append(kj::ArrayPtr<const kj::ArrayPtr<const capnp::word>> segments) {
+/// The first segment has the ids of the call. The others are equal for all receivers of a payload.
+void rpc_link::append(kj::ArrayPtr<const kj::ArrayPtr<const capnp::word>> segments,
+                      bool may_share) {
   const auto put_number = [this](std::size_t value) {
     const auto number = htole32(static_cast<std::uint32_t>(value));
-    output_.append(reinterpret_cast<const char*>(&number), sizeof number);
+    output_.append(std::string_view{reinterpret_cast<const char*>(&number), sizeof number});
   };
   put_number(segments.size() - 1);
   for (const auto& one : segments)
     put_number(one.size());
   if (segments.size() % 2 == 0) put_number(0);
   for (const auto& one : segments) {
-    const auto bytes = one.asBytes();
-    output_.append(reinterpret_cast<const char*>(bytes.begin()), bytes.size());
+    const std::string_view bytes{one.asChars().begin(), one.asChars().size()};
+    if (may_share && &one != segments.begin() && bytes.size() >= sdk::large_payload_bytes)
+      output_.append(owner_.unsent_chunks.share(bytes));
+    else
+      output_.append(bytes);
   }
-  context_->unsent_bytes = output_.size() - sent_;
+  context_->unsent_bytes = output_.size();
   changed();
 }
 
 /// Where in the output a message of this size goes.
 char* rpc_link::room(std::size_t bytes) {
-  const auto end = output_.size();
-  output_.resize(end + bytes);
-  context_->unsent_bytes = output_.size() - sent_;
+  auto* const place = output_.extend(bytes);
+  context_->unsent_bytes = output_.size();
   changed();
-  return output_.data() + end;
+  return place;
 }
 
 kj::Promise<void> rpc_link::writeMessages(
@@ -277,7 +281,7 @@ kj::Promise<void> rpc_link::end() {
 }
 
 std::string_view rpc_link::sendable() const noexcept {
-  return waits_to_write_ || done_ ? std::string_view{} : std::string_view{output_}.substr(sent_);
+  return waits_to_write_ || done_ ? std::string_view{} : output_.front();
 }
 
 void rpc_link::wrote(const sdk::byte_stream::outcome& what) {
@@ -285,24 +289,11 @@ void rpc_link::wrote(const sdk::byte_stream::outcome& what) {
     waits_to_write_ = true;
   } else if (what.what == status::done) {
     context_->unreported.bytes_out += what.bytes;
-    sent_ += what.bytes;
-    take_away_what_left();
+    output_.consume(what.bytes);
+    context_->unsent_bytes = output_.size();
   } else {
     broken(socket_->error());
   }
-}
-
-void rpc_link::take_away_what_left() {
-  if (sent_ == output_.size()) {
-    output_.clear();
-    sent_ = 0;
-    if (output_.capacity() > kept_bytes) std::string{}.swap(output_);
-  } else if (sent_ > kept_bytes && sent_ >= output_.size() / 2) {
-    // What has left must not stay. Moving no more than has left keeps the cost constant.
-    output_ = output_.substr(sent_);
-    sent_ = 0;
-  }
-  context_->unsent_bytes = output_.size() - sent_;
 }
 
 void rpc_link::writable() {
@@ -369,6 +360,7 @@ void rpc_link::finish_sending() {
 
 void rpc_link::tick(monotonic_time now) {
   direct_.give_back();
+  if (!output_.empty()) changed();  // Its share of a chunk grows as other links send theirs.
   if (sums_.sessions > 0) idle_since_ = now;
   if (why_.empty() && now - idle_since_ > limits_.handshake_timeout) {
     end("no session within handshake_timeout (" +
@@ -390,7 +382,7 @@ void rpc_link::report_traffic(traffic_meter& meter, monotonic_time now) {
 }
 
 std::size_t rpc_link::held() const noexcept {
-  return context_->outstanding_bytes + context_->unsent_bytes + context_->event_bytes +
+  return context_->outstanding_bytes + output_.held() + context_->event_bytes +
          context_->recipe_bytes + context_->capability_bytes + context_->waiting_bytes +
          input_.held() + sums_.held + board_.following().held(peer_.number);
 }

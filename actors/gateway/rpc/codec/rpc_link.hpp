@@ -61,7 +61,7 @@ private:
 
   void changed() { owner_.link_changed(*this); }
   void read();
-  void append(kj::ArrayPtr<const kj::ArrayPtr<const capnp::word>> segments);
+  void append(kj::ArrayPtr<const kj::ArrayPtr<const capnp::word>> segments, bool may_share = false);
   char* room(std::size_t bytes);
   void end_if_due();
   void hand_over();
@@ -72,7 +72,6 @@ private:
   [[nodiscard]] bool over_limits(unsigned shift) const noexcept;
   void count_call(capnp::MessageReader& message);
   void count_return(kj::ArrayPtr<const kj::ArrayPtr<const capnp::word>> segments);
-  void take_away_what_left();
   void finish_sending();
   void broken(std::string why);
 
@@ -85,8 +84,7 @@ private:
   const std::shared_ptr<link_context> context_ = std::make_shared<link_context>();
 
   std::unique_ptr<sdk::byte_stream> socket_;
-  std::string output_;
-  std::size_t sent_ = 0;  ///< of the output
+  output_buffer output_;
   message_queue input_;
   direct_calls direct_;
   bool paused_ = false;

@@ -1,5 +1,6 @@
 #include "actors/gateway/rpc/codec/stream_server.hpp"
 
+#include <algorithm>
 #include <optional>
 #include <string>
 #include <utility>
@@ -77,7 +78,9 @@ public:
   void refused(problem&& why) override { opening_->fulfill({0, {}, std::move(why)}); }
 
   void happened(const std::vector<tree_change>& changes, zxid through, std::size_t bytes) override {
-    auto request = client_.happenedRequest(capnp::MessageSize{bytes / sizeof(capnp::word), 0});
+    // Large data gets segments of its own, which the links share.
+    const auto first = std::min(bytes, sdk::large_payload_bytes);
+    auto request = client_.happenedRequest(capnp::MessageSize{first / sizeof(capnp::word), 0});
     auto told = request.initTold();
     told.setThrough(through.value);
     auto list = told.initChanges(static_cast<unsigned>(changes.size()));

@@ -1,16 +1,11 @@
 #include "actors/gateway/rpc/core/child_index.hpp"
 
 #include <algorithm>
-#include <iterator>
+#include <span>
 #include <utility>
-
-#include <troupe/base/check.hpp>
 
 namespace troupe::rpc {
 namespace {
-
-/// A longer segment is split before it is sorted.
-constexpr std::size_t max_sorted_segment = 2048;
 
 /// No name for the request is smaller than this.
 std::string_view start_of(const list_op& request) {
@@ -19,15 +14,36 @@ std::string_view start_of(const list_op& request) {
 
 }  // namespace
 
-child_index::child_index(name_list names, const stat& parent)
-    : snapshot_(std::move(names)), snapshot_stat_(parent),
-      names_(snapshot_.begin(), snapshot_.end()) {
-  segments_[{}] = {0, names_.size(), false};
+void sorted_runs::add(name_list&& chunk) {
+  auto kept = std::make_unique<const name_list>(std::move(chunk));
+  std::vector<std::string_view> names(kept->begin(), kept->end());
+  std::ranges::sort(names);
+  bytes_ += kept->bytes().size() + names.size() * sizeof(std::string_view);
+  runs_.push_back({std::move(kept), std::move(names)});
 }
 
-std::size_t child_index::bytes_for(const name_list& names) noexcept {
-  return names.bytes().size() + names.size() * sizeof(std::string_view);
+void sorted_runs::visit_from(std::string_view first,
+                             const std::function<bool(std::string_view)>& visit) const {
+  using remainder = std::span<const std::string_view>;
+  std::vector<remainder> heap;
+  for (const auto& sorted : runs_) {
+    const remainder rest{std::ranges::lower_bound(sorted.names, first), sorted.names.end()};
+    if (!rest.empty()) heap.push_back(rest);
+  }
+  const auto later = [](remainder a, remainder b) { return a.front() > b.front(); };
+  std::ranges::make_heap(heap, later);
+  while (!heap.empty() && visit(heap.front().front())) {
+    std::ranges::pop_heap(heap, later);
+    heap.back() = heap.back().subspan(1);
+    if (heap.back().empty())
+      heap.pop_back();
+    else
+      std::ranges::push_heap(heap, later);
+  }
 }
+
+child_index::child_index(sorted_runs names, const stat& parent)
+    : snapshot_(std::move(names)), snapshot_stat_(parent) {}
 
 void child_index::apply(std::string_view name, bool exists, zxid at) {
   if (at <= snapshot_stat_.pzxid) return;
@@ -41,39 +57,14 @@ bool child_index::is_current(const stat& parent) const noexcept {
          static_cast<std::uint32_t>(parent.cversion) == cversion;
 }
 
-child_index::segment_map::iterator child_index::sorted_segment(std::string_view name) {
-  for (;;) {
-    const auto found = std::prev(segments_.upper_bound(name));
-    auto& range = found->second;
-    if (range.sorted) return found;
-    auto* const all = names_.data();
-    if (range.end - range.begin <= max_sorted_segment) {
-      std::sort(all + range.begin, all + range.end);
-      range.sorted = true;
-      return found;
-    }
-    const auto middle = range.begin + (range.end - range.begin) / 2;
-    std::nth_element(all + range.begin, all + middle, all + range.end);
-    const bool is_new = segments_.emplace(all[middle], segment{middle, range.end, false}).second;
-    TROUPE_CHECK(is_new, "the children of a znode have distinct names");
-    range.end = middle;
-  }
-}
-
 std::vector<std::string> child_index::unchanged_names(const list_op& request, std::size_t count) {
   std::vector<std::string> found;
-  for (auto from = start_of(request);;) {
-    const auto current = sorted_segment(from);
-    auto* const end = names_.data() + current->second.end;
-    for (auto* name = std::lower_bound(names_.data() + current->second.begin, end, from);
-         name != end; ++name) {
-      if (found.size() == count || !name->starts_with(request.prefix)) return found;
-      if (*name != request.after && !changed_.contains(*name)) found.emplace_back(*name);
-    }
-    const auto next = std::next(current);
-    if (next == segments_.end()) return found;
-    from = next->first;
-  }
+  snapshot_.visit_from(start_of(request), [&](std::string_view name) {
+    if (!name.starts_with(request.prefix)) return false;
+    if (name != request.after && !changed_.contains(name)) found.emplace_back(name);
+    return found.size() < count;
+  });
+  return found;
 }
 
 name_page child_index::page(const list_op& request) {

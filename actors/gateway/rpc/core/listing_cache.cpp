@@ -47,11 +47,11 @@ void listing_cache::on_event(std::uint64_t watcher, event_kind kind, std::string
     tracked.early_changes.push_back({std::string{name}, exists, at});
 }
 
-void listing_cache::offer(std::string_view path, name_list&& names, const stat& parent,
+void listing_cache::offer(std::string_view path, sorted_runs&& names, const stat& parent,
                           monotonic_time now) {
   const auto found = directories_.find(path);
   if (found == directories_.end() || found->second.index) return;
-  auto bytes = child_index::bytes_for(names);
+  auto bytes = names.bytes();
   for (const auto& [other_path, other] : directories_)
     if (other.index) bytes += other.index->bytes();
   if (bytes > max_index_bytes) return;

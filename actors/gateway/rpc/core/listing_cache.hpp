@@ -34,8 +34,9 @@ public:
   void track(const std::string& path, std::uint64_t watcher, monotonic_time now);
   void on_event(std::uint64_t watcher, event_kind kind, std::string_view path, zxid at);
   /// Builds the index of a tracked directory from its children, if there is room.
-  void offer(std::string_view path, name_list&& names, const stat& parent, monotonic_time now);
+  void offer(std::string_view path, sorted_runs&& names, const stat& parent, monotonic_time now);
 
+  [[nodiscard]] bool tracks(std::string_view path) const { return directories_.contains(path); }
   [[nodiscard]] bool has_index(std::string_view path) const;
   /// Returns nothing, and drops the index, unless the index is current for the Stat `parent`.
   std::optional<name_page> page(const list_op& request, const stat& parent, monotonic_time now);

@@ -23,10 +23,11 @@ std::size_t size_of(const read_result& one) {
 
 }  // namespace
 
-name_page page_of(const name_list& names, const list_op& asked) {
+name_page page_of(const name_list& names, const list_op& asked, std::string_view below) {
   std::vector<std::string_view> fitting;
   for (const auto name : names)
-    if (name.starts_with(asked.prefix) && name > asked.after) fitting.push_back(name);
+    if ((below.empty() || name < below) && name.starts_with(asked.prefix) && name > asked.after)
+      fitting.push_back(name);
   name_page page;
   const auto count = std::min<std::size_t>(fitting.size(), asked.limit);
   page.more = count < fitting.size();

@@ -2,13 +2,15 @@
 #pragma once
 
 #include <cstddef>
+#include <string_view>
 
 #include "actors/gateway/rpc/core/operation.hpp"
 
 namespace troupe::rpc {
 
 /// The names of the page that `asked` wants, in order.
-name_page page_of(const name_list& names, const list_op& asked);
+/// Unless `below` is empty, only smaller names count.
+name_page page_of(const name_list& names, const list_op& asked, std::string_view below = {});
 
 /// Gives each name of `page` its node: `nodes` has one for each of them, in order. Names whose node
 /// is gone are left out, and the page ends before the first that was not read.

@@ -1,4 +1,4 @@
-#include "actors/tree/memory_limit.hpp"
+#include <troupe/sdk/available_memory.hpp>
 
 #include <algorithm>
 #include <cstddef>
@@ -8,14 +8,14 @@
 #include <string>
 #include <string_view>
 
-namespace troupe::tree {
+namespace troupe::sdk {
 namespace {
 
 constexpr auto unlimited = std::numeric_limits<std::uint64_t>::max();
 
 /// Empty if the file cannot be read.
-std::string read_kernel_file(sdk::disk& disk, const std::string& path) {
-  const auto file = disk.open(path, sdk::disk::mode::read);
+std::string read_kernel_file(disk& files, const std::string& path) {
+  const auto file = files.open(path, disk::mode::read);
   if (!file) return {};
   std::string text(std::size_t{16} << 10U, '\0');
   const auto size = (*file)->read_at(0, std::as_writable_bytes(std::span{text}));
@@ -33,28 +33,31 @@ std::uint64_t number_after(const std::string& text, std::string_view label, std:
 }
 
 /// The smallest limit of the cgroup `path` and of its ancestors.
-std::uint64_t limit_along(sdk::disk& disk, const std::string& root, std::string path,
+std::uint64_t limit_along(disk& files, const std::string& root, std::string path,
                           const char* file) {
   auto limit = unlimited;
   for (;;) {
-    limit = std::min(limit, number_after(read_kernel_file(disk, root + path + file), "", 1));
+    limit = std::min(limit, number_after(read_kernel_file(files, root + path + file), "", 1));
     const auto slash = path.rfind('/');
     if (slash == std::string::npos) return limit;
     path.resize(slash);
   }
 }
 
-std::uint64_t cgroup_limit(sdk::disk& disk) {
+std::uint64_t cgroup_limit(disk& files) {
   constexpr std::string_view version_2 = "0::", version_1 = ":memory:";
   auto limit = unlimited;
-  std::istringstream lines{read_kernel_file(disk, "/proc/self/cgroup")};
+  std::istringstream lines{read_kernel_file(files, "/proc/self/cgroup")};
   for (std::string line; std::getline(lines, line);) {
     if (line.starts_with(version_2)) {
-      limit = std::min(
-          limit, limit_along(disk, "/sys/fs/cgroup", line.substr(version_2.size()), "/memory.max"));
+      // Above memory.high the kernel throttles the process, which then misses its heartbeats.
+      for (const char* file : {"/memory.max", "/memory.high"}) {
+        limit = std::min(limit,
+                         limit_along(files, "/sys/fs/cgroup", line.substr(version_2.size()), file));
+      }
     } else if (const auto at = line.find(version_1); at != std::string::npos) {
       limit = std::min(limit,
-                       limit_along(disk, "/sys/fs/cgroup/memory",
+                       limit_along(files, "/sys/fs/cgroup/memory",
                                    line.substr(at + version_1.size()), "/memory.limit_in_bytes"));
     }
   }
@@ -69,11 +72,12 @@ std::uint64_t left_of(std::uint64_t limit, std::uint64_t mapped) {
 
 }  // namespace
 
-std::optional<std::uint64_t> available_memory(sdk::disk& disk) {
-  const auto limits = read_kernel_file(disk, "/proc/self/limits");
-  const auto status = read_kernel_file(disk, "/proc/self/status");
+std::optional<std::uint64_t> available_memory(disk& files) {
+  const auto limits = read_kernel_file(files, "/proc/self/limits");
+  const auto status = read_kernel_file(files, "/proc/self/status");
   const auto least = std::min(
-      {number_after(read_kernel_file(disk, "/proc/meminfo"), "MemTotal:", 1024), cgroup_limit(disk),
+      {number_after(read_kernel_file(files, "/proc/meminfo"), "MemTotal:", 1024),
+       cgroup_limit(files),
        left_of(number_after(limits, "Max data size", 1), number_after(status, "VmData:", 1024)),
        left_of(number_after(limits, "Max address space", 1),
                number_after(status, "VmSize:", 1024))});
@@ -81,9 +85,4 @@ std::optional<std::uint64_t> available_memory(sdk::disk& disk) {
   return least;
 }
 
-std::uint64_t default_max_bytes(std::uint64_t memory) {
-  constexpr std::uint64_t mebibyte = std::uint64_t{1} << 20U, fixed_cost = 64 * mebibyte;
-  return std::max({(memory - std::min(memory, fixed_cost)) / 2, memory / 8, mebibyte});
-}
-
-}  // namespace troupe::tree
+}  // namespace troupe::sdk

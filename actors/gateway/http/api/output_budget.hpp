@@ -1,0 +1,74 @@
+/// Bounds the memory of unsent events and large responses.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <list>
+#include <utility>
+#include <vector>
+
+#include <kj/async.h>
+
+#include "actors/gateway/http/api/encoding_cache.hpp"
+
+namespace troupe::http {
+
+/// Counts each payload once, however many queues hold it. Above the limit, it aborts the queues
+/// that have held the most for the longest time.
+class output_budget {
+public:
+  /// The payloads of one write.
+  using batch = std::vector<shared_payload>;
+
+  /// The unsent output of one request. It must not outlive the budget.
+  class queue {
+  public:
+    explicit queue(output_budget& budget);
+    ~queue() noexcept;
+    queue(const queue&) = delete;
+    queue& operator=(const queue&) = delete;
+
+    /// May abort any queue, including this one.
+    void push(batch payloads);
+    /// Whether `send_next` has a batch to send or an abort to report.
+    [[nodiscard]] bool has_next() const noexcept { return aborted_ || !entries_.empty(); }
+    /// Passes the oldest batch to `write`, and removes it afterwards. An abort cancels the write,
+    /// and the promise fails as if the client had disconnected.
+    kj::Promise<void> send_next(const std::function<kj::Promise<void>(const batch&)>& write);
+
+  private:
+    friend class output_budget;
+    struct entry {
+      batch payloads;
+      std::uint64_t number = 0;  ///< The value of `output_budget::pushes_` after its push.
+    };
+
+    void pop();
+    void abort();
+    /// Its share of the memory times the age of its oldest batch. Zero if it holds little.
+    [[nodiscard]] double cost() const;
+
+    output_budget& budget_;
+    const std::list<queue*>::iterator position_;
+    std::list<entry> entries_;
+    bool aborted_ = false;
+    kj::Canceler writing_;
+  };
+
+  output_budget(std::size_t limit, sdk::counter aborts)
+      : limit_(limit), aborts_(std::move(aborts)) {}
+
+  [[nodiscard]] std::size_t held() const noexcept { return held_; }
+
+private:
+  void enforce_limit();
+
+  const std::size_t limit_;
+  const sdk::counter aborts_;
+  std::size_t held_ = 0;      ///< The memory of all queued payloads and of the references to them.
+  std::uint64_t pushes_ = 0;  ///< The clock by which batches age.
+  std::list<queue*> queues_;
+};
+
+}  // namespace troupe::http

@@ -1,0 +1,77 @@
+#include "actors/gateway/http/api/watch_events.hpp"
+
+#include <array>
+
+#include "actors/gateway/http/api/json.hpp"
+
+namespace troupe::http {
+namespace {
+
+using change_kind = role::tree::tree_change::kind;
+
+const char* name_of(change_kind kind) {
+  switch (kind) {
+  case change_kind::created:
+  case change_kind::present:
+    return "created";
+  case change_kind::deleted:
+    return "deleted";
+  case change_kind::data_changed:
+    return "data_changed";
+  case change_kind::acl_changed:
+    break;
+  }
+  return "acl_changed";
+}
+
+std::string event_text(const role::tree::tree_change& change, bool with_id) {
+  const auto id = std::to_string(change.zxid.value);
+  json event = {{"type", name_of(change.what)}, {"path", change.path}, {"zxid", id}};
+  if (change.what != change_kind::deleted) event["stat"] = stat_json(change.stat);
+  if (change.what != change_kind::deleted && change.what != change_kind::acl_changed)
+    put_data(event, change.data.view());
+  return (with_id ? "id: " + id + "\n" : "") + "data: " + dump(event) + "\n\n";
+}
+
+template <class... Numbers>
+std::string packed_numbers(Numbers... numbers) {
+  const std::array words{static_cast<std::uint64_t>(numbers)...};
+  return {reinterpret_cast<const char*>(words.data()), sizeof words};
+}
+
+/// Everything but the data that `event_text` depends on. A position in the transaction would not
+/// do, because paths and ACLs hide different changes from each watch.
+std::string event_context(const role::tree::tree_change& change, bool with_id) {
+  const auto& node = change.stat;
+  return packed_numbers(with_id, change.what, change.zxid.value, node.czxid.value, node.mzxid.value,
+                        node.pzxid.value, node.ctime_ms, node.mtime_ms, node.version, node.cversion,
+                        node.aversion, node.ephemeral_owner.value, node.data_length,
+                        node.num_children) +
+         change.path;
+}
+
+}  // namespace
+
+std::vector<shared_payload> change_events(const role::api::changes& changes, const api_plan& plan,
+                                          encoding_cache& cache) {
+  std::vector<const role::tree::tree_change*> shown;
+  for (const auto& change : changes.items)
+    if (plan.recursive || change.path == plan.path) shown.push_back(&change);
+  if (shown.empty()) {
+    const auto id = std::to_string(changes.through.value);
+    return {std::make_shared<payload>(
+        payload{"event: progress\nid: " + id + "\ndata: {\"zxid\":\"" + id + "\"}\n\n"})};
+  }
+  std::vector<shared_payload> events;
+  events.reserve(shown.size());
+  for (std::size_t i = 0; i < shown.size(); ++i) {
+    const auto& change = *shown[i];
+    // Only a transaction's last event has an id, so a resumed watch skips no part of it.
+    const bool with_id = i + 1 == shown.size() || shown[i + 1]->zxid != change.zxid;
+    events.push_back(cache.get(event_context(change, with_id), change.data,
+                               [&] { return event_text(change, with_id); }));
+  }
+  return events;
+}
+
+}  // namespace troupe::http
