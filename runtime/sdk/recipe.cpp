@@ -66,27 +66,27 @@ recipe_actor::recipe_actor(caf::actor_config& config, reactor_unit& home,
 
 caf::behavior recipe_actor::make_behavior() {
   using namespace role;
-  return handlers<component::actor, recipe::actor, coordinator::client, coordinator::decider,
+  return handlers<component::actor, role::recipe::actor, coordinator::client, coordinator::decider,
                   broadcast::listener>(
       [this](const coordinator::transacted& m) { transacted(m); },
       [this](const coordinator::event& m) {
         saw(m.zxid);
         if (leads_) guarded("on_change", [&] { on_change({m.kind, m.path, m.zxid}); });
       },
-      [this](const recipe::call& m) { take(m); },
-      [this](const recipe::cancel& m) {
+      [this](const role::recipe::call& m) { take(m); },
+      [this](const role::recipe::cancel& m) {
         if (const auto call = find(m.from, m.number))
           guarded("on_cancel", [&] { on_cancel(*call); });
         else if (take_early(m.from, m.number))
           tell(m.from, {m.number, error_code::operation_timeout, "the call was given up", {}, {}});
       },
-      [this](const recipe::forget& m) {
+      [this](const role::recipe::forget& m) {
         const auto call = find(m.from, m.number);
         if (!call) return void(take_early(m.from, m.number));
         take_call(*call);
         guarded("on_forget", [&] { on_forget(*call); });
       },
-      [this](const recipe::released& m) { take(m); },
+      [this](const role::recipe::released& m) { take(m); },
       [this](const coordinator::read_done& m) { read_done(m); },
       [](const coordinator::wrote&) { /* never asked for */ },
       [](const coordinator::opened&) { /* never asked for */ },
