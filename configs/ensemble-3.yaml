@@ -1,10 +1,10 @@
-# An ensemble of three members, all on this machine, for a first look. One file for all of them;
-# each is told who it is, and gets ports and a directory of its own:
+# An ensemble of three members on one machine. It tolerates the loss of one member. All members use
+# this file, and `node.id` selects each member's ports and data directory:
 #   for id in 1 2 3; do troupe run configs/ensemble-3.yaml --set node.id=$id & done
 #
-# On three machines:
-#   * their names in `members`, with equal ports, and `secret: "${TROUPE_SECRET}"` beside it;
-#   * `clients.listen: "0.0.0.0:2181"` and `native.listen: "0.0.0.0:2190"`.
+# To run it on three machines (docs/ensembles.md):
+#   * put their host names in `members`, and add `secret: "${TROUPE_SECRET}"` to `peers`;
+#   * set `listen` to "0.0.0.0:2181" in `clients`, and to "0.0.0.0:2190" in `native`.
 
 troupe: 1
 

@@ -1,7 +1,7 @@
-# An ensemble of five members, which goes on when two of them fail. One file for all of them, here
-# all on this machine:
+# An ensemble of five members. It tolerates the loss of two members.
+# All members use this file. To start them on one machine:
 #   for id in 1 2 3 4 5; do troupe run configs/ensemble-5.yaml --set node.id=$id & done
-# On machines of their own: see ensemble-3.yaml.
+# To use separate machines, see ensemble-3.yaml.
 
 troupe: 1
 

@@ -1,6 +1,6 @@
-# One server with locks: for Curator's clients below /locks, for kazoo's below /kazoo, and for native
-# clients below both (docs/locks.md). Every option of every component is shown by
-# `troupe describe TYPE`.
+# One server with two lock mounts: /locks for Curator clients and /kazoo for kazoo clients. Native
+# clients can use both (docs/locks.md). To list the recipe's options:
+#   troupe describe recipe.lock --plugin lock
 
 troupe: 1
 
@@ -8,8 +8,8 @@ node:
   id: 1
   data_dir: ./data
 
-# Who waits for a lock waits for the server, too: it stays awake for the holder's next word. That
-# takes a processor while locks are handed on all the time; leave it out where there is none to spare.
+# The server polls for the next request before it sleeps, which speeds up lock hand-offs. Under load
+# this takes a whole processor; remove the setting if the machine has none to spare.
 runtime: { busy_poll: 200us }
 
 plugins: [ lock ]
@@ -23,6 +23,6 @@ components:
   native:    { type: gateway.rpc, listen: "127.0.0.1:2190" }       # docs/native-protocol.md
   http:      { type: gateway.http, listen: "127.0.0.1:2180", api: true }   # /v1 /metrics /health /status /commands
   local:     { type: gateway.local }
-  # Whose names the nodes have decides which clients can take part, and who is turned away.
+  # The dialect sets the names of lock znodes. A mount rejects lock znodes of other dialects.
   locks:     { type: recipe.lock, mount: /locks, dialect: curator }
   kazoo:     { type: recipe.lock, mount: /kazoo, dialect: kazoo }

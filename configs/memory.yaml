@@ -1,4 +1,4 @@
-# One server that keeps everything in memory: for tests and for trying things out. All data is gone
+# One server that stores nothing on disk, for tests and experiments. It loses all data
 # when it stops.
 
 troupe: 1

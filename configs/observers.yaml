@@ -1,8 +1,8 @@
-# Three members that vote, and two observers: they serve reads, watches and sessions, and pass
-# writes on, but no write waits for them, and no election. So they may be many, or far away. One
-# file for all of them, here all on this machine:
+# Three voters and two observers. Observers serve reads, watches and sessions, and forward writes to
+# the leader. They do not vote, so commits and elections do not wait for a distant observer.
+# All members use this file. To start them on one machine:
 #   for id in 1 2 3 4 5; do troupe run configs/observers.yaml --set node.id=$id & done
-# On machines of their own: see ensemble-3.yaml.
+# To use separate machines, see ensemble-3.yaml.
 
 troupe: 1
 

@@ -1,7 +1,7 @@
-# One server with a scheduler below /tasks (docs/scheduler.md). Jobs are defined by `troupe tasks` or
-# native clients; workers are native clients, or plain ZooKeeper clients with a node below
-# /tasks/workers.
-# Every option of every component is shown by `troupe describe TYPE`.
+# One server with a scheduler mounted at /tasks (docs/scheduler.md). Define jobs with
+# `troupe tasks define`. Run their tasks with `troupe worker`, or with your own native, HTTP or
+# ZooKeeper client (docs/workers.md). To list the recipe's options:
+#   troupe describe recipe.scheduler --plugin scheduler
 
 troupe: 1
 

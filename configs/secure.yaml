@@ -1,4 +1,4 @@
-# One server with mutual TLS on every port, an encrypted disk and an audit log. Only clients with a
+# One server with mutual TLS on every port, encryption at rest and an audit log. Only clients with a
 # certificate from its CA can connect. docs/security.md explains it.
 #   troupe init-security DIR
 #   TROUPE_SECURITY_DIR=DIR troupe run configs/secure.yaml
@@ -31,7 +31,7 @@ components:
     listen: "0.0.0.0:2181"
     require_authentication: true
     super_users: [ "x509:CN=admin" ]
-    four_letter_words: [ ruok, isro, srvr, mntr ]   # any client can use them; these name no client
+    four_letter_words: [ ruok, isro, srvr, mntr ]   # need no login, and reveal no client addresses
   native:
     <<: *tls
     type: gateway.rpc
@@ -44,7 +44,7 @@ components:
     listen: "0.0.0.0:2180"
     api: true
     admins: [ "x509:CN=admin" ]
-    allowed_hosts: []              # DNS names that clients use for the API, beside localhost
+    allowed_hosts: []              # DNS names that clients use for the API, besides localhost
 
   # The recipes. They use only /troupe.
   local:     { type: gateway.local }

@@ -1,5 +1,5 @@
-# One server with its data on disk, for every ZooKeeper client. `./dev run` starts this file.
-# Every option of every component is shown in all-options.yaml.
+# One server with all recipes and its data on disk. `./dev run` starts this file.
+# all-options.yaml lists the built-in options; `troupe describe --plugin NAME` adds a plugin's.
 
 troupe: 1
 

@@ -1,8 +1,8 @@
-# Three sites of three members each. A quorum is a majority of the members at a majority of the
-# sites: so a whole site may be lost, and one member at each of the others as well. One file for all
-# of them, here all on this machine:
+# Three sites of three members each. A quorum needs two members at each of two sites, so the
+# ensemble tolerates the loss of one whole site and of one member at each other site.
+# All members use this file. To start them on one machine:
 #   for id in 1 2 3 4 5 6 7 8 9; do troupe run configs/three-sites.yaml --set node.id=$id & done
-# On machines of their own: see ensemble-3.yaml.
+# To use separate machines, see ensemble-3.yaml.
 
 troupe: 1
 
