@@ -1,4 +1,4 @@
-# Compatibility with release 0.1.0, whose data, files and sample sources are in test/frozen.
+# Compatibility with earlier releases, whose data, files and sample sources are in test/frozen.
 
 # A sanitized build accepts neither an unsanitized plugin nor a preloaded clock.
 if(NOT TARGET troupe_program OR TROUPE_SANITIZE)
@@ -21,4 +21,5 @@ endfunction()
 troupe_compat_test(installed_api 300)
 if(TARGET plugin_scheduler)
   troupe_compat_test(stored_state 120)
+  troupe_compat_test(stored_recipes 180)
 endif()

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Sources written for release 0.1.0 build and run with an installation of TROUPE_BUILD."""
+"""Sources written for earlier releases build and run with an installation of TROUPE_BUILD."""
 
 import os
 import pathlib
@@ -7,7 +7,7 @@ import subprocess
 import tempfile
 import unittest
 
-from harness.release import DEADLINE_S, FROZEN, Server
+from harness.release import DEADLINE_S, FROZEN, FROZEN_0_2, Server
 from support.case import main
 
 WITH_SCHEDULER = not os.environ.get("TROUPE_WITHOUT_SCHEDULER")
@@ -32,33 +32,35 @@ class InstalledApi(unittest.TestCase):
         run("cmake", "--install", os.environ["TROUPE_BUILD"], "--prefix", cls.prefix)
 
     def build(self, project, *options):
-        folder = self.work / project
-        run("cmake", "-G", "Ninja", "-S", FROZEN / project, "-B", folder, "-DCMAKE_CXX_FLAGS=-O0",
+        folder = self.work / project.parent.name / project.name
+        run("cmake", "-G", "Ninja", "-S", project, "-B", folder, "-DCMAKE_CXX_FLAGS=-O0",
             f"-DCMAKE_PREFIX_PATH={self.prefix}", *options)
         run("cmake", "--build", folder, "--parallel", "1")
         return folder
 
-    def deployment_file(self):
-        """The frozen deployment file with the frozen plugin mounted at /group."""
+    def deployment_file(self, plugin, component):
+        """The frozen deployment file with a frozen plugin mounted at /COMPONENT."""
         text = (FROZEN / "deployment.yaml").read_text("utf-8")
-        text = text.replace("[ lock,", "[ groups, lock,")
+        text = text.replace("[ lock,", f"[ {plugin}, lock,")
         if not WITH_SCHEDULER:
             text = text.replace(", scheduler ]", " ]").replace("  tasks:", "  # tasks:")
         file = self.work / "deployment.yaml"
-        file.write_text(text + "  group: { type: recipe.groups, mount: /group }\n", "utf-8")
+        text += f"  {component}: {{ type: recipe.{plugin}, mount: /{component} }}\n"
+        file.write_text(text, "utf-8")
         return file
 
     def test_every_header_schema_and_cmake_file_is_still_installed(self):
-        paths = (FROZEN / "installed_paths.txt").read_text("utf-8").splitlines()
+        paths = {path for release in (FROZEN, FROZEN_0_2)
+                 for path in (release / "installed_paths.txt").read_text("utf-8").splitlines()}
         if not WITH_SCHEDULER:
             paths.remove("share/troupe/schemas/scheduler.capnp")
         self.assertIn("include/troupe/client/lock.hpp", paths)
         self.assertEqual([path for path in paths if not (self.prefix / path).is_file()], [])
 
     def test_the_plugin_and_the_client_build_and_work(self):
-        plugin = self.build("plugin")
-        client = self.build("client", f"-DWITH_SCHEDULER={WITH_SCHEDULER}")
-        server = Server(self.prefix / "bin" / "troupe", self.deployment_file())
+        plugin = self.build(FROZEN / "plugin")
+        client = self.build(FROZEN / "client", f"-DWITH_SCHEDULER={WITH_SCHEDULER}")
+        server = Server(self.prefix / "bin" / "troupe", self.deployment_file("groups", "group"))
         server.arguments = ["--plugin-path", plugin / "plugins"]
         with server:
             output = run(client / "client", server.native, timeout_s=DEADLINE_S)
@@ -68,6 +70,39 @@ class InstalledApi(unittest.TestCase):
             if WITH_SCHEDULER:
                 job = server.json("tasks", "show", "from-client")["job"]
                 self.assertEqual(job["tasks"][0]["mostAttempts"], 7)
+
+    def test_find_package_accepts_each_released_version(self):
+        project = self.work / "versions"
+        project.mkdir()
+        (project / "CMakeLists.txt").write_text(
+            "cmake_minimum_required(VERSION 3.25)\nproject(versions LANGUAGES CXX)\n"
+            "find_package(Troupe ${WANTED} REQUIRED)\n")
+        for version in ("0.1", "0.2"):
+            self.build(project, f"-DWANTED={version}")
+        with self.assertRaisesRegex(AssertionError, r'requested\s+version\s+"0.999"'):
+            self.build(project, "-DWANTED=0.999")
+
+    def test_the_typed_plugin_builds_and_works(self):
+        def read(name):
+            return server.api.call("notes", "read", name=name, wait_ms=20_000).ok().json
+
+        plugin = self.build(FROZEN_0_2 / "plugin")
+        server = Server(self.prefix / "bin" / "troupe", self.deployment_file("notes", "notes"))
+        server.arguments = ["--plugin-path", plugin / "plugins", "--set", "http.api=true"]
+        with server:
+            server.wait_for_recipes()
+            for key, revision in (("a", 1), ("b", 2), ("a", 1)):
+                written = server.api.with_key(key).call("notes", "write", name="n", text=key)
+                self.assertEqual(written.json, {"revision": revision})
+            self.assertEqual(read("n"), {"text": "b", "revision": 2})
+            self.assertEqual(server.api.call("notes", "write", name="n", text="x" * 11).outcome,
+                             (413, "limit_exceeded"))
+            server.run("call", "notes", "remind", "name=later", "delay_ms=100")
+            self.assertEqual(read("later")["text"], "from a timer")
+            session = server.api.session()
+            session.call("notes", "attend").ok()
+            session.delete("/sessions").ok()
+            self.assertEqual(read("farewell")["text"], "from a batch")
 
 
 if __name__ == "__main__":

@@ -6,7 +6,9 @@ import logging
 import shutil
 import unittest
 
-from harness.release import FROZEN, OWNER, Server, dump_tree, finish_task, wait_for_run
+from harness.answers import comparable
+from harness.release import (FROZEN, OWNER, Server, assert_same_tree, dump_tree, finish_task,
+                             wait_for_run)
 from kazoo.exceptions import NoAuthError
 from support.case import main
 from support.servers import troupe_program, wait_until
@@ -14,16 +16,6 @@ from support.servers import troupe_program, wait_until
 
 def expected(name):
     return json.loads((FROZEN / "expected" / f"{name}.json").read_text("utf-8"))
-
-
-def without_new_fields(actual, frozen):
-    """Removes from `actual`, at any depth, the object fields that `frozen` does not have."""
-    if isinstance(actual, dict) and isinstance(frozen, dict):
-        return {key: without_new_fields(value, frozen[key])
-                for key, value in actual.items() if key in frozen}
-    if isinstance(actual, list) and isinstance(frozen, list) and len(actual) == len(frozen):
-        return [without_new_fields(*pair) for pair in zip(actual, frozen)]
-    return actual
 
 
 class StoredState(unittest.TestCase):
@@ -36,16 +28,13 @@ class StoredState(unittest.TestCase):
         return self.enterContext(server)
 
     def test_every_znode_has_its_data_acl_and_stat(self):
-        actual, frozen = dump_tree(self.open_copy()), expected("tree")
-        self.assertEqual(list(actual), list(frozen))
-        for path, node in frozen.items():
-            self.assertEqual(actual[path], node, path)
+        assert_same_tree(self, dump_tree(self.open_copy()), expected("tree"))
 
     def test_json_output_keeps_every_field(self):
         server = self.open_copy()
         for line, frozen in expected("commands").items():
             with self.subTest(line):
-                self.assertEqual(without_new_fields(server.json(*line.split()), frozen), frozen)
+                self.assertEqual(comparable(server.json(*line.split()), frozen), frozen)
 
     def test_acls_and_quotas_are_enforced(self):
         server = self.open_copy()
@@ -98,8 +87,7 @@ class StoredState(unittest.TestCase):
         server = self.open_copy()
         server.run("tasks", "define", FROZEN / "job.yaml")
         frozen = expected("job")
-        self.assertEqual(without_new_fields(server.json("tasks", "show", "everything"), frozen),
-                         frozen)
+        self.assertEqual(comparable(server.json("tasks", "show", "everything"), frozen), frozen)
 
 
 if __name__ == "__main__":

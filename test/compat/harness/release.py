@@ -1,4 +1,4 @@
-"""Runs a server with the files of release 0.1.0 and reads its state."""
+"""Runs a server with the files of an earlier release and reads its state."""
 
 import json
 import pathlib
@@ -8,9 +8,13 @@ import time
 from kazoo.client import KazooClient
 
 from support import servers
+from support.api import Api
+from support.http import Http
 from support.ports import free_port
 
 FROZEN = servers.ROOT / "test" / "frozen" / "release-0.1.0"
+FROZEN_0_2 = FROZEN.with_name("release-0.2.0")
+STORAGE_KEY = bytes(range(32)).hex()  # The key of the frozen encrypted directory.
 OWNER = "ann:secret"  # The digest identity that may read every stored znode.
 DEADLINE_S = 60
 
@@ -24,8 +28,9 @@ class Server(servers.Server):
         super().__init__()
         self.program, self.config = str(program), config
         self.native = f"127.0.0.1:{free_port()}"
+        self.api = Api(free_port())
         self.options = {"node.data_dir": self.data_dir, "clients.listen": self.hosts,
-                        "native.listen": self.native, "http.listen": "127.0.0.1:0"}
+                        "native.listen": self.native, "http.listen": f"127.0.0.1:{self.api.port}"}
         self.arguments = []
         self._clients = []
         self._prefix = [] if now is None else self._shift_clock(now)
@@ -35,6 +40,17 @@ class Server(servers.Server):
         source = pathlib.Path(__file__).with_name("shifted_clock.c")
         subprocess.run(["cc", "-shared", "-fPIC", "-o", library, source], check=True)
         return ["env", f"LD_PRELOAD={library}", f"CLOCK_SHIFT_S={round(now - time.time())}"]
+
+    def encrypt(self):
+        """Turns on encryption and compression for the next start."""
+        file = self._home / "storage.key"
+        file.touch(0o600)
+        file.write_text(STORAGE_KEY + "\n")
+        self.options.update({"log.encryption_key_file": file, "log.compression": "zstd"})
+
+    def wait_for_recipes(self):
+        servers.wait_until(lambda: Http(self.api.port).answers("/health") and self.api.serves(),
+                           "all components to serve")
 
     def command(self):
         settings = [word for name, value in self.options.items()
@@ -75,7 +91,10 @@ class Server(servers.Server):
 
 
 def dump_tree(server):
-    """Maps every path to its data, ACL and stat. Data is decoded as Latin-1, which is lossless."""
+    """Maps every path to its data, ACL and stat. Data is decoded as Latin-1, which is lossless.
+
+    It leaves out private state: `.sdk`, and the children of /zookeeper that ZooKeeper lacks.
+    """
     client = server.connect(auth_data=[("digest", OWNER)])
     nodes = {}
     pending = ["/"]
@@ -87,8 +106,18 @@ def dump_tree(server):
             "acl": [f"{acl.id.scheme}:{acl.id.id}:{acl.perms}" for acl in client.get_acls(path)[0]],
             "stat": stat._asdict(),
         }
-        pending += (f"{path.rstrip('/')}/{child}" for child in client.get_children(path))
+        pending += (f"{path.rstrip('/')}/{child}" for child in client.get_children(path)
+                    if child != ".sdk" and (path != "/zookeeper" or child in ("config", "quota")))
     return dict(sorted(nodes.items()))
+
+
+def assert_same_tree(case, actual, frozen):
+    """Compares two results of `dump_tree`. Only /zookeeper may have gained children."""
+    case.assertEqual(list(actual), list(frozen))
+    for field in ("cversion", "numChildren", "pzxid"):
+        actual["/zookeeper"]["stat"][field] = frozen["/zookeeper"]["stat"][field]
+    for path, node in frozen.items():
+        case.assertEqual(actual[path], node, path)
 
 
 def finish_task(worker, name, result=b"", state="succeeded"):
