@@ -1,7 +1,9 @@
 #!/usr/bin/env python3
-"""Tests of the scripts behind the build: source groups and the progress line."""
+"""Tests of the scripts behind the build: source groups, the progress line and failed tests."""
 
+import contextlib
 import io
+import subprocess
 import sys
 import tempfile
 import unittest
@@ -11,6 +13,7 @@ from unittest import mock
 sys.path.insert(0, str(Path(__file__).parents[2] / "runtime" / "cmake"))
 
 import build_progress  # noqa: E402
+import failed_tests  # noqa: E402
 import source_groups  # noqa: E402
 
 
@@ -79,6 +82,27 @@ class Progress(unittest.TestCase):
         build_progress.follow(lines, out, lambda: next(times))
         self.assertIn("build: 11 of 21 steps, 1:40 elapsed, about 1:40 left\na.cpp:1: error\n",
                       out.getvalue())
+
+
+class FailedTests(unittest.TestCase):
+
+    def test_only_failed_tests_appear_with_their_last_lines(self):
+        folder = Path(self.enterContext(tempfile.TemporaryDirectory()))
+        (folder / "CTestTestfile.cmake").write_text("""
+            add_test(passes /bin/true)
+            add_test(skips /bin/sh -c "exit 77")
+            set_tests_properties(skips PROPERTIES SKIP_RETURN_CODE 77)
+            add_test(fails /bin/sh -c "seq 100 && false")
+            add_test(absent ./no-such-program)
+        """)
+        subprocess.run(["ctest", "--output-junit", "results.xml"], cwd=folder,
+                       capture_output=True, check=False)
+        with contextlib.redirect_stdout(io.StringIO()) as out:
+            failed_tests.main("release", str(folder / "results.xml"))
+        lines = out.getvalue().splitlines()
+        self.assertEqual([line.split()[1] for line in lines if line.startswith("FAILED")],
+                         ["fails", "absent"])
+        self.assertEqual(lines[1:16], [f"    {number}" for number in range(86, 101)])
 
 
 if __name__ == "__main__":
