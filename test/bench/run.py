@@ -19,6 +19,7 @@ from runner.http_api import HTTP_API
 from runner.instructions import INSTRUCTIONS
 from runner.migration import MIGRATION
 from runner.native import NATIVE
+from runner.neighbours import NEIGHBOURS
 from runner.queues import QUEUES
 from runner.security import SECURITY
 from runner.servers import KINDS, ROOT, BenchError
@@ -27,7 +28,7 @@ from runner.workloads import COMPARABLE, ENSEMBLE, PAIRED, disk_folder
 
 RESULTS = ROOT / "build" / "bench"
 SINGLE = {**ALONE, **NATIVE, **CATCHING_UP, **HTTP_API, **QUEUES, **DISCOVERY, **SECURITY}
-SINGLE |= MIGRATION | BACKUP | INSTRUCTIONS | EPHEMERALS | ENVELOPE
+SINGLE |= MIGRATION | BACKUP | INSTRUCTIONS | EPHEMERALS | ENVELOPE | NEIGHBOURS
 MOST_STOLEN = 0.02
 
 
@@ -48,6 +49,7 @@ def arguments():
                "`service-watchers` measure service discovery; `tls` and `encryption` measure "
                "the cost of security; `instructions` counts instructions with callgrind; "
                "`close-ephemerals` closes a session with 400,000 ephemeral znodes; "
+               "`neighbours`: a quiet client beside each heavy load in turn; "
                "`envelope` measures ten million znodes; `shares`: those that --update-docs needs.")
     parser.add_argument("workloads", nargs="*", metavar="WORKLOAD")
     parser.add_argument("--rounds", type=int, help="paired rounds (default 5; quick: 2)")
@@ -56,6 +58,9 @@ def arguments():
     parser.add_argument("--quick", action="store_true", help="short rounds, for a first look")
     parser.add_argument("--only", action="append", choices=sorted(KINDS),
                         help="measure only this server (can be given more than once)")
+    parser.add_argument("--baseline", metavar="PROGRAM", type=os.path.abspath,
+                        help="compare the throughput with another troupe program, instead of "
+                             "ZooKeeper and the bare server")
     parser.add_argument("--limit", action="store_true",
                         help="also measure the bare server on KJ's event loop")
     parser.add_argument("--data", default=str(RESULTS), help="folder on a real disk for the "
@@ -77,6 +82,8 @@ def chosen(names):
         return [*PAIRED, *ALONE]
     if names == ["shares"]:
         return list(page.WORKLOADS)
+    if names == ["neighbours"]:
+        return list(NEIGHBOURS)
     if names == ["recipes"]:
         return list(NATIVE)
     if names == ["ensemble"]:
@@ -126,17 +133,19 @@ def kept(folder):
             yield json.loads(path.read_text())
 
 
-def run_paired(names, kinds, timing, folder, results):
+def run_paired(names, kinds, timing, folder, results, baseline):
     """Measures these workloads over servers that run all the time."""
     for what in ("single", "ensemble"):
         mine = [name for name in names if COMPARABLE[name].servers == what]
         if mine:
-            yield from run_over(what, mine, kinds, timing, folder, results)
+            yield from run_over(what, mine, kinds, timing, folder, results, baseline)
 
 
-def run_over(what, names, kinds, timing, folder, results):
+def run_over(what, names, kinds, timing, folder, results, baseline):
     """The workloads that need the same servers."""
     servers = paired.make_servers(kinds, folder, what)
+    if baseline:
+        servers.append(paired.make_baseline(baseline, folder, what))
     try:
         for server in servers:
             say(f"starting {server.kind}")
@@ -168,6 +177,10 @@ def show(comparable, single, markdown):
             parts.append(("" if markdown else "Troupe as a share of the bare server, and as a "
                           "multiple of ZooKeeper:\n") +
                          tables.ratio_table(comparable, markdown))
+    if rows := [(result["workload"], f"{result['of_baseline']:.1%}") for result in comparable
+                if "of_baseline" in result]:
+        parts.append(tables.grid(("workload", "throughput as a share of the baseline"), rows,
+                                 markdown))
     if single:
         parts.append(tables.single_table(single, markdown))
     print("\n" + "\n\n".join(parts))
@@ -190,14 +203,18 @@ def main():
         return 0
     names = chosen(wishes.workloads)
     bare = ["bare-epoll", "bare-kj"] if wishes.limit else []
-    kinds = list(dict.fromkeys([*(wishes.only or ["troupe", "zookeeper", "bare-epoll"]),
-                                *bare]))
+    if wishes.baseline and not shutil.which(wishes.baseline):
+        raise BenchError(f"--baseline: {wishes.baseline} is not a program")
+    if wishes.baseline and (unpaired := [name for name in names if name not in COMPARABLE]):
+        raise BenchError(f"--baseline does not apply to {unpaired[0]}, which has no paired rounds")
+    others = [] if wishes.baseline else ["zookeeper", "bare-epoll"]
+    kinds = list(dict.fromkeys([*(wishes.only or ["troupe", *others]), *bare]))
     timing = paired.Timing(wishes.quick, wishes.rounds, wishes.duration)
     folder = disk_folder(wishes.data)
     ticks = processor_ticks()
     try:
         comparable = list(run_paired([n for n in names if n in COMPARABLE], kinds, timing, folder,
-                                     results)) if any(n in COMPARABLE for n in names) else []
+                                     results, wishes.baseline))
         single = list(run_single([n for n in names if n in SINGLE], kinds, timing, folder, results))
     finally:
         shutil.rmtree(folder, ignore_errors=True)

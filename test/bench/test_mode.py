@@ -20,6 +20,7 @@ from lying_proxy import LyingProxy
 from runner import (catching_up, discovery, envelope, ephemerals, http_api, native, page, paired,
                     queues, security, single, snapshots, tables)
 from runner.ensembles import BareEnsemble, TroupeEnsemble
+from runner.neighbours import NEIGHBOURS
 from runner.servers import ROOT, BareEpoll, BareKj, BenchError, Troupe, binary
 from runner.workloads import COMPARABLE, run_load
 from support.ports import FIRST_OUTGOING, free_port
@@ -249,6 +250,16 @@ def test_envelope(folder):
     envelope.OPTIONS.update({"log.segment_bytes": "64KiB", "log.first_segment_bytes": "64KiB"})
     figures += envelope.envelope(folder, Tiny(), ["troupe"], 20_000)
     expect(all(one["value"] > 0 for one in figures if one["unit"] == "s"), f"a time is zero: {figures}")
+
+
+def test_neighbours(folder):
+    """A quiet client beside small versions of three heavy loads."""
+    for name in ("watchers", "writers", "keyed-calls"):
+        figures = NEIGHBOURS[f"neighbours-{name}"](folder, Tiny(), ["troupe"], 0.01)
+        expect(sum(one["unit"] == "ms" and one["value"] > 0 for one in figures) == 4,
+               f"{name}: a latency is missing: {figures}")
+        expect(all(one["holds"] for one in figures if one.get("bound") == 0),
+               f"{name}: the quiet client was harmed: {figures}")
 
 
 def test_page(folder):

@@ -58,13 +58,15 @@ def measure(workload, servers, timing, say):
         result["share"] = share(readings)
     if "troupe" in readings:
         result["checks"] = checks(workload, result)
+    if "troupe" in readings and "baseline" in readings:
+        result["of_baseline"] = share(readings, "baseline")
     return result
 
 
-def share(readings):
-    """Troupe's throughput as a share of the bare server's in the same round: the median."""
+def share(readings, other="bare-epoll"):
+    """Troupe's throughput as a share of another server's in the same round: the median."""
     return statistics.median(own["per_second"] / bare["per_second"]
-                             for own, bare in zip(readings["troupe"], readings["bare-epoll"]))
+                             for own, bare in zip(readings["troupe"], readings[other]))
 
 
 def ratios(of):
@@ -81,6 +83,15 @@ def checks(workload, result):
     return [{"name": name, "ratio": value, "bound": bound, "at_least": at_least,
              "holds": value >= bound if at_least else value <= bound}
             for name, value, bound, at_least in wanted if None not in (value, bound)]
+
+
+def make_baseline(program, folder, what):
+    """A server or ensemble that runs another troupe program."""
+    server, = make_servers(["troupe"], folder / "baseline", what)
+    server.kind = "baseline"
+    for member in getattr(server, "members", [server]):
+        member.program = program
+    return server
 
 
 def make_servers(kinds, folder, what="single"):

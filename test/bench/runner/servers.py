@@ -37,6 +37,7 @@ class Server:
     """One server process in a folder of its own. `options` are those of the subclass."""
 
     kind = "server"
+    launcher: list[str] = []  # The start of the command line, such as prlimit and its options.
 
     def __init__(self, folder, **options):
         self.folder = pathlib.Path(folder)
@@ -73,7 +74,8 @@ class Server:
         """Starts the process without waiting for anything."""
         self.data.mkdir(parents=True, exist_ok=True)
         with open(self.folder / "log", "ab") as log:
-            self.process = subprocess.Popen(self.command(), stdin=subprocess.DEVNULL, stdout=log,
+            self.process = subprocess.Popen([*self.launcher, *self.command()],
+                                            stdin=subprocess.DEVNULL, stdout=log,
                                             stderr=subprocess.STDOUT, cwd=self.folder)
 
     def start(self):
@@ -161,12 +163,13 @@ class Troupe(Server):
 
     kind = "troupe"
     configuration = "single.yaml"
+    program = None  # Replaces the program of the build.
 
     def command(self):
         settings = {"clients.listen": self.hosts, "http.listen": "127.0.0.1:0",
                     "native.listen": "127.0.0.1:0",
                     "node.data_dir": str(self.data), **self.options}
-        line = [binary("troupe"), "run", str(ROOT / "configs" / self.configuration)]
+        line = [self.program or binary("troupe"), "run", str(ROOT / "configs" / self.configuration)]
         for name, value in settings.items():
             line += ["--set", f"{name}={value}"]
         return line
