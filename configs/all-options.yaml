@@ -111,9 +111,16 @@ components:
     # How often one decision of a recipe, or one script of a native client, may look at the tree
     # or change it. (number of accesses, from 1 to 100000000)
     decision_accesses: 20000
-    # So much of the newest transactions is kept in memory, so that who follows changes and was
-    # away for a moment misses none. (size, from 0B to 1GiB)
+    # Memory for recent changes, which lets a watch or a rule fall behind or reconnect. Each mount
+    # and each watched subtree has its own. (size, from 0B to 1GiB)
     change_window: 3MiB
+    # For at least this long, a request that is repeated with the same idempotency key takes no
+    # second effect. (duration, from 1s to 168h)
+    retry_window: 2m
+    # Memory for the records of those requests. Beyond it, the callers that hold the most are
+    # throttled. If left out, an eighth of max_bytes, and at least 8MiB. (size, from 64KiB to
+    # 1TiB)
+    # max_retry_bytes: 256MiB
     # A decision that takes longer is named in the log, and the process ends, so that another
     # server leads; 0s: nobody watches. (duration, from 0s to 1h)
     decision_watchdog: 10s

@@ -25,7 +25,7 @@ class Budgets(ApiCase):
         session = self.api.session()
         session.put(self.tree + "?ephemeral", bytes(100_000)).ok()
         session.acquire("/troupe/locks/a").ok()
-        self.api.call("config", "set", key="a", value="1").ok()
+        self.api.call("config", "set", key="a", data="1").ok()
         while taken := self.api.call("queues", "take", queue="q", max=100).ok().json["messages"]:
             self.api.call("queues", "ack", queue="q",
                           receipts=[message["receipt"] for message in taken]).ok()
