@@ -95,8 +95,6 @@ TEST_CASE("tree size: the available memory is the smallest of all limits", "[tre
   CHECK(available_memory(disk) == 4'000'000U);
 }
 
-}  // namespace troupe::tree::test
-
 TEST_CASE("tree size: a mount's bytes are the same whenever it is mounted", "[tree]") {
   fixture early, late;
   early.tree_.committed().set_mount("/m", {});
@@ -138,3 +136,5 @@ TEST_CASE("tree size: bulk data leaves room for coordination and for small mount
   CHECK(server.error(create("/events/e")) == error_code::ok);
   CHECK(server.error(create("/lock", std::string(std::size_t{5000}, 'x'))) == error_code::ok);
 }
+
+}  // namespace troupe::tree::test
