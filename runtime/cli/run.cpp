@@ -1,6 +1,7 @@
 #include "runtime/cli/run.hpp"
 
 #include <malloc.h>
+#include <pthread.h>
 #include <signal.h>
 #include <sys/resource.h>
 #include <unistd.h>
@@ -132,6 +133,16 @@ void report(const compose::plan& plan, const compose::outcome& outcome) {
   notify_service_manager(status);
 }
 
+/// A leader starts some twenty workers and watchdogs. Their default stacks of 8 MiB count against a
+/// resource limit, and would take most of the memory that the server's budgets leave.
+void shrink_new_stacks() {
+  pthread_attr_t attributes;
+  if (::pthread_getattr_default_np(&attributes) != 0) return;
+  ::pthread_attr_setstacksize(&attributes, 1 << 20);
+  ::pthread_setattr_default_np(&attributes);
+  ::pthread_attr_destroy(&attributes);
+}
+
 }  // namespace
 
 int run_deployment(const compose::plan& plan) {
@@ -175,6 +186,7 @@ int run_deployment(const compose::plan& plan) {
                             notifier.emplace(host.deployment(), host.loop().ports().timers);
                           },
                       .process_facts = observe::process_facts}};
+    shrink_new_stacks();  // The reactors, which run the recipes, exist already.
     // The notifier's timer must end before the host's reactor.
     KJ_DEFER(if (notifier) notifier->stop());
     outcome = run_with_signals(host, [&] {

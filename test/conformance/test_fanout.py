@@ -164,6 +164,15 @@ class HeldBytes(MemoryCase):
         self.assertGreater(statuses.count(200), 10)
         self.assertEqual(self.members.ended(), [])
 
+    def test_a_queue_fills_up_under_a_memory_limit(self):
+        self.start(wrapped=dict.fromkeys((1, 2, 3), ["prlimit", f"--data={256 << 20}"]))
+        statuses = [self.api.call("queues", "put", queue="q", data=PAYLOAD[:200_000]).status
+                    for _ in range(380)]
+        self.assertEqual((statuses[0], statuses[-1]), (200, 507))
+        for _ in range(20):
+            self.api.put("/tree/large", PAYLOAD).ok()
+        self.assertEqual(self.members.ended(), [])
+
     def test_a_client_at_its_share_is_throttled_alone(self):
         self.start("http.max_held_bytes=4MiB", "http.request_timeout=2s")
         padded = json.dumps({"topic": "news", "wait_ms": 60_000}) + " " * 900_000

@@ -104,8 +104,10 @@ std::vector<option_spec> bounds() {
       option_spec::bytes("max_held_bytes",
                          "Bytes that all connections together may hold. From half of it on, each "
                          "has a sixteenth of its own limits; over it, the one that holds most is "
-                         "closed.")
-          .by_default(512 * mib)
+                         "closed. If left out, a quarter of the available "
+                         "memory, from 32MiB to 512MiB.")
+          .not_required()
+          .for_example("512MiB")
           .between(mib, 1024 * 1024 * mib),
       option_spec::duration("handshake_timeout",
                             "A connection without a session is closed after this time.")

@@ -9,6 +9,8 @@
 #include <troupe/sdk/login_options.hpp>
 #include <troupe/sdk/sockets.hpp>
 
+#include "actors/gateway/sessions/held_bytes.hpp"
+
 namespace troupe::rpc {
 
 namespace log = sdk::log;
@@ -24,7 +26,8 @@ constexpr std::size_t most_read_bytes = 64 * 1024;
 /// Cap'n Proto readers accept messages of 64 MiB. The rest is for errors and the results of writes.
 constexpr std::uint64_t max_readable_reply_bytes = 60 << 20;
 
-link_limits limits_of(const sdk::option_values& options, std::shared_ptr<sdk::auditor> audit) {
+link_limits limits_of(const sdk::component_context& context, std::shared_ptr<sdk::auditor> audit) {
+  const auto& options = context.options;
   link_limits limits;
   limits.audit = std::move(audit);
   limits.message_bytes = options.bytes("max_message_bytes");
@@ -40,7 +43,7 @@ link_limits limits_of(const sdk::option_values& options, std::shared_ptr<sdk::au
   limits.outstanding_bytes = options.bytes("max_outstanding_bytes");
   limits.unsent_bytes = options.bytes("max_unsent_bytes");
   limits.unsent_event_bytes = options.bytes("max_unsent_event_bytes");
-  limits.held_bytes = options.bytes("max_held_bytes");
+  limits.held_bytes = gateways::max_held_bytes_of(context);
   limits.handshake_timeout = options.duration("handshake_timeout");
   if (options.has("super_digest")) limits.super_digest = options.text("super_digest");
   limits.logins = sdk::login_policy_of(options);
@@ -63,7 +66,7 @@ gateway_actor::gateway_actor(caf::actor_config& config, sdk::reactor_unit& home,
       max_connections_(static_cast<std::size_t>(context.options.integer("max_connections"))),
       max_connections_per_address_(
           static_cast<std::size_t>(context.options.integer("max_connections_per_address"))),
-      audit_(sdk::gateway_auditor::create(context)), limits_(limits_of(context.options, audit_)),
+      audit_(sdk::gateway_auditor::create(context)), limits_(limits_of(context, audit_)),
       // Requests are slower than one a nanosecond, so a restarted gateway, which has the same lane,
       // never takes an outcome of its predecessor for one of its own.
       desk_({context.number, limits_.reply_bytes, limits_.stream_bytes,

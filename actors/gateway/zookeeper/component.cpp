@@ -70,8 +70,10 @@ std::vector<option_spec> limits() {
                          "Bytes that all connections together may hold: unanswered requests, "
                          "replies and events that were not taken, halves of packets. From half of "
                          "it on, each connection has a sixteenth of its own limits; over it, the "
-                         "one that holds most is closed.")
-          .by_default(512 * mib)
+                         "one that holds most is closed. If left out, a quarter of the available "
+                         "memory, from 32MiB to 512MiB.")
+          .not_required()
+          .for_example("512MiB")
           .between(mib, 1024 * 1024 * mib),
       option_spec::duration("handshake_timeout",
                             "A connection without a session, or with an unanswered four-letter "

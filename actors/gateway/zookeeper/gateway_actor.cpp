@@ -8,6 +8,7 @@
 #include <troupe/sdk/login_options.hpp>
 #include <troupe/sdk/sockets.hpp>
 
+#include "actors/gateway/sessions/held_bytes.hpp"
 #include "actors/gateway/zookeeper/machine_facts.hpp"
 
 namespace troupe::zk {
@@ -75,7 +76,7 @@ gateway_settings gateway_actor::settings_of(sdk::component_context& context) {
   settings.limits.outstanding_bytes = options.bytes("max_outstanding_bytes");
   settings.limits.unsent_bytes = options.bytes("max_unsent_bytes");
   settings.limits.unsent_event_bytes = options.bytes("max_unsent_event_bytes");
-  settings.limits.held_bytes = options.bytes("max_held_bytes");
+  settings.limits.held_bytes = gateways::max_held_bytes_of(context);
   settings.limits.handshake_timeout = options.duration("handshake_timeout");
   if (options.has("super_digest")) settings.limits.super_digest = options.text("super_digest");
   settings.limits.logins = sdk::login_policy_of(options);
