@@ -321,8 +321,9 @@ components:
     max_unsent_event_bytes: 32MiB
     # Bytes that all connections together may hold: unanswered requests, replies and events that
     # were not taken, halves of packets. From half of it on, each connection has a sixteenth of
-    # its own limits; over it, the one that holds most is closed. (size, from 1MiB to 1TiB)
-    max_held_bytes: 512MiB
+    # its own limits; over it, the one that holds most is closed. If left out, a quarter of the
+    # available memory, from 32MiB to 512MiB. (size, from 1MiB to 1TiB)
+    # max_held_bytes: 512MiB
     # A connection without a session, or with an unanswered four-letter word, is closed after this
     # time. (duration, from 10ms to 1h)
     handshake_timeout: 10s
@@ -428,8 +429,9 @@ components:
     # 1KiB to 1GiB)
     max_untaken_stream_bytes: 1MiB
     # Bytes that all connections together may hold. From half of it on, each has a sixteenth of
-    # its own limits; over it, the one that holds most is closed. (size, from 1MiB to 1TiB)
-    max_held_bytes: 512MiB
+    # its own limits; over it, the one that holds most is closed. If left out, a quarter of the
+    # available memory, from 32MiB to 512MiB. (size, from 1MiB to 1TiB)
+    # max_held_bytes: 512MiB
     # A connection without a session is closed after this time. (duration, from 10ms to 1h)
     handshake_timeout: 10s
     # After so long without a leader, the server closes its client connections, so that the
