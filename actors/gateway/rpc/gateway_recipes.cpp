@@ -55,6 +55,8 @@ void gateway_actor::all_links_changed() {
 void gateway_actor::find_leader() {
   const auto& server = desk_.server();
   ++leader_question_;
+  // A gateway without recipes may have started after the last mount, and taken the channel.
+  if (server.serving && !recipes_->mounts().empty()) attach_to_peers();
   recipes_->leader_is(std::nullopt, server.serving && server.leading);
   if (server.serving && peers_)
     broadcast_.send(role::broadcast::inspect{self<role::broadcast::asker>(), leader_question_});
