@@ -142,7 +142,7 @@ class OpenServer(TopCase):
 
 
 class WithAdmins(TopCase):
-    options = {"http.admins": f'["digest:{SUPER_DIGEST}"]'}
+    options = {"http.admins": f"digest:{SUPER_DIGEST}"}
 
     def test_only_admins_may_look(self):
         self.assertEqual(self.api.get("/top").outcome, (401, "no_auth"))
@@ -152,7 +152,7 @@ class WithAdmins(TopCase):
 
 
 class WithoutPrivilege(TopCase):
-    options = {"clients.four_letter_words": "[ruok, srvr]"}
+    options = {"clients.four_letter_words": "ruok,srvr"}
 
     def test_users_and_zookeeper_addresses_are_hidden(self):
         self.troupe("setAcl", "/", "world:anyone:r")
