@@ -50,9 +50,9 @@ class Operations:
         self._stream = Api(http_port).watch("/quiet/watched") if http_port else None
 
     def _lock(self) -> None:
-        claim = self._link.ok(wire.create("/quiet/lock/c-", bytes(1024), flags=EPHEMERAL_SEQUENTIAL))
+        path = self._link.ok(wire.create("/quiet/lock/c-", bytes(1024), flags=EPHEMERAL_SEQUENTIAL))
         self._link.ok(wire.get_children("/quiet/lock"))
-        self._link.ok(wire.delete(claim))
+        self._link.ok(wire.delete(path))
 
     def _watch(self) -> None:
         self._link.ok(wire.exists("/quiet/watched", watch=True))
