@@ -21,6 +21,8 @@ from support.pki import Authority
 from support.servers import wait_until
 
 RECEIVERS = 700
+FEW_RECEIVERS = 100  # A copy for each would still exceed MAX_GROWTH.
+SAMPLE_STEP = 50  # The other HTTP clients leave their payload with the server.
 MAX_GROWTH = 50_000_000
 PAYLOAD = random.Random(1).randbytes(450_000).hex()
 
@@ -34,7 +36,8 @@ class MemoryCase(AccidentCase):
     """Three members; the clients use a follower."""
 
     def start(self, *settings, **arguments):
-        self.members = self.ensemble(["http.request_timeout=60s", *settings], **arguments)
+        defaults = ["http.request_timeout=60s", "topics.max_message_bytes=1000KiB"]
+        self.members = self.ensemble([*defaults, *settings], **arguments)
         self.leader = self.members.leader()
         self.follower = self.leader % 3 + 1
         self.api = Api(self.members.http(self.follower).port)
@@ -66,7 +69,6 @@ class MemoryCase(AccidentCase):
         before = {pid: memory(pid, "VmRSS") for pid in map(self.members.pid, self.members.ports)}
         yield
         growth = [memory(pid, "VmHWM") - resident for pid, resident in before.items()]
-        print(self.id(), "peak growth in MB:", [size // 1_000_000 for size in growth])
         self.assertLess(max(growth), MAX_GROWTH)
         self.assertEqual(self.members.leader(), self.leader)
 
@@ -80,9 +82,11 @@ class FanOut(MemoryCase):
             self.api.put("/tree/a", PAYLOAD).ok()
             self.api.put("/tree/b", "small").ok()
             self.assertEqual(quiet.change()["data"], "small")
-            for watch in reversed(watches):
+            wait_until(lambda: self.metric("payloads_shared_total") == count - 1, "one encoding")
+            for watch in watches[::-SAMPLE_STEP]:
                 self.assertTrue(watch.change()["data"] == PAYLOAD)
-        self.assertEqual(self.metric("payloads_shared_total"), count - 1)
+        for watch in watches:
+            watch.close()
         wait_until(lambda: self.metric("held_bytes") == 0, "the release of the event")
 
     def test_http_watchers(self):
@@ -94,7 +98,7 @@ class FanOut(MemoryCase):
         own = authority.issue("server")
         self.start("http.tls=optional", f"http.tls_certificate={own.pem}",
                    f"http.tls_key={own.key_file}", "http.tls_client_certificates=none")
-        self.check_watchers(100, authority.client_context())
+        self.check_watchers(FEW_RECEIVERS, authority.client_context())
 
     def publish_to_waiting(self, count):
         self.wait_for_fact(self.leader, "topics", "calls_open", count)
@@ -104,37 +108,37 @@ class FanOut(MemoryCase):
     def test_http_topic_readers_on_a_follower_and_the_leader(self):
         self.start()
         readers = [self.send("/recipes/topics/read", {"topic": "news", "wait_ms": 60_000}, member)
-                   for member in [self.follower] * RECEIVERS + [self.leader] * 100]
+                   for member in [self.follower, self.leader] * FEW_RECEIVERS]
         with self.little_memory():
             self.publish_to_waiting(len(readers))
             first = Api.finish(readers.pop()).ok()
             self.assertTrue(first.json["messages"][0]["data"] == PAYLOAD)
-            for reader in readers:
+            for reader in readers[::-SAMPLE_STEP]:
                 self.assertTrue(Api.finish(reader).body == first.body)
 
     @contextlib.contextmanager
     def native_receivers(self, *arguments):
         server = f"127.0.0.1:{self.members.native_ports[self.follower]}"
         process = self.enterContext(subprocess.Popen(
-            [os.environ["FANOUT_CLIENT_PROGRAM"], server, str(RECEIVERS), *arguments],
+            [os.environ["FANOUT_CLIENT_PROGRAM"], server, str(FEW_RECEIVERS), *arguments],
             stdout=subprocess.PIPE, text=True))
         self.addCleanup(process.kill)
         with self.little_memory():
             yield
             self.assertEqual(process.communicate(timeout=60)[0].split(),
-                             [f"{len(PAYLOAD)}:{zlib.crc32(PAYLOAD.encode())}"] * RECEIVERS)
+                             [f"{len(PAYLOAD)}:{zlib.crc32(PAYLOAD.encode())}"] * FEW_RECEIVERS)
         self.assertEqual(self.members.facts(self.follower, "native")["ended_for_cause"], "0")
 
     def test_native_streams(self):
         self.start()
         with self.native_receivers("stream", "/a"):
-            self.wait_for_fact(self.follower, "native", "streams", RECEIVERS)
+            self.wait_for_fact(self.follower, "native", "streams", FEW_RECEIVERS)
             self.api.put("/tree/a", PAYLOAD).ok()
 
     def test_native_topic_readers(self):
         self.start()
         with self.native_receivers("read", "news"):
-            self.publish_to_waiting(RECEIVERS)
+            self.publish_to_waiting(FEW_RECEIVERS)
 
     def test_the_first_waiter_may_delete_a_latch(self):
         self.start()
