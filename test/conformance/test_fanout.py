@@ -148,7 +148,7 @@ class FanOut(MemoryCase):
         self.wait_for_fact(self.leader, "sync", "calls_open", RECEIVERS)
         self.api.call("sync", "count_down", name="go").ok()
         Api.finish(waiters[0]).ok()
-        self.api.delete("/tree/troupe/sync/latches/go").ok()
+        self.api.call("sync", "delete_latch", name="go").ok()
         for waiter in waiters[1:]:
             self.assertEqual(Api.finish(waiter).ok().json["count"], 0)
 
