@@ -57,6 +57,9 @@ TEST_CASE("admission: a client on either port waits behind few of the pipelined 
   }
   const auto quiet_link = world.connect();
   auto quiet = world.open(*quiet_link);
+  // Simulated processors take no time. With a fast disk, many windows would pass while a request
+  // is still on the network.
+  world.server.slow_workers(100ms);
   std::string pipeline;
   for (int xid = 1; xid <= 1000; ++xid)
     pipeline += zk::test::set_data_request(xid, "/");

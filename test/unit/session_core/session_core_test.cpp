@@ -181,7 +181,7 @@ TEST_CASE_METHOD(core_world, "session core: pipelines take turns, and a light cl
   auto& quiet = connect();
   write(quiet, 1);
   send();
-  commit(write_window::min_bulk + 1);
+  commit(write_window::min_bulk + 16 + 1);  // The last turn may overfill the window.
   CHECK(quiet.unanswered.empty());
 }
 
