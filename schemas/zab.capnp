@@ -168,7 +168,8 @@ struct WriteRequest {
   op @4 :WriteOp;
   since @5 :UInt64;            # zxid that its server had when the client's connection began; 0: not known
   # A script with a key travels here. `op` is then a script with an invalid path, so that a leader
-  # without the retry store refuses the request instead of ignoring the key.
+  # without the retry store refuses the request instead of ignoring the key. With the key 0, only
+  # the fingerprint counts, and `op` is the script.
   keyed @6 :KeyedScript;
 }
 

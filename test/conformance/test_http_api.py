@@ -171,10 +171,10 @@ class Tree(ApiCase):
 
     def test_reused_key_does_not_report_a_write_that_was_not_made(self):
         session = self.api.session().with_key(1)
-        session.put(self.tree + "/first?parents").ok()
+        session.put("/tree/reused/first?parents").ok()
         for name in "abcdef":
-            written = session.put(f"{self.tree}/{name}").status < 300
-            self.assertEqual(self.api.get(f"{self.tree}/{name}").status == 200, written)
+            self.assertEqual(session.put(f"/tree/reused/{name}").outcome, (422, "key_reused"))
+        self.assertEqual(self.api.get("/tree/reused?children").json["children"], ["first"])
 
     def test_watch_reports_and_resumes(self):
         single, subtree = self.watch(self.root), self.watch(self.root + "?recursive")

@@ -269,7 +269,9 @@ void put(wire::WriteRequest::Builder into, const write_request& from) {
   into.setRequestId(from.request_id);
   into.setSince(from.since.value);
   auto op = into.initOp();
-  if (const auto* script = std::get_if<script_op>(&from.op); script && script->key != 0) {
+  if (const auto* script = std::get_if<script_op>(&from.op); script && script->key == 0) {
+    if (script->fingerprint != 0) into.initKeyed().setFingerprint(script->fingerprint);
+  } else if (script) {
     auto keyed = into.initKeyed();
     keyed.setKey(script->key);
     keyed.setFingerprint(script->fingerprint);
@@ -291,9 +293,11 @@ write_request get(wire::WriteRequest::Reader from, const write_request* previous
   request.request_id = from.getRequestId();
   request.since = {from.getSince()};
   request.op = get(from.getOp());
-  if (from.hasKeyed()) {
+  if (auto* const script = std::get_if<script_op>(&request.op); script && from.hasKeyed()) {
     const auto keyed = from.getKeyed();
-    request.op = script_op{get_steps(keyed.getSteps(), 0), keyed.getKey(), keyed.getFingerprint()};
+    script->key = keyed.getKey();
+    script->fingerprint = keyed.getFingerprint();
+    if (script->key != 0) script->steps = get_steps(keyed.getSteps(), 0);
   }
   return request;
 }

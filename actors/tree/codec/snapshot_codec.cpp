@@ -152,6 +152,9 @@ void fields(std::string& out, const snapshot::change_history& r) {
     put_text(out, entry.path);
     put(out, static_cast<std::uint8_t>(entry.subtree));
     put(out, entry.last.value);
+    put(out, static_cast<std::uint32_t>(entry.children.size()));
+    for (const auto slot : entry.children)
+      put(out, slot.value);
   }
 }
 void fields(std::string& out, const snapshot::followed_subtree& r) {
@@ -335,9 +338,12 @@ snapshot::record read_secret_or_extension(cursor& in) {
   }
   case extension::history: {
     snapshot::change_history r;
-    for (auto left = in.next<std::uint32_t>(); left > 0 && in.ok(); --left)
+    for (auto left = in.next<std::uint32_t>(); left > 0 && in.ok(); --left) {
       r.entries.push_back(
           {std::string{in.text()}, in.next<std::uint8_t>() != 0, {in.next<std::uint64_t>()}});
+      for (auto slots = in.next<std::uint32_t>(); slots > 0 && in.ok(); --slots)
+        r.entries.back().children.push_back({in.next<std::uint64_t>()});
+    }
     return r;
   }
   case extension::subtree:

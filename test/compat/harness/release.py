@@ -93,7 +93,7 @@ class Server(servers.Server):
 def dump_tree(server):
     """Maps every path to its data, ACL and stat. Data is decoded as Latin-1, which is lossless.
 
-    It leaves out private state: `.sdk`, and the children of /zookeeper that ZooKeeper lacks.
+    It leaves out `.sdk`, which no client may read.
     """
     client = server.connect(auth_data=[("digest", OWNER)])
     nodes = {}
@@ -107,15 +107,13 @@ def dump_tree(server):
             "stat": stat._asdict(),
         }
         pending += (f"{path.rstrip('/')}/{child}" for child in client.get_children(path)
-                    if child != ".sdk" and (path != "/zookeeper" or child in ("config", "quota")))
+                    if child != ".sdk")
     return dict(sorted(nodes.items()))
 
 
 def assert_same_tree(case, actual, frozen):
-    """Compares two results of `dump_tree`. Only /zookeeper may have gained children."""
+    """Compares two results of `dump_tree`."""
     case.assertEqual(list(actual), list(frozen))
-    for field in ("cversion", "numChildren", "pzxid"):
-        actual["/zookeeper"]["stat"][field] = frozen["/zookeeper"]["stat"][field]
     for path, node in frozen.items():
         case.assertEqual(actual[path], node, path)
 

@@ -77,6 +77,43 @@ TEST_CASE("feed: only a lost change of its own subtree overruns a reader", "[tre
   CHECK(server.since(server.start, "/app/conf").overrun == !follows);
 }
 
+TEST_CASE("feed: many busy siblings give a quiet subtree no overrun", "[tree]") {
+  const std::string parent = GENERATE("", "/app");
+  feed_world server, restarted;
+  for (int i = 0; i < 12; ++i)
+    server.write(create(parent + "/busy" + std::to_string(i)));
+  for (int i = 0; i < 2000; ++i)
+    server.write(set(parent + "/busy" + std::to_string(i % 12), "x"));
+  reload(server, restarted);
+  for (const auto* member : {&server, &restarted}) {
+    CHECK_FALSE(member->since(server.start, "/app/conf").overrun);
+    for (int i = 0; i < 12; ++i)
+      CHECK(member->since(server.start, parent + "/busy" + std::to_string(i)).overrun);
+  }
+}
+
+TEST_CASE("feed: without a window, other subtrees still cause no overrun", "[tree]") {
+  feed_world server{0};
+  server.write(set("/app/busy", "1"));
+  CHECK_FALSE(server.since(server.start, "/app/conf").overrun);
+}
+
+TEST_CASE("feed: a summary never hides a change", "[tree]") {
+  generator random{GENERATE(range(std::uint64_t{1}, std::uint64_t{10}))};
+  troupe::tree::change_summary history, block;
+  std::vector<std::string> paths;
+  while (paths.size() < 2000) {
+    paths.push_back(random.path() + (random.chance(1, 2) ? "-" : "") +
+                    std::to_string(random.below(40)) + (random.chance(1, 2) ? random.path() : ""));
+    block.add_change(paths.back(), {paths.size()});
+    if (random.chance(1, 10)) history.add(std::exchange(block, {}));
+  }
+  history.add(block);
+  for (std::size_t i = 0; i < paths.size(); ++i)
+    for (std::string_view path = paths[i]; path != "/"; path = parent_path(path))
+      REQUIRE(history.newest(path).value > i);
+}
+
 TEST_CASE("feed: readers share long data", "[tree]") {
   feed_world server;
   server.write(set("/app/conf", std::string(5000, 'x')));

@@ -103,6 +103,16 @@ TEST_CASE("retry store: without room the largest caller is throttled, except to 
   CHECK(store.find({retry_scope::caller, 2, 2}) != nullptr);
 }
 
+TEST_CASE("retry store: a long lifetime does not prolong the caller's other records", "[tree]") {
+  retry_store store;
+  const retry_key waiting{retry_scope::caller, 1, 1}, brief{retry_scope::caller, 1, 2};
+  store.add(troupe::tree::completed_request{{waiting, 7, milliseconds{420'000}}, {1}});
+  store_result(store, brief);
+  for (std::int64_t minute = 0; minute < 4; ++minute)
+    store.advance(1, {minute * 60'000});
+  CHECK((store.find(waiting) != nullptr && store.find(brief) == nullptr));
+}
+
 TEST_CASE("retry store: a copy made during other requests knows every earlier one", "[tree]") {
   generator random{GENERATE(range(std::uint64_t{1}, std::uint64_t{20}))};
   retry_store store, copy;

@@ -86,6 +86,13 @@ api_error error_of(error_code code, std::string path) {
 
 api_error error_of(const write_result& result, std::string path) {
   auto error = error_of(result.error, std::move(path));
+  // An older leader names the path of the script that stands in for the keyed one.
+  if ((result.error == error_code::unimplemented && result.number != 0) ||
+      result.path.starts_with("this Idempotency-Key")) {
+    return {501, "unimplemented",
+            "this Idempotency-Key needs release 0.3.0 on all members; until then, use a session "
+            "and growing numbers as keys"};
+  }
   if (result.error == error_code::not_read_only && result.number != 0) {
     error.status = 507;
     error.code = "tree_full";

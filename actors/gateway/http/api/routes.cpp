@@ -152,13 +152,15 @@ role::api::write write_action(const api_request& request, write_op op, bool crea
   if (creates_ephemeral && !request.headers.session) throw session_required("an ephemeral znode");
   if (!key) return {std::move(op), 0, creates_ephemeral};
   const auto checksum = request_checksum(request);
+  auto script = as_script(std::move(op));
   // Within a session, numbers also order the writes.
   const auto number = request.headers.session ? parse_integer<std::uint64_t>(*key).value_or(0) : 0;
-  if (number != 0 && number >> (64 - checksum_bits) == 0)
-    return {std::move(op), number << checksum_bits | checksum >> (64 - checksum_bits), true};
+  if (number != 0 && number >> (64 - checksum_bits) == 0) {
+    script.fingerprint = (1U << checksum_bits) - 1;
+    return {std::move(script), number << checksum_bits | checksum >> (64 - checksum_bits), true};
+  }
   const auto conditions =
       request.headers.if_match.value_or("") + '\n' + request.headers.if_none_match.value_or("");
-  auto script = as_script(std::move(op));
   script.key = request_id_for_key(request, "tree");
   script.fingerprint = XXH3_64bits_withSeed(conditions.data(), conditions.size(), checksum);
   return {std::move(script), 0, request.headers.session.has_value()};

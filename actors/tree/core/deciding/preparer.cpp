@@ -43,6 +43,19 @@ size_budget::writer kind_of_writer(const write_op& op, const tree_growth& growth
   return claims ? size_budget::writer::claimant : size_budget::writer::client;
 }
 
+/// Whether the session has used the number in this request id for another request.
+bool reuses_number(const write_request& request, const state& committed, const overlay& pending) {
+  const auto* script = std::get_if<script_op>(&request.op);
+  if (!script || script->key != 0 || script->fingerprint == 0) return false;
+  const auto conflicts = [&](std::uint64_t id) {
+    return id != request.request_id && ((id ^ request.request_id) & ~script->fingerprint) == 0;
+  };
+  const auto* session = committed.sessions().find(request.session);
+  return conflicts(pending.newest_request(request.session)) ||
+         (session && session->requests &&
+          std::ranges::any_of(session->requests->all(), conflicts, &remembered_request::id));
+}
+
 }  // namespace
 
 void preparer::lead(std::uint32_t epoch, std::string secret, bool ensemble) {
@@ -102,6 +115,8 @@ std::variant<txn, verdict> preparer::prepare(write_request request, wall_time no
     return verdict{request.origin, request.session, last_proposed_, {}, kind};
   if (exhausted()) return refuse(request, error_code::not_read_only, 0, kind);
   if (what) return decide(request, *what->what, now);
+  if (request.request_id != 0 && reuses_number(request, committed_, overlay_))
+    return refuse(request, error_code::key_reused, 0, kind);
   if (request.request_id != 0 && is_repeated(request))
     return verdict{request.origin, request.session, last_proposed_, {}, kind, request.request_id};
   if (deadline_.overran_before(request.origin))

@@ -23,7 +23,7 @@ change_feed::change_feed(std::size_t window_bytes) : window_bytes_(window_bytes)
 void change_feed::begin_after(zxid at) {
   shared_.clear();
   while (shared_.size() < first_mount)
-    shared_.push_back({"/", change_window{window_bytes_}});
+    shared_.push_back({"/", change_window{window_bytes_, true}});
   followed_.clear();
   followed_bytes_ = 0;
   open_shared_.clear();
@@ -42,13 +42,12 @@ void change_feed::begin_txn(zxid at, wall_time time) {
 }
 
 void change_feed::add(kept_change&& change, const mount_table::mount* mount) {
-  if (window_bytes_ == 0) return before_.add_change("/", last_);
   change.index = next_index_++;
   auto slot = change.long_data.is_null() ? small_values : large_values;
   if (mount != nullptr) {
     slot = first_mount + mount->index;
     while (shared_.size() <= slot)
-      shared_.push_back({{}, change_window{window_bytes_}});
+      shared_.push_back({{}, change_window{window_bytes_, true}});
     if (shared_[slot].top.empty()) shared_[slot].top = mount->path;
   }
   auto& window = shared_[slot].window;
@@ -185,9 +184,7 @@ change_feed::contents change_feed::save() const {
   return saved;
 }
 
-void change_feed::restore_history(change_summary history) {
-  if (window_bytes_ != 0) before_ = std::move(history);
-}
+void change_feed::restore_history(change_summary history) { before_ = std::move(history); }
 
 void change_feed::restore_followed(std::string path, change_window window) {
   if (window_bytes_ == 0 || !is_valid_path(path)) return;

@@ -1,6 +1,9 @@
 #include "actors/tree/core/reading/change_summary.hpp"
 
 #include <algorithm>
+#include <array>
+
+#include <xxhash.h>
 
 #include <troupe/base/znode_path.hpp>
 
@@ -17,14 +20,49 @@ std::string_view common_subtree(std::string_view first, std::string_view second)
   return equal == 0 ? "/" : parent_path(first.substr(0, static_cast<std::size_t>(equal)));
 }
 
+/// Returns the slots of the child of `top` that leads to `path`. Snapshots store them.
+std::array<std::size_t, 2> slots_towards(std::string_view top, std::string_view path) noexcept {
+  path.remove_prefix(top.size() == 1 ? 1 : top.size() + 1);
+  const auto name = path.substr(0, path.find('/'));
+  const auto hash = XXH3_64bits(name.data(), name.size());
+  return {hash % change_summary::child_slots, (hash >> 32U) % change_summary::child_slots};
+}
+
+/// Makes `into` a subtree with slots, without a change of its meaning.
+void give_slots(change_summary::entry& into) {
+  if (!into.children.empty()) return;
+  into.children.assign(change_summary::child_slots, into.subtree ? into.last : zxid{});
+  into.subtree = true;
+}
+
+/// Adds changes at `path`, which is at or below that of `into`. Below it, they may be deeper too.
+void note_in_entry(change_summary::entry& into, std::string_view path, zxid at) {
+  if (path.size() > into.path.size()) {
+    give_slots(into);
+    for (const auto slot : slots_towards(into.path, path))
+      into.children[slot] = std::max(into.children[slot], at);
+  }
+  into.last = std::max(into.last, at);
+}
+
+void absorb_entry(change_summary::entry& into, const change_summary::entry& other) {
+  if (other.subtree && other.path == into.path) {
+    give_slots(into);
+    for (std::size_t slot = 0; slot < into.children.size(); ++slot) {
+      into.children[slot] =
+          std::max(into.children[slot], other.children.empty() ? other.last : other.children[slot]);
+    }
+  }
+  note_in_entry(into, other.path, other.last);
+}
+
 }  // namespace
 
 void change_summary::add_change(std::string_view path, zxid at) {
   // Backwards, to find the narrowest entry.
   for (auto known = entries_.rbegin(); known != entries_.rend(); ++known) {
     if (known->subtree ? !is_at_or_below(path, known->path) : path != known->path) continue;
-    known->last = at;
-    return;
+    return note_in_entry(*known, path, at);
   }
   const bool is_long = path.size() > max_summary_path_bytes;
   if (is_long) path = parent_path(path.substr(0, max_summary_path_bytes));
@@ -47,8 +85,7 @@ void change_summary::insert(const entry& more) {
   if (place == entries_.end() || place->path != more.path) {
     entries_.insert(place, more);
   } else {
-    place->subtree = place->subtree || more.subtree;
-    place->last = std::max(place->last, more.last);
+    absorb_entry(*place, more);
   }
 }
 
@@ -67,13 +104,15 @@ void change_summary::shrink_to(std::size_t size) {
       top = common;
       last = newer;
     }
-    entry merged{std::string{top}, true, last};
+    entry merged{std::string{top}, false, {}};
     const auto pair = entries_.begin() + static_cast<std::ptrdiff_t>(best);
+    absorb_entry(merged, pair[0]);
+    absorb_entry(merged, pair[1]);
     entries_.erase(pair, pair + 2);
     // Siblings follow at once, so that a busy subtree costs one comparison for each change.
     std::erase_if(entries_, [&](const entry& other) {
       if (merged.path == "/" || !is_at_or_below(other.path, merged.path)) return false;
-      merged.last = std::max(merged.last, other.last);
+      absorb_entry(merged, other);
       return true;
     });
     insert(merged);
@@ -83,9 +122,15 @@ void change_summary::shrink_to(std::size_t size) {
 zxid change_summary::newest(std::string_view prefix) const noexcept {
   zxid last;
   for (const auto& known : entries_) {
-    if (known.last > last && (is_at_or_below(known.path, prefix) ||
-                              (known.subtree && is_at_or_below(prefix, known.path))))
+    if (known.last <= last) continue;
+    if (is_at_or_below(known.path, prefix)) {
       last = known.last;
+    } else if (known.subtree && is_at_or_below(prefix, known.path)) {
+      const auto [first, second] = slots_towards(known.path, prefix);
+      last = known.children.empty()
+                 ? known.last
+                 : std::max(last, std::min(known.children[first], known.children[second]));
+    }
   }
   return last;
 }

@@ -14,10 +14,14 @@ namespace troupe::tree {
 /// A full summary replaces its two closest entries with their common subtree.
 class change_summary {
 public:
+  static constexpr std::size_t child_slots = 512;
   struct entry {
     std::string path;
     bool subtree = false;  ///< The changes may be anywhere below `path` as well.
     zxid last;
+    /// Of a subtree: the newest change at or below each child, in two slots that the child's name
+    /// selects. Empty if `last` stands for every child.
+    std::vector<zxid> children = {};
   };
 
   /// Adds a change that is at least as new as all others. Fast, but keeps only a few entries.

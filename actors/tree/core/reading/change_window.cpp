@@ -97,8 +97,9 @@ stat stat_from(const stat_numbers& n, zxid at, wall_time now) noexcept {
 
 }  // namespace
 
-change_window::change_window(std::size_t most_bytes)
-    : most_bytes_(most_bytes), block_bytes_(std::min(most_bytes / least_blocks, largest_block)) {}
+change_window::change_window(std::size_t most_bytes, bool summarises)
+    : most_bytes_(most_bytes), block_bytes_(std::min(most_bytes / least_blocks, largest_block)),
+      summarises_(summarises) {}
 
 void change_window::begin_after(zxid at) {
   blocks_.clear();
@@ -130,7 +131,7 @@ void change_window::add(const kept_change& one) {
                     copies ? one.data->size() + 1 : 0});
     if (one.what != kept_change::kind::deleted) put(draft_, numbers_of(one.stat, at_, time_));
   }
-  draft_paths_.emplace_back(draft_.size(), one.path.size());
+  if (summarises_) draft_paths_.emplace_back(draft_.size(), one.path.size());
   draft_.append(one.path);
   if (fits && copies) draft_.append(*one.data);
   if (fits && attaches) {

@@ -49,8 +49,8 @@ struct kept_txn {
 class change_window {
 public:
   /// Takes at most so much memory, and keeps access control lists of as much again alive; zero
-  /// keeps nothing.
-  explicit change_window(std::size_t most_bytes);
+  /// keeps nothing. `lost`, `history` and `newest` need `summarises`.
+  explicit change_window(std::size_t most_bytes, bool summarises = false);
 
   /// What comes next follows `at`: the history before is not kept.
   void begin_after(zxid at);
@@ -110,6 +110,7 @@ private:
   void drop_oldest();
 
   const std::size_t most_bytes_, block_bytes_;
+  const bool summarises_;
   std::deque<std::shared_ptr<block>> blocks_;
   std::size_t bytes_ = 0;  ///< of all blocks
   zxid floor_;

@@ -57,9 +57,9 @@ bool extension_source::advance_feed(const consumer& take) {
 
 std::string feed_loader::add(const snapshot::change_history& record) {
   change_summary history;
-  history.add({"/", true, {}});
   for (const auto& entry : record.entries) {
-    if (!entry.path.starts_with('/') || entry.last > at_)
+    if (!entry.path.starts_with('/') || entry.last > at_ ||
+        (!entry.children.empty() && entry.children.size() != change_summary::child_slots))
       return "the snapshot has an invalid summary of changes";
     history.add(entry);
   }

@@ -1,6 +1,7 @@
 #include "actors/tree/core/state/retry_store.hpp"
 
 #include <algorithm>
+#include <bit>
 #include <iterator>
 
 #include <troupe/base/check.hpp>
@@ -36,14 +37,19 @@ bool retry_store::account::covers(std::uint64_t id) const {
   return behind != last_ids.begin() && std::prev(behind)->second >= id;
 }
 
+auto retry_store::accounts_of(const retry_key& key) const {
+  return std::pair{accounts_.lower_bound({key.scope, key.account, 0}),
+                   accounts_.upper_bound({key.scope, key.account, ~0U})};
+}
+
 const completed_request* retry_store::find(const retry_key& key) const {
   const auto found = index_.find(request_of(key));
   return found == index_.end() ? nullptr : found->second;
 }
 
 bool retry_store::was_evicted(const retry_key& key) const {
-  const auto found = accounts_.find({key.scope, key.account});
-  return found != accounts_.end() && found->second.covers(key.id);
+  const auto [first, last] = accounts_of(key);
+  return std::any_of(first, last, [&](const auto& entry) { return entry.second.covers(key.id); });
 }
 
 bool retry_store::admits(const retry_key& key, urgency need) const {
@@ -57,15 +63,18 @@ bool retry_store::admits(const retry_key& key, urgency need) const {
       largest_bytes_ = std::max(largest_bytes_, other.bytes());
     largest_until_ = age_ + std::chrono::seconds{1};
   }
-  const auto found = accounts_.find({key.scope, key.account});
-  return found == accounts_.end() ||
-         found->second.bytes() < std::max(largest_bytes_ / 2, tight_account_bytes / 4);
+  const auto [first, last] = accounts_of(key);
+  return std::all_of(first, last, [&](const auto& entry) {
+    return entry.second.bytes() < std::max(largest_bytes_ / 2, tight_account_bytes / 4);
+  });
 }
 
 // ---------------------------------------------------------------- adding
 
 retry_store::account& retry_store::account_of(const retry_key& key, milliseconds expires) {
-  const auto [entry, is_new] = accounts_.try_emplace({key.scope, key.account});
+  const auto seconds = static_cast<std::uint64_t>((expires - age_) / std::chrono::seconds{1});
+  const auto [entry, is_new] = accounts_.try_emplace(
+      {key.scope, key.account, static_cast<unsigned>(std::bit_width(seconds))});
   if (is_new) {
     bytes_ += retry_account_bytes;
     entry->second.due = expires;
@@ -152,12 +161,13 @@ void retry_store::remove_account(account_id id) {
 }
 
 void retry_store::end_session(session_id session) {
-  remove_account({retry_scope::session, session.value});
+  for (auto [next, last] = accounts_of({retry_scope::session, session.value, 0}); next != last;)
+    remove_account((next++)->first);
 }
 
 void retry_store::expire(account_id id, std::size_t& steps) {
   auto& owner = accounts_.at(id);
-  const bool lasts = id.first == retry_scope::session && evictable_bytes_ < max_bytes_ / 4;
+  const bool lasts = id.scope == retry_scope::session && evictable_bytes_ < max_bytes_ / 4;
   const auto kept = lasts ? lasting_requests : 0;
   for (; steps > 0 && owner.requests.size() > kept && owner.requests.front().expires <= age_;
        --steps)
@@ -215,7 +225,7 @@ retry_store::next(cursor& position, zxid through) const {
     position.range = std::max(position.range, owner.removed_ranges);
     if (position.range >= *position.ranges_end) continue;
     const auto& range = owner.ranges[position.range++ - owner.removed_ranges];
-    return evicted_requests{{id.first, id.second, range.first_id},
+    return evicted_requests{{id.scope, id.owner, range.first_id},
                             owner.last_ids.at(range.first_id),
                             left(range.expires)};
   }

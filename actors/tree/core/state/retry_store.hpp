@@ -68,7 +68,13 @@ public:
   [[nodiscard]] member_support support() const noexcept { return support_; }
   void set_support(member_support support) noexcept { support_ = support; }
 
-  using account_id = std::pair<retry_scope, std::uint64_t>;
+  /// An account's entries expire in their order, so an owner has one for each class of lifetimes.
+  struct account_id {
+    retry_scope scope = retry_scope::session;
+    std::uint64_t owner = 0;
+    unsigned lifetime_class = 0;
+    auto operator<=>(const account_id&) const = default;
+  };
   /// A position of a snapshot. The store may change between two steps.
   struct cursor {
     account_id account{};
@@ -102,6 +108,7 @@ private:
   };
 
   account& account_of(const retry_key& key, milliseconds expires);
+  [[nodiscard]] auto accounts_of(const retry_key& key) const;
   [[nodiscard]] bool must_evict(retry_scope scope, const account& owner) const;
   void add_range(account& owner, std::uint64_t first_id, std::uint64_t last_id,
                  milliseconds expires);

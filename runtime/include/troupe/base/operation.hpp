@@ -126,7 +126,9 @@ struct script_op {
   std::vector<script_step> steps;
   /// If not zero, the script takes effect once for this key, and a retry gets the first results.
   std::uint64_t key = 0;
-  std::uint64_t fingerprint = 0;  ///< A hash of the request, which a retry must repeat.
+  /// A hash of the request, which a retry must repeat. Without `key`, a mask of the bits of
+  /// `write_request::request_id` that hold such a hash.
+  std::uint64_t fingerprint = 0;
 };
 
 class decision;
