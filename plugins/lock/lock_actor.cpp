@@ -38,10 +38,21 @@ troupe::sdk::counter outcomes(troupe::sdk::component_context& context, const cha
                                   {{"outcome", outcome}});
 }
 
-/// Unlike a full disk, a full tree lasts until an operator acts.
+bool names_mount_limit(const std::string& reason) {
+  return reason.find("(max_mount_bytes)") != std::string::npos;
+}
+
+/// A full mount refuses new claims, but they may use the reserve of a full tree.
+void limit_new_claims(troupe::decision_tree& tree, const mount_rules& rules, const desk_ask& ask) {
+  const bool claims =
+      std::holds_alternative<acquire_ask>(ask) || std::holds_alternative<permits_ask>(ask);
+  if (claims && !tree.has_room(rules.path, 1) && tree.has_room("/", 1)) tree.spare_reserve();
+}
+
+/// Unlike a full disk, a full tree or mount lasts until an operator acts.
 bool is_tree_full(const troupe::sdk::decided<desk_outcome>& reply) {
   return reply.error == error_code::not_read_only &&
-         reply.why.find("max_bytes") != std::string::npos;
+         (reply.why.find("max_bytes") != std::string::npos || names_mount_limit(reply.why));
 }
 
 }  // namespace
@@ -226,7 +237,11 @@ void lock_actor::look_for_plain_waits() {
 void lock_actor::decide_again(std::uint64_t ticket, const desk_ask& ask) {
   const auto rules = rules_;
   transact(
-      "desk", [rules, ask](troupe::decision_tree& tree) { return decide(tree, rules, ask); },
+      "desk",
+      [rules, ask](troupe::decision_tree& tree) {
+        limit_new_claims(tree, rules, ask);
+        return decide(tree, rules, ask);
+      },
       [this, ticket, ask](const troupe::sdk::decided<desk_outcome>& reply) {
         if (reply.value != nullptr) {
           desk_.decided(ticket, *reply.value, reply.as_of);
@@ -253,6 +268,8 @@ void lock_actor::answer_call(const desk::answer& one) {
     if (why->kind == refusal_kind::not_leader)
       return refuse(one.call, error_code::not_leader, why->why);
     if (why->kind == refusal_kind::no_auth) return refuse(one.call, error_code::no_auth, why->why);
+    if (why->kind == refusal_kind::failed && names_mount_limit(why->why))
+      return refuse(one.call, error_code::not_read_only, why->why);
     return answer(one.call, write_refused(call.of, *why));
   }
   granted_.add();

@@ -25,6 +25,19 @@ void lock_actor::observe(const recipe_call& call) {
 }
 
 void lock_actor::tell_observers() {
+  // The absence of a newer term is information about the election too.
+  const auto report_no_news = [this](const observers::answer& what, troupe::identities rights) {
+    transact(
+        "may_observe",
+        [path = what.path, rights](troupe::decision_tree& tree) {
+          demand(tree, path, troupe::permission_read, rights);
+          return true;
+        },
+        [this, what](const decided<bool>& reply) {
+          if (reply.value == nullptr) return refuse(what.call, reply.error, reply.why);
+          answer(what.call, write_refused(method::observe, std::get<refusal>(what.result)));
+        });
+  };
   const auto effects = observers_.take_effects();
   for (const auto& one : effects.answers) {
     const auto call = observing_.extract(one.call);  // its limit lasts until this has run
@@ -33,6 +46,8 @@ void lock_actor::tell_observers() {
       tell_term(one, call.empty() ? nullptr : call.mapped().rights);
     else if (why->kind == refusal_kind::not_leader)
       refuse(one.call, troupe::error_code::not_leader, why->why);
+    else if (why->kind == refusal_kind::timed_out && !call.empty())
+      report_no_news(one, call.mapped().rights);
     else
       answer(one.call, write_refused(method::observe, *why));
   }

@@ -77,6 +77,13 @@ void serve_backfill(call_context& in, calls::BackfillParams::Reader params,
                     calls::BackfillResults::Builder) {
   backfill(in.with, job_param(params), params.getFromMs(), params.getUntilMs(),
            params.getAtATime());
+  // The call itself stores almost nothing, because its runs start later.
+  constexpr std::size_t min_run_bytes = 512;
+  if (!in.with.tree().has_room(in.with.paths().folder("runs"), min_run_bytes)) {
+    throw troupe::decision_refused{troupe::error_code::not_read_only,
+                                   "there is no room for runs below max_mount_bytes, or below "
+                                   "max_bytes of tree.znode; delete runs or other znodes"};
+  }
 }
 
 void plan_call(calls::ControlParams::Reader params, call_plan& plan) {
@@ -143,6 +150,10 @@ void serve_run_once(call_context& in, calls::RunOnceParams::Reader params,
                     calls::RunOnceResults::Builder results) {
   const auto reply =
       run_once(in.with, string_of(params.getName()), params.getSlot(), in.call.session);
+  // Only a new name is new work.
+  auto& tree = in.with.tree();
+  const auto record = tree.node(in.with.paths().once(string_of(params.getName())));
+  if (record && record->stat.czxid == tree.next_zxid()) tree.spare_reserve();
   results.setMine(reply.mine);
   results.setNewest(reply.newest);
 }
