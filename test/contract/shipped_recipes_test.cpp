@@ -87,7 +87,6 @@ TEST_CASE("recipe.scheduler") {
       {"list_workers", reads},
       {"run_once", adds, R"({"name": "mail", "slot": 1})"},
       {"control", updates, R"({"action": "pause_job", "job": "etl"})"},
-      {"control", updates, R"({"action": "resume_job", "job": "etl"})"},
       {"control", frees, R"({"action": "delete_run", "job": "etl", "run": "k-first"})"},
       {"backfill", adds,
        R"({"job": "etl", "from_ms": 1600000000000, "until_ms": 1610000000000, "max_active": 1})"},

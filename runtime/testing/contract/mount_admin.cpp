@@ -50,6 +50,7 @@ mount_image mount_admin::read_image() {
   for (std::vector<std::string> pending{mount_}; !pending.empty();) {
     const auto path = std::move(pending.back());
     pending.pop_back();
+    if (path == mount_ + "/.sdk/cursor") continue;  // A timer of the SDK advances it.
     auto node = client_.read(get_data_op{path});
     if (node && node->error == error_code::no_node) continue;
     require_ok(node ? node->error : error_code::operation_timeout, "read " + path);

@@ -19,7 +19,7 @@ testing::sim_ensemble_options deployment_for(std::uint64_t seed) {
   native: { type: gateway.rpc, listen: "0.0.0.0:2190" }
   http: { type: gateway.http, listen: "0.0.0.0:2180", api: true }
   locks: { type: recipe.lock, mount: /locks }
-  topics: { type: recipe.topic, mount: /topics, max_bytes: 128KiB }
+  topics: { type: recipe.topic, mount: /topics, max_bytes: 64KiB }
   triggers: { type: recipe.trigger, mount: /triggers, queues: /queues, topics: /topics,
               retry_delay: 50ms }
   sync: { type: recipe.sync, mount: /sync }

@@ -13,7 +13,7 @@
 
 namespace troupe::test::neighbours {
 
-inline constexpr std::size_t change_window_bytes = std::size_t{96} << 10U;
+inline constexpr std::size_t change_window_bytes = std::size_t{48} << 10U;
 
 class load_runner {
 public:

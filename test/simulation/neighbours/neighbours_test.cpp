@@ -274,7 +274,7 @@ private:
   }
 
   load_runner& runner_;
-  std::size_t put_bytes_ = std::size_t{32} << 10U;  ///< Shrinks with each refusal.
+  std::size_t put_bytes_ = std::size_t{64} << 10U;  ///< Shrinks with each refusal.
   int next_offset_ = 0;
 };
 
