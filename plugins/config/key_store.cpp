@@ -4,6 +4,7 @@
 #include <charconv>
 
 #include <troupe/base/check.hpp>
+#include <troupe/sdk/foreign_znodes.hpp>
 #include <troupe/sdk/typed_recipe.hpp>
 
 namespace configuration {
@@ -320,11 +321,10 @@ void key_store::record_deletion(std::string_view author, std::string_view messag
   save();
 }
 
-bool key_store::erase(std::string_view message) {
+void key_store::erase(std::string_view message) {
   require_no_rollout();
-  if (!txn_.remove_some(node_)) return false;
+  sdk::remove_leaf(txn_, node_);
   record_deletion(author_of(txn_.caller()), message);
-  return true;
 }
 
 void key_store::purge() {

@@ -94,8 +94,7 @@ public:
 
   /// Returns false if the key has this value already.
   bool set(std::string_view data, api::Kind kind, std::string_view message, work_budget& budget);
-  /// Returns false if stray znodes have filled the transaction; call it again in the next one.
-  [[nodiscard]] bool erase(std::string_view message);
+  void erase(std::string_view message);
   /// Deletes the private znodes.
   void purge();
 

@@ -152,8 +152,7 @@ void delete_key(sdk::txn& txn, const settings& options, Config::DeleteParams::Re
   require_known(txn, key);
   require_current(key, params.getExpectedRevision());
   if (!params.getPurge()) require_value(key);
-  if (key.state().current != 0 && !key.erase(checked_message(txn, params.getMessage())))
-    return txn.run_again();
+  if (key.state().current != 0) key.erase(checked_message(txn, params.getMessage()));
   if (params.getPurge()) key.purge();
 }
 

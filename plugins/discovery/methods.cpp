@@ -7,6 +7,7 @@
 #include <nlohmann/json.hpp>
 
 #include <troupe/base/znode_path.hpp>
+#include <troupe/sdk/foreign_znodes.hpp>
 #include <troupe/sdk/typed_recipe.hpp>
 
 #include "health_checker.hpp"
@@ -112,8 +113,8 @@ void deregister(sdk::txn& txn, const registry& shared, Services::DeregisterParam
   txn.require(service.root(), troupe::permission_delete);
   const auto found = service.find((service.root() / params.getId()).name());
   if (!found || (params.getToken() != 0 && params.getToken() != found->token)) return;
-  if (!service.remove(found->endpoint.id)) return txn.run_again();
-  results.setRemoved(true);
+  sdk::require_no_children(txn, service.root() / found->endpoint.id);
+  results.setRemoved(service.remove(found->endpoint.id));
 }
 
 void heartbeat(sdk::txn& txn, const registry& shared, Services::HeartbeatParams::Reader params,
@@ -237,18 +238,12 @@ void delete_service(sdk::txn& txn, Services::DeleteParams::Reader params,
   const auto service = txn.mount() / params.getService();
   txn.require(service, troupe::permission_delete);
   txn.require(txn.mount(), troupe::permission_delete);
-  // Each run deletes one stray znode, which `deregister` may be unable to name.
-  if (const auto ids = txn.children(service, 1); !ids.empty()) {
-    const auto& id = ids.front();
-    const auto node = existing_child(service, id);
-    const auto found = txn.find(node).value();
-    if (id.size() <= sdk::znode::max_name_bytes && (found.kind == troupe::node_kind::ephemeral ||
-                                                    decode_instance(id, found.data.view()).valid))
+  for (const auto& id : txn.children(service, 1)) {
+    const auto found = txn.find(existing_child(service, id)).value();
+    if (id.size() <= sdk::znode::max_name_bytes && decode_instance(id, found.data.view()).valid)
       sdk::txn::refuse(error_code::not_empty, service.path() + " has instances; deregister them");
-    txn.remove_some(node);
-    return txn.run_again();
   }
-  if (!txn.remove(service))
+  if (!sdk::remove_leaf(txn, service))
     sdk::txn::refuse(error_code::no_node, "there is no service " + service.name());
 }
 

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <vector>
 
+#include <troupe/sdk/foreign_znodes.hpp>
 #include <troupe/sdk/log.hpp>
 
 namespace services {
@@ -60,7 +61,7 @@ void service_store::add(const instance& added) {
                           options_.max_services, txn_.mount());
     txn_.ensure(root_);
   }
-  txn_.remove_some(node);
+  sdk::remove_leaf(txn_, node);
   sdk::txn::check_limit("max_instances", txn_.child_count(root_) + 1, options_.max_instances,
                         root_);
   const auto data = encode_instance(curator_document(root_.name(), added, txn_.now().ms), added);

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include <troupe/base/check.hpp>
+#include <troupe/sdk/foreign_znodes.hpp>
 
 namespace groups {
 namespace {
@@ -240,7 +241,7 @@ void group_store::join(std::string_view member, std::string_view data, std::uint
 void group_store::depart(std::string_view member, api::State reason) {
   const auto node = root_ / member;
   const auto index = index_of(member, txn_.find(node).value().stat.czxid.value);
-  if (!txn_.remove_some(node)) return txn_.run_again();
+  sdk::remove_leaf(txn_, node);
   if (index != no_member) mark_departed(index, reason);
   refresh();
 }
@@ -298,8 +299,20 @@ void group_store::end_settle_period() {
 }
 
 bool group_store::erase() {
+  for (const auto& name : txn_.children(root_, options_.max_members)) {
+    const sdk::znode member{root_.path() + "/" + name};
+    if (txn_.find(member).value().kind != troupe::node_kind::ephemeral) break;
+    if (!corrupt_ && !is_usable_name(name)) break;
+    if (!corrupt_)
+      sdk::txn::refuse(troupe::error_code::not_empty,
+                       "the group " + name_ + " has members; stop or remove them first");
+    txn_.remove(member);
+  }
+  sdk::require_no_children(txn_, root_);
   cancel_timer();
-  return txn_.remove_some(views_) && txn_.remove_some(root_) && txn_.remove_some(header_);
+  if (!txn_.remove_some(views_) || !txn_.remove_some(header_)) return false;
+  txn_.remove(root_);
+  return true;
 }
 
 // ---------------------------------------------------------------- views and owners

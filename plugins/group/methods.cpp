@@ -271,21 +271,12 @@ void list(sdk::txn& txn, const settings& options, Groups::ListParams::Reader par
     write_summary(group_store{txn, options, names[i]}, all[i]);
 }
 
-/// A stray znode with a name that `remove` refuses is no member.
-bool has_members(sdk::txn& txn, const settings& options, const group_store& group) {
-  const auto names = txn.children(group.root(), options.max_members + 1);
-  return names.size() > options.max_members || std::ranges::any_of(names, is_usable_name);
-}
-
 void erase(sdk::txn& txn, const settings& options, Groups::DeleteParams::Reader params,
            Groups::DeleteResults::Builder /*results*/) {
   group_store group{txn, options, view_of(params.getGroup())};
   txn.require(group.root(), troupe::permission_delete);
   txn.require(txn.mount(), troupe::permission_delete);
   require_exists(txn, group);
-  if (!group.is_corrupt() && has_members(txn, options, group))
-    sdk::txn::refuse(error_code::not_empty,
-                     "the group " + group.name() + " has members; stop or remove them first");
   if (!group.erase()) txn.run_again();
 }
 

@@ -4,6 +4,7 @@
 #include <string>
 #include <vector>
 
+#include <troupe/sdk/foreign_znodes.hpp>
 #include <troupe/sdk/typed_recipe.hpp>
 
 #include "queue_store.hpp"
@@ -402,6 +403,9 @@ void erase(sdk::txn& txn, const settings& options, Queues::DeleteParams::Reader 
   queue.require(troupe::permission_delete);
   require_exists(txn, queue);
   queue.require_one_format();
+  // A purge leaves a message with children, so the advice below would not help.
+  for (const auto& id : queue.ready_ids({}, 1))
+    sdk::require_no_children(txn, sdk::znode{queue.parent(state::ready).path() + "/" + id});
   if (queue.has_messages()) {
     sdk::txn::refuse(error_code::not_empty, "the queue " + queue.name() + " has " +
                                                 std::to_string(queue.size()) +

@@ -4,6 +4,7 @@
 #include <array>
 #include <utility>
 
+#include <troupe/sdk/foreign_znodes.hpp>
 #include <troupe/sdk/typed_recipe.hpp>
 
 #include "core/curator_frame.hpp"
@@ -353,8 +354,13 @@ bool queue_store::has_messages() {
 }
 
 bool queue_store::erase() {
+  sdk::require_no_children(txn_, parent(state::ready));
   options_.holders->remove_queue(name_);
-  return txn_.remove_some(private_) && txn_.remove_some(root_);
+  if (!txn_.remove_some(private_)) return false;
+  if (txn_.remove_some(root_)) return true;
+  sdk::txn::refuse(troupe::error_code::not_empty,
+                   root_.path() + " has too many other znodes below it; if no client needs them, "
+                                  "delete them with `troupe deleteall`");
 }
 
 }  // namespace queues

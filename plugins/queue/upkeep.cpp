@@ -121,7 +121,8 @@ bool purge_page(sdk::txn& txn, queue_store& queue, purge_position& at) {
     at.after = name;
     const auto stat = txn.find(sdk::znode{parent.path() + "/" + name}).value().stat;
     const bool claimed = txn.find(sdk::znode{queue.claims().path() + "/" + name}).has_value();
-    if (stat.czxid.value < at.cutoff && !claimed) queue.discard(from, name);
+    const bool has_foreign_data = from == state::ready && stat.num_children > 0;
+    if (stat.czxid.value < at.cutoff && !claimed && !has_foreign_data) queue.discard(from, name);
   }
   return names.size() < upkeep_page;
 }

@@ -1,3 +1,5 @@
+#include <troupe/sdk/foreign_znodes.hpp>
+
 #include "core/counter_value.hpp"
 #include "double_barrier.hpp"
 #include "methods.hpp"
@@ -24,8 +26,8 @@ void remove_barrier(sdk::txn& txn, const settings& options,
   const auto parent = txn.mount() / barriers_znode;
   const auto node = parent / params.getName();
   require_delete(txn, parent, node);
-  results.setRemoved(remove_object(txn, node));
-  if (results.getRemoved() && !txn.find(node)) txn.count(options.barrier_removed);
+  results.setRemoved(sdk::remove_leaf(txn, node));
+  if (results.getRemoved()) txn.count(options.barrier_removed);
 }
 
 void wait_barrier(sdk::txn& txn, Sync::WaitBarrierParams::Reader params,
@@ -158,7 +160,7 @@ void delete_latch(sdk::txn& txn, Sync::DeleteLatchParams::Reader params,
   const auto parent = txn.mount() / latches_znode;
   const auto node = parent / params.getName();
   require_delete(txn, parent, node);
-  if (!remove_object(txn, node))
+  if (!sdk::remove_leaf(txn, node))
     sdk::txn::refuse(error_code::no_node, "there is no latch " + node.name());
 }
 

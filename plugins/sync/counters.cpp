@@ -1,3 +1,5 @@
+#include <troupe/sdk/foreign_znodes.hpp>
+
 #include "core/counter_value.hpp"
 #include "methods.hpp"
 
@@ -170,8 +172,11 @@ void delete_counter(sdk::txn& txn, Sync::DeleteCounterParams::Reader params,
   const auto parent = txn.mount() / counters_znode;
   const auto node = parent / params.getName();
   require_delete(txn, parent, node);
-  const bool had_record = remove_object(txn, encoding_record(txn, node.name()));
-  if (!remove_object(txn, node) && !had_record)
+  sdk::require_no_children(txn, node);
+  const auto record = encoding_record(txn, node.name());
+  const bool had_record = txn.find(record).has_value();
+  if (!txn.remove_some(record)) return txn.run_again();
+  if (!txn.remove(node) && !had_record)
     sdk::txn::refuse(error_code::no_node, "there is no counter " + node.name());
 }
 

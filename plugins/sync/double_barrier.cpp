@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include <troupe/sdk/foreign_znodes.hpp>
+
 #include "methods.hpp"
 
 namespace synchronization {
@@ -114,17 +116,19 @@ void double_barrier::withdraw(std::string_view member) {
 }
 
 void double_barrier::erase() {
-  const auto is_member = [&](const std::string& name) {
-    return name != ready_name &&
-           txn_.find(listed_child(root_, name)).value().kind == troupe::node_kind::ephemeral;
-  };
-  if (!corrupt_ && (member_count() > max_members ||
-                    std::ranges::any_of(txn_.children(root_, max_members + 1), is_member)))
-    sdk::txn::refuse(error_code::not_empty, "the double barrier " + root_.name() +
-                                                " has members; delete it after they have left");
+  sdk::remove_leaf(txn_, ready_);
+  for (const auto& name : txn_.children(root_, max_members)) {
+    const auto member = listed_child(root_, name);
+    if (txn_.find(member).value().kind != troupe::node_kind::ephemeral) break;
+    if (!corrupt_)
+      sdk::txn::refuse(error_code::not_empty, "the double barrier " + root_.name() +
+                                                  " has members; delete it after they have left");
+    txn_.remove(member);
+  }
+  sdk::require_no_children(txn_, root_);
   settle();
   if (!txn_.remove_some(roster_) || !txn_.remove_some(record_)) return txn_.run_again();
-  if (!remove_object(txn_, root_) && !stored_ && !corrupt_)
+  if (!txn_.remove(root_) && !stored_ && !corrupt_)
     sdk::txn::refuse(error_code::no_node, "there is no double barrier " + root_.name());
 }
 

@@ -1,6 +1,8 @@
 #include <map>
 #include <utility>
 
+#include <troupe/sdk/foreign_znodes.hpp>
+
 #include "core/token_bucket.hpp"
 #include "core/waiting_line.hpp"
 #include "methods.hpp"
@@ -189,10 +191,12 @@ void delete_rate_limit(sdk::txn& txn, waiting_lines& lines,
                        Sync::DeleteRateLimitResults::Builder /*results*/) {
   bucket_store store{txn, view_of(params.getName())};
   require_delete(txn, txn.mount() / rate_limits_znode, store.root);
-  if (!store.is_corrupt && !txn.find(store.root)) store.require_exists(troupe::permission_delete);
+  if (!store.is_corrupt) store.require_exists(troupe::permission_delete);
+  sdk::require_no_children(txn, store.root);
   store.cancel_timer();
   lines.erase(store.root.name());
-  if (!txn.remove_some(store.record) || !txn.remove_some(store.root)) txn.run_again();
+  if (!txn.remove_some(store.record)) return txn.run_again();
+  txn.remove(store.root);
 }
 
 }  // namespace

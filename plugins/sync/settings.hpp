@@ -34,14 +34,6 @@ inline sdk::znode listed_child(const sdk::znode& parent, std::string_view name) 
   return sdk::znode{parent.path() + "/" + std::string{name}};
 }
 
-/// Deletes a znode with the stray znodes below it. Returns false if it is missing. The call runs
-/// again if one transaction cannot delete them all.
-inline bool remove_object(sdk::txn& txn, const sdk::znode& node) {
-  if (!txn.find(node)) return false;
-  if (!txn.remove_some(node)) txn.run_again();
-  return true;
-}
-
 /// Refuses the call unless `parent` has room for one more object.
 inline void require_room_in(sdk::txn& txn, const settings& options, const sdk::znode& parent) {
   txn.require_room();

@@ -298,7 +298,7 @@ void erase(sdk::txn& txn, const settings& options, Topics::DeleteParams::Reader 
   topic_store topic{txn, options, view_of(params.getTopic())};
   txn.require(topic.root(), troupe::permission_delete);
   txn.require(txn.mount(), troupe::permission_delete);
-  if (!topic.is_corrupt() && !txn.find(topic.root())) topic.require_exists();
+  if (!topic.is_corrupt()) topic.require_exists();
   if (!topic.erase()) txn.run_again();
 }
 

@@ -4,6 +4,7 @@
 #include <charconv>
 
 #include <troupe/base/check.hpp>
+#include <troupe/sdk/foreign_znodes.hpp>
 #include <troupe/sdk/typed_recipe.hpp>
 
 #include "schemas/topic.capnp.h"
@@ -115,12 +116,14 @@ void topic_store::ensure_exists() {
 }
 
 bool topic_store::erase() {
+  sdk::require_no_children(txn_, root_);
   if (corrupt_) generation_ = recover_generation();
   // The root carries the ACL, so it must not go before the header.
   if (!txn_.remove_some(header_)) return false;
   if (!timer_.empty()) txn_.cancel_timer(timer_);
   if (exists()) txn_.start_batch(erase_batch, generation());
-  return txn_.remove_some(root_);
+  txn_.remove(root_);
+  return true;
 }
 
 std::int64_t topic_store::append(std::string_view data) {

@@ -1,7 +1,9 @@
 #!/usr/bin/python3
-"""A stray child or a corrupt record affects only its own item, and the item can be deleted."""
+"""A stray child or a corrupt record affects only its own item, and foreign data survives."""
 
 import struct
+
+from kazoo.security import make_acl
 
 from support import servers
 from support.case import main
@@ -34,6 +36,32 @@ class Strays(MessagingCase):
         with self.assertRaisesRegex(Exception, "holds no"):
             call(**parameters)
 
+    def snapshot(self, path):
+        return (self.admin.get(f"/troupe/{path}"),
+                {name: self.snapshot(f"{path}/{name}") for name in self.children(path)})
+
+    def assert_spares(self, path, call, **parameters):
+        """The call fails while foreign data is at `path`, and its advice removes that data."""
+        self.plant(f"{path}/data", b"foreign")
+        before = self.snapshot(path)
+        with self.refused("not_empty", f"/troupe/{path} below it") as raised:
+            call(**parameters)
+        self.assertIn("troupe deleteall", str(raised.exception))
+        self.assertEqual(self.snapshot(path), before)
+        self.troupe("deleteall", f"/troupe/{path}")
+
+    def test_a_refused_delete_keeps_the_topic_and_hides_unreadable_names(self):
+        topics = self.client.recipe("topics")
+        topics.publish(topic=self.name, data="a")
+        self.assert_spares(f"topics/{self.name}/stray", topics.delete, topic=self.name)
+        self.assertEqual(topics.stats(topic=self.name)["messages"], 1)
+        self.plant(f"topics/{self.name}/secret")
+        self.admin.set_acls(f"/troupe/topics/{self.name}",
+                            [make_acl("world", "anyone", delete=True)])
+        with self.refused("not_empty") as raised:
+            topics.delete(topic=self.name)
+        self.assertNotIn("secret", str(raised.exception))
+
     def test_stray_children_of_a_queue(self):
         queue = self.client.queue(self.name)
         first, _ = queue.put_many(["a", "b"])
@@ -43,7 +71,10 @@ class Strays(MessagingCase):
         self.assertEqual(message.data, b"b")
         message.ack()
         self.admin.delete(f"/troupe/queues/{self.name}/queue-0000000001")
-        self.assertEqual(queue.purge(), 2)
+        queue.purge()
+        self.assertEqual(self.children(f"queues/{self.name}/entries"), [first])
+        self.assert_spares(f"queues/{self.name}/entries/{first}/x", queue.delete)
+        self.assertEqual(queue.purge(), 1)
         queue.delete()
 
     def test_corrupt_messages(self):
@@ -82,7 +113,7 @@ class Strays(MessagingCase):
         for garbage in GARBAGE:
             topics.publish(topic="bad", data="a")
             self.plant("topics/.sdk/data/topics/bad", garbage)
-            self.plant("topics/bad/stray/child")
+            self.assert_spares("topics/bad/stray", topics.delete, topic="bad")
             self.assertEqual([topic["messages"] for topic in topics.list()["topics"][:2]], [0, 1])
             self.assert_corrupt(topics.publish, topic="bad", data="b")
             topics.delete(topic="bad")
@@ -110,6 +141,8 @@ class Strays(MessagingCase):
                        == [0, size], "the view")
             self.assert_corrupt(groups.join, group="bad", member="c")
             self.assert_corrupt(groups.views, group="bad")
+            self.assert_spares("groups/bad/b", groups.delete, group="bad")
+            self.assertEqual(self.children("groups/bad"), ["a"])
             groups.delete(group="bad")
 
     def test_corrupt_views_and_stray_members(self):
@@ -121,9 +154,9 @@ class Strays(MessagingCase):
         for after, expected in ((0, ([1], 0)), (1, ([3], 1))):
             page = groups.views(group=self.name, after=after)
             self.assertEqual(([view["number"] for view in page["views"]], page["missed"]), expected)
-        for path in ("a/child", LONG_NAME):
-            self.plant(f"groups/{self.name}/{path}")
+        self.assert_spares(f"groups/{self.name}/a/x", groups.remove, group=self.name, member="a")
         groups.remove(group=self.name, member="a")
+        self.assert_spares(f"groups/{self.name}/{LONG_NAME}", groups.delete, group=self.name)
         groups.delete(group=self.name)
 
     def test_sync_objects(self):
@@ -134,7 +167,9 @@ class Strays(MessagingCase):
                              ("rate-limits", sync.delete_rate_limit)):
             for garbage in GARBAGE:
                 self.plant(f"sync/.sdk/data/{kind}/bad", garbage)
-                self.plant(f"sync/{kind}/bad/stray/child")
+                self.assert_spares(f"sync/{kind}/bad/stray", delete, name="bad")
+                if kind == "double-barriers":
+                    self.assert_spares(f"sync/{kind}/bad/ready/stray", delete, name="bad")
                 if kind == "rate-limits":
                     self.assert_corrupt(sync.acquire, name="bad")
                 delete(name="bad")
@@ -163,22 +198,47 @@ class Strays(MessagingCase):
                 self.plant(f"config/.sdk/data/{path}", garbage)
             self.assertEqual(len(config.history(key="k")["revisions"]), 1)
             self.assertEqual(config.status(key="k")["subscribers"], [])
-        self.plant("config/k/stray")
+        for purge in (False, True):
+            self.assert_spares("config/k/stray", config.delete, key="k", purge=purge)
+            self.assertEqual(config.get(key="k")["data"], b"b")
         config.delete(key="k", purge=True)
 
-    def test_more_stray_znodes_in_a_service_than_one_transaction_deletes(self):
-        service = self.client.service(self.name)
-        service.register("127.0.0.1", 1, instance_id="a", ttl=3600)
+    def test_stray_znodes_of_a_service(self):
+        services = self.client.recipe("services")
+        instance = {"service": self.name, "id": "a"}
+        registration = {**instance, "address": "127.0.0.1", "port": 1, "ttl_ms": 3_600_000}
+        services.register(**registration)
+        self.assert_spares(f"services/{self.name}/a/x", services.register, **registration)
+        self.assert_spares(f"services/{self.name}/a/x", services.deregister, **instance)
+        self.assertTrue(services.deregister(**instance)["removed"])
+        for name in ("stray", LONG_NAME):
+            self.assert_spares(f"services/{self.name}/{name}", services.delete, service=self.name)
+        services.delete(service=self.name)
+
+    def test_an_instance_expires_with_more_children_than_one_transaction_deletes(self):
+        services, path = self.client.recipe("services"), f"/troupe/services/{self.name}/a"
+        services.register(service=self.name, id="a", address="127.0.0.1", port=1, ttl_ms=3_600_000)
         batch = self.admin.transaction()
-        for number in range(1000):
-            batch.create(f"/troupe/services/{self.name}/a/{number}")
+        for number in range(1001):
+            batch.create(f"{path}/{number}")
         batch.commit()
-        for path in ("a/0/child", LONG_NAME):
-            self.plant(f"services/{self.name}/{path}")
-        with self.refused("not_empty"):
-            service.delete()
-        self.assertTrue(service.deregister("a"))
-        service.delete()
+        # The TTL becomes short only now, so that the instance cannot expire without the children.
+        self.admin.set(path, self.admin.get(path)[0].replace(b":3600000", b":100"))
+        services.heartbeat(service=self.name, id="a")
+        wait_until(lambda: not self.admin.exists(path), "the expiry")
+
+
+class CuratorFormat(MessagingCase):
+    options = {"queues.format": "curator"}
+
+    def test_deleting_a_queue_spares_other_znodes(self):
+        queue, path = self.client.queue(self.name), f"/troupe/queues/{self.name}/notes"
+        self.client.create(path, "foreign", parents=True)
+        with self.refused("not_empty", path):
+            queue.delete()
+        self.assertEqual(self.kazoo().get(path)[0], b"foreign")
+        self.troupe("deleteall", path)
+        queue.delete()
 
 
 if __name__ == "__main__":

@@ -1,0 +1,29 @@
+/// Protects the data that clients keep below a recipe's public znodes.
+#pragma once
+
+#include <string>
+
+#include <troupe/sdk/txn.hpp>
+
+namespace troupe::sdk {
+
+/// Refuses the call with `not_empty` if `node` has children, and names one if the caller may list
+/// them. A transaction bypasses their ACLs, so the caller must delete them with ordinary requests.
+inline void require_no_children(txn& in, const znode& node) {
+  const auto names = in.children(node, 1);
+  if (names.empty()) return;
+  const auto child = in.allows(node, permission_read, in.caller())
+                         ? "the znode " + node.path() + "/" + names.front()
+                         : std::string{"a znode"};
+  txn::refuse(error_code::not_empty,
+              node.path() + " has " + child +
+                  " below it; if no client needs that znode, delete it with `troupe deleteall`");
+}
+
+/// Like `txn::remove`, with the refusal of `require_no_children`.
+inline bool remove_leaf(txn& in, const znode& node) {
+  require_no_children(in, node);
+  return in.remove(node);
+}
+
+}  // namespace troupe::sdk
