@@ -200,7 +200,7 @@ class Strays(MessagingCase):
             self.assertEqual(config.status(key="k")["subscribers"], [])
         for purge in (False, True):
             self.assert_spares("config/k/stray", config.delete, key="k", purge=purge)
-            self.assertEqual(config.get(key="k")["data"], b"b")
+            self.assertEqual(config.get(key="k")["data"], "b")
         config.delete(key="k", purge=True)
 
     def test_stray_znodes_of_a_service(self):
