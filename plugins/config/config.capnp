@@ -83,8 +83,7 @@ interface Config {
   history @3 (key :Text, after :Int64) -> (revisions :List(Revision), hidden :UInt32)
           $Recipe.sessionless;
   # Returns up to 100 revisions behind the number `after`, oldest first. `hidden` counts those
-  # from before a deletion that the caller may not read. `corrupt` names the keys of this
-  # page that are listed without a value because their stored record is not valid.
+  # from before a deletion that the caller may not read.
 
   rollback @4 (call :Recipe.CallOptions, key :Text, revision :Int64, expectedRevision :Int64 = -1,
                message :Text) -> (outcome :Outcome $Recipe.jsonInline) $Recipe.sessionless;
@@ -96,6 +95,7 @@ interface Config {
   # Returns the next 200 readable keys below `prefix`, with up to 1 MiB of data, from
   # one state of the tree. Unless `next` is empty, pass it as `after` to continue. `omitted`
   # reports that there are keys which the caller may not read.
+  # `corrupt` names the keys that have no value because their stored record is not valid.
 
   delete @6 (call :Recipe.CallOptions, key :Text, expectedRevision :Int64 = -1, message :Text,
              purge :Bool) -> () $Recipe.sessionless;
