@@ -366,7 +366,7 @@ const std::vector<ensemble_bug>& ensemble_bugs() {
        {"is lost", "two histories", "contradicts", "left out"},
        only("storage.wal",
             behind<spoilt_storage>(log_filter::changes{damaged_one_votes, {}, {}, {}})),
-       200},
+       558},
       {"different_tree",
        {"are different", "data changed", "nobody wrote"},
        only("tree.znode", behind<different_tree>())}};
