@@ -14,7 +14,7 @@
 
 namespace scheduler {
 
-/// What the actor must know about a call before its decision.
+/// The facts that the actor needs about a call before its decision.
 struct call_plan {
   std::uint64_t request_id = 0;
   std::int64_t timeout_ms = 0;

@@ -20,7 +20,7 @@ constexpr std::size_t piece_bytes = 256 * 1024;
 constexpr std::uint64_t worth_a_mark = 1000;
 /// A stream has this power of two as the part of its bound while all connections hold too much.
 constexpr unsigned shift_of_the_modest = 4;
-/// What a question costs in a slice, beside the bytes of its answer.
+/// The cost of a request in a slice, in addition to the bytes of its response.
 constexpr std::size_t question_cost = 16 * 1024;
 /// The memory of an unacknowledged message. Its connection counts the bytes until they are sent.
 constexpr std::size_t max_call_bytes = 1024;

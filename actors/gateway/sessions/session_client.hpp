@@ -1,4 +1,4 @@
-/// What the session core keeps for each client of a gateway.
+/// The session core's state for each client of a gateway.
 #pragma once
 
 #include <cstdint>

@@ -10,7 +10,7 @@ namespace {
 
 /// Its key is the number of the generation to remove, or empty for all of them.
 constexpr const char* forget_batch = "sdk.forget_calls";
-/// What a remembered call takes beside its results.
+/// The size of a stored call without its results.
 constexpr std::uint64_t bytes_per_call = 256;
 /// Longer than the retries of a call with the longest wait.
 constexpr milliseconds removal_delay = std::chrono::minutes{10};

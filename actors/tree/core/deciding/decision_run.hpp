@@ -18,7 +18,7 @@ namespace troupe::tree {
 
 class mount_guards;
 
-/// What a recipe's decision can use, and a script or a guard cannot.
+/// The services of a recipe's decision. Scripts and guards cannot use them.
 struct decision_services {
   const mount_guards& receivers;
   const size_budget& budget;

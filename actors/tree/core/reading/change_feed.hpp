@@ -43,7 +43,7 @@ public:
   [[nodiscard]] zxid floor() const noexcept;
   [[nodiscard]] std::size_t bytes() const noexcept;
 
-  /// What a snapshot stores. The windows share their memory with the feed.
+  /// The state that a snapshot stores. The windows share their memory with the feed.
   struct contents {
     change_summary history;  ///< Of all changes so far.
     std::vector<std::pair<std::string, change_window>> followed;

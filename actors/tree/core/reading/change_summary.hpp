@@ -19,7 +19,7 @@ public:
     std::string path;
     bool subtree = false;  ///< The changes may be anywhere below `path` as well.
     zxid last;
-    /// Of a subtree: the newest change at or below each child, in two slots that the child's name
+    /// A subtree's newest change at or below each child, in two slots that the child's name
     /// selects. Empty if `last` stands for every child.
     std::vector<zxid> children = {};
   };

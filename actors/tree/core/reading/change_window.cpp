@@ -123,7 +123,7 @@ bool change_window::begin_txn(zxid at, wall_time time) {
 void change_window::add(const kept_change& one) {
   const bool attaches = one.readers || !one.long_data.is_null();
   const bool copies = one.data && one.long_data.is_null();
-  // Of a transaction that is too large to keep, only the paths are needed.
+  // The window needs only the paths of a transaction that is too large to keep.
   const bool fits = draft_.size() + draft_attached_bytes_ <= most_bytes_;
   if (fits) {
     put<4>(draft_, {std::uint64_t{one.index} << 2 | static_cast<std::uint64_t>(one.what),

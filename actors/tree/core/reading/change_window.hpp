@@ -89,7 +89,7 @@ public:
   };
 
 private:
-  /// What a change holds by a counted pointer.
+  /// The reference-counted parts of a change.
   struct attachment {
     acl_pointer readers;
     blob long_data;

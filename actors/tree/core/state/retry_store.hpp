@@ -64,7 +64,7 @@ public:
   void advance(std::uint32_t epoch, wall_time now);
   void clear();
 
-  /// What the leaders have last reported about the members.
+  /// Returns the leaders' latest report about the members.
   [[nodiscard]] member_support support() const noexcept { return support_; }
   void set_support(member_support support) noexcept { support_ = support; }
 

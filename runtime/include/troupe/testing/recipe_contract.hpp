@@ -14,7 +14,7 @@ namespace troupe::testing {
 
 class sim_client;
 
-/// What a sample does to the znodes of the mount.
+/// The effect of a sample on the znodes of the mount.
 enum class call_effect : std::uint8_t {
   reads,    ///< Changes nothing.
   adds,     ///< Accepts new work, so a full mount must refuse it.
