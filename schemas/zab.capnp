@@ -41,6 +41,7 @@ struct ZabMessage {
   hasEnsembleIds @26 :Bool;
   ensemble @27 :UInt64;        # 0: the sender has none yet.
   ensembleStrict @28 :Bool;    # Every member has stored the id.
+  excludesOlderReleases @30 :Bool;  # Releases before 0.3.0 must not get the sender's history.
 }
 
 struct Join {
@@ -52,6 +53,7 @@ struct Join {
   shared @5 :Bool;
   canReconfigure @6 :Bool;
   hasRetryStore @7 :Bool;
+  allowsDowngrade @8 :Bool;
 }
 
 struct MembershipRecord {

@@ -1,9 +1,19 @@
 #include <troupe/base/check.hpp>
 
+#include <atomic>
 #include <cstdio>
 #include <cstdlib>
 
 namespace troupe {
+namespace {
+
+std::atomic<bool> audits{false};
+
+}  // namespace
+
+bool audits_enabled() noexcept { return audits.load(std::memory_order_relaxed); }
+
+void enable_audits() noexcept { audits.store(true, std::memory_order_relaxed); }
 
 void check_failed(std::string_view condition, std::string_view explanation, std::string_view file,
                   int line) noexcept {

@@ -181,7 +181,9 @@ private:
 };
 
 simulation::simulation(std::uint64_t seed, sim_network_options network)
-    : world_(std::make_unique<world>(seed, network)) {}
+    : world_(std::make_unique<world>(seed, network)) {
+  enable_audits();
+}
 
 simulation::~simulation() {
   world_->servers.clear();

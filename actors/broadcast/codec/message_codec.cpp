@@ -33,6 +33,7 @@ void put_body(builder into, const zab::join& m) {
   join.setShared(m.shared);
   join.setCanReconfigure(m.can_reconfigure);
   join.setHasRetryStore(m.has_retry_store);
+  join.setAllowsDowngrade(m.allows_downgrade);
 }
 void put_body(builder into, const zab::committed_members& m) {
   auto record = into.initCommittedMembers();
@@ -213,7 +214,7 @@ zab::body get_body(reader from) {
     const auto join = from.getJoin();
     return zab::join{join.getAcceptedEpoch(), join.getCurrentEpoch(),  {join.getLast()},
                      join.getMember(),        join.getWantsSnapshot(), join.getShared(),
-                     join.getCanReconfigure(), join.getHasRetryStore()};
+                     join.getCanReconfigure(), join.getHasRetryStore(), join.getAllowsDowngrade()};
   }
   case wire::ZabMessage::COMMITTED_MEMBERS:
     return zab::committed_members{
@@ -294,6 +295,7 @@ kj::Array<capnp::word> flatten(const zab::message& said) {
   capnp::MallocMessageBuilder message{words_for(said)};
   auto into = message.initRoot<wire::ZabMessage>();
   into.setConversation(said.conversation);
+  into.setExcludesOlderReleases(said.excludes_older_releases);
   if (said.ensemble) {
     into.setHasEnsembleIds(true);
     into.setEnsemble(said.ensemble->id);
@@ -353,8 +355,10 @@ void encode_in_parts(zab::message said, std::size_t most_bytes, std::vector<blob
   if (!rest) return into.push_back(std::move(bytes));
   const auto conversation = said.conversation;
   const auto ensemble = said.ensemble;
+  const auto excludes_older_releases = said.excludes_older_releases;
   encode_in_parts(std::move(said), most_bytes, into);
-  encode_in_parts({conversation, *std::move(rest), ensemble}, most_bytes, into);
+  encode_in_parts({conversation, *std::move(rest), ensemble, excludes_older_releases}, most_bytes,
+                  into);
 }
 
 blob step_encoder::encode(const zab::message& said) {
@@ -402,7 +406,8 @@ result<zab::message> decode(const blob& bytes) {
     capnp::FlatArrayMessageReader message{
         {reinterpret_cast<const capnp::word*>(words), view.size() / sizeof(capnp::word)}, limits};
     const auto root = message.getRoot<wire::ZabMessage>();
-    return zab::message{root.getConversation(), get_body(root), get_ensemble(root)};
+    return zab::message{root.getConversation(), get_body(root), get_ensemble(root),
+                        root.getExcludesOlderReleases()};
   } catch (const kj::Exception& e) {
     return refusal(e.getDescription().cStr());
   } catch (const not_understood& e) {

@@ -22,6 +22,9 @@ outcome follower::link_down(server_id peer) {
 outcome follower::received(server_id from, message& message) {
   if (from != leader_ || message.conversation != conversation_) return outcome::goes_on;
   heard_ = shared_.now;
+  // Only a server that has its leader's history may conclude that it has no such records.
+  if (message.excludes_older_releases || serving())
+    shared_.excludes_older_releases = message.excludes_older_releases;
   return std::visit([this](auto& one) { return take(one); }, message.body);
 }
 

@@ -9,7 +9,7 @@ void follower::join() {
   const auto& known = shared_.epochs;
   say(zab::join{known.accepted, known.current, shared_.log.durable(),
                 known.member && shared_.doubts != doubt::history, shared_.doubts != doubt::none,
-                known.shared, true, true});
+                known.shared, true, true, shared_.fixed.allows_downgrade});
 }
 
 outcome follower::take(const new_epoch& message) {

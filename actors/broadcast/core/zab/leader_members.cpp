@@ -7,6 +7,11 @@ const char* leader::objection_to(server_id server, const join& said) const {
   if (!shared_.members.admits(server)) return "it is not a member; add it, or stop it";
   if (shared_.members.is_dynamic() && !said.can_reconfigure)
     return "release 0.1.0 cannot join an ensemble that has been reconfigured";
+  if (shared_.excludes_older_releases && !said.has_retry_store) {
+    return "this ensemble has retry records that releases before 0.3.0 cannot read. Upgrade this "
+           "member; or restart an upgraded member with allow_downgrade: true on broadcast.zab, "
+           "and wait for the event downgrade_allowed";
+  }
   return nullptr;
 }
 

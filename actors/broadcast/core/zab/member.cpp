@@ -11,7 +11,8 @@ namespace troupe::broadcast::zab {
 member::member(settings fixed, history log, epochs on_disk, monotonic_time now)
     : fixed_(std::move(fixed)), log_(std::move(log)), epochs_(on_disk), now_(now),
       granted_(now + fixed_.lease), roster_(fixed_.members, fixed_.voters),
-      shared_{fixed_, log_, epochs_, out_, now_, last_token_, doubts_, granted_, roster_} {
+      shared_{fixed_,      log_,    epochs_,  out_,    now_,
+              last_token_, doubts_, granted_, roster_, excludes_older_releases_} {
   note_appended(log_.after(log_.committed()).value_or(std::vector<encoded_txn>{}));
 }
 
@@ -323,6 +324,11 @@ void member::proposed(std::uint32_t epoch, std::vector<proposal> proposals) {
     if (!one.established() || one.epoch() != epoch) return outcome::goes_on;
     return one.proposed(std::move(proposals));
   });
+}
+
+void member::exclude_older_releases(bool excluded) {
+  if (std::exchange(excludes_older_releases_, excluded) == excluded) return;
+  with<leader>([](leader& role) { return role.members_changed(); });
 }
 
 bool member::forward_to_leader(std::vector<write_request>& requests) {

@@ -63,8 +63,9 @@ void leader::describe(overview& to) const {
 }
 
 member_support leader::retry_support() const {
+  if (shared_.fixed.allows_downgrade) return member_support::not_all;
   for (const auto& [id, one] : learners_)
-    if (!one.said.has_retry_store) return member_support::not_all;
+    if (!one.said.has_retry_store || one.said.allows_downgrade) return member_support::not_all;
   for (const auto& [id, entry] : shared_.members.everyone().members)
     if (id != shared_.fixed.self && !learners_.contains(id)) return member_support::unknown;
   return member_support::all;

@@ -38,6 +38,13 @@ struct retry_record {
 /// Whether the members of an ensemble have the retry store, which releases before 0.3.0 lack.
 enum class member_support : std::uint8_t { unknown, all, not_all };
 
+/// The leader's report on retry records that releases before 0.3.0 cannot read.
+enum class older_releases : std::uint8_t {
+  unchanged,
+  excluded,  ///< A new transaction has such a record.
+  admitted,  ///< All such records have expired, and the leader writes no more.
+};
+
 /// The retry store as a decision sees it, with the records of the transactions in flight.
 class retry_access {
 public:

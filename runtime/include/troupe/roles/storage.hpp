@@ -77,6 +77,7 @@ struct end {
   std::vector<history_point> epoch_ends;  ///< as in `described`
   /// Not `epochs.member`: this server must not vote (ZOOKEEPER-261, 2325, 3056).
   bool blank = true;
+  bool excludes_older_releases = false;  ///< The value of the newest `append`.
 };
 }  // namespace recovery
 
@@ -212,6 +213,8 @@ struct append {
   /// And not before everything that waits on this thread now was done: what the sender has to say
   /// to others leaves first.
   bool alone = false;
+  /// Releases before 0.3.0 must not open this history. Storage records a change first.
+  bool excludes_older_releases = false;
 };
 
 /// Makes the epochs durable; answered by `epochs_written`. One at a time. If there is no space,

@@ -38,6 +38,7 @@ struct prepared {
   bool unasked = false;  ///< the reaper's, not the answer to a `prepare`
   bool lingers = false;  ///< nobody waits for any of it: see `decision_tree::let_linger`
   std::vector<proposal> proposals;
+  troupe::older_releases older_releases = older_releases::unchanged;
 };
 /// To the broadcast: the piece given by `load` is in the tree. `failure` is empty, or says what is
 /// wrong with the piece, and then the tree must not be used.
