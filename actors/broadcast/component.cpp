@@ -18,6 +18,20 @@ namespace troupe::broadcast {
 
 using namespace std::chrono_literals;
 
+namespace {
+
+sdk::option_spec downgrade_option() {
+  return sdk::option_spec::boolean(
+             "allow_downgrade",
+             "Prepares the way back to release 0.2.0: the leader stores retry results as that "
+             "release does, and each server logs downgrade_allowed when its data is ready. "
+             "Meanwhile a write to the tree takes only a session's growing numbers as its "
+             "Idempotency-Key. Setting it on one member is enough.")
+      .by_default(false);
+}
+
+}  // namespace
+
 sdk::component_type local_type() {
   sdk::component_type type;
   type.name = "broadcast.local";
@@ -44,7 +58,8 @@ sdk::component_type local_type() {
           "The server starts in this epoch or a later one. After a restore, set it above every "
           "epoch used before, so that zxids and fencing tokens of locks keep growing.")
           .by_default(1)
-          .between(1, 2'000'000'000)};
+          .between(1, 2'000'000'000),
+      downgrade_option()};
   type.on_failure = sdk::failure_policy::stop_node;
   type.factory = [](sdk::component_context& context) {
     return sdk::component_instance{sdk::spawn_pinned<local_actor>(context.unit, context)};
@@ -96,6 +111,7 @@ std::vector<sdk::option_spec> zab_options() {
                   "memory what is to be logged. When that is more than this, it stops.")
           .by_default(std::int64_t{256} * 1024 * 1024)
           .between(1024, std::int64_t{64} * 1024 * 1024 * 1024),
+      downgrade_option(),
   };
 }
 

@@ -9,6 +9,7 @@
 
 #include <troupe/sdk/log.hpp>
 
+#include "actors/broadcast/core/empty_write.hpp"
 #include "actors/broadcast/ensemble_file.hpp"
 #include "actors/broadcast/member_requests.hpp"
 
@@ -33,6 +34,7 @@ local_actor::local_actor(caf::actor_config& config, sdk::reactor_unit& home,
       clock_(context.ports.clock), timers_(context.ports.timers),
       server_(context.deployment.server), disk_(context.ports.disk),
       leave_ensemble_(context.options.boolean("leave_ensemble")),
+      allow_downgrade_(context.options.boolean("allow_downgrade")),
       min_epoch_(static_cast<std::uint32_t>(context.options.integer("min_epoch"))),
       epoch_limit_(static_cast<std::uint32_t>(context.options.integer("epoch_transactions"))),
       in_flight_(context.metrics->gauge("troupe_broadcast_proposals_in_flight",
@@ -76,6 +78,7 @@ caf::behavior local_actor::make_behavior() {
 
 void local_actor::on_exit() {
   linger_end_.reset();
+  downgrade_poll_.reset();
   // Listeners point backwards along the wires; keeping them would keep a cycle of actors alive.
   listeners_.clear();
 }
@@ -145,6 +148,7 @@ void local_actor::take_piece(storage::recovery::end& end) {
   if (const auto bad = disk_.remove(ensemble_file); bad && end.epochs.shared)
     return fail(bad->message);
   recovered_end_ = end;
+  excludes_older_releases_ = end.excludes_older_releases;
   history_known_ = true;
   // A quorum of one: what is durable here is committed, known to be or not.
   phase_ = phase::committing_rest;
@@ -199,15 +203,18 @@ void local_actor::lead() {
   for (const auto& one : listeners_)
     one.send(serving());
   // Clients such as Curator would move to the listed servers.
-  if (std::exchange(has_former_members_, false)) {
-    ++preparing_;
-    tree_.send(publish_members({}));
-  }
-  if (!early_.empty()) {
-    ++preparing_;
-    tree_.send(role::tree::prepare{std::exchange(early_, {})});
-  }
+  if (std::exchange(has_former_members_, false)) prepare(publish_members({}));
+  if (!early_.empty()) prepare({std::exchange(early_, {})});
+  poll_for_downgrade();
   report_ready();
+}
+
+void local_actor::poll_for_downgrade() {
+  if (!allow_downgrade_ || !excludes_older_releases_) return;
+  downgrade_poll_ = timers_.after(downgrade_poll_interval, [this] {
+    if (phase_ == phase::serving && leading_ && !withdrawing_) prepare({{empty_write()}});
+    poll_for_downgrade();
+  });
 }
 
 // ------------------------------------------------------------------ writes
@@ -226,8 +233,13 @@ void local_actor::submit(role::broadcast::submit& message) {
     refuse(message.requests);
     return;
   }
+  prepare({std::move(message.requests)});
+}
+
+void local_actor::prepare(role::tree::prepare batch) {
   ++preparing_;
-  tree_.send(role::tree::prepare{std::move(message.requests)});
+  batch.support = allow_downgrade_ ? member_support::not_all : member_support::all;
+  tree_.send(std::move(batch));
 }
 
 void local_actor::space_changed(const storage::space_changed& message) {
@@ -285,6 +297,8 @@ void local_actor::refuse(std::vector<role::tree::request>& requests) {
 void local_actor::prepared(role::tree::prepared& message) {
   if (message.epoch != epochs_.current || !leading_) return;  // of a time when it still led
   if (!message.unasked) --preparing_;
+  if (message.older_releases != older_releases::unchanged)
+    excludes_older_releases_ = message.older_releases == older_releases::excluded;
   linger(message.lingers);
   order_.proposed(std::move(message.proposals));
   if (withdrawing_) return settle_space();
@@ -313,7 +327,8 @@ void local_actor::advance() {
   held_ = bound && preparing_ > 0 && !held_;
   if (!held_ && !lingers_) {
     if (auto txns = order_.take_appends(); !txns.empty())
-      storage_.send(storage::append{std::move(txns), order_.committed(), bound});
+      storage_.send(storage::append{std::move(txns), order_.committed(), bound, false,
+                                    excludes_older_releases_});
   }
   if (auto committed = order_.take_deliveries(); !committed.empty()) {
     tree_.send(role::tree::deliver{std::move(committed)});
@@ -340,7 +355,7 @@ void local_actor::finish_if_drained() {
   // Storage takes nothing before it has given out all that it recovered.
   if (!history_known_) return finish();
   // The log notes how far everything is committed, so that a clean start replays nothing twice.
-  storage_.send(storage::append{{}, order_.committed(), false});
+  storage_.send(storage::append{{}, order_.committed(), false, false, excludes_older_releases_});
   finish();
 }
 

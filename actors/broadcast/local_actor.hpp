@@ -36,10 +36,12 @@ private:
   void history_complete();
   void take_epoch();
   void lead();
+  void poll_for_downgrade();
   [[nodiscard]] bool epoch_is_full() const;
   void next_epoch_if_drained();
 
   void submit(role::broadcast::submit& message);
+  void prepare(role::tree::prepare batch);
   void space_changed(const role::storage::space_changed& message);
   void settle_space();
   void refuse(std::vector<role::tree::request>& requests);
@@ -63,6 +65,7 @@ private:
   const server_id server_;
   sdk::disk& disk_;
   const bool leave_ensemble_;      ///< The operator allows this server to take a member's history.
+  const bool allow_downgrade_;     ///< The tree must write what release 0.2.0 can read.
   const std::uint32_t min_epoch_;  ///< No new epoch is lower; at least 1.
   const std::uint32_t epoch_limit_;
   const sdk::gauge in_flight_, leading_now_, writable_;  ///< counter at which a new epoch is taken
@@ -79,7 +82,8 @@ private:
   monotonic_time others_wait_until_;  ///< some `submit` was not `disk_bound`
   bool held_ = false;                 ///< what is proposed waits for more of the same turn
   bool lingers_ = false;              ///< nobody waits for anything of it
-  sdk::timer linger_end_;
+  sdk::timer linger_end_, downgrade_poll_;
+  bool excludes_older_releases_ = false;  ///< As in `role::storage::append`.
   bool withdrawing_ = false;     ///< space ran out, and the tree has not answered everything yet
   std::uint64_t preparing_ = 0;  ///< batches that the tree has not answered yet
   std::vector<role::tree::request> early_;  ///< came before this server serves

@@ -9,6 +9,7 @@
 
 #include "actors/broadcast/codec/message_codec.hpp"
 #include "actors/broadcast/codec/txn_origin.hpp"
+#include "actors/broadcast/core/empty_write.hpp"
 #include "actors/broadcast/voters_note.hpp"
 
 namespace troupe::broadcast {
@@ -32,6 +33,7 @@ zab::settings settings_of(const sdk::component_context& context) {
   settings.most_gathered = most_gathered;
   settings.commit_delay = context.options.duration("commit_delay");
   settings.keep_bytes = context.options.bytes("keep_bytes");
+  settings.allows_downgrade = context.options.boolean("allow_downgrade");
   return settings;
 }
 
@@ -190,6 +192,8 @@ void zab_actor::begin_if_known() {
   core_.emplace(settings_, std::move(*recovering_), epochs, ports_.clock.now());
   recovering_.reset();
   core_->loaded_members(loaded_members_);
+  stored_exclusion_ = recovered_end_->excludes_older_releases;
+  core_->exclude_older_releases(stored_exclusion_);
   std::optional<std::string> objection;
   if (!core_->members().is_dynamic()) {
     objection = objection_to_voters(ports_.disk, settings_.voters, on_disk.shared);
@@ -238,7 +242,17 @@ void zab_actor::tick() {
   });
   log_again_if_possible();
   leave_if_too_much_waits();
+  poll_for_downgrade();
   if (phase_ == phase::running) schedule_tick();
+}
+
+void zab_actor::poll_for_downgrade() {
+  if (phase_ != phase::running || !decides() || core_->hands_over() ||
+      !core_->excludes_older_releases() || core_->retry_support() != member_support::not_all ||
+      stepped_ < next_downgrade_poll_)
+    return;
+  next_downgrade_poll_ = stepped_ + downgrade_poll_interval;
+  prepare({empty_write()});
 }
 
 /// A leader hands over first, so that another has everything that was proposed here, and leads at
@@ -257,7 +271,7 @@ void zab_actor::leave() {
     carry_out();
     if (core_->log().durable() == core_->log().last())
       // The log notes how far everything is committed, so that a clean start replays nothing twice.
-      storage_.send(storage::append{{}, core_->log().committed(), false});
+      append_to_log({{}, core_->log().committed()});
   }
   finish();
 }

@@ -59,6 +59,7 @@ private:
   void schedule_tick();
   void tick_in_time();
   void tick();
+  void poll_for_downgrade();
   [[nodiscard]] nanoseconds tick_interval() const noexcept { return settings_.ping_interval / 4; }
   /// Lets the core do something, and carries out what it wants.
   template <class Step>
@@ -91,6 +92,8 @@ private:
   void carry_out(zab::effect::diverged& wanted);
   void carry_out(zab::effect::note& wanted);
   void carry_out(zab::effect::alarm& wanted);
+  /// Every append goes through here, because each one sets the data directory's version.
+  void append_to_log(role::storage::append message);
   void truncated(zxid last);
   /// Gateways hear that this server serves when its tree, and whoever listens to that, has all that
   /// was delivered before.
@@ -175,6 +178,8 @@ private:
   std::map<server_id, std::uint64_t> links_;
   std::map<server_id, std::vector<blob>> outbox_;  ///< of this step
   codec::step_encoder encoder_;
+  bool stored_exclusion_ = false;  ///< The newest `excludes_older_releases` that storage has.
+  monotonic_time next_downgrade_poll_;
   bool truncating_ = false;
   std::string full_path_;       ///< where there is no space; empty if there is
   bool log_skips_ = false;      ///< whatever comes of this epoch, since there was none

@@ -18,6 +18,10 @@ void zab_actor::carry_out() {
   if (links_.empty()) follow_members();
   if (const auto own = identity_->take_affiliation(core_->on_disk(), lineage_))
     attach_to_peers(*own);
+  // Ahead of the effects, because a snapshot can bring retry records without any append.
+  if (const bool excludes = core_->excludes_older_releases();
+      std::exchange(stored_exclusion_, excludes) != excludes)
+    append_to_log({});
   for (auto& any : core_->take_effects())
     std::visit([this](auto& one) { carry_out(one); }, any);
   encoder_.forget();
@@ -47,8 +51,12 @@ void zab_actor::carry_out(effect::send& wanted) {
 void zab_actor::carry_out(effect::append& wanted) {
   if (truncating_) return behind_truncation_.push_back(std::move(wanted));
   const bool disk_bound = ports_.clock.now() >= others_wait_until_;
-  storage_.send(
-      role::storage::append{std::move(wanted.txns), wanted.committed, disk_bound, disk_bound});
+  append_to_log({std::move(wanted.txns), wanted.committed, disk_bound, disk_bound});
+}
+
+void zab_actor::append_to_log(role::storage::append message) {
+  message.excludes_older_releases = stored_exclusion_;
+  storage_.send(std::move(message));
 }
 
 void zab_actor::carry_out(effect::truncate& wanted) {

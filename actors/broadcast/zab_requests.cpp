@@ -95,6 +95,9 @@ void zab_actor::prepared(role::tree::prepared& message) {
   const auto heir =
       message.unasked ? server_id{} : member_requests_.prepared(message, ++prepares_answered_);
   step([&](zab::member& core) {
+    if (message.older_releases != older_releases::unchanged && core.leads() &&
+        core.on_disk().current == message.epoch)
+      core.exclude_older_releases(message.older_releases == older_releases::excluded);
     core.proposed(message.epoch, std::move(message.proposals));
     if (heir != server_id{} && core.leads()) core.hand_over("an operator asked for it", heir);
   });

@@ -39,7 +39,7 @@ void zab_actor::log_again(zxid last) {
   behind_truncation_.clear();
   auto rest = core_->log().after(last);
   TROUPE_CHECK(rest.has_value(), "what is not durable is in memory");
-  if (!rest->empty()) storage_.send(storage::append{*std::move(rest), core_->log().committed()});
+  if (!rest->empty()) append_to_log({*std::move(rest), core_->log().committed()});
   if (!log_skips_) step([](zab::member& core) { core.space_changed(true); });
 }
 

@@ -5,6 +5,7 @@
 
 #include <troupe/sdk/log.hpp>
 
+#include "actors/broadcast/core/empty_write.hpp"
 #include "actors/broadcast/ensemble_file.hpp"
 #include "actors/broadcast/zab_actor.hpp"
 
@@ -125,12 +126,7 @@ void zab_actor::follow_members() {
   }
   // The log records a commit only with the next transaction. Without that record, a restarted
   // member would need a quorum of the old members, which may be gone by then.
-  if (core_->leads()) {
-    write_request nothing;
-    nothing.who = std::make_shared<std::vector<identity>>(1, identity{"super", ""});
-    nothing.op = multi_op{{check_op{"/"}}};
-    prepare({std::move(nothing)});
-  }
+  if (core_->leads()) prepare({empty_write()});
 }
 
 void zab_actor::report_status(std::uint64_t token) {

@@ -109,6 +109,8 @@ void wal_actor::append(messages::append& message) {
   if (stopping_) return;
   if (change_ != change::none && !message.txns.empty())
     return fail("something was appended while the history was to be changed");
+  if (const auto bad = releases_->exclude_older_releases(message.excludes_older_releases))
+    return give_up("the format version cannot be stored", bad->message);
   if (const auto bad = journal_->append(std::move(message.txns), message.committed)) {
     return fail(bad->message);
   }
@@ -270,6 +272,7 @@ void wal_actor::report(std::uint64_t token) {
     add("committed_zxid", to_text(journal_->committed()));
     add("log_after_zxid", to_text(journal_->history().log_after()));
     add("waiting_transactions", std::to_string(journal_->waiting()));
+    add("downgrade", releases_->excludes_older_releases() ? "blocked" : "allowed");
   }
   add("segments", std::to_string(usage_.segments));
   add("log_bytes", std::to_string(usage_.log_bytes));

@@ -27,6 +27,7 @@
 #include "actors/storage/files/recovery.hpp"
 #include "actors/storage/files/snapshot_reader.hpp"
 #include "actors/storage/files/snapshot_writer.hpp"
+#include "actors/storage/release_guard.hpp"
 #include "actors/storage/wal_metrics.hpp"
 
 namespace troupe::storage {
@@ -204,6 +205,7 @@ private:
   bool inventory_running_ = false;
   std::unique_ptr<sdk::directory_lock> lock_;  ///< as long as this server uses the directory
   std::optional<directory_watch> watch_;       ///< Exists once the directory is opened.
+  std::optional<release_guard> releases_;      ///< Exists once the directory is opened.
   role::storage::log_client log_client_;
   role::storage::snapshot_client snapshot_client_;
   role::storage::history_client history_client_;

@@ -162,6 +162,7 @@ void wal_actor::use_opened(opened& found) {
   log_recovered(facts);
   if (format_.keys) encryption_.update(ports_.disk, *format_.keys, facts.outdated);
   instance_ = facts.identity.instance;
+  releases_.emplace(ports_.disk, facts.identity);
   epochs_ = facts.epochs;
   writer_ = std::make_shared<log_writer>(ports_.disk, instance_, facts.log.end, facts.log.last,
                                          settings_.direct_writes, facts.tail, format_);
@@ -226,7 +227,8 @@ void wal_actor::give_piece() {
       .history_hash = history.last().hash,
       .log_after = history.log_after(),
       .epoch_ends = {},
-      .blank = !epochs_.member};
+      .blank = !epochs_.member,
+      .excludes_older_releases = releases_->excludes_older_releases()};
   for (const auto& point : history.epoch_ends())
     end.epoch_ends.push_back({point.zxid, point.hash});
   log_client_.send(messages::recovered{std::move(end)});

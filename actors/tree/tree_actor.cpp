@@ -218,6 +218,7 @@ void tree_actor::prepare(role::tree::prepare& message) {
     else
       answer.proposals.emplace_back(std::move(std::get<verdict>(outcome)));
   }
+  answer.older_releases = tree_.preparing().retries().take_report();
   tell_complaints();
   if (tree_.preparing().exhausted() && !std::exchange(told_exhausted_, true))
     log::error("zxids_exhausted", {{"epoch", answer.epoch},

@@ -14,6 +14,10 @@ namespace troupe::storage {
 namespace {
 
 constexpr const char* identity_title = "troupe-identity";
+/// Older releases print this text when they refuse the directory, so it says what to do.
+constexpr std::string_view identity_version_2 =
+    "2 (valid data of Troupe 0.3.0 or later; to downgrade, first run that release with "
+    "--set broadcast.allow_downgrade=true until it logs downgrade_allowed)";
 constexpr const char* epochs_title = "troupe-epochs";
 constexpr const char* member_title = "troupe-member";
 constexpr const char* shared_title = "troupe-shared";
@@ -29,11 +33,11 @@ std::vector<fact> facts_of(const epoch_facts& epochs) {
 
 /// Reads the values of `facts` from a file. False if there is none.
 result<bool> read_facts(sdk::disk& disk, const char* path, const char* title,
-                        std::vector<fact>& facts) {
+                        std::vector<fact>& facts, std::string_view version = "1") {
   const auto text = read_small_file(disk, path);
   if (!text) return failure{text.error().message};
   if (!*text) return false;
-  auto bad = decode_facts(**text, title, facts);
+  auto bad = decode_facts(**text, title, facts, version);
   for (const auto& one : facts) {
     if (!one.hexadecimal && one.value > std::numeric_limits<std::uint32_t>::max()) {
       bad = "the value of " + std::string{one.key} + " is too large";
@@ -52,14 +56,17 @@ std::uint32_t narrow(const fact& one) { return static_cast<std::uint32_t>(one.va
 
 result<std::optional<directory_identity>> read_identity(sdk::disk& disk) {
   auto facts = facts_of(directory_identity{});
-  const auto found = read_facts(disk, identity_file, identity_title, facts);
+  const auto newer = read_facts(disk, identity_file, identity_title, facts, identity_version_2);
+  const auto found = newer ? newer : read_facts(disk, identity_file, identity_title, facts);
   if (!found) return found.error();
   if (!*found) return std::optional<directory_identity>{};
-  return std::optional{directory_identity{{narrow(facts[0])}, facts[1].value}};
+  return std::optional{directory_identity{{narrow(facts[0])}, facts[1].value, !!newer}};
 }
 
 sdk::io_status write_identity(sdk::disk& disk, const directory_identity& identity) {
-  return sdk::replace_file(disk, identity_file, encode_facts(identity_title, facts_of(identity)));
+  const auto version = identity.excludes_older_releases ? identity_version_2 : "1";
+  return sdk::replace_file(disk, identity_file,
+                           encode_facts(identity_title, facts_of(identity), version));
 }
 
 result<std::optional<epoch_facts>> read_epochs(sdk::disk& disk) {

@@ -10,10 +10,11 @@
 
 namespace troupe::storage {
 
-/// Written once, when the directory is first used.
+/// Written when the directory is first used. Only `excludes_older_releases` changes later.
 struct directory_identity {
   server_id server;
   std::uint64_t instance = 0;  ///< random; in every file, so that files of others are noticed
+  bool excludes_older_releases = false;  ///< The file has version 2, which they refuse.
 };
 
 /// Nothing if there is no identity yet; a failure if it is damaged.

@@ -10,7 +10,6 @@
 namespace troupe::storage {
 namespace {
 
-constexpr std::string_view version = "1";
 constexpr std::size_t largest = 4096;
 
 /// Takes one line off the front of `text`.
@@ -32,7 +31,8 @@ bool read_number(std::string_view text, std::uint64_t& value, bool hexadecimal) 
 
 }  // namespace
 
-std::string encode_facts(std::string_view title, const std::vector<fact>& facts) {
+std::string encode_facts(std::string_view title, const std::vector<fact>& facts,
+                         std::string_view version) {
   std::string text{title};
   text.append(" ").append(version).append("\n");
   for (const auto& one : facts) {
@@ -44,10 +44,10 @@ std::string encode_facts(std::string_view title, const std::vector<fact>& facts)
 }
 
 std::optional<std::string> decode_facts(std::string_view text, std::string_view title,
-                                        std::vector<fact>& facts) {
+                                        std::vector<fact>& facts, std::string_view version) {
   auto rest = text;
   const auto first = take_line(rest);
-  if (first.starts_with(std::string{title} + " ") && !first.ends_with(" 1")) {
+  if (first.starts_with(std::string{title} + " ") && first.substr(title.size() + 1) != version) {
     return "it has format version " + std::string{first.substr(title.size() + 1)} +
            ", this program reads version 1";
   }
@@ -60,7 +60,7 @@ std::optional<std::string> decode_facts(std::string_view text, std::string_view 
       return "the value of " + std::string{one.key} + " is not a number";
     }
   }
-  if (encode_facts(title, facts) != text) return "its checksum does not fit";
+  if (encode_facts(title, facts, version) != text) return "its checksum does not fit";
   return {};
 }
 

@@ -71,6 +71,34 @@ TEST_CASE("retry store: older members are remembered while they are away", "[tre
   CHECK_FALSE(restarted.tree_.preparing().retries().has_older_members());
 }
 
+TEST_CASE("retry store: a key is refused while an older member is away", "[tree]") {
+  fixture server;
+  auto& retries = server.tree_.preparing().retries();
+  retries.observe(member_support::not_all);
+  server.write(create("/a"));
+  retries.observe(member_support::unknown);
+  CHECK(server.error(keyed_create(9)) == error_code::unimplemented);
+}
+
+TEST_CASE("retry store: older releases stay excluded until the records have expired", "[tree]") {
+  fixture server;
+  auto& retries = server.tree_.preparing().retries();
+  server.write(create("/a"));
+  CHECK(retries.take_report() == older_releases::unchanged);
+  const auto keyed = server.prepare(keyed_create(9), {});
+  CHECK(retries.take_report() == older_releases::excluded);
+  CHECK(retries.take_report() == older_releases::unchanged);
+  retries.observe(member_support::not_all);
+  if (GENERATE(false, true)) CHECK(retries.take_report() == older_releases::unchanged);
+  server.deliver(keyed);
+  for (const auto report :
+       {older_releases::unchanged, older_releases::unchanged, older_releases::admitted}) {
+    server.now_.ms += 50'000;
+    server.write(set("/", "tick"));
+    CHECK(retries.take_report() == report);
+  }
+}
+
 TEST_CASE("retry store: a session evicts only its own results, and never silently", "[tree]") {
   retry_store store;
   store.set_max_bytes(1 << 20);

@@ -90,8 +90,8 @@ api_error error_of(const write_result& result, std::string path) {
   if ((result.error == error_code::unimplemented && result.number != 0) ||
       result.path.starts_with("this Idempotency-Key")) {
     return {501, "unimplemented",
-            "this Idempotency-Key needs release 0.3.0 on all members; until then, use a session "
-            "and growing numbers as keys"};
+            "this Idempotency-Key needs release 0.3.0 on all members, and none with "
+            "allow_downgrade; until then, use a session and growing numbers as keys"};
   }
   if (result.error == error_code::not_read_only && result.number != 0) {
     error.status = 507;

@@ -47,6 +47,21 @@ void pending_retries::proposed(txn& decided, bool founds) {
   if (answer == nullptr || !answer->retry) return;
   index_[request_of(answer->retry->key)] = answer->retry.get();
   in_flight_.emplace_back(decided.zxid, answer->retry);
+  if (!has_older_members()) has_new_record_ = true;
+}
+
+older_releases pending_retries::take_report() {
+  if (!has_older_members()) downgrade_at_.reset();
+  if (std::exchange(has_new_record_, false)) return older_releases::excluded;
+  if (support() != member_support::not_all) return older_releases::unchanged;
+  const auto& store = committed_.retries();
+  if (!downgrade_at_) {
+    // A record does not say whether it has a copy, so all existing ones must expire.
+    downgrade_at_ = store.last_expiry();
+    for (const auto& [at, record] : in_flight_)
+      downgrade_at_ = std::max(*downgrade_at_, store.age() + record->lifetime);
+  }
+  return store.age() >= *downgrade_at_ ? older_releases::admitted : older_releases::unchanged;
 }
 
 void pending_retries::applied(zxid at) {
@@ -58,6 +73,8 @@ void pending_retries::clear() {
   draft_.reset();
   in_flight_.clear();
   index_.clear();
+  has_new_record_ = false;
+  downgrade_at_.reset();
   seen_ = proposed_ = member_support::unknown;
 }
 

@@ -3,6 +3,7 @@
 
 #include <deque>
 #include <memory>
+#include <optional>
 #include <utility>
 
 #include <absl/container/flat_hash_map.h>
@@ -25,7 +26,8 @@ public:
 
   /// Takes what the broadcast knows of the connected members.
   void observe(member_support seen) noexcept { seen_ = seen; }
-  [[nodiscard]] member_support seen() const noexcept { return seen_; }
+  /// Returns the report for the transactions that were proposed since the last call.
+  [[nodiscard]] older_releases take_report();
 
   /// Returns what `add` has received since the last call, or null.
   [[nodiscard]] std::shared_ptr<const retry_record> take_draft() { return std::move(draft_); }
@@ -48,6 +50,10 @@ private:
   absl::flat_hash_map<std::pair<std::uint64_t, std::uint64_t>, const retry_record*> index_;
   member_support seen_ = member_support::unknown;
   member_support proposed_ = member_support::unknown;  ///< The newest report in this epoch.
+  bool has_new_record_ = false;  ///< Since `take_report`, a record has no copy in the old form.
+  /// The store's age at which all records without such a copy have expired. Set only while the
+  /// leader writes copies.
+  std::optional<milliseconds> downgrade_at_;
 };
 
 }  // namespace troupe::tree

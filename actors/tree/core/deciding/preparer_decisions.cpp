@@ -100,7 +100,7 @@ std::optional<verdict> preparer::check_key(const write_request& request, const r
     return refuse(request, evicted.error(), 0, kind);
   }
   // An older member would not keep the record, and could repeat the write after its upgrade.
-  if (retries_.seen() != member_support::not_all) return std::nullopt;
+  if (!retries_.has_older_members()) return std::nullopt;
   auto refusal = refuse(request, error_code::unimplemented, 0, kind);
   refusal.results.front().number = 1;  // Tells this refusal from that of an operation.
   return refusal;

@@ -72,6 +72,7 @@ bool retry_store::admits(const retry_key& key, urgency need) const {
 // ---------------------------------------------------------------- adding
 
 retry_store::account& retry_store::account_of(const retry_key& key, milliseconds expires) {
+  last_expiry_ = std::max(last_expiry_, expires);
   const auto seconds = static_cast<std::uint64_t>((expires - age_) / std::chrono::seconds{1});
   const auto [entry, is_new] = accounts_.try_emplace(
       {key.scope, key.account, static_cast<unsigned>(std::bit_width(seconds))});

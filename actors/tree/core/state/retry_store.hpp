@@ -64,6 +64,11 @@ public:
   void advance(std::uint32_t epoch, wall_time now);
   void clear();
 
+  /// Returns the time for which a leader has served, by which the store measures lifetimes.
+  [[nodiscard]] milliseconds age() const noexcept { return age_; }
+  /// Returns the age at which the lifetime of every entry so far has ended.
+  [[nodiscard]] milliseconds last_expiry() const noexcept { return last_expiry_; }
+
   /// Returns the leaders' latest report about the members.
   [[nodiscard]] member_support support() const noexcept { return support_; }
   void set_support(member_support support) noexcept { support_ = support; }
@@ -122,7 +127,7 @@ private:
   std::size_t max_bytes_ = std::size_t{1} << 44U;             ///< Offline tools set no limit.
   std::size_t bytes_ = 0;                                     ///< The sum over all accounts.
   std::size_t evictable_bytes_ = 0;  ///< The part in requests outside `retry_scope::caller`.
-  milliseconds age_{0};              ///< The time for which a leader has served.
+  milliseconds age_{0}, last_expiry_{0};
   std::uint32_t epoch_ = 0;
   wall_time time_;  ///< The time in `epoch_` that `age_` corresponds to.
   member_support support_ = member_support::unknown;

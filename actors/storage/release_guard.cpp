@@ -1,0 +1,20 @@
+#include "actors/storage/release_guard.hpp"
+
+#include <troupe/sdk/log.hpp>
+
+namespace troupe::storage {
+
+sdk::io_status release_guard::store(bool excluded) {
+  auto next = stored_;
+  next.excludes_older_releases = excluded;
+  if (auto bad = write_identity(disk_, next)) return bad->may_pass() ? sdk::io_status{} : bad;
+  stored_ = next;
+  if (excluded)
+    sdk::log::info("downgrade_blocked", {{"reason", "releases before 0.3.0 would ignore the new "
+                                                    "retry records and repeat requests"}});
+  else
+    sdk::log::info("downgrade_allowed", {{"reason", "the new retry records have expired"}});
+  return {};
+}
+
+}  // namespace troupe::storage
