@@ -80,6 +80,7 @@ std::string owners_part(std::string_view document) {
 state instance::current_state() const {
   if (!valid) return state::invalid;
   if (!enabled) return state::disabled;
+  if (expired) return state::failing;
   if (draining || endpoint.weight == 0) return state::draining;
   if (health != state::available) return health;
   return ejected ? state::ejected : state::available;
@@ -119,6 +120,7 @@ instance decode_instance(std::string id, std::string_view data) {
   found.endpoint.load = number_at<std::uint32_t>(own, "load");
   found.draining = member(own, "draining") == true;
   found.ttl_ms = number_at<std::int64_t>(own, "ttl_ms");
+  found.expired = member(own, "expired") == true;
   found.check = text_at(own, "check");
   found.interval_ms = std::clamp(number_at<std::int64_t>(own, "interval_ms", 5000), min_interval_ms,
                                  max_interval_ms);
@@ -153,6 +155,7 @@ std::string encode_instance(std::string_view document, const instance& changed) 
   add("load", changed.endpoint.load);
   add("draining", changed.draining);
   add("ttl_ms", changed.ttl_ms);
+  add("expired", changed.expired);
   add("check", changed.check);
   if (!changed.check.empty()) own["interval_ms"] = changed.interval_ms;
   if (changed.health != state::available)

@@ -31,6 +31,7 @@ struct instance {
   bool enabled = true;      ///< As the owner has written it.
   bool draining = false;
   std::int64_t ttl_ms = 0;  ///< Zero if the registration does not expire.
+  bool expired = false;     ///< The TTL has ended, but a client keeps znodes below the instance.
 
   std::string check;  ///< Empty, `tcp`, `http:/PATH` or `ttl`.
   std::int64_t interval_ms = 0;

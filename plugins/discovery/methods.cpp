@@ -113,8 +113,8 @@ void deregister(sdk::txn& txn, const registry& shared, Services::DeregisterParam
   txn.require(service.root(), troupe::permission_delete);
   const auto found = service.find((service.root() / params.getId()).name());
   if (!found || (params.getToken() != 0 && params.getToken() != found->token)) return;
-  sdk::require_no_children(txn, service.root() / found->endpoint.id);
-  results.setRemoved(service.remove(found->endpoint.id));
+  service.remove(found->endpoint.id);
+  results.setRemoved(true);
 }
 
 void heartbeat(sdk::txn& txn, const registry& shared, Services::HeartbeatParams::Reader params,

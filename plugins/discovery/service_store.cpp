@@ -11,6 +11,7 @@ namespace {
 
 constexpr std::uint32_t max_ejection_factor = 10;
 constexpr std::size_t max_readmissions_at_once = 2;
+constexpr std::int64_t expiry_retry_ms = 5000;
 
 struct ejection_census {
   std::size_t healthy = 0;  ///< Available or ejected.
@@ -84,10 +85,8 @@ void service_store::save(const instance& changed) {
   publish(changed.endpoint.id, changed.is_withheld());
 }
 
-bool service_store::remove(const std::string& id) {
-  if (!txn_.remove_some(existing_child(root_, id))) return false;
-  publish(id, false);
-  return true;
+void service_store::remove(const std::string& id) {
+  if (sdk::remove_leaf(txn_, existing_child(root_, id))) publish(id, false);
 }
 
 void service_store::publish(const std::string& id, bool withheld) {
@@ -105,6 +104,7 @@ void service_store::publish(const std::string& id, bool withheld) {
 
 void service_store::heartbeat(instance beating) {
   restart_timers(beating);
+  if (std::exchange(beating.expired, false)) save(beating);
   if (beating.check != "ttl" || beating.health == state::available) return;
   if (++beating.passes < options_.check_rise) return save(beating);
   set_health(std::move(beating), state::available, {});
@@ -180,14 +180,26 @@ sdk::znode service_store::timer_znode(std::string_view timer, const std::string&
   return txn_.private_data() / timer / sdk::hashed_name(timer_key(id));
 }
 
+void service_store::restart_timer(const char* timer, const std::string& id, std::int64_t delay_ms) {
+  const auto node = timer_znode(timer, id);
+  if (const auto pending = txn_.find(node)) txn_.cancel_timer(pending->data.view());
+  txn_.put(node, txn_.set_timer(timer, timer_key(id), {txn_.now().ms + delay_ms}));
+}
+
 void service_store::restart_timers(const instance& of) {
-  const auto restart = [&](const char* timer, std::int64_t delay_ms) {
-    const auto node = timer_znode(timer, of.endpoint.id);
-    if (const auto pending = txn_.find(node)) txn_.cancel_timer(pending->data.view());
-    txn_.put(node, txn_.set_timer(timer, timer_key(of.endpoint.id), {txn_.now().ms + delay_ms}));
-  };
-  if (of.ttl_ms != 0) restart(expiry_timer, std::min(of.ttl_ms, max_interval_ms));
-  if (of.check == "ttl") restart(silence_timer, of.interval_ms * options_.check_fall);
+  const auto& id = of.endpoint.id;
+  if (of.ttl_ms != 0) restart_timer(expiry_timer, id, std::min(of.ttl_ms, max_interval_ms));
+  if (of.check == "ttl") restart_timer(silence_timer, id, of.interval_ms * options_.check_fall);
+}
+
+/// A timer has no caller whose permissions could justify deleting other clients' znodes.
+void service_store::expire(instance due) {
+  const auto id = due.endpoint.id;
+  if (!due.expired) txn_.count(options_.expired);
+  if (txn_.child_count(existing_child(root_, id)) == 0) return remove(id);
+  restart_timer(expiry_timer, id, expiry_retry_ms);
+  due.expired = true;
+  save(due);
 }
 
 /// The timer may stem from an earlier registration with the same id.
@@ -196,8 +208,7 @@ void service_store::fire(std::string_view timer, const std::string& id) {
   auto found = find(id);
   if (!found || !found->valid) return;
   if (timer == expiry_timer && found->ttl_ms != 0) {
-    if (!remove(id)) return txn_.start_batch(timer, timer_key(id));
-    txn_.count(options_.expired);
+    expire(*std::move(found));
   } else if (timer == silence_timer && found->check == "ttl") {
     set_health(*found, state::failing, "the instance has stopped sending heartbeats");
   } else if (timer == readmit_timer && found->ejected && found->ejected_until_ms <= txn_.now().ms) {

@@ -41,8 +41,8 @@ public:
   /// Replaces an instance with the same id.
   void add(const instance& added);
   void save(const instance& changed);
-  /// Returns false if stray znodes below the instance have filled the transaction.
-  [[nodiscard]] bool remove(const std::string& id);
+  /// Refuses the call if a client keeps znodes below the instance.
+  void remove(const std::string& id);
 
   void heartbeat(instance beating);
   /// `reason` is logged for a failure.
@@ -56,6 +56,8 @@ public:
 
 private:
   void publish(const std::string& id, bool withheld);
+  void expire(instance due);
+  void restart_timer(const char* timer, const std::string& id, std::int64_t delay_ms);
   void restart_timers(const instance& of);
   [[nodiscard]] std::string timer_key(const std::string& id) const;
   /// Holds the id of the pending timer.

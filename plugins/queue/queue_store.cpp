@@ -355,12 +355,20 @@ bool queue_store::has_messages() {
 
 bool queue_store::erase() {
   sdk::require_no_children(txn_, parent(state::ready));
+  if (!options_.curator) {
+    // The queue has no messages, so these claims of kazoo consumers refer to nothing.
+    for (const auto& id : txn_.children(claims(), max_batch)) {
+      const auto claim = existing_child(claims(), id);
+      if (txn_.find(claim).value().kind == troupe::node_kind::ephemeral) txn_.remove(claim);
+    }
+    sdk::remove_leaf(txn_, claims());
+    txn_.remove(parent(state::ready));
+    sdk::require_no_children(txn_, root_);
+  }
   options_.holders->remove_queue(name_);
   if (!txn_.remove_some(private_)) return false;
-  if (txn_.remove_some(root_)) return true;
-  sdk::txn::refuse(troupe::error_code::not_empty,
-                   root_.path() + " has too many other znodes below it; if no client needs them, "
-                                  "delete them with `troupe deleteall`");
+  sdk::remove_leaf(txn_, root_);
+  return true;
 }
 
 }  // namespace queues

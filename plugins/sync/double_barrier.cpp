@@ -60,7 +60,8 @@ void double_barrier::settle() {
     const auto first = txn_.children(roster_, 1);
     if (first.empty()) {
       running_ = false;
-      txn_.remove_some(ready_);
+      // Otherwise the next `enter` names the znode that is in the way.
+      if (txn_.child_count(ready_) == 0) txn_.remove(ready_);
       return save();
     }
     if (txn_.find(listed_child(root_, first.front()))) return;
@@ -82,7 +83,7 @@ bool double_barrier::enter(std::string_view member, std::uint32_t parties) {
   if (const auto ready = txn_.find(ready_); ready && !running_) {
     follow_ready(ready->stat.czxid);
     // ZooKeeper clients leave `ready` behind when all of them fail.
-    if (!running_ && !has_member_older_than(ready->stat.czxid)) txn_.remove_some(ready_);
+    if (!running_ && !has_member_older_than(ready->stat.czxid)) sdk::remove_leaf(txn_, ready_);
   }
   if (!running_ && !txn_.find(own) && !txn_.find(ready_)) join(own, parties);
   if (is_on_roster(own)) return true;

@@ -75,6 +75,9 @@ class Strays(MessagingCase):
         self.assertEqual(self.children(f"queues/{self.name}/entries"), [first])
         self.assert_spares(f"queues/{self.name}/entries/{first}/x", queue.delete)
         self.assertEqual(queue.purge(), 1)
+        for path in ("taken/stray", "queue-x"):
+            self.assert_spares(f"queues/{self.name}/{path}", queue.delete)
+        self.admin.create(f"/troupe/queues/{self.name}/taken/{first}", ephemeral=True)
         queue.delete()
 
     def test_corrupt_messages(self):
@@ -215,17 +218,41 @@ class Strays(MessagingCase):
             self.assert_spares(f"services/{self.name}/{name}", services.delete, service=self.name)
         services.delete(service=self.name)
 
-    def test_an_instance_expires_with_more_children_than_one_transaction_deletes(self):
+    def test_an_expired_instance_is_withheld_until_its_children_are_gone(self):
         services, path = self.client.recipe("services"), f"/troupe/services/{self.name}/a"
-        services.register(service=self.name, id="a", address="127.0.0.1", port=1, ttl_ms=3_600_000)
-        batch = self.admin.transaction()
-        for number in range(1001):
-            batch.create(f"{path}/{number}")
-        batch.commit()
-        # The TTL becomes short only now, so that the instance cannot expire without the children.
-        self.admin.set(path, self.admin.get(path)[0].replace(b":3600000", b":100"))
-        services.heartbeat(service=self.name, id="a")
-        wait_until(lambda: not self.admin.exists(path), "the expiry")
+        instance = {"service": self.name, "id": "a"}
+        services.register(**instance, address="127.0.0.1", port=1, ttl_ms=3_600_000)
+        self.admin.create(f"{path}/x", b"foreign")
+
+        def heartbeat_with_ttl(old, new):
+            self.admin.set(path, self.admin.get(path)[0].replace(old, new))
+            services.heartbeat(**instance)
+
+        def expire():
+            heartbeat_with_ttl(b'"ttl_ms":3600000', b'"ttl_ms":100')
+            wait_until(lambda: b'"enabled":false' in self.admin.get(path)[0], "the expiry")
+
+        expire()
+        with self.refused("no_node", "no available instance"):
+            services.pick(service=self.name)
+        heartbeat_with_ttl(b'"ttl_ms":100', b'"ttl_ms":3600000')
+        self.assertEqual(services.pick(service=self.name)["instance"]["id"], "a")
+        expire()
+        self.assertEqual(self.admin.get(f"{path}/x")[0], b"foreign")
+        self.admin.delete(f"{path}/x")
+        wait_until(lambda: not self.admin.exists(path), "the removal")
+
+    def test_a_double_barrier_spares_znodes_below_ready(self):
+        sync, path = self.client.recipe("sync"), f"sync/double-barriers/{self.name}/ready/x"
+        member = {"name": self.name, "member": "a"}
+        generation = sync.enter(**member, parties=1)["generation"]
+        self.plant(f"{path}/data", b"foreign")
+        sync.leave(**member, generation=generation)
+        self.assertEqual(self.children(path), ["data"])
+        self.assert_spares(path, sync.enter, **member, parties=1)
+        self.assertEqual(sync.enter(**member, parties=1)["generation"], generation + 1)
+        sync.leave(**member, generation=generation + 1)
+        sync.delete_double_barrier(name=self.name)
 
 
 class CuratorFormat(MessagingCase):
