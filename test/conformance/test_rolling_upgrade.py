@@ -1,19 +1,21 @@
 #!/usr/bin/python3
-"""Members are upgraded one by one: from 0.1.0, and under load from the previous release."""
+"""Members are upgraded one by one, from 0.1.0 and from the previous release, and downgraded."""
 
 import itertools
 import os
 import re
+import shutil
 import signal
 import socket
 import sys
 import unittest
 
 from support import servers
-from support.accidents import AccidentCase
+from support.accidents import TRIMMED_LOG, AccidentCase
 from support.api import Api
 from support.case import main
 from support.ensemble import Ensemble
+from support.ports import free_port
 from support.recipe_load import Caller, RecipeLoad, expect_same_result
 
 # The first bytes that member 3 of release 0.1.0 sends to member 1.
@@ -79,6 +81,103 @@ class RollingUpgrade(AccidentCase):
         ensemble.wait()
         for number in ensemble.ports:
             self.assertEqual(self.created(ensemble.address(number)), [0, 1, 2])
+
+
+class Downgrade(AccidentCase):
+    """Older releases refuse a history whose retry records they would ignore."""
+
+    SHORT_WINDOW, ALLOW = "tree.retry_window=3s", "broadcast.allow_downgrade=true"
+    CREATE = {"operations": [{"op": "create", "path": "/keyed-", "sequential": True}]}
+
+    def wait_for_downgrade(self, ensemble, state):
+        servers.wait_until(lambda: all(ensemble.facts(number, "log")["downgrade"] == state
+                                       for number in ensemble.running), f"downgrade {state}", 30)
+        version = {"allowed": "1\n", "blocked": "2 "}[state]
+        for number in ensemble.running:
+            self.assertRegex((self.directory(ensemble, number) / "identity").read_text(),
+                             f"^troupe-identity {version}")
+
+    def keyed_write(self, ensemble, number, key):
+        return Api(ensemble.http(number).port).with_key(key).post("/txn", self.CREATE)
+
+    @staticmethod
+    def restart(ensemble, number, settings, program=None):
+        ensemble.end(number, signal.SIGTERM)
+        ensemble.settings = settings
+        ensemble.programs[number] = program or servers.troupe_program()
+        ensemble.start(number)
+
+    def test_a_key_blocks_the_downgrade_until_it_is_allowed_and_has_expired(self):
+        ensemble = self.ensemble([self.SHORT_WINDOW, *TRIMMED_LOG])
+        self.create(ensemble.address(1), range(3))
+        self.wait_for_downgrade(ensemble, "allowed")
+        ensemble.end(3, signal.SIGTERM)
+        ensemble.wait()
+        self.keyed_write(ensemble, 1, "first").ok()
+        self.wait_for_downgrade(ensemble, "blocked")
+        self.create(ensemble.address(1), range(3, 300))
+        ensemble.start_all()
+        self.wait_for_log(ensemble, 3, "snapshot_received")
+        self.wait_for_downgrade(ensemble, "blocked")
+        for number in ensemble.ports:
+            ensemble.end(number)
+        ensemble.start_all()
+        self.wait_for_downgrade(ensemble, "blocked")
+
+        self.restart(ensemble, 1, [self.SHORT_WINDOW, self.ALLOW])
+        ensemble.wait()
+        self.wait_for_downgrade(ensemble, "allowed")
+        self.assertIn("allow_downgrade", self.keyed_write(ensemble, 2, "second").body.decode())
+        self.restart(ensemble, 1, [self.SHORT_WINDOW])
+        ensemble.wait()
+        self.keyed_write(ensemble, 2, "second").ok()
+        self.wait_for_downgrade(ensemble, "blocked")
+
+    def test_a_single_server(self):
+        port = free_port()
+        server = self.single({"tree.retry_window": "1s", "http.listen": f"127.0.0.1:{port}"})
+        identity, api = server.data_dir / "identity", Api(port)
+        server.start()
+        self.assertRegex(identity.read_text(), "^troupe-identity 1\n")
+        api.with_key("first").post("/txn", self.CREATE).ok()
+        for _ in range(2):
+            self.assertRegex(identity.read_text(), "^troupe-identity 2 .*allow_downgrade")
+            self.assertEqual(server.stop(), 0)
+            server.start()
+            api.put("/tree/plain").ok()
+        server.stop()
+        server.set_option("broadcast.allow_downgrade", "true")
+        server.start()
+        servers.wait_until(lambda: "downgrade_allowed" in server.log_tail(), "the downgrade")
+        api.with_key("second").call("queues", "put", queue="q", data="a").ok()
+        self.assertRegex(identity.read_text(), "^troupe-identity 1\n")
+
+    @unittest.skipUnless(PREVIOUS_PROGRAM, "./dev upgrade-test runs this case")
+    def test_with_the_previous_release(self):
+        ensemble = self.ensemble([self.SHORT_WINDOW])
+        self.keyed_write(ensemble, 1, "first").ok()
+        self.wait_for_downgrade(ensemble, "blocked")
+        self.restart(ensemble, 3, [], PREVIOUS_PROGRAM)
+        self.assertEqual(ensemble.wait_for_end(3), 1)
+        self.wait_for_log(ensemble, 3, "--set broadcast.allow_downgrade=true")
+        shutil.rmtree(self.directory(ensemble, 3))
+        ensemble.start(3)
+        self.wait_for_log(ensemble, 3, "retry records that releases before 0.3.0 cannot read")
+        self.assertIsNone(ensemble.mode(3))
+
+        self.restart(ensemble, 3, [self.SHORT_WINDOW, self.ALLOW])
+        ensemble.wait()
+        self.wait_for_downgrade(ensemble, "allowed")
+        caller = Caller(ensemble)
+        puts = {}
+        for number in ensemble.ports:
+            put = ("/recipes/queues/put", {"queue": "q", "data": "x"}, number)
+            puts[number] = put, caller.post(*put)
+            self.restart(ensemble, number, [], PREVIOUS_PROGRAM)
+            ensemble.wait()
+            for request, first in puts.values():
+                expect_same_result(caller.post(*request), first, request[0])
+        self.assertEqual(caller.post("/recipes/queues/stats", {"queue": "q"})["ready"], 3)
 
 
 @unittest.skipUnless(PREVIOUS_PROGRAM, "./dev upgrade-test runs this case")
