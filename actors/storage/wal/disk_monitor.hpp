@@ -1,0 +1,40 @@
+/// Measures the data directory for the status and the metrics.
+#pragma once
+
+#include <troupe/roles/component.hpp>
+
+#include "actors/storage/encryption_status.hpp"
+#include "actors/storage/wal/context.hpp"
+
+namespace troupe::storage {
+
+using status_fields = decltype(role::component::status_report::facts);
+
+/// Measurements can block, so they run on a worker, and each report shows the previous result.
+class disk_monitor {
+public:
+  explicit disk_monitor(wal_context& context) : context_(context) {}
+
+  void open(const data_directory& directory, const outdated_files& outdated);
+  /// Counts the segments and snapshots again.
+  void refresh_usage();
+  /// Sets the gauges, and starts the measurements for the next call. May precede `open`.
+  void publish();
+  void report_usage(status_fields& fields) const;
+  /// Adds nothing unless the directory is open and encrypted.
+  void report_encryption(status_fields& fields) const;
+
+private:
+  /// Notices that the operator has deleted outdated files.
+  void refresh_encryption();
+
+  wal_context& context_;
+  std::shared_ptr<housekeeper> keeper_;  ///< Null until `open`.
+  file_format format_;
+  disk_usage usage_;
+  encryption_status encryption_;
+  bool inventory_running_ = false;
+  bool measuring_free_space_ = false;
+};
+
+}  // namespace troupe::storage
