@@ -93,6 +93,7 @@ void journal::begin_segment(batch& first) {
   capacity_ = next_->capacity;
   end_ = {next_->number, segment_header_size};
   first.next = std::exchange(next_, std::nullopt);
+  TROUPE_CHECK(first.next->number > durable_end_.segment, "segment numbers only grow");
   next_number_ = first.next->number + 1;
   next_bytes_ = std::min(settings_.segment_bytes, next_bytes_ * growth);
 }
@@ -112,6 +113,10 @@ void journal::fill(batch& next, std::uint64_t room) {
 }
 
 void journal::written(const written_batch& done) {
+  TROUPE_CHECK(writing_, "exactly one batch is in flight when its result arrives");
+  TROUPE_CHECK(done.end >= durable_end_, "a batch never moves the end of the log back");
+  TROUPE_CHECK(done.points.empty() || follows(durable_, done.points.front().zxid),
+               "the durable history has no gaps");
   writing_ = false;
   end_ = done.end;
   if (done.end.segment != durable_end_.segment) {
@@ -126,8 +131,19 @@ void journal::written(const written_batch& done) {
       snapshot_hash_known_ = true;
     }
   }
+  TROUPE_CHECK(durable_ <= appended_, "only appended transactions become durable");
+  TROUPE_AUDIT(!done.no_space.empty() || pending_continues_log(),
+               "each appended transaction is either durable or waiting");
   needs_probe_ = !done.no_space.empty();
   if (needs_probe_) abandon_segment(done.unused);
+}
+
+bool journal::pending_continues_log() const {
+  auto last = durable_;
+  for (const auto& txn : pending_) {
+    if (!follows(std::exchange(last, txn.zxid), txn.zxid)) return false;
+  }
+  return last == appended_;
 }
 
 void journal::abandon_segment(const std::optional<prepared_segment>& unused) {
@@ -156,12 +172,14 @@ std::optional<preparation> journal::take_preparation() {
 }
 
 void journal::prepared(prepared_segment segment) {
+  TROUPE_CHECK(preparing_, "only a requested segment is prepared");
   preparing_ = no_space_ = false;
   // After `abandon_segment`, an earlier segment may be the next one again.
   if (segment.number == next_number_) next_ = std::move(segment);
 }
 
 void journal::not_prepared() {
+  TROUPE_CHECK(preparing_, "only a requested segment is prepared");
   preparing_ = false;
   no_space_ = true;
 }
@@ -207,6 +225,7 @@ bool journal::take_snapshot_wanted() {
 }
 
 void journal::snapshot_begins(zxid at) {
+  TROUPE_CHECK(!snapshot_, "one snapshot is written at a time");
   const auto hash = history_.hash_at(at);
   // Only what is committed is applied, and so in a snapshot.
   committed_ = std::max(committed_, std::min(at, appended_));
@@ -223,6 +242,8 @@ std::optional<std::uint64_t> journal::snapshot_hash() const {
 }
 
 void journal::snapshot_finished(std::uint64_t bytes) {
+  TROUPE_CHECK(snapshot_ && snapshot_hash_known_,
+               "a snapshot is named only after its zxid is durable");
   snapshot_.reset();
   snapshot_bytes_ = bytes;
   snapshot_asked_ = false;
@@ -277,7 +298,9 @@ void journal::restart(history_point base, position end, std::uint64_t bytes) {
   next_.reset();
   next_number_ = end.segment + 1;
   epoch_discarded_ = 0;
-  snapshot_finished(bytes);
+  snapshot_.reset();
+  snapshot_bytes_ = bytes;
+  snapshot_asked_ = false;
   bytes_since_snapshot_ = transactions_since_snapshot_ = 0;
   draw_threshold();
 }

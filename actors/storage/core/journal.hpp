@@ -128,6 +128,8 @@ private:
   /// Moves what fits into `room` bytes.
   void fill(batch& next, std::uint64_t room);
   [[nodiscard]] bool blocked() const noexcept;
+  /// Whether the waiting transactions lead from `durable_` to `appended_` without a gap.
+  [[nodiscard]] bool pending_continues_log() const;
   void draw_threshold();
 
   const journal_settings settings_;

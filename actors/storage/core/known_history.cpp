@@ -2,14 +2,20 @@
 
 #include <algorithm>
 
+#include <troupe/base/check.hpp>
+
 namespace troupe::storage {
 
 void known_history::begin_segment(segment_start segment, std::uint64_t previous) {
+  TROUPE_CHECK(segments_.empty() || segments_.back().number < segment.number,
+               "segment numbers only grow");
   if (!segments_.empty() && segments_.back().number != previous) segments_.clear();
   segments_.push_back(segment);
 }
 
 void known_history::add(history_point point) {
+  // Zxid 0 is the empty history. In a corrupt log it can also follow the largest zxid.
+  TROUPE_CHECK(point.zxid > last_.zxid || point.zxid == zxid{}, "zxids only grow");
   last_ = point;
   points_.add(point);
   if (point.zxid == zxid{}) return;
@@ -22,6 +28,7 @@ void known_history::add(history_point point) {
 }
 
 void known_history::cut(history_point last, std::uint64_t segment) {
+  TROUPE_CHECK(last.zxid <= last_.zxid, "a truncation never lengthens the history");
   last_ = last;
   points_.cut(last.zxid);
   while (!ends_.empty() && ends_.back().zxid > last.zxid)

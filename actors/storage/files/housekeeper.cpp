@@ -4,6 +4,8 @@
 #include <string>
 #include <utility>
 
+#include <troupe/base/check.hpp>
+
 #include "actors/storage/core/file_names.hpp"
 #include "actors/storage/files/removal.hpp"
 #include "actors/storage/files/segment_reader.hpp"
@@ -23,7 +25,9 @@ sdk::io_status fill_with_zeros(sdk::file& file, std::uint64_t begin, std::uint64
 
 housekeeper::housekeeper(sdk::disk& disk, std::uint64_t instance, std::size_t snapshots_kept,
                          shared_keys keys)
-    : disk_(disk), instance_(instance), snapshots_kept_(snapshots_kept), keys_(std::move(keys)) {}
+    : disk_(disk), instance_(instance), snapshots_kept_(snapshots_kept), keys_(std::move(keys)) {
+  TROUPE_CHECK(snapshots_kept > 0, "retention keeps a snapshot for the recovery");
+}
 
 sdk::io_result<prepared_segment> housekeeper::prepare(const preparation& wanted) {
   if (wanted.grow) return grow(wanted);
@@ -51,6 +55,8 @@ sdk::io_status housekeeper::make_room() {
 }
 
 sdk::io_result<prepared_segment> housekeeper::recycle(std::uint64_t old, std::uint64_t number) {
+  TROUPE_CHECK(old < oldest_needed_ && oldest_needed_ < number,
+               "recycling neither takes nor overwrites a segment that recovery needs");
   if (auto bad = disk_.rename(segment_path(old), segment_path(number))) return *bad;
   return settle(number);
 }
@@ -75,6 +81,8 @@ sdk::io_result<prepared_segment> housekeeper::create(const preparation& wanted) 
 
 sdk::io_result<prepared_segment> housekeeper::grow(const preparation& wanted) {
   auto grown = *wanted.grow;
+  TROUPE_CHECK(grown.number == wanted.number && grown.capacity <= wanted.bytes,
+               "only the next segment is enlarged");
   if (auto bad = fill_with_zeros(*grown.file, grown.capacity, wanted.bytes)) return *bad;
   grown.capacity = wanted.bytes;
   return grown;
@@ -110,6 +118,12 @@ sdk::io_result<std::optional<zxid>> housekeeper::tidy_snapshots() {
     }
     if (++kept == snapshots_kept_) covered = oldest_kept = *at;
   }
+  TROUPE_CHECK(superfluous.empty() || kept == snapshots_kept_,
+               "a snapshot is removed only if enough valid ones stay");
+  const auto is_held = [&](const std::string& path) {
+    return std::ranges::any_of(held_, [&](zxid at) { return snapshot_path(at) == path; });
+  };
+  TROUPE_AUDIT(std::ranges::none_of(superfluous, is_held), "retention removes no held snapshot");
   if (auto bad = retire(disk_, snapshot_directory, superfluous)) return *bad;
   return covered;
 }
@@ -130,6 +144,7 @@ sdk::io_status housekeeper::tidy_segments(zxid covered, std::uint64_t durable_se
     numbers.push_back(*number);
   }
   std::erase_if(numbers, [&](std::uint64_t number) { return number >= first_needed; });
+  TROUPE_CHECK(first_needed <= durable_segment, "retention keeps the segment where the log ends");
   oldest_needed_ = first_needed;
   spare_.clear();
   while (!numbers.empty() && spare_.size() < spares) {

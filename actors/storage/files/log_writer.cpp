@@ -54,6 +54,8 @@ void log_writer::add_transactions(const record_codec& codec, const std::vector<e
 }
 
 sdk::io_result<written_batch> log_writer::commit(const batch& all) {
+  TROUPE_CHECK(!batch_unfinished_, "a batch is written only after the last one has succeeded");
+  batch_unfinished_ = true;
   buffer_.clear();
   const auto synced_through = end_;
   const auto last_before = last_;
@@ -89,6 +91,7 @@ sdk::io_result<written_batch> log_writer::commit(const batch& all) {
     if (bad) return *bad;
   }
   done.end = end_;
+  batch_unfinished_ = false;
   return done;
 }
 
@@ -142,6 +145,7 @@ void log_writer::go_on_after(position end, history_point last) {
 }
 
 sdk::io_status log_writer::close(zxid committed) {
+  TROUPE_CHECK(!batch_unfinished_, "a log is marked clean only after its last batch has succeeded");
   committed = std::min(committed, last_.zxid);
   if (file_) {
     buffer_.clear();

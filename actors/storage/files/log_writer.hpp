@@ -58,6 +58,7 @@ private:
   std::shared_ptr<sdk::file> file_;
   std::uint64_t capacity_ = 0;  ///< of the open segment
   std::string buffer_;
+  bool batch_unfinished_ = false;  ///< A `commit` is running, or has failed.
   /// Packs the batches of the open segment, with a data key that no other segment, start or attempt
   /// uses. Empty in format 1.
   std::optional<batch_codec> packer_;
