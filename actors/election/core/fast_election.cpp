@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include <troupe/base/check.hpp>
+
 namespace troupe::election {
 
 fast_election::fast_election(server_id self, pace pace) : self_(self), pace_(pace) {}
@@ -152,6 +154,13 @@ void fast_election::consider(monotonic_time now) {
 }
 
 void fast_election::decide(std::vector<server_id> support) {
+  TROUPE_CHECK(voters_.is_quorum(support), "election 1: a quorum of the voters decides");
+  // A server that joins an existing leader compares no histories, and may have newer members.
+  if (!joined_) {
+    TROUPE_CHECK(may_vote_for(vote_.leader), "election 2: the winner is a reachable voter");
+    TROUPE_CHECK(abstains() || (vote_ >= vote{own_.epoch, own_.last, {}}),
+                 "election 3: the winner's history is at least as new as its voter's");
+  }
   stage_ = stage::decided;
   finalize_at_.reset();
   repeat_at_.reset();
@@ -215,6 +224,9 @@ notification fast_election::own() const {
   said.round = round_;
   // Whoever has no vote does not hand on those of others either.
   if (stage_ == stage::settled || !abstains()) said.choice = vote_;
+  const bool may_vote = voters_.is_voter(self_) && (!own_.blank || license_ != license::none);
+  TROUPE_CHECK(may_vote || stage_ == stage::settled || said.choice == vote{},
+               "election 4: observers and empty servers cast no vote");
   return said;
 }
 

@@ -4,6 +4,8 @@
 #include <chrono>
 #include <utility>
 
+#include <troupe/base/check.hpp>
+
 #include "test/simulation/zab/quorums.hpp"
 
 namespace troupe::test::zab {
@@ -42,6 +44,7 @@ ensemble_counts& ensemble_counts::operator+=(const ensemble_counts& other) {
 
 ensemble::ensemble(std::uint64_t seed, ensemble_options options)
     : random_(seed), options_(options) {
+  enable_audits();
   std::vector<server_id> voters, counted;
   for (std::size_t i = 0; i < options.voters + options.observers; ++i) {
     const server_id id{static_cast<std::uint32_t>(i + 1)};

@@ -3,11 +3,15 @@
 #include <algorithm>
 #include <utility>
 
+#include <troupe/base/check.hpp>
+
 namespace troupe::election::test {
 
 // ------------------------------------------------------------------ the run
 
-ensemble::ensemble(std::uint64_t seed, core_factory make) : random_(seed), make_(std::move(make)) {
+ensemble::ensemble(std::uint64_t seed, core_factory make, false_input planted)
+    : random_(seed), make_(std::move(make)), planted_(planted) {
+  enable_audits();
   voters_ = 2 + random_.below(4);
   const auto observers = random_.below(3);
   std::vector<server_id> voting;
@@ -171,7 +175,8 @@ void ensemble::start(server& s) {
   ++s.life;
   s.core = make_(s.id);
   s.stands = !random_.chance(1, 8);
-  s.core->set_members(quorums_, now_);
+  const bool alone = planted_ == false_input::one_voter_decides;
+  s.core->set_members(alone ? quorum_system::majority(std::vector{server_id{1}}) : quorums_, now_);
   look(s);
 }
 
@@ -188,7 +193,10 @@ void ensemble::look(server& s) {
   s.phase = doing::looking;
   s.followers.clear();
   s.brought = {s.history, s.blank, s.founder};
-  s.core->look({s.history.first, {s.history.second}, s.stands, s.blank, s.founder}, now_);
+  candidacy own{s.history.first, {s.history.second}, s.stands, s.blank, s.founder};
+  if (planted_ == false_input::history_hidden) own.last = {};
+  if (planted_ == false_input::lost_directory_hidden) own.blank = false;
+  s.core->look(own, now_);
   carry_out(s);
 }
 

@@ -20,10 +20,13 @@ using namespace std::chrono_literals;
 /// Makes one server's election; tests put broken ones in.
 using core_factory = std::function<std::unique_ptr<fast_election>(server_id)>;
 
+/// A bug in what the elections are told. Their own assertions cannot see it; the judges must.
+enum class false_input { none, one_voter_decides, history_hidden, lost_directory_hidden };
+
 /// A run of an ensemble: trouble, then healing, then it must agree and fall silent.
 class ensemble {
 public:
-  ensemble(std::uint64_t seed, core_factory make);
+  ensemble(std::uint64_t seed, core_factory make, false_input planted = false_input::none);
 
   /// What went wrong, with the time; empty if nothing did.
   std::string run();
@@ -100,6 +103,7 @@ private:
 
   prng random_;
   const core_factory make_;
+  const false_input planted_;
   std::vector<server> servers_;
   std::size_t voters_ = 0;
   quorum_system quorums_;

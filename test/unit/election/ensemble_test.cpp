@@ -1,9 +1,11 @@
 // Whole elections: whatever the network does, only one with the best history of a quorum leads, and
 // once the network is well all agree. Broken rules are noticed.
 #include <iostream>
+#include <tuple>
 
 #include <catch2/catch.hpp>
 
+#include "test/support/child_process.hpp"
 #include "test/unit/election/ensemble.hpp"
 
 using namespace troupe;
@@ -62,11 +64,11 @@ struct never_repeats : fast_election {
   explicit never_repeats(server_id self) : fast_election(self, {20ms, 24h, 24h}) {}
 };
 
-/// The first seed whose run finds something wrong, and what.
-std::pair<std::uint64_t, std::string> find(const core_factory& broken) {
+/// Whether the judges report `finding` for some seed.
+bool judges_find(const core_factory& core, false_input planted, const std::string& finding) {
   for (std::uint64_t seed = 1; seed <= 400; ++seed)
-    if (auto what = ensemble{seed, broken}.run(); !what.empty()) return {seed, std::move(what)};
-  return {};
+    if (ensemble{seed, core, planted}.run().find(finding) != std::string::npos) return true;
+  return false;
 }
 
 }  // namespace
@@ -98,17 +100,27 @@ TEST_CASE("election: a first start needs one election, whenever its members come
 }
 
 TEST_CASE("election: every broken rule is noticed", "[election][property]") {
-  const std::vector<std::pair<const char*, core_factory>> mutants{
-      {"half of an even number is enough", make<half_is_enough>},
-      {"the epoch is ignored", make<epoch_ignored>},
-      {"the history is ignored", make<history_ignored>},
-      {"observers are counted", make<observers_count>},
-      {"blank servers vote", make<blank_votes>},
-      {"nothing is repeated", make<never_repeats>}};
-  for (const auto& [name, broken] : mutants) {
-    INFO(name);
-    const auto [seed, what] = find(broken);
-    CHECK(seed != 0);
-    std::cout << "election: " << name << ": seed " << seed << ", " << what << "\n";
+  const std::vector<std::tuple<const char*, core_factory, const char*>> mutants{
+      {"half of an even number is enough", make<half_is_enough>, "election 1:"},
+      {"the epoch is ignored", make<epoch_ignored>, "election 3:"},
+      {"the history is ignored", make<history_ignored>, "election 3:"},
+      {"observers are counted", make<observers_count>, "election 4:"},
+      {"blank servers vote", make<blank_votes>, "election 4:"}};
+  for (const auto& [name, broken, assertion] : mutants) {
+    const auto outcome = troupe::test::in_child([core = broken] {
+      for (std::uint64_t seed = 1; seed <= 400; ++seed)
+        ensemble{seed, core}.run();
+    });
+    INFO(name << ": " << outcome.said);
+    CHECK(outcome.aborted);
+    CHECK(outcome.says(assertion));
   }
+  CHECK(judges_find(make<never_repeats>, false_input::none, " ms: "));
+}
+
+TEST_CASE("election: the judges notice false inputs", "[election][property]") {
+  const core_factory core = make<fast_election>;
+  CHECK(judges_find(core, false_input::one_voter_decides, "without a majority"));
+  CHECK(judges_find(core, false_input::history_hidden, "who has less than"));
+  CHECK(judges_find(core, false_input::lost_directory_hidden, "by the vote of a blank server"));
 }

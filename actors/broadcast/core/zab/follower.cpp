@@ -1,5 +1,11 @@
 #include "actors/broadcast/core/zab/follower.hpp"
 
+#include <algorithm>
+#include <iterator>
+#include <utility>
+
+#include <troupe/base/check.hpp>
+
 namespace troupe::broadcast::zab {
 
 follower::follower(common shared, server_id leader, std::uint64_t conversation)
@@ -50,6 +56,302 @@ outcome follower::give_up(const std::string& reason) {
   shared_.note("leader_lost", reason);
   say(leave{reason, {}});
   return outcome::over;
+}
+
+void follower::describe(overview& to) const {
+  to.phase = phase_ <= phase::promising  ? "discovery"
+             : phase_ <= phase::accepted ? "synchronization"
+                                         : "broadcast";
+  to.leader_silence = shared_.now - heard_;
+  const auto& log = shared_.log;
+  to.lag = transactions_between(log.ends(), log.committed(), log.last());
+}
+
+// ----------------------------------------------------------------- discovery
+//
+// From the moment of its promise, the learner ignores leaders of earlier epochs.
+
+void follower::join() {
+  joined_ = true;
+  const auto& known = shared_.epochs;
+  say(zab::join{known.accepted, known.current, shared_.log.durable(),
+                known.member && shared_.doubts != doubt::history, shared_.doubts != doubt::none,
+                known.shared, true, true, shared_.fixed.allows_downgrade});
+}
+
+outcome follower::take(const new_epoch& message) {
+  if (phase_ != phase::discovery) return give_up("it asked for a second promise");
+  // Promises of those who do not vote keep nobody from leading.
+  const bool votes = shared_.members.voters().is_voter(shared_.fixed.self);
+  const auto oldest = votes ? shared_.epochs.accepted : shared_.epochs.current;
+  if (message.epoch < oldest) return give_up("its epoch is older than one that was promised here");
+  epoch_ = message.epoch;
+  if (message.epoch <= shared_.epochs.accepted) {
+    promise(true);
+    return outcome::goes_on;
+  }
+  // The promise is on the disk before anybody hears of it (ZOOKEEPER-335, 1081, 2307).
+  phase_ = phase::promising;
+  const auto& known = shared_.epochs;
+  shared_.out.emplace_back(effect::write_epochs{zab::epochs{
+      message.epoch, known.current, known.member || message.first_start, known.shared}});
+  return outcome::goes_on;
+}
+
+void follower::promise(bool again) {
+  TROUPE_CHECK(shared_.epochs.accepted >= epoch_, "ZAB 2: a learner reports only a stored promise");
+  phase_ = phase::synchronization;
+  const auto& log = shared_.log;
+  // The history that is told is the durable one: nothing was appended since it became so, because
+  // a server looks for a leader only when its log is at rest.
+  say(epoch_promised{epoch_, again, shared_.epochs.current, log.durable(), log.committed(),
+                     log.ends(), log.is_imported()});
+  said_durable_ = log.durable();
+}
+
+outcome follower::epochs_written() {
+  if (phase_ == phase::promising) {
+    promise(false);
+    return outcome::goes_on;
+  }
+  TROUPE_CHECK(phase_ == phase::claiming, "ZAB 11: a learner hears only of its own writes");
+  TROUPE_CHECK(shared_.epochs.current == epoch_, "ZAB 2: a learner reports only a stored claim");
+  TROUPE_CHECK(shared_.epochs.member, "ZAB 9: a learner counts only with the member flag");
+  phase_ = phase::accepted;
+  say(leader_accepted{epoch_, shared_.granted.left_for(leader_, shared_.now)});
+  say_durable();
+  return outcome::goes_on;
+}
+
+// ----------------------------------------------------------- synchronisation
+//
+// The learner stores the leader's history, and only then claims the epoch.
+
+outcome follower::take(const cut& message) {
+  if (phase_ != phase::synchronization || history_complete_ || appended_ ||
+      installing_ != installation::none)
+    return give_up("it wanted to cut the history at the wrong time");
+  if (!shared_.log.cut(message.after)) {
+    shared_.out.emplace_back(effect::diverged{
+        "the leader wants the history to end at " + to_string(message.after) + ", but " +
+        to_string(shared_.log.committed()) + " is committed here, or that point is unknown here"});
+    return give_up("the histories contradict each other");
+  }
+  ++cutting_;
+  shared_.out.emplace_back(effect::truncate{message.after});
+  said_durable_ = std::min(said_durable_, message.after);
+  return outcome::goes_on;
+}
+
+outcome follower::truncated() {
+  if (cutting_ > 0) --cutting_;
+  claim_when_durable();
+  return outcome::goes_on;
+}
+
+outcome follower::take(const new_leader& message) {
+  if (phase_ != phase::synchronization || history_complete_ || message.epoch != epoch_ ||
+      installing_ != installation::none)
+    return give_up("it began its epoch at the wrong time");
+  if (message.at > shared_.log.last()) return give_up("it compares what it has not sent");
+  history_complete_ = true;
+  claimed_ = message;
+  begins_with_ = shared_.log.last();
+  claim_when_durable();
+  return outcome::goes_on;
+}
+
+void follower::claim_when_durable() {
+  if (phase_ != phase::synchronization || !history_complete_ || cutting_ > 0) return;
+  if (shared_.log.durable() < begins_with_) return;
+  if (claimed_.at == zxid{}) return claim();
+  phase_ = phase::comparing;
+  locating_ = ++shared_.last_token;
+  shared_.out.emplace_back(effect::locate{locating_, claimed_.at});
+}
+
+/// The same past at the same point, or the histories differ, which no lost message and no crash
+/// explains (ZOOKEEPER-1154). Whose is right, the leader learns from the others.
+void follower::located(std::uint64_t token, std::optional<std::uint64_t> hash) {
+  if (phase_ != phase::comparing || token != locating_) return;
+  if (!hash || *hash == claimed_.history_hash) return claim();
+  phase_ = phase::synchronization;
+  history_complete_ = false;
+  differs_ = true;
+  cut_leaders_entries();
+  shared_.out.emplace_back(effect::alarm{
+      "histories_differ", "up to " + to_string(claimed_.at) + " it is another one than that of " +
+                              "the leader, server " + std::to_string(leader_.value)});
+  say(history_differs{});
+}
+
+/// If the snapshot never comes, the other history's transactions must not stay on top of this one.
+/// Like every cut, this one waits until the disk has answered all appends.
+void follower::cut_leaders_entries() {
+  auto& log = shared_.log;
+  if (!differs_ || !appended_ || installing_ != installation::none || log.durable() != log.last() ||
+      log.last() == own_end_ || !log.cut(own_end_))
+    return;
+  ++cutting_;
+  shared_.out.emplace_back(effect::truncate{own_end_});
+  said_durable_ = std::min(said_durable_, own_end_);
+}
+
+void follower::claim() {
+  TROUPE_CHECK(cutting_ == 0 && shared_.log.durable() >= begins_with_,
+               "ZAB 2: a learner stores the history before its claim");
+  phase_ = phase::claiming;
+  shared_.out.emplace_back(
+      effect::write_epochs{zab::epochs{shared_.epochs.accepted, epoch_, true, true}});
+}
+
+// ----------------------------------------------------------------- snapshots
+//
+// The leader's snapshot replaces the history and the tree (ZooKeeper's SNAP). The old history stays
+// until the new one is complete.
+
+outcome follower::take(const snapshot_begin& message) {
+  if (phase_ != phase::synchronization || history_complete_ || (appended_ && !differs_) ||
+      installing_ != installation::none)
+    return give_up("it sent a snapshot at the wrong time");
+  if ((message.at < shared_.log.committed() && !shared_.log.is_imported()) ||
+      message.at.epoch() > shared_.epochs.accepted)
+    return give_up("its snapshot is of " + to_string(message.at) +
+                   ", which is older than what is committed here, or of no epoch promised here");
+  installing_ = installation::pieces;
+  storing_ = true;
+  shared_.out.emplace_back(
+      effect::install_begin{message, differs_ || shared_.doubts == doubt::history});
+  return outcome::goes_on;
+}
+
+outcome follower::take(snapshot_chunk& message) {
+  if (installing_ != installation::pieces || storing_)
+    return give_up("it sent a piece of a snapshot too soon");
+  storing_ = true;
+  shared_.out.emplace_back(effect::install_chunk{std::move(message.bytes)});
+  return outcome::goes_on;
+}
+
+outcome follower::take(const snapshot_end&) {
+  if (installing_ != installation::pieces || storing_)
+    return give_up("it ended a snapshot too soon");
+  installing_ = installation::completing;
+  shared_.out.emplace_back(effect::install_end{});
+  return outcome::goes_on;
+}
+
+outcome follower::install_progress(bool failed) {
+  if (installing_ == installation::none) return outcome::goes_on;
+  storing_ = false;
+  if (failed) {
+    installing_ = installation::none;
+    return give_up("there is no space here for its snapshot");
+  }
+  say(snapshot_taken{});
+  return outcome::goes_on;
+}
+
+outcome follower::installed() {
+  if (installing_ != installation::completing) return outcome::goes_on;
+  installing_ = installation::none;
+  differs_ = false;
+  said_durable_ = shared_.log.durable();
+  say(durable{said_durable_});
+  return outcome::goes_on;
+}
+
+// ----------------------------------------------------------------- broadcast
+
+outcome follower::take(entries& message) {
+  if (phase_ < phase::synchronization) return give_up("it sent transactions before its epoch");
+  if (installing_ != installation::none)
+    return give_up("it sent transactions before the end of its snapshot");
+  if (differs_) return outcome::goes_on;  // The leader sends them again behind its snapshot.
+  // As a leader, this server could choose an epoch that does not follow such a history.
+  if (!message.txns.empty() && message.txns.back().zxid.epoch() > shared_.epochs.accepted)
+    return give_up("the leader sent transactions of an epoch that this server has not promised");
+  if (!appended_) own_end_ = shared_.log.last();
+  if (!shared_.log.append(message.txns)) return give_up("its transactions leave a gap");
+  appended_ = true;
+  shared_.out.emplace_back(effect::append{std::move(message.txns), shared_.log.committed()});
+  return outcome::goes_on;
+}
+
+outcome follower::persisted() {
+  cut_leaders_entries();
+  claim_when_durable();
+  say_durable();
+  return outcome::goes_on;
+}
+
+/// While the leader synchronises this server, it sends more only after it heard that what it sent
+/// is durable; what counts towards a quorum is for the leader to decide.
+void follower::say_durable() {
+  const auto durable_here = shared_.log.durable();
+  if (phase_ < phase::synchronization || cutting_ > 0 || durable_here <= said_durable_) return;
+  // What the leader is about to replace counts for nothing.
+  if (differs_ || installing_ != installation::none) return;
+  said_durable_ = durable_here;
+  say(durable{durable_here});
+}
+
+outcome follower::take(commit& message) {
+  if (phase_ < phase::accepted) return give_up("it committed before it was accepted");
+  if (message.through > shared_.log.last()) return give_up("it committed what it had not sent");
+  const bool begins = phase_ == phase::accepted;
+  auto committed = shared_.log.commit(message.through);
+  std::vector<proposal> due;
+  due.reserve(committed.size() + message.verdicts.size());
+  auto refusal = message.verdicts.begin();
+  for (auto& txn : committed) {
+    for (; refusal != message.verdicts.end() && refusal->after < txn.zxid; ++refusal)
+      due.emplace_back(std::move(*refusal));
+    due.emplace_back(std::move(txn));
+  }
+  due.insert(due.end(), std::make_move_iterator(refusal),
+             std::make_move_iterator(message.verdicts.end()));
+  if (!due.empty()) shared_.out.emplace_back(effect::deliver{std::move(due)});
+  if (begins) {
+    phase_ = phase::broadcast;
+    shared_.out.emplace_back(effect::settled{leader_, epoch_});
+    shared_.out.emplace_back(effect::serving{true, false});
+  }
+  return outcome::goes_on;
+}
+
+void follower::digested(const tree_digest& mine) {
+  if (serving()) say(mine);
+}
+
+outcome follower::take(const tree_differs& message) {
+  if (!serving()) return give_up("it compared trees before it let this server serve");
+  distrusts_tree_ = true;
+  shared_.out.emplace_back(
+      effect::alarm{"trees_differ", "after " + to_string(message.at) +
+                                        " this server's is another one than a quorum's; the leader "
+                                        "sends a snapshot"});
+  return give_up("it joins again for a snapshot");
+}
+
+/// Only a leader that is established is granted something; see `grant`.
+outcome follower::take(const ping& message) {
+  const auto bound = serving() ? shared_.fixed.lease : nanoseconds{0};
+  if (bound > nanoseconds{0}) shared_.granted.give(leader_, shared_.now + bound);
+  say(pong{message.number, bound});
+  return outcome::goes_on;
+}
+
+outcome follower::take(session_answers& message) {
+  if (phase_ != phase::broadcast) return give_up("it answered before this server served");
+  shared_.out.emplace_back(effect::session_answers{std::move(message.answers)});
+  return outcome::goes_on;
+}
+
+outcome follower::take(sessions_moved& message) {
+  if (phase_ != phase::broadcast) return give_up("it told of sessions before this server served");
+  shared_.out.emplace_back(effect::sessions_moved{std::move(message.sessions)});
+  return outcome::goes_on;
 }
 
 }  // namespace troupe::broadcast::zab

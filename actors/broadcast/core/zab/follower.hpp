@@ -12,8 +12,7 @@
 
 namespace troupe::broadcast::zab {
 
-/// One conversation with one leader: discovery (follower_discovery.cpp), synchronisation
-/// (follower_synchronization.cpp, follower_snapshot.cpp), broadcast (follower_broadcast.cpp).
+/// One conversation with one leader: discovery, synchronisation, broadcast.
 /// Whatever goes wrong ends the conversation, and the server looks for a leader again.
 ///
 /// Nothing is told to the leader that a power cut could undo: promises, claims and `durable` leave
@@ -26,7 +25,7 @@ public:
   [[nodiscard]] server_id leader() const noexcept { return leader_; }
   [[nodiscard]] std::uint32_t epoch() const noexcept { return epoch_; }
   [[nodiscard]] bool serving() const noexcept { return phase_ == phase::broadcast; }
-  /// Says how far it has come (overview.cpp).
+  /// Says how far it has come.
   void describe(overview& to) const;
 
   outcome link_up(server_id peer);
@@ -66,31 +65,26 @@ private:
   /// Of a snapshot.
   enum class installation { none, pieces, completing };
 
-  // follower_discovery.cpp
   void join();
   outcome take(const new_epoch& message);
   void promise(bool again);
 
-  // follower_synchronization.cpp
   outcome take(const cut& message);
   outcome take(const new_leader& message);
   void claim_when_durable();
   void cut_leaders_entries();
   void claim();
 
-  // follower_snapshot.cpp
   outcome take(const snapshot_begin& message);
   outcome take(snapshot_chunk& message);
   outcome take(const snapshot_end& message);
 
-  // follower_broadcast.cpp
   outcome take(entries& message);
   outcome take(commit& message);
   outcome take(const ping& message);
   outcome take(const tree_differs& message);
   void say_durable();
 
-  // sessions.cpp
   outcome take(session_answers& message);
   outcome take(sessions_moved& message);
 

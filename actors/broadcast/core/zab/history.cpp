@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <iterator>
+#include <utility>
 
 #include <troupe/base/check.hpp>
 
@@ -34,7 +35,7 @@ void history::note_end(zxid last) {
 }
 
 void history::recovered(encoded_txn txn, bool committed) {
-  TROUPE_CHECK(follows(last_, txn.zxid), "storage gives back a history without gaps");
+  TROUPE_CHECK(follows(last_, txn.zxid), "ZAB 3: storage returns a history without gaps");
   TROUPE_CHECK(!committed || committed_ == last_, "what is committed comes first");
   last_ = durable_ = txn.zxid;
   if (committed) committed_ = last_;
@@ -49,10 +50,11 @@ void history::know_older_ends(std::span<const zxid> ends) {
     return !ends_.empty() && end.epoch() >= ends_.front().epoch();
   });
   ends_.insert(ends_.begin(), ends.begin(), newer);
+  TROUPE_AUDIT(is_consistent(), "ZAB 3: the older epochs precede the log");
 }
 
 void history::restart(zxid base) {
-  TROUPE_CHECK(base >= committed_ || is_imported(), "what is committed is not taken back");
+  TROUPE_CHECK(base >= committed_ || is_imported(), "ZAB 8: a snapshot removes nothing committed");
   base_ = last_ = durable_ = committed_ = recent_after_ = base;
   ends_.assign(1, base);
   recent_.clear();
@@ -65,6 +67,7 @@ bool history::append(std::span<const encoded_txn> txns) {
     if (!follows(end, one.zxid)) return false;
     end = one.zxid;
   }
+  if (end < last_) return false;  // The greatest zxid has no successor.
   for (const auto& one : txns) {
     note_end(one.zxid);
     recent_bytes_ += one.body.size();
@@ -97,7 +100,20 @@ bool history::cut(zxid after) {
   while (!ends_.empty() && ends_.back().epoch() > last_.epoch())
     ends_.pop_back();
   if (last_ != zxid{}) note_end(last_);
+  TROUPE_AUDIT(is_consistent(), "ZAB 3: a truncation leaves a history without gaps");
   return true;
+}
+
+bool history::is_consistent() const {
+  auto end = recent_after_;
+  std::size_t bytes = 0;
+  for (const auto& txn : recent_) {
+    if (!follows(std::exchange(end, txn.zxid), txn.zxid)) return false;
+    bytes += txn.body.size();
+  }
+  const auto out_of_order = [](zxid left, zxid right) { return left.epoch() >= right.epoch(); };
+  return end == last_ && bytes == recent_bytes_ && recent_after_ <= committed_ &&
+         std::adjacent_find(ends_.begin(), ends_.end(), out_of_order) == ends_.end();
 }
 
 std::vector<encoded_txn> history::commit(zxid through) {

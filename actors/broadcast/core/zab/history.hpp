@@ -80,6 +80,8 @@ public:
 private:
   void note_end(zxid last);
   void forget_old();
+  /// Reads all transactions in memory.
+  [[nodiscard]] bool is_consistent() const;
 
   const std::size_t keep_bytes_;
   zxid base_, last_, durable_, committed_;

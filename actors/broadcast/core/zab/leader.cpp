@@ -1,136 +1,278 @@
 #include "actors/broadcast/core/zab/leader.hpp"
 
+#include <algorithm>
 #include <utility>
 
 namespace troupe::broadcast::zab {
 
 leader::leader(common shared)
-    : shared_(shared), began_(shared.now), pinged_(shared.now), quorum_seen_(shared.now) {}
+    : shared_(shared), learners_(shared_,
+                                 [this](server_id removed) {
+                                   digests_.forget(removed);
+                                   sessions_.forget(removed);
+                                 }),
+      pings_(shared_, term_, learners_, [this](std::uint64_t round) {
+        commits_.confirmed(round);
+        sessions_.confirmed(round);
+        transfers_.resume_vouched();
+      }) {}
+
+outcome leader::begin() { return continue_unless(discovery_.begin()); }
 
 outcome leader::link_down(server_id peer) {
-  // It may come back and join anew; whether the quorum is lost for good, time will tell.
-  if (const auto known = learners_.find(peer); known != learners_.end()) forget(known);
+  // The learner may join again. `tick` notices if the quorum stays lost.
+  if (auto* const lost = learners_.find(peer)) learners_.remove(*lost);
   return outcome::goes_on;
 }
 
 outcome leader::received(server_id from, message& message) {
-  if (const auto* opening = std::get_if<join>(&message.body)) {
-    if (const auto before = learners_.find(from); before != learners_.end()) forget(before);
-    auto& one = learners_[from];
-    one.conversation = message.conversation;
-    if (const char* objection = objection_to(from, *opening)) {
-      drop(from, objection);
-      return outcome::goes_on;
-    }
-    one.votes = shared_.members.voters().is_voter(from);
-    one.heard = one.went_on = shared_.now;
-    return take(from, one, *opening);
-  }
-  const auto known = learners_.find(from);
-  if (known == learners_.end() || known->second.conversation != message.conversation)
-    return outcome::goes_on;
-  auto& one = known->second;
-  one.heard = shared_.now;
-  return std::visit([&](auto& what) { return take(from, one, what); }, message.body);
+  const auto* const request = std::get_if<join>(&message.body);
+  auto* const sender = request != nullptr ? learners_.admit(from, message.conversation, *request)
+                                          : learners_.sender_of(from, message.conversation);
+  if (sender == nullptr) return outcome::goes_on;
+  return std::visit([&](auto& content) { return take(*sender, content); }, message.body);
 }
 
-outcome leader::epochs_written() {
-  if (phase_ == phase::proposing_epoch) {
-    phase_ = phase::promising;
-    for (const auto& [id, one] : learners_)
-      ask_for_promise(id, one);
-    return claim_if_promised();
-  }
-  if (phase_ == phase::claiming) {
-    phase_ = phase::synchronization;
-    for (auto next = learners_.begin(); next != learners_.end();) {
-      auto& [id, one] = *next++;  // whose history does not fit is dropped
-      if (one.stage == stage::promised) synchronize(id, one);
-    }
-    return establish_if_accepted();
-  }
-  if (phase_ == phase::sharing) establish();
+// -------------------------------------------- discovery and synchronisation
+
+outcome leader::take(learner& from, const join&) {
+  // The writes of the learner's earlier conversation must be in the history that it receives.
+  if (commits_.has_queued() && propose() == outcome::over) return outcome::over;
+  pings_.joined(from);
+  // The learner forwards again every write that is not in that history. A verdict that still waits
+  // here would tell the client that nothing was done, and then the second request would be done.
+  commits_.forget_verdicts(from.id);
+  return continue_unless(discovery_.joined(from));
+}
+
+outcome leader::take(learner& from, epoch_promised& report) {
+  if (!discovery_.expects(from, report))
+    return drop(from, "the learner promised an epoch that was not proposed to it");
+  if (const auto reason = discovery_.promised(from, std::move(report))) return end_attempt(*reason);
+  if (term_.phase >= leader_phase::synchronization) transfers_.start(from);
   return outcome::goes_on;
 }
 
+outcome leader::epochs_written() {
+  if (const auto reason = discovery_.epochs_written()) return end_attempt(*reason);
+  if (term_.phase == leader_phase::synchronization) {
+    learners_.for_each([this](learner& each) {
+      if (each.stage == learner_stage::promised) transfers_.start(each);
+    });
+  }
+  if (established() || discovery_.establish_if_accepted()) start_broadcast();
+  return outcome::goes_on;
+}
+
+outcome leader::take(learner& from, const snapshot_taken&) {
+  transfers_.chunk_stored(from);
+  return outcome::goes_on;
+}
+
+outcome leader::take(learner& from, const history_differs&) {
+  return continue_unless(transfers_.hash_differs(from));
+}
+
+outcome leader::take(learner& from, const leader_accepted& message) {
+  if (!transfers_.accepted(from, message)) return outcome::goes_on;
+  if (established()) {
+    transfers_.let_serve(from);
+    commits_.advance();
+  } else if (discovery_.establish_if_accepted()) {
+    start_broadcast();
+  }
+  return outcome::goes_on;
+}
+
+void leader::start_broadcast() {
+  quorum_seen_at_ = shared_.now;
+  commits_.start();
+  shared_.out.emplace_back(effect::settled{shared_.fixed.self, term_.epoch});
+  shared_.out.emplace_back(effect::lead{term_.epoch});
+  shared_.out.emplace_back(effect::serving{true, true});
+  learners_.for_each([this](learner& each) {
+    if (each.accepted()) transfers_.let_serve(each);
+  });
+  pings_.ping_all();
+}
+
+// ---------------------------------------------------------------- broadcast
+
+outcome leader::take(learner& from, forward& message) {
+  if (!established() || !from.accepted())
+    return drop(from, "the learner forwarded writes before it served");
+  // After a handover, the learner forwards the writes to the next leader.
+  if (!hands_over()) shared_.out.emplace_back(effect::prepare{std::move(message.requests)});
+  return outcome::goes_on;
+}
+
+outcome leader::proposed(std::vector<proposal> proposals) {
+  commits_.add(std::move(proposals));
+  if (!commits_.keeps_batching(hands_over())) return propose();
+  commits_.deliver();
+  return outcome::goes_on;
+}
+
+outcome leader::propose_if_due() {
+  const bool is_due = commits_.has_queued() && !commits_.keeps_batching(hands_over());
+  return is_due ? propose() : leave_if_handed_over();
+}
+
+outcome leader::propose() {
+  if (const auto reason = commits_.propose()) return end_attempt(*reason);
+  return leave_if_handed_over();
+}
+
+outcome leader::persisted() {
+  commits_.advance();
+  return propose_if_due();
+}
+
+outcome leader::take(learner& from, const durable& message) {
+  if (message.last > from.sent)
+    return drop(from, "the learner acknowledged transactions that were not sent");
+  from.durable = std::max(from.durable, message.last);
+  if (from.stage == learner_stage::catching_up)
+    transfers_.range_stored(from);
+  else if (from.accepted())
+    commits_.advance();
+  return propose_if_due();
+}
+
+outcome leader::take(learner& from, const pong& answer) {
+  if (!pings_.answered(from, answer)) return outcome::goes_on;
+  if (term_.phase == leader_phase::promising)
+    return continue_unless(discovery_.claim_if_promised());
+  if (!established() || answer.number <= pings_.confirmed()) return outcome::goes_on;
+  pings_.confirm_if_answered(answer.number);
+  commits_.deliver();
+  pings_.ping_if_requested();
+  return leave_if_handed_over();
+}
+
+outcome leader::take(learner& from, const tree_digest& report) {
+  return from.accepted() ? digested(from.id, report) : outcome::goes_on;
+}
+
+outcome leader::digested(server_id server, const tree_digest& report) {
+  return continue_unless(digests_.record(server, report));
+}
+
+outcome leader::take(learner& from, touched& message) {
+  if (!from.first_touch_at) from.first_touch_at = shared_.now;
+  shared_.out.emplace_back(effect::touch{std::move(message.sessions)});
+  return outcome::goes_on;
+}
+
+outcome leader::take(learner& from, session_claims& message) {
+  if (!established() || !from.accepted())
+    return drop(from, "the learner claimed sessions before it served");
+  shared_.out.emplace_back(effect::session_claims{from.id, std::move(message.claims)});
+  return outcome::goes_on;
+}
+
+outcome leader::members_changed() {
+  if (shared_.members.record().at > shared_.log.last())
+    return end_attempt("another member knows a reconfiguration that this server lacks");
+  learners_.apply_members(term_.epoch);
+  if (term_.phase == leader_phase::discovery) return continue_unless(discovery_.choose_epoch());
+  if (!established()) return outcome::goes_on;
+  commits_.advance();
+  if (shared_.members.voters().is_voter(shared_.fixed.self) || hands_over())
+    return propose_if_due();
+  return hand_over("the leader is no longer a voter");
+}
+
+// -------------------------------------------------------------- time limits
+
 outcome leader::tick() {
-  if (shared_.now - pinged_ >= shared_.fixed.ping_interval) ping_all();
-  if (shared_.now - next_probe_.at >= shared_.fixed.ping_interval)
-    probe_ = std::exchange(next_probe_, {last_ping_, shared_.log.committed(), shared_.now});
-  if (stands_alone_) return give_up("the ensemble has another history");
-  retry_snapshots();
-  std::vector<server_id> silent;
-  for (const auto& [id, one] : learners_)
-    if (shared_.now - one.heard > shared_.fixed.sync_limit) silent.push_back(id);
-  for (const auto id : silent)
-    drop(id, "it was silent for sync_limit");
-  if (phase_ != phase::broadcast) {
-    // Whoever heard of this election joins at once. Those who did not need another one.
-    if (phase_ == phase::discovery && shared_.now - began_ > shared_.fixed.sync_limit) {
-      outdone_by_ = who_founds();
-      if (shared_.members.is_dynamic() && shared_.members.has_pending()) {
-        return give_up("no quorum joined within sync_limit; an unfinished change of the members "
-                       "needs a quorum of the old voters and one of the new voters");
-      }
-      return give_up("no quorum joined within sync_limit");
-    }
-    if (shared_.now - began_ > shared_.fixed.init_limit)
-      return give_up("no quorum came together within init_limit");
-    // Grants to earlier leaders run out with time.
-    return phase_ == phase::synchronization ? establish_if_accepted() : outcome::goes_on;
-  }
-  // Whoever is being synchronised, and may count then, follows nobody else either. As long as that
-  // goes on, a leader without a quorum would only lead again, and begin with it again.
-  if (is_quorum(true, [this](const learner& one) {
-        return one.stage == stage::accepted ||
-               (one.stage > stage::joined && is_vouched_for(one) &&
-                shared_.now - one.went_on <= shared_.fixed.init_limit);
-      }))
-    quorum_seen_ = shared_.now;
-  if (shared_.now - quorum_seen_ > shared_.fixed.sync_limit)
-    return give_up("it has had no quorum for sync_limit");
-  return propose_gathered();
+  pings_.tick();
+  if (stands_alone()) return end_attempt("this server's history differs from the ensemble's");
+  transfers_.retry();
+  learners_.drop_silent();
+  if (!established()) return tick_before_broadcast();
+  // A learner that is being synchronised, and will count then, follows no other leader. If this
+  // one stepped down, it would only be elected again and restart the transfer.
+  const auto supports = [this](const learner& each) {
+    return each.accepted() ||
+           (each.stage > learner_stage::joined && transfers_.is_vouched_for(each) &&
+            shared_.now - each.transfer.advanced_at <= shared_.fixed.init_limit);
+  };
+  if (learners_.is_quorum(true, supports)) quorum_seen_at_ = shared_.now;
+  if (shared_.now - quorum_seen_at_ > shared_.fixed.sync_limit)
+    return end_attempt("the leader has had no quorum for sync_limit");
+  return propose_if_due();
 }
 
-void leader::drop(server_id who, const std::string& reason) {
-  const auto gone = learners_.find(who);
-  if (gone == learners_.end()) return;
-  shared_.note("learner_dropped", "server " + std::to_string(who.value) + ": " + reason);
-  say(who, gone->second, leave{reason, {}});
-  forget(gone);
+outcome leader::tick_before_broadcast() {
+  const auto waited = shared_.now - transfers_.advanced_at();
+  // Servers that heard of this election join at once. The others need another election.
+  if (term_.phase == leader_phase::discovery && waited > shared_.fixed.sync_limit)
+    return end_attempt(discovery_.time_out());
+  if (waited > shared_.fixed.init_limit)
+    return end_attempt("no quorum was synchronised within init_limit");
+  if (discovery_.establish_if_accepted()) start_broadcast();  // Earlier leases may have expired.
+  return outcome::goes_on;
 }
 
-void leader::note_progress(learner& one) {
-  one.went_on = shared_.now;
-  if (one.votes) began_ = shared_.now;
+// ------------------------------------------------------------------- ending
+
+outcome leader::hand_over(const std::string& reason, server_id heir) {
+  handover_.start(reason, heir);
+  return propose_if_due();
 }
 
-void leader::forget(learners::iterator which) {
-  for (auto& [at, all] : digests_)
-    all.erase(which->first);
-  // It asks again. If it was started anew, its old numbers stand for other sessions by then.
-  std::erase_if(unconfirmed_claims_,
-                [gone = which->first](const auto& one) { return one.to == gone; });
-  release_snapshot(which->second);
-  learners_.erase(which);
+outcome leader::lead_for(server_id pinned) {
+  if (!established() || hands_over()) return outcome::goes_on;
+  const auto name = "server " + std::to_string(pinned.value) + ", the fixed leader, ";
+  const auto* const heir = learners_.find(pinned);
+  if (heir == nullptr) return end_attempt(name + "has left");
+  const bool caught_up = heir->accepted() && heir->durable >= shared_.log.committed();
+  return caught_up ? hand_over(name + "has caught up", pinned) : outcome::goes_on;
 }
 
-void leader::dismiss(const std::string& reason, server_id successor) {
-  for (auto& [id, one] : learners_) {
-    say(id, one, leave{reason, successor});
-    release_snapshot(one);
-  }
-  learners_.clear();
+outcome leader::leave_if_handed_over() {
+  if (!hands_over()) return outcome::goes_on;
+  const auto next = handover_.successor(commits_.is_drained());
+  if (!next) return outcome::goes_on;
+  successor_ = *next;
+  learners_.dismiss(handover_.reason(), successor_);
+  return outcome::over;
 }
 
-outcome leader::give_up(const std::string& reason) {
+outcome leader::take(learner& from, const leave& message) {
+  shared_.note("learner_left", "server " + std::to_string(from.id.value) + ": " + message.reason);
+  learners_.remove(from);
+  return outcome::goes_on;
+}
+
+outcome leader::drop(learner& target, const std::string& reason) {
+  learners_.drop(target, reason);
+  return outcome::goes_on;
+}
+
+outcome leader::continue_unless(const step_down& reason) {
+  return reason ? end_attempt(*reason) : outcome::goes_on;
+}
+
+outcome leader::end_attempt(const std::string& reason) {
   shared_.note("leading_given_up", reason);
   // The election knows only the committed voters, so it cannot choose a pending one.
   const auto& members = shared_.members;
-  if (members.is_dynamic() && !members.current_voters().is_voter(outdone_by_))
-    successor_ = outdone_by_;
-  dismiss("the leader gives up: " + reason, successor_);
+  if (members.is_dynamic() && !members.current_voters().is_voter(outdone_by()))
+    successor_ = outdone_by();
+  learners_.dismiss("the leader steps down: " + reason, successor_);
   return outcome::over;
+}
+
+void leader::describe(overview& to) const {
+  to.phase = term_.phase <= leader_phase::promising ? "discovery"
+             : established()                        ? "broadcast"
+                                                    : "synchronization";
+  to.holds_lease = pings_.holds_lease();
+  commits_.describe(to);
+  for (const auto& each : learners_.all())
+    to.learners.push_back(learners_.describe(each, pings_.is_responsive(each)));
 }
 
 }  // namespace troupe::broadcast::zab

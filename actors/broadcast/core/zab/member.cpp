@@ -1,6 +1,7 @@
 #include "actors/broadcast/core/zab/member.hpp"
 
 #include <algorithm>
+#include <type_traits>
 #include <utility>
 #include <vector>
 
@@ -43,7 +44,11 @@ void member::check_invariants() const {
 template <class Role, class Step>
 void member::with(Step step) {
   auto* const role = std::get_if<Role>(&role_);
-  if (role && step(*role) == outcome::over) end_role();
+  if constexpr (std::is_void_v<std::invoke_result_t<Step, Role&>>) {
+    if (role) step(*role);
+  } else if (role && step(*role) == outcome::over) {
+    end_role();
+  }
   count_writes();
   follow_members();
   look_when_at_rest();
@@ -72,6 +77,8 @@ void member::tell_members(server_id peer) {
 void member::count_writes() {
   for (; counted_ < out_.size(); ++counted_) {
     const auto& one = out_[counted_];
+    if (std::holds_alternative<effect::send>(one)) continue;
+    deliveries_.observe(one, log_);
     if (const auto* append = std::get_if<effect::append>(&one)) note_appended(append->txns);
     if (const auto* cut = std::get_if<effect::truncate>(&one)) roster_.cut(cut->after);
     if (std::holds_alternative<effect::write_epochs>(one) ||
@@ -199,6 +206,7 @@ void member::elected(server_id who, bool for_good) {
 }
 
 void member::start_role(server_id who) {
+  TROUPE_CHECK(at_rest(), "ZAB 11: no write of an earlier role is open when a role starts");
   auto joins = std::exchange(early_joins_, {});
   if (who == fixed_.self) {
     role_.emplace<leader>(shared_);
@@ -271,7 +279,7 @@ void member::persisted(zxid through) {
 void member::epochs_written(epochs written) {
   TROUPE_CHECK(writes_ > 0, "only what was asked for is written");
   TROUPE_CHECK(written.accepted >= epochs_.accepted && written.current >= epochs_.current,
-               "promises and claims never go back");
+               "ZAB 2: promises and claims never go back");
   --writes_;
   epochs_ = written;
   with<follower>([](follower& one) { return one.epochs_written(); });
@@ -285,15 +293,12 @@ void member::truncated() {
 }
 
 void member::located(std::uint64_t token, zxid at, std::optional<std::uint64_t> hash) {
-  with<follower>([&](follower& one) {
-    one.located(token, hash);
-    return outcome::goes_on;
-  });
-  with<leader>([&](leader& one) { return one.located(token, at, hash); });
+  with<follower>([&](follower& one) { one.located(token, hash); });
+  with<leader>([&](leader& one) { one.transfers().hash_read(token, at, hash); });
 }
 
 void member::snapshot_read(std::uint64_t token, snapshot_part part) {
-  with<leader>([&](leader& one) { return one.snapshot_read(token, std::move(part)); });
+  with<leader>([&](leader& one) { one.transfers().snapshot_read(token, std::move(part)); });
 }
 
 void member::install_progress(bool failed) {
@@ -310,13 +315,15 @@ void member::installed(zxid base) {
   TROUPE_CHECK(writes_ > 0, "only what was asked for is installed");
   --writes_;
   log_.restart(base);
+  deliveries_ = delivery_monitor{base};
   roster_.cut({});
   doubts_ = doubt::none;
   with<follower>([](follower& one) { return one.installed(); });
 }
 
 void member::range(std::uint64_t token, zxid after, std::vector<encoded_txn> txns, bool gone) {
-  with<leader>([&](leader& one) { return one.range(token, after, std::move(txns), gone); });
+  with<leader>(
+      [&](leader& one) { one.transfers().range_read(token, after, std::move(txns), gone); });
 }
 
 void member::proposed(std::uint32_t epoch, std::vector<proposal> proposals) {
@@ -341,6 +348,21 @@ bool member::forward_to_leader(std::vector<write_request>& requests) {
 void member::tell_touched(std::vector<session_id> sessions) {
   auto* const here = std::get_if<follower>(&role_);
   if (here && here->serving()) here->tell_touched(std::move(sessions));
+}
+
+void member::ask_claims(std::vector<session_claim> claims) {
+  auto* const here = std::get_if<follower>(&role_);
+  if (here && here->serving()) here->ask_claims(std::move(claims));
+}
+
+void member::answer_claims(server_id to, std::vector<claim_answer> answers) {
+  auto* const here = std::get_if<leader>(&role_);
+  if (here && here->established()) here->sessions().answer(to, std::move(answers));
+}
+
+void member::tell_moved(session_id session, server_id from, server_id to) {
+  auto* const here = std::get_if<leader>(&role_);
+  if (here && here->established()) here->sessions().moved(session, from, to);
 }
 
 void member::space_changed(bool available) {
@@ -382,10 +404,7 @@ void member::hand_over(const std::string& reason, server_id heir) {
 
 void member::digested(zxid at, std::uint64_t digest) {
   with<leader>([&](leader& one) { return one.digested(fixed_.self, {at, digest}); });
-  with<follower>([&](follower& one) {
-    one.digested({at, digest});
-    return outcome::goes_on;
-  });
+  with<follower>([&](follower& one) { one.digested({at, digest}); });
 }
 
 void member::tick() {
@@ -401,6 +420,22 @@ void member::tick() {
 }
 
 // ------------------------------------------------------------------- facts
+
+overview member::look_around() const {
+  overview all;
+  all.leader = leader_id();
+  all.epoch = epochs_.current;
+  all.pinned_leader = for_good_;
+  all.logs = has_space_ && !disk_lags_;
+  if (const auto* const one = std::get_if<leader>(&role_)) one->describe(all);
+  if (const auto* const one = std::get_if<follower>(&role_)) one->describe(all);
+  return all;
+}
+
+member_support member::retry_support() const {
+  const auto* const leading = std::get_if<leader>(&role_);
+  return leading ? leading->retry_support() : member_support::unknown;
+}
 
 bool member::leads() const noexcept {
   const auto* const one = std::get_if<leader>(&role_);

@@ -8,6 +8,7 @@
 #include <variant>
 #include <vector>
 
+#include "actors/broadcast/core/zab/delivery_monitor.hpp"
 #include "actors/broadcast/core/zab/follower.hpp"
 #include "actors/broadcast/core/zab/leader.hpp"
 #include "actors/broadcast/core/zab/overview.hpp"
@@ -88,7 +89,7 @@ public:
   void tick();
 
   [[nodiscard]] effects take_effects();
-  /// For people and monitoring (overview.cpp).
+  /// For people and monitoring.
   [[nodiscard]] overview look_around() const;
   /// Known only to a leader.
   [[nodiscard]] member_support retry_support() const;
@@ -105,7 +106,7 @@ public:
   [[nodiscard]] const epochs& on_disk() const noexcept { return epochs_; }
 
 private:
-  /// Applies `step` to the role if it is a `Role`, and ends the role if it is over.
+  /// Applies `step` to the role if it is a `Role`, and ends the role if `step` returns `over`.
   template <class Role, class Step>
   void with(Step step);
   void end_role();
@@ -134,6 +135,7 @@ private:
 
   const settings fixed_;
   history log_;
+  delivery_monitor deliveries_{log_.committed()};
   epochs epochs_;
   monotonic_time now_;
   grant granted_;

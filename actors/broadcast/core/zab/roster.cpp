@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include <troupe/base/check.hpp>
+
 namespace troupe::broadcast::zab {
 
 roster::roster(member_list file, quorum_system file_voters)
@@ -67,6 +69,21 @@ void roster::update() {
     for (const auto& [id, member] : each.list.members)
       everyone_.members.insert_or_assign(id, member);
   }
+  TROUPE_AUDIT(is_joint(), "ZAB 4: a quorum includes one of each pending list of voters");
+}
+
+/// Whether the pending records ascend, and no quorum exists without the voters of any one of them.
+bool roster::is_joint() const {
+  auto previous = committed_.record.at;
+  for (const auto& each : pending_) {
+    if (each.record.at <= previous) return false;
+    previous = each.record.at;
+    auto others = voters_.voters();
+    const auto listed = each.list.voters();
+    std::erase_if(others, [&](server_id id) { return listed.is_voter(id); });
+    if (each.dynamic && voters_.is_quorum(others)) return false;
+  }
+  return true;
 }
 
 }  // namespace troupe::broadcast::zab

@@ -55,6 +55,7 @@ private:
   };
   [[nodiscard]] static entry parse(membership_record record);
   void update();
+  [[nodiscard]] bool is_joint() const;
 
   member_list file_;
   quorum_system file_voters_;
