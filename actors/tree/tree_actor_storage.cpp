@@ -43,10 +43,7 @@ const char* backup_denial(const acl& root, const role::backup::open& request) {
       return "a backup needs all permissions on /, because it contains every znode";
   }
   const bool is_open = (allowed_to_anyone(root) & permission_all) == permission_all;
-  const auto is_super = [](const identity& subject) { return subject.scheme == "super"; };
-  if (request.required == requirement::all || !is_open ||
-      std::ranges::any_of(*request.caller, is_super))
-    return nullptr;
+  if (request.required == requirement::all || !is_open) return nullptr;
   return "a backup bypasses ACLs, so the open ACL of / permits it only to a local client of the "
          "native port or the HTTP API. Set the option admins of gateway.http, or restrict / to "
          "your identity";

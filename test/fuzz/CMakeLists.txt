@@ -29,7 +29,9 @@ if(TROUPE_FUZZ)
     "${PROJECT_SOURCE_DIR}/actors/gateway/rpc/core/*.cpp"
     "${PROJECT_SOURCE_DIR}/actors/gateway/rpc/desk*.cpp"
     "${PROJECT_SOURCE_DIR}/actors/gateway/rpc/recipe_*.cpp"
+    "${PROJECT_SOURCE_DIR}/actors/gateway/rpc/session_admin.cpp"
     "${PROJECT_SOURCE_DIR}/actors/gateway/rpc/streams.cpp"
+    "${PROJECT_SOURCE_DIR}/actors/gateway/sessions/*.cpp"
     "${PROJECT_SOURCE_DIR}/runtime/compose/plan.cpp"
     "${PROJECT_SOURCE_DIR}/runtime/compose/plan_[mow]*.cpp"
     "${PROJECT_SOURCE_DIR}/runtime/testing/sim_disk*.cpp")

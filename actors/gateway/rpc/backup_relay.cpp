@@ -1,13 +1,13 @@
 #include "actors/gateway/rpc/backup_relay.hpp"
 
-#include <algorithm>
 #include <memory>
+#include <utility>
 #include <variant>
+#include <vector>
 
 #include <troupe/base/identity_set.hpp>
 
 #include "actors/gateway/rpc/api_host.hpp"
-#include "actors/gateway/rpc/core/loopback.hpp"
 
 namespace troupe::rpc {
 namespace {
@@ -74,17 +74,17 @@ void backup_relay::on(role::backup::request& message) {
 }
 
 void backup_relay::admit(identities caller, bool trusts_loopback, callback done) {
+  using gateways::admin_access;
   using role::backup::requirement;
-  auto required = requirement::exclusive_grant;
-  if (!admins_.empty()) {
-    if (std::ranges::find_first_of(*caller, admins_) == caller->end()) {
-      return done({0, error_code::no_auth,
-                   "a backup needs an identity from the option admins of gateway.http"});
-    }
-    required = requirement::none;
-  } else if (trusts_loopback && std::ranges::any_of(*caller, is_loopback_identity)) {
-    required = requirement::all;
+  const auto access =
+      desk_.policy().decide(gateways::admin_action::backup, caller, trusts_loopback);
+  if (access == admin_access::denied) {
+    return done({0, error_code::no_auth,
+                 "a backup needs an identity from the option admins of gateway.http"});
   }
+  const auto required = access == admin_access::granted              ? requirement::none
+                        : access == admin_access::if_root_grants_all ? requirement::all
+                                                                     : requirement::exclusive_grant;
   if (!desk_.serving()) return done({0, error_code::not_leader, backup_needs_leader});
   if (!tree_) return done({0, error_code::unimplemented, "this server's tree makes no backups"});
   if (unanswered_.size() >= max_unanswered_backups)

@@ -3,8 +3,6 @@
 
 #include <cstdint>
 #include <map>
-#include <utility>
-#include <vector>
 
 #include <troupe/base/audit_record.hpp>
 #include <troupe/roles/backup.hpp>
@@ -27,7 +25,6 @@ public:
   void start(role::backup::client self, handle<role::backup::open> tree);
   /// Fails the unanswered requests, and drops the handles.
   void stop();
-  void set_admins(std::vector<identity> admins) { admins_ = std::move(admins); }
 
   void open(identities caller, session_id session, callback done) override;
   void read(const role::backup::file& file, callback done) override;
@@ -43,7 +40,6 @@ private:
   const link_limits& limits_;
   role::backup::client self_;
   handle<role::backup::open> tree_;
-  std::vector<identity> admins_;  ///< Empty if the ACL of `/` decides.
   std::uint64_t next_token_;
   std::map<std::uint64_t, callback> unanswered_;  ///< By token.
 };

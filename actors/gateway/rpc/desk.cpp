@@ -128,9 +128,7 @@ void desk::start(member& from, slot&& expected, operation& op) {
 }
 
 bool desk::may_list_sessions(const member& caller) const {
-  const bool permitted =
-      admins_.empty() ||
-      (caller.who && std::ranges::find_first_of(*caller.who, admins_) != caller.who->end());
+  const bool permitted = policy_.may_inspect(caller.who);
   // Passive members belong to the HTTP gateway, which has recorded the request.
   if (auto* const audit = settings_.audit; audit && !caller.passive)
     audit->admin(audit_protocol::native, caller.who, caller.session, "list_sessions", "",

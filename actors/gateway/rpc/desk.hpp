@@ -25,6 +25,7 @@
 #include "actors/gateway/rpc/core/listing_cache.hpp"
 #include "actors/gateway/rpc/core/listing_scan.hpp"
 #include "actors/gateway/rpc/streams.hpp"
+#include "actors/gateway/sessions/admin_policy.hpp"
 #include "actors/gateway/sessions/session_core.hpp"
 
 namespace troupe::rpc {
@@ -101,9 +102,9 @@ public:
   void close_stream(std::uint64_t stream);
   /// Resumes the streams after `streams::paused`.
   void begin_stream_slice();
-  /// From now on, only a caller with one of these identities may list the sessions.
-  void set_admins(std::vector<identity> admins) { admins_ = std::move(admins); }
-  [[nodiscard]] const std::vector<identity>& admins() const noexcept { return admins_; }
+  void set_policy(gateways::admin_policy replacement) { policy_ = std::move(replacement); }
+  /// Governs all administrative requests that reach this gateway.
+  [[nodiscard]] const gateways::admin_policy& policy() const noexcept { return policy_; }
   /// `observer` is called for every session that ends, on any member.
   void observe_session_ends(std::function<void(const role::tree::session_ended&)> observer) {
     end_observer_ = std::move(observer);
@@ -267,7 +268,7 @@ private:
   absl::node_hash_map<std::uint64_t, link_sums> connections_;       ///< by their numbers
   std::vector<std::uint64_t> with_events_;                          ///< members
 
-  std::vector<identity> admins_;  ///< Empty if every caller may list the sessions.
+  gateways::admin_policy policy_;
   std::function<void(const role::tree::session_ended&)> end_observer_;  ///< May be null.
   streams streams_;
   listing_cache listings_;

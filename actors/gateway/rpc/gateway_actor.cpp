@@ -118,8 +118,7 @@ caf::behavior gateway_actor::make_behavior() {
         start_ticking();
       },
       [this](role::api::set_admins& m) {
-        backups_.set_admins(m.admins);
-        desk_.set_admins(std::move(m.admins));
+        desk_.set_policy(gateways::admin_policy{std::move(m.admins)});
       },
       [this](role::backup::request& m) {
         desk_.at(ports_.clock.now());

@@ -7,7 +7,6 @@
 #include <variant>
 
 #include "actors/gateway/rpc/api_host.hpp"
-#include "actors/gateway/rpc/core/loopback.hpp"
 
 namespace troupe::rpc {
 namespace {
@@ -63,15 +62,10 @@ session_admin::session_admin(desk& sessions, const link_limits& limits, const sd
 void session_admin::execute(role::api::manage_sessions action, identities caller, completion done) {
   if (action.what == session_task::list_ended)
     return done(report_reply({.recently_ended = {ended_.begin(), ended_.end()}}));
-  task request{action, std::move(caller), std::move(done)};
-  const auto& subjects = *request.caller;
-  if (!desk_.admins().empty()) {
-    request.privileged = std::ranges::find_first_of(subjects, desk_.admins()) != subjects.end();
-    return run(request);
-  }
-  request.privileged = std::ranges::count(subjects, "super", &identity::scheme) > 0;
-  if (request.privileged || std::ranges::none_of(subjects, is_loopback_identity))
-    return run(request);
+  using gateways::admin_access;
+  const auto access = desk_.policy().decide(gateways::admin_action::control_session, caller);
+  task request{action, std::move(caller), std::move(done), access == admin_access::granted};
+  if (access != admin_access::if_root_is_open) return run(request);
   submit(request.caller, {}, {local_read(get_acl_op{"/"})},
          [this, request](std::vector<outcome>& outcomes) mutable {
            request.privileged = is_open_to_everybody(outcomes.front());
@@ -108,7 +102,7 @@ void session_admin::list(const task& request) {
 }
 
 void session_admin::top(const task& request) {
-  if (!request.privileged && !desk_.admins().empty()) {
+  if (!desk_.policy().may_inspect(request.caller)) {
     return request.done(
         {0, error_code::no_auth,
          "listing clients needs an identity from the option admins of gateway.http"});

@@ -16,9 +16,7 @@
 
 namespace troupe::rpc {
 
-/// Describing and closing a session bypass ACLs, so they need a privilege. If the deployment has
-/// admins, only they have it. Otherwise super users have it, and so do loopback clients while the
-/// root znode gives `world:anyone` all permissions.
+/// Describing and closing a session bypass ACLs, so they need the privilege `control_session`.
 class session_admin {
 public:
   using completion = std::function<void(role::api::reply&&)>;

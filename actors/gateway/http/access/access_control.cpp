@@ -95,8 +95,10 @@ access_control::access_control(const sdk::option_values& options,
                                std::shared_ptr<sdk::auditor> audit)
     : tokens_file_(options.has("tokens_file") ? options.text("tokens_file") : ""),
       serves_admin_routes_(options.boolean("admin_routes")), audit_(std::move(audit)) {
+  std::vector<identity> listed;
   for (const auto& text : options.list("admins"))
-    admins_.push_back(parse_identity(text).value());
+    listed.push_back(parse_identity(text).value());
+  policy_ = gateways::admin_policy{std::move(listed)};
 }
 
 std::optional<failure> access_control::load_tokens(sdk::disk& disk) {
@@ -152,8 +154,7 @@ void access_control::record_login(client_identity& client, const api_caller& cal
 }
 
 bool access_control::is_admin(const api_caller& caller) const {
-  return serves_admin_routes_ &&
-         (admins_.empty() || std::ranges::find_first_of(*caller.all, admins_) != caller.all->end());
+  return serves_admin_routes_ && policy_.may_inspect(caller.all);
 }
 
 std::optional<api_error> access_control::guard_page(client_identity& client,
@@ -167,7 +168,7 @@ std::optional<api_error> access_control::guard_page(client_identity& client,
     caller = identify(client, request.headers);
   } catch (api_error& invalid) {
     // Without these options, the header may be meant for a proxy in front of the gateway.
-    if (!admins_.empty() || !tokens_file_.empty()) error = std::move(invalid);
+    if (!admins().empty() || !tokens_file_.empty()) error = std::move(invalid);
   }
   if (!error && !is_admin(caller)) {
     error = {caller.has_credentials() ? 403U : 401U, "no_auth",

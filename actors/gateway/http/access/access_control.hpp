@@ -13,6 +13,7 @@
 
 #include "actors/gateway/http/access/token_table.hpp"
 #include "actors/gateway/http/api/message.hpp"
+#include "actors/gateway/sessions/admin_policy.hpp"
 
 namespace troupe::http {
 
@@ -56,7 +57,7 @@ public:
   [[nodiscard]] const char* bearer_challenge() const noexcept {
     return tokens_.empty() ? nullptr : R"(Bearer realm="troupe")";
   }
-  [[nodiscard]] const std::vector<identity>& admins() const noexcept { return admins_; }
+  [[nodiscard]] const std::vector<identity>& admins() const noexcept { return policy_.admins(); }
 
 private:
   void record_login(client_identity& client, const api_caller& caller, const char* method) const;
@@ -64,7 +65,7 @@ private:
   const std::string tokens_file_;  ///< Empty if the option is not set.
   const bool serves_admin_routes_;
   const std::shared_ptr<sdk::auditor> audit_;
-  std::vector<identity> admins_;  ///< Empty if the administrative routes are open.
+  gateways::admin_policy policy_;
   token_table tokens_;
 };
 

@@ -1,0 +1,52 @@
+/// The rule that decides which callers are administrators, on every port. docs/security.md
+/// describes it for operators.
+#pragma once
+
+#include <cstdint>
+#include <utility>
+#include <vector>
+
+#include <troupe/base/acl.hpp>
+
+namespace troupe::gateways {
+
+enum class admin_action : std::uint8_t {
+  inspect,          ///< Use an administrative HTTP route, or list sessions or the busiest clients.
+  control_session,  ///< Describe or close another client's session. This bypasses ACLs.
+  backup,           ///< Read a snapshot. This bypasses ACLs.
+};
+
+/// A decision, or a condition on the ACL of `/`, which only the tree has. That ACL is *open* if it
+/// gives `world:anyone` all permissions.
+enum class admin_access : std::uint8_t {
+  denied,
+  granted,
+  if_root_is_open,
+  if_root_grants_all,             ///< The ACL gives the caller all permissions.
+  if_restricted_root_grants_all,  ///< The ACL gives the caller all permissions, and is not open.
+};
+
+class admin_policy {
+public:
+  admin_policy() = default;
+  /// `admins` is the option of `gateway.http`.
+  explicit admin_policy(std::vector<identity> admins) : admins_(std::move(admins)) {}
+
+  /// @param caller may be null, which stands for no identities.
+  /// @param trusts_loopback false if a loopback address may belong to a proxy or a foreign web
+  /// page.
+  [[nodiscard]] admin_access decide(admin_action action, const identities& caller,
+                                    bool trusts_loopback = true) const;
+
+  /// The answer for `inspect` never depends on an ACL.
+  [[nodiscard]] bool may_inspect(const identities& caller) const {
+    return decide(admin_action::inspect, caller) == admin_access::granted;
+  }
+
+  [[nodiscard]] const std::vector<identity>& admins() const noexcept { return admins_; }
+
+private:
+  std::vector<identity> admins_;  ///< Empty if the deployment names no administrators.
+};
+
+}  // namespace troupe::gateways
