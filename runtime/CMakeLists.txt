@@ -75,12 +75,18 @@ troupe_public_library(troupe_testing testing DEVELOPMENT)
 target_include_directories(troupe_testing PRIVATE "${PROJECT_SOURCE_DIR}")
 target_link_libraries(troupe_testing PUBLIC troupe PRIVATE nlohmann_json::nlohmann_json)
 
+# What plugins declare to the program. troupe_add_plugin sets the properties that the template reads.
+set(defaults_source "${CMAKE_CURRENT_BINARY_DIR}/generated/plugin_defaults.c++")
+add_library(troupe_plugin_defaults STATIC "${defaults_source}")
+target_include_directories(troupe_plugin_defaults PRIVATE "${PROJECT_SOURCE_DIR}")
+file(GENERATE OUTPUT "${defaults_source}" INPUT cli/plugin_defaults.cpp.in)
+
 # The translation of ZooKeeper's configuration. Its tests and its fuzz target link it alone.
 sources_below(zoo_cfg_sources cli/zoo_cfg)
 list(FILTER zoo_cfg_sources EXCLUDE REGEX "/commands\\.cpp$")
 add_library(troupe_zoo_cfg STATIC ${zoo_cfg_sources})
 target_include_directories(troupe_zoo_cfg PUBLIC "${PROJECT_SOURCE_DIR}")
-target_link_libraries(troupe_zoo_cfg PUBLIC troupe)
+target_link_libraries(troupe_zoo_cfg PUBLIC troupe PRIVATE troupe_plugin_defaults)
 target_compile_options(troupe_zoo_cfg PRIVATE ${TROUPE_COLD_CODE_OPTIONS})
 
 # The command line and the offline tools. Only the program and its unit tests link them.
@@ -92,7 +98,7 @@ add_library(troupe_cli STATIC ${sources})
 target_include_directories(troupe_cli PUBLIC "${PROJECT_SOURCE_DIR}")
 target_link_libraries(troupe_cli PUBLIC troupe troupe_commands PRIVATE CLI11::CLI11 absl::time)
 target_link_libraries(troupe_cli PRIVATE ZLIB::ZLIB PkgConfig::SNAPPY)
-target_link_libraries(troupe_cli PRIVATE troupe_zoo_cfg)
+target_link_libraries(troupe_cli PRIVATE troupe_zoo_cfg troupe_plugin_defaults)
 target_compile_options(troupe_cli PRIVATE ${TROUPE_COLD_CODE_OPTIONS})
 # Its own options keep it out of the groups, so that no other source is compiled with CLI11.
 set_source_files_properties(cli/parser.cpp PROPERTIES COMPILE_OPTIONS -g0)

@@ -11,6 +11,7 @@ find_package(valijson REQUIRED)
 troupe_publish_schema(config.capnp schema)
 troupe_add_plugin(
   config
+  DEFAULT_COMPONENT "config: { type: recipe.config, mount: /troupe/config }"
   SOURCES component.cpp key_store.cpp methods.cpp core/json_schema.cpp
   SCHEMAS "${TROUPE_SCHEMA_DIR}/recipe.capnp" "${schema}"
   CONSOLE_PAGE console/page.ts

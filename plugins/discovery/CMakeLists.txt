@@ -10,6 +10,7 @@ endif()
 troupe_publish_schema(discovery.capnp schema)
 troupe_add_plugin(
   discovery
+  DEFAULT_COMPONENT "services: { type: recipe.discovery, mount: /troupe/services }"
   SOURCES component.cpp health_checker.cpp instance.cpp methods.cpp service_cache.cpp
           service_store.cpp upkeep.cpp
   SCHEMAS "${TROUPE_SCHEMA_DIR}/recipe.capnp" "${schema}"

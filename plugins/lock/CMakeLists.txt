@@ -15,6 +15,8 @@ endif()
 
 troupe_add_plugin(
   lock
+  DEFAULT_COMPONENT "locks: { type: recipe.lock, mount: /troupe/locks, inherit_acl: true }"
+  GUARD_VARIABLES TROUPE_LOCK_PATH TROUPE_LOCK_TOKEN
   SOURCES component.cpp
           lock_actor.cpp
           lock_calls.cpp

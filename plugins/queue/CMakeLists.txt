@@ -10,6 +10,7 @@ endif()
 troupe_publish_schema(queue.capnp schema)
 troupe_add_plugin(
   queue
+  DEFAULT_COMPONENT "queues: { type: recipe.queue, mount: /troupe/queues }"
   SOURCES component.cpp holder_index.cpp methods.cpp queue_store.cpp reviewer.cpp upkeep.cpp
           core/curator_frame.cpp core/review_schedule.cpp
   SCHEMAS "${TROUPE_SCHEMA_DIR}/recipe.capnp" "${schema}"

@@ -10,6 +10,7 @@ endif()
 troupe_publish_schema(sync.capnp schema)
 troupe_add_plugin(
   sync
+  DEFAULT_COMPONENT "sync: { type: recipe.sync, mount: /troupe/sync }"
   SOURCES component.cpp barriers.cpp counters.cpp double_barrier.cpp rate_limits.cpp
   SCHEMAS "${TROUPE_SCHEMA_DIR}/recipe.capnp" "${schema}"
   COMMANDS commands/sync_commands.cpp

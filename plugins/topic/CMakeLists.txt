@@ -10,6 +10,7 @@ endif()
 troupe_publish_schema(topic.capnp schema)
 troupe_add_plugin(
   topic
+  DEFAULT_COMPONENT "topics: { type: recipe.topic, mount: /troupe/topics }"
   SOURCES component.cpp methods.cpp topic_store.cpp
   SCHEMAS "${TROUPE_SCHEMA_DIR}/recipe.capnp" "${schema}"
   CONSOLE_PAGE console/page.ts

@@ -10,6 +10,7 @@ endif()
 troupe_publish_schema(trigger.capnp schema)
 troupe_add_plugin(
   trigger
+  DEFAULT_COMPONENT "triggers: { type: recipe.trigger, mount: /troupe/triggers, webhook_hosts: [] }"
   SOURCES capture.cpp component.cpp dispatcher.cpp methods.cpp rule.cpp webhook.cpp
           core/path_pattern.cpp
   SCHEMAS "${TROUPE_SCHEMA_DIR}/recipe.capnp" "${schema}"

@@ -1,5 +1,6 @@
 # troupe_add_plugin(NAME SOURCES ... [SCHEMAS ...] [LIBRARIES ...] [TESTS ...]
-#                   [COMMANDS ...] [COMMAND_LIBRARIES ...] [CONSOLE_PAGE FILE])
+#                   [COMMANDS ...] [COMMAND_LIBRARIES ...] [CONSOLE_PAGE FILE]
+#                   [DEFAULT_COMPONENT YAML] [GUARD_VARIABLES PATH TOKEN])
 #
 # Makes libtroupe_NAME.so, a plugin that exports nothing but its constant, from SOURCES and the
 # Cap'n Proto SCHEMAS, linked with LIBRARIES. The same in Troupe's own tree and, after
@@ -15,6 +16,11 @@
 # CONSOLE_PAGE is a TypeScript or JavaScript module with the page of the plugin's recipes in the web
 # console (troupe/console.d.ts). esbuild bundles it with its imports, and the library embeds it.
 #
+# Two arguments take effect only if the plugin is built together with the `troupe` program.
+# DEFAULT_COMPONENT is an entry of `components`, which a deployment made from a zoo.cfg gets.
+# GUARD_VARIABLES are the two environment variables in which `troupe NAME` passes a path and a
+# fencing token to its child. `troupe multi guard` takes its defaults from them.
+#
 # TESTS are Catch2 sources that become the program plugin_NAME_tests, with SOURCES linked in, and
 # one ctest entry per case. Targets: plugin_NAME, plugin_NAME_code (the objects), plugin_NAME_tests.
 #
@@ -23,12 +29,12 @@
 # headers to precompile for each plugin, worth their time from some ten sources on.
 
 function(troupe_add_plugin name)
-  cmake_parse_arguments(PARSE_ARGV 1 arg "" "CONSOLE_PAGE"
-                        "SOURCES;SCHEMAS;LIBRARIES;TESTS;COMMANDS;COMMAND_LIBRARIES")
+  cmake_parse_arguments(PARSE_ARGV 1 arg "" "CONSOLE_PAGE;DEFAULT_COMPONENT"
+                        "SOURCES;SCHEMAS;LIBRARIES;TESTS;COMMANDS;COMMAND_LIBRARIES;GUARD_VARIABLES")
   if(arg_UNPARSED_ARGUMENTS OR NOT arg_SOURCES)
     message(FATAL_ERROR "usage: troupe_add_plugin(NAME SOURCES ... [SCHEMAS ...] "
                         "[LIBRARIES ...] [TESTS ...] [COMMANDS ...] [COMMAND_LIBRARIES ...] "
-                        "[CONSOLE_PAGE FILE])")
+                        "[CONSOLE_PAGE FILE] [DEFAULT_COMPONENT YAML] [GUARD_VARIABLES PATH TOKEN])")
   endif()
   if(NOT name MATCHES "^[a-z][a-z0-9_-]*$")
     message(FATAL_ERROR "troupe_add_plugin: \"${name}\" is not a plugin's name; "
@@ -67,6 +73,17 @@ function(troupe_add_plugin name)
     _troupe_add_module(${commands} troupe_${name}_commands command_exports.map ${commands}_code
                        ${code})
     target_link_options(${commands} PRIVATE LINKER:--gc-sections)
+  endif()
+
+  if(arg_DEFAULT_COMPONENT AND TARGET troupe_plugin_defaults)
+    set_property(TARGET troupe_plugin_defaults APPEND_STRING
+                 PROPERTY DEFAULT_COMPONENTS "${name}: { ${arg_DEFAULT_COMPONENT} }, ")
+  endif()
+  if(arg_GUARD_VARIABLES AND TARGET troupe_plugin_defaults)
+    list(POP_FRONT arg_GUARD_VARIABLES path token)
+    set_target_properties(
+      troupe_plugin_defaults PROPERTIES GUARD_PLUGIN "${name}" GUARD_PATH_VARIABLE "${path}"
+                                        GUARD_TOKEN_VARIABLE "${token}")
   endif()
 
   if(arg_TESTS AND (NOT DEFINED TROUPE_PLUGIN_TESTS OR TROUPE_PLUGIN_TESTS))

@@ -9,20 +9,23 @@
 namespace troupe::config {
 namespace {
 
-/// A third-party plugin may accept PEM text in an option of the same name.
-bool reads_secrets_from_files(located_value& component) {
+/// A plugin may accept PEM text in an option that has the name of a built-in one.
+bool is_built_in_listener(const located_value& component) {
   const auto* entry = component.find("type");
   if (entry == nullptr) return false;
   const auto& type = entry->value.text;
   return type == "gateway.http" || type == "gateway.rpc" || type == "gateway.zookeeper" ||
-         type == "peer.tcp" || type == "storage.wal" || type == "recipe.lock";
+         type == "peer.tcp";
 }
 
-/// A certificate's file may also contain its key.
-bool names_file_with_secret(const std::string& option) {
-  return option == "tls_key" || option == "tls_certificate" || option == "tls_password_file" ||
-         option == "encryption_key_file" || option == "token_key_file" || option == "secret_file" ||
-         option == "tokens_file" || option == "sasl_users_file" || option == "sasl_keytab";
+/// Any component declares such an option by the suffix `_key_file`. A certificate's file may also
+/// contain its key.
+bool names_file_with_secret(const located_value& component, const std::string& option) {
+  if (option.ends_with("_key_file")) return true;
+  return is_built_in_listener(component) &&
+         (option == "tls_key" || option == "tls_certificate" || option == "tls_password_file" ||
+          option == "secret_file" || option == "tokens_file" || option == "sasl_users_file" ||
+          option == "sasl_keytab");
 }
 
 bool resembles_file_contents(const std::string& option, const std::string& text) {
@@ -38,8 +41,7 @@ bool resembles_file_contents(const std::string& option, const std::string& text)
 void refuse_pasted_secret(const std::string& owner, located_entry& option,
                           const std::filesystem::path& data_dir, report& errors) {
   auto& value = option.value;
-  if (!value.is_scalar() || value.broken || !names_file_with_secret(option.key.text) ||
-      !resembles_file_contents(option.key.text, value.text))
+  if (!value.is_scalar() || value.broken || !resembles_file_contents(option.key.text, value.text))
     return;
   // `~` is expanded later, so a file in such a data directory cannot be looked up here.
   if (data_dir.native().starts_with('~') && value.text.find('\n') == std::string::npos) return;
@@ -63,11 +65,10 @@ void refuse_pasted_secrets(located_value& root, report& errors) {
     if (const auto* given = node->value.find("data_dir")) data_dir = given->value.text;
   auto* components = root.find("components");
   if (components == nullptr) return;
-  for (auto& component : components->value.entries) {
-    if (!reads_secrets_from_files(component.value)) continue;
+  for (auto& component : components->value.entries)
     for (auto& option : component.value.entries)
-      refuse_pasted_secret(component.key.text, option, data_dir, errors);
-  }
+      if (names_file_with_secret(component.value, option.key.text))
+        refuse_pasted_secret(component.key.text, option, data_dir, errors);
 }
 
 }  // namespace troupe::config

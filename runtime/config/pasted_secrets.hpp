@@ -5,8 +5,8 @@
 
 namespace troupe::config {
 
-/// Reports such options of Troupe's own components without showing their values. It must run before
-/// any check that quotes an option.
+/// Reports such options without showing their values. It must run before any check that quotes an
+/// option.
 void refuse_pasted_secrets(located_value& root, report& errors);
 
 }  // namespace troupe::config

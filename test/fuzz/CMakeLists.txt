@@ -63,7 +63,8 @@ if(TROUPE_FUZZ)
   target_include_directories(fuzz_subjects PUBLIC "${PROJECT_SOURCE_DIR}"
                              "${PROJECT_SOURCE_DIR}/runtime/include" "${CMAKE_BINARY_DIR}/include")
   target_link_libraries(fuzz_subjects PUBLIC troupe_client_schemas troupe_schemas
-                                             troupe_dependencies ZLIB::ZLIB PkgConfig::SNAPPY)
+                                             troupe_dependencies ZLIB::ZLIB PkgConfig::SNAPPY
+                                             troupe_plugin_defaults)
   foreach(target IN LISTS fuzz_targets)
     add_executable(fuzz_${target} entry.cpp)
     target_compile_definitions(fuzz_${target} PRIVATE TROUPE_FUZZ_TARGET=${target})

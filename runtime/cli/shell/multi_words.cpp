@@ -146,8 +146,8 @@ std::string multi_help() {
   add PATH AMOUNT               To the number that is the node's data; shows the sum
   check [-v VERSION] PATH       There is this node
   check --absent PATH           There is none
-  guard [PATH [TOKEN]]          The token is that of a holder of the lock (default:
-                                $TROUPE_LOCK_PATH and $TROUPE_LOCK_TOKEN, of `troupe lock`)
+  guard [PATH [TOKEN]]          The token is that of a holder of the lock)" +
+         guard_defaults('\n' + std::string(32, ' ')) + R"(
   if CONDITION , ... , then OPERATION , ... , else OPERATION , ... , end
                                 Conditions are check and guard; shows `then` or `else`
 

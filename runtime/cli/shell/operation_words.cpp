@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "runtime/cli/parser.hpp"
+#include "runtime/cli/plugin_defaults.hpp"
 #include "runtime/cli/shell/acl_words.hpp"
 #include "runtime/cli/shell/verbs.hpp"
 #include "runtime/cli/shell/words.hpp"
@@ -63,12 +64,12 @@ void add_check(command_spec& app, const take_script_step& take) {
 
 guard_op guard_of(const std::string& path, const std::string& token) {
   if (path.empty() || token.empty())
-    throw usage_error("it needs the PATH of a lock and a TOKEN; under `troupe lock` they "
-                      "are in TROUPE_LOCK_PATH and TROUPE_LOCK_TOKEN, and can be left out");
+    throw usage_error("it needs the PATH of a lock and a TOKEN" + guard_defaults(" "));
   const auto number = read_zxid(token);
   if (!number)
     throw usage_error(config::quoted(token) +
-                      " is not a token; write the number that is in TROUPE_LOCK_TOKEN");
+                      " is not a token; write the number of the lock's holder" +
+                      guard_defaults(" "));
   return {path, *number};
 }
 
@@ -76,8 +77,8 @@ void add_guard(command_spec& app, const take_script_step& take) {
   const auto path = std::make_shared<std::string>();
   const auto token = std::make_shared<std::string>();
   auto& command = *app.add_subcommand("guard");
-  command.add_option("PATH", *path)->from_variable("TROUPE_LOCK_PATH");
-  command.add_option("TOKEN", *token)->from_variable("TROUPE_LOCK_TOKEN");
+  command.add_option("PATH", *path)->from_variable(guard_path_variable);
+  command.add_option("TOKEN", *token)->from_variable(guard_token_variable);
   command.callback([take, path, token] { take({guard_of(*path, *token)}); });
 }
 
@@ -199,6 +200,12 @@ void add_delete(command_spec& app, const take_item& take) {
   command.add_option("PATH", wish->path, "Of the node")->required();
   add_version(command, wish->version);
   command.callback([take, wish] { take(*wish); });
+}
+
+std::string guard_defaults(const std::string& separator) {
+  if (*guard_plugin == '\0') return {};
+  return " (default:" + separator + '$' + guard_path_variable + " and $" + guard_token_variable +
+         ", of `troupe " + guard_plugin + "`)";
 }
 
 void add_steps(command_spec& app, const take_script_step& take) {

@@ -1,10 +1,13 @@
 #include "runtime/cli/zoo_cfg/translate.hpp"
 
 #include <algorithm>
+#include <stdexcept>
 #include <utility>
 
 #include <troupe/config/scalars.hpp>
+#include <troupe/config/yaml_reader.hpp>
 
+#include "runtime/cli/plugin_defaults.hpp"
 #include "runtime/cli/zoo_cfg/gateways.hpp"
 #include "runtime/cli/zoo_cfg/tls_stores.hpp"
 #include "runtime/cli/zoo_cfg/unused_keys.hpp"
@@ -17,16 +20,6 @@ using located_number = located<std::int64_t>;
 constexpr std::int64_t second_ms = 1000;
 constexpr std::int64_t hour_ms = 3600 * second_ms;
 constexpr std::int64_t max_setting = 0x7FFF'FFFF;
-
-/// The recipes of configs/single.yaml. The component `NAME` is mounted at `/troupe/NAME`.
-struct default_recipe {
-  const char* name;
-  const char* plugin;
-};
-constexpr default_recipe default_recipes[] = {
-    {"locks", "lock"},    {"tasks", "scheduler"},  {"queues", "queue"},
-    {"topics", "topic"},  {"triggers", "trigger"}, {"services", "discovery"},
-    {"config", "config"}, {"groups", "group"},     {"sync", "sync"}};
 
 void add_duration(settings& from, const std::string& key, located_value& options,
                   const std::string& option) {
@@ -141,20 +134,31 @@ located_value session_component(settings& from, const located_number& min_timeou
   return sessions;
 }
 
-void add_recipes(const located_number& min_timeout, place where, located_value& components) {
+void relocate(located_value& value, place where) {
+  value.where = where;
+  for (auto& item : value.items)
+    relocate(item, where);
+  for (auto& entry : value.entries) {
+    entry.key.where = where;
+    relocate(entry.value, where);
+  }
+}
+
+/// Maps the name of each plugin to the components that it adds.
+located_value default_components(place where) {
+  config::report errors;
+  const auto source = errors.add_source({"DEFAULT_COMPONENT", default_components_yaml});
+  auto declared = config::read_yaml(source, errors);
+  if (!declared || !errors.empty()) throw std::logic_error{errors.text()};
+  relocate(*declared, where);
+  return *std::move(declared);
+}
+
+void add_local_gateway(const located_number& min_timeout, place where, located_value& components) {
   auto local = component("gateway.local", where);
   if (min_timeout.value < 3 * second_ms)
     put(local, "touch_interval", duration_scalar((min_timeout.value + 2) / 3, min_timeout.where));
   put(components, "local", std::move(local));
-  for (const auto& recipe : default_recipes) {
-    const std::string plugin = recipe.plugin;
-    auto options = component("recipe." + plugin, where);
-    put(options, "mount", scalar(std::string{"/troupe/"} + recipe.name, where));
-    if (plugin == "lock" || plugin == "scheduler")
-      put(options, "inherit_acl", scalar("true", where));
-    if (plugin == "trigger") put(options, "webhook_hosts", list_of({}, where));
-    put(components, recipe.name, std::move(options));
-  }
 }
 
 located_value components_section(settings& from, const membership& members) {
@@ -177,7 +181,7 @@ located_value components_section(settings& from, const membership& members) {
     put(components, "audit", std::move(audit));
   }
   add_gateways(from, members, access, components);
-  add_recipes(min_timeout, where, components);
+  add_local_gateway(min_timeout, where, components);
   return components;
 }
 
@@ -198,14 +202,18 @@ std::optional<config::located_value> translate(const std::string& path, std::str
   const auto data_dir = configured_dir.value_or(located<std::string>{{}, where});
   const auto members = read_membership(from, data_dir, id);
 
-  std::vector<std::string> plugins;
-  for (const auto& recipe : default_recipes)
-    plugins.emplace_back(recipe.plugin);
   auto root = mapping(where);
   put(root, "troupe", scalar("1", where));
   put(root, "node", node_section(from, data_dir, members.own_id));
+  auto components = components_section(from, members);
+  const auto defaults = default_components(where);
+  std::vector<std::string> plugins;
+  for (const auto& plugin : defaults.entries) {
+    plugins.push_back(plugin.key.text);
+    put_all(components, plugin.value);
+  }
   put(root, "plugins", list_of(plugins, where));
-  put(root, "components", components_section(from, members));
+  put(root, "components", std::move(components));
   report_unused_keys(from);
   if (report.has_errors()) return std::nullopt;
   return root;

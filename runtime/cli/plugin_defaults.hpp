@@ -1,0 +1,17 @@
+/// What the plugins that are built with the program declare to it through `troupe_add_plugin`. The
+/// build generates the definitions from plugin_defaults.cpp.in.
+#pragma once
+
+namespace troupe::cli {
+
+/// YAML. Maps the name of each plugin with a DEFAULT_COMPONENT to that entry of `components`.
+extern const char* const default_components_yaml;
+
+/// The environment variables that hold the default PATH and TOKEN of `multi guard`. Both are empty
+/// if no plugin declares them.
+extern const char* const guard_path_variable;
+extern const char* const guard_token_variable;
+/// The name of the plugin that declares the two variables. Its command of that name sets them.
+extern const char* const guard_plugin;
+
+}  // namespace troupe::cli
