@@ -90,7 +90,7 @@ set(program_sources "${CMAKE_CURRENT_SOURCE_DIR}/cli/main.cpp"
 list(REMOVE_ITEM sources ${program_sources} ${zoo_cfg_sources})
 add_library(troupe_cli STATIC ${sources})
 target_include_directories(troupe_cli PUBLIC "${PROJECT_SOURCE_DIR}")
-target_link_libraries(troupe_cli PUBLIC troupe troupe_commands PRIVATE CLI11::CLI11 absl::time)
+target_link_libraries(troupe_cli PUBLIC troupe troupe_commands PRIVATE CLI11::CLI11)
 target_link_libraries(troupe_cli PRIVATE ZLIB::ZLIB PkgConfig::SNAPPY)
 target_link_libraries(troupe_cli PRIVATE troupe_zoo_cfg)
 target_compile_options(troupe_cli PRIVATE ${TROUPE_COLD_CODE_OPTIONS})

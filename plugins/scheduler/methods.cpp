@@ -7,6 +7,7 @@
 #include "codec/amounts.hpp"
 #include "codec/job_reader.hpp"
 #include "codec/result_fields.hpp"
+#include "core/portable_schedule.hpp"
 #include "decisions/calls/control.hpp"
 #include "decisions/calls/native.hpp"
 #include "decisions/runs/deleting.hpp"
@@ -46,21 +47,22 @@ task_name task_param(auto params) {
 
 // Jobs and runs.
 
-void normalize_zone(std::string& schedule_text, std::string& zone) {
+void normalize_schedule(std::string& schedule_text, std::string& zone) {
   if (const auto error = move_zone_prefix(schedule_text, zone)) throw bad_call(error->message);
+  schedule_text = portable_schedule(std::move(schedule_text));
 }
 
 void plan_call(calls::DefineJobParams::Reader params, call_plan& plan) {
   auto schedule_text = string_of(params.getJob().getSchedule());
   plan.zone = string_of(params.getJob().getZone());
-  normalize_zone(schedule_text, plan.zone);
+  normalize_schedule(schedule_text, plan.zone);
 }
 
 void serve_define_job(call_context& in, calls::DefineJobParams::Reader params,
                       calls::DefineJobResults::Builder results) {
   auto job = job_of(params.getJob());
   if (!job) throw bad_call("the job uses a rule or policy that this server does not know");
-  normalize_zone(job->schedule, job->zone);
+  normalize_schedule(job->schedule, job->zone);
   results.setRevision(define_job(in.with, *job));
   results.setKeepsCommands(true);
 }

@@ -6,6 +6,7 @@
 #include <kj/encoding.h>
 #include <nlohmann/json.hpp>
 
+#include <troupe/base/text.hpp>
 #include <troupe/base/znode_path.hpp>
 #include <troupe/sdk/log.hpp>
 
@@ -23,15 +24,6 @@ constexpr std::size_t max_path_bytes = 4096;
 constexpr std::size_t event_overhead_bytes = 1024;
 /// A transaction begins no further change after so many events or bytes.
 constexpr std::size_t max_matches = 800, max_written_bytes = std::size_t{512} << 10U;
-
-bool is_utf8(std::string_view bytes) {
-  try {
-    static_cast<void>(event_json(bytes).dump());
-    return true;
-  } catch (const event_json::type_error&) {
-    return false;
-  }
-}
 
 std::string text_of(const event_json& event) {
   return event.dump(-1, ' ', false, event_json::error_handler_t::replace);
@@ -113,7 +105,7 @@ private:
   static bool add_data(event_json& event, std::string_view data) {
     if (data.size() > max_event_bytes) return false;
     auto larger = event;
-    if (is_utf8(data))
+    if (troupe::is_utf8(data))
       larger["data"] = data;
     else
       larger["data_base64"] = kj::encodeBase64(sdk::data_of(data)).cStr();

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include <troupe/base/membership.hpp>
+#include <troupe/base/text.hpp>
 
 namespace troupe {
 namespace {
@@ -19,17 +20,11 @@ struct invalid_entry {
   std::string reason;
 };
 
-std::string_view without_spaces(std::string_view text) {
-  const auto first = text.find_first_not_of(" \t\r");
-  if (first == std::string_view::npos) return {};
-  return text.substr(first, text.find_last_not_of(" \t\r") - first + 1);
-}
-
 /// Removes the text up to the first of `separators`, and that separator, from `rest`.
 std::string_view take_field(std::string_view& rest, std::string_view separators) {
   const auto field = rest.substr(0, rest.find_first_of(separators));
   rest.remove_prefix(std::min(rest.size(), field.size() + 1));
-  return without_spaces(field);
+  return trim_blanks(field);
 }
 
 std::uint64_t number_field(std::string_view text, const char* name, std::uint64_t min,
@@ -94,7 +89,7 @@ member_entry server_field(std::string_view value) {
   entry.observer = role == "observer";
   if (!rest.empty() || !(role.empty() || entry.observer || role == "participant"))
     throw invalid_entry{"the role must be participant or observer"};
-  if (const auto client = without_spaces(value); !client.empty())
+  if (const auto client = trim_blanks(value); !client.empty())
     entry.client_address = client_address_field(client);
   return entry;
 }
@@ -110,7 +105,7 @@ member_entry& listed_voter(member_list& list, std::string_view id) {
 void read_member_entry(std::string_view value, bool second_pass, member_list& list) {
   auto id = take_field(value, "=");
   const auto key = take_field(id, ".");
-  value = without_spaces(value);
+  value = trim_blanks(value);
   // zkCli's examples write `-add 5=HOST:...`.
   const bool is_bare_id =
       id.empty() && !key.empty() && std::isdigit(static_cast<unsigned char>(key.front())) != 0;

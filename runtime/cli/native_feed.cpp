@@ -41,7 +41,7 @@ std::string words_of(const client::stream_end& why) {
 class native_feed final : public change_feed {
 public:
   native_feed(const client::blocking_session& by, const feed_wish& wish)
-      : by_(by), path_(wish.path), tells_contents_(wish.contents) {
+      : by_(by), path_(wish.path), tells_contents_(wish.contents), deadline_(wish.deadline) {
     by_.call([&](client::session& one) {
       client::stream_receiver told;
       told.on_changes = [this](client::change_batch&& batch) { return came(std::move(batch)); };
@@ -62,8 +62,13 @@ public:
   change_told next() override {
     throw_if_interrupted();
     while (ahead_.empty()) {
+      std::optional<milliseconds> left;
+      if (deadline_) {
+        left = std::chrono::ceil<milliseconds>(*deadline_ - std::chrono::steady_clock::now());
+        if (left->count() <= 0) return {"deadline", path_, {}, {}, false};
+      }
       auto got = by_.call([this](client::session&) { return take(); });
-      if (!got.batch && !got.end) arrived_.wait(std::nullopt);
+      if (!got.batch && !got.end) arrived_.wait(left);
       if (got.batch) put(std::move(*got.batch));
       if (got.end && got.end->why.what == client::fault::session_lost)
         throw not_connected("the session is lost: no server was heard of for its timeout");
@@ -114,6 +119,7 @@ private:
   const client::blocking_session& by_;
   const std::string path_;
   const bool tells_contents_;
+  const std::optional<std::chrono::steady_clock::time_point> deadline_;
   std::deque<change_told> ahead_;
   wakeup arrived_;  ///< Notified when `batch_` or `end_` is set.
   // Of the session's thread:

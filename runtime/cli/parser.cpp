@@ -2,7 +2,7 @@
 
 #include <algorithm>
 #include <cerrno>
-#include <cmath>
+#include <chrono>
 #include <cstdlib>
 #include <list>
 #include <sstream>
@@ -10,31 +10,12 @@
 #include <utility>
 
 #include <CLI/CLI.hpp>
-#include <absl/time/time.h>
 
 #include <troupe/config/diagnostic.hpp>
-#include <troupe/config/scalars.hpp>
 #include <troupe/sdk/component_type.hpp>
 
 namespace troupe::cli {
 namespace {
-
-/// Rewrites a duration as a number of seconds. Returns an error message, or an empty string.
-std::string convert_to_seconds(std::string& word) {
-  constexpr double max_seconds = 1e12;
-  char* end = nullptr;
-  double seconds = std::strtod(word.c_str(), &end);
-  if (word.empty() || *end != '\0') {
-    absl::Duration duration;
-    seconds = absl::ParseDuration(word, &duration) ? absl::ToDoubleSeconds(duration) : NAN;
-    if (const auto with_days = config::parse_duration(word).value)
-      seconds = std::chrono::duration<double>{*with_days}.count();
-  }
-  if (std::isnan(seconds) || std::abs(seconds) > max_seconds)
-    return '"' + word + "\" is not a duration; write one such as 500ms, 5s or 1h30m";
-  word = std::to_string(seconds);
-  return {};
-}
 
 /// CLI11 would read 010 as octal.
 std::string without_leading_zeros(std::string word) {
@@ -65,7 +46,11 @@ public:
     return self(option->envname(name));
   }
   argument_spec* check(validator is_valid) override {
-    return self(option->check(std::move(is_valid)));
+    return self(option->check([this, is_valid = std::move(is_valid)](const std::string& word) {
+      auto problem = is_valid(word);
+      if (problem.empty() || typed_quantity_.empty()) return problem;
+      return config::quoted(typed_quantity_) + " is out of range; " + problem;
+    }));
   }
   argument_spec* one_of(const std::vector<std::string>& words) override {
     choices = words;
@@ -80,7 +65,23 @@ public:
     return self(option->check(CLI::Range(min, max)));
   }
   argument_spec* seconds() override {
-    return self(option->type_name("DURATION")->transform(CLI::Validator{convert_to_seconds, ""}));
+    return convert(
+        "DURATION", [](const auto& word) { return read_duration(word, bare_number::seconds); },
+        [](nanoseconds value) { return std::chrono::duration<double>{value}.count(); });
+  }
+  argument_spec* duration_ms(bare_number bare) override {
+    return convert(
+        "DURATION", [bare](const auto& word) { return read_duration(word, bare); },
+        [](nanoseconds value) { return std::chrono::ceil<milliseconds>(value).count(); });
+  }
+  argument_spec* bytes() override {
+    return convert(
+        "SIZE", [](const auto& word) { return read_size(word, bare_number::whole); },
+        [](std::int64_t value) { return value; });
+  }
+  argument_spec* or_unlimited() override {
+    accepts_unlimited_ = true;
+    return this;
   }
   argument_spec* excludes(argument_spec* other) override {
     return self(option->excludes(static_cast<argument_node*>(other)->option));
@@ -96,6 +97,21 @@ public:
 
 private:
   argument_spec* self(CLI::Option*) { return this; }
+
+  /// Replaces the word by the number that the variable receives, before any check runs.
+  argument_spec* convert(const char* placeholder, auto read, auto to_number) {
+    const auto rewrite = [this, read, to_number](std::string& word) -> std::string {
+      if (accepts_unlimited_ && word == "-1") return {};
+      const auto value = read(word);
+      if (!value) return value.error().message(word);
+      typed_quantity_ = std::exchange(word, std::to_string(to_number(*value)));
+      return {};
+    };
+    return self(option->type_name(placeholder)->transform(CLI::Validator{rewrite, ""}));
+  }
+
+  std::string typed_quantity_;  ///< The duration or size as it was typed, for error messages.
+  bool accepts_unlimited_ = false;
 };
 
 }  // namespace

@@ -2,29 +2,22 @@
 #include <ostream>
 #include <utility>
 
+#include <troupe/base/text.hpp>
+
 #include "runtime/cli/commands.hpp"
 #include "runtime/cli/default_servers.hpp"
 
 namespace troupe::cli {
 namespace {
 
-/// What stands between commas.
-std::vector<std::string> pieces_of(const std::string& words) {
-  std::vector<std::string> pieces;
-  for (std::size_t begin = 0; begin <= words.size();) {
-    const auto end = std::min(words.find(',', begin), words.size());
-    if (end > begin) pieces.push_back(words.substr(begin, end - begin));
-    begin = end + 1;
-  }
-  return pieces;
-}
-
 connect_request connection_of(const tree_request& request, const surroundings& around) {
   connect_request wish;
   auto servers = request.servers;
   if (servers.empty()) servers = around.variables("TROUPE_SERVER").value_or("");
   wish.servers_are_default = servers.empty();
-  wish.servers = pieces_of(servers.empty() ? default_server : servers);
+  if (servers.empty()) servers = default_server;
+  for (const auto server : split(servers, ","))
+    if (!server.empty()) wish.servers.emplace_back(server);
   wish.timeout = milliseconds{static_cast<std::int64_t>(request.timeout_s * 1000)};
   for (const auto& one : request.identities) {
     const auto colon = std::min(one.find(':'), one.size());

@@ -3,6 +3,8 @@
 #include <chrono>
 #include <ctime>
 
+#include <troupe/base/quantities.hpp>
+
 namespace troupe::cli {
 
 std::int64_t wall_clock_ms() {
@@ -20,16 +22,8 @@ std::string utc_text(std::int64_t ms) {
 }
 
 std::optional<std::int64_t> read_utc(const std::string& text) {
-  for (const auto* form : {"%Y-%m-%dT%H:%M:%SZ", "%Y%m%dT%H%M%SZ"}) {
-    std::tm parts{};
-    const char* end = ::strptime(text.c_str(), form, &parts);
-    if (end == nullptr || *end != '\0') continue;
-    const int typed_day = parts.tm_mday;
-    const auto seconds = static_cast<std::int64_t>(::timegm(&parts));
-    // timegm turns February 31 into March 3.
-    if (parts.tm_mday == typed_day) return seconds * 1000;
-  }
-  return std::nullopt;
+  const auto time = read_time(text);
+  return time ? std::optional{time->ms} : std::nullopt;
 }
 
 }  // namespace troupe::cli

@@ -3,8 +3,9 @@
 #include <algorithm>
 #include <tuple>
 
+#include <troupe/base/text.hpp>
+
 #include "runtime/config/key_text.hpp"
-#include "runtime/config/utf8.hpp"
 
 namespace troupe::config {
 
@@ -36,10 +37,11 @@ struct excerpt {
 /// Removes the first character from the front of `text` and returns it as it may be printed: what
 /// is not UTF-8, or would steer the terminal, becomes a question mark.
 std::string_view take_character(std::string_view& text) {
-  const auto length = utf8_length(text);
+  const auto [code, length] = decode_utf8(text);
   const auto character = text.substr(0, std::max<std::size_t>(length, 1));
   text.remove_prefix(character.size());
-  return length > 0 && (character == "\t" || !is_control(character)) ? character : "?";
+  const bool is_control = (code < 0x20 && code != '\t') || (code >= 0x7f && code < 0xa0);
+  return length > 0 && !is_control ? character : "?";
 }
 
 /// Whole messages: parts of them are other people's words, such as a key or what the YAML parser

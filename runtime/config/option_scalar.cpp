@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include <troupe/base/text.hpp>
 #include <troupe/sdk/component_type.hpp>
 
 #include "runtime/config/fields.hpp"
@@ -87,20 +88,12 @@ std::optional<option_value> read_scalar(const option_spec& spec, const located_v
   }
 }
 
-std::vector<std::string> split_at_commas(const std::string& text) {
-  std::vector<std::string> words;
-  for (std::size_t begin = 0; !text.empty() && begin <= text.size();) {
-    const auto comma = std::min(text.find(',', begin), text.size());
-    words.push_back(text.substr(begin, comma - begin));
-    begin = comma + 1;
-  }
-  return words;
-}
-
 std::optional<option_value> read_list(const option_spec& spec, const located_value& value,
                                       report& errors) {
   if (value.is_scalar() && !value.broken && is_overlay(value.where, errors)) {
-    return split_at_commas(value.text);
+    if (value.text.empty()) return std::vector<std::string>{};
+    const auto words = split(value.text, ",");
+    return std::vector<std::string>(words.begin(), words.end());
   }
   if (!expect_shape(value, shape::sequence, spec.name, errors)) return std::nullopt;
   std::vector<std::string> words;

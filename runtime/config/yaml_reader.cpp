@@ -5,9 +5,10 @@
 #include <yaml-cpp/exceptions.h>
 #include <yaml-cpp/parser.h>
 
+#include <troupe/base/text.hpp>
+
 #include "runtime/config/text_lines.hpp"
 #include "runtime/config/tree_builder.hpp"
-#include "runtime/config/utf8.hpp"
 #include "runtime/config/yaml_causes.hpp"
 #include "runtime/config/yaml_repairs.hpp"
 
@@ -23,8 +24,8 @@ bool is_text(std::string_view text, const text_lines& lines, report& errors) {
   int line = 0;
   int column = 0;
   for (std::size_t i = 0; i < text.size();) {
-    const auto length = utf8_length(text.substr(i));
-    if (length == 0) {
+    const auto length = decode_utf8(text.substr(i)).bytes;
+    if (length == 0 || text[i] == '\0') {
       errors.error(lines.at(line, column), "this is not UTF-8 text",
                    "save the file as UTF-8, without binary data");
       return false;

@@ -99,5 +99,59 @@ tasks:
         self.assertIn("is not a time", done.stderr)
 
 
+class Units(CommandCase):
+    """Job files and commands share one syntax for durations, sizes and times."""
+
+    def refusal(self, line):
+        return self.troupe(*line.split(), code=2).stderr
+
+    def test_a_job_file_takes_fractions_and_times(self):
+        for typed, stored in (("@every 1.5h", "@every 5400s"),
+                              ("@at 2100-01-01T02:00:00+02:00", "@at 4102444800000")):
+            self.define("units", {"name": "a", "timeout": "1.5m"}, schedule=typed)
+            shown = self.troupe("--json", "tasks", "show", "units").stdout
+            self.assertIn(stored, shown)
+            self.assertIn("90000", shown)
+
+    def test_topics(self):
+        self.troupe("topic", "publish", "t", "a")
+        self.troupe("topic", "configure", "t", "--max-age", "1.5h", "--max-bytes", "1MiB")
+        retention = self.json("topic", "stats", "t")["retention"]
+        self.assertEqual((retention["max_age_ms"], retention["max_bytes"]), (5_400_000, 1 << 20))
+        for time, offset in (("2100-01-01T02:00:00+02:00", 1), ("2020-01-01T00:00:00.000Z", 0)):
+            moved = self.json("topic", "seek", "t", time, "--group", "g")
+            self.assertEqual(moved["offset"], offset)
+
+    def test_ttls_and_quotas(self):
+        for name, ttl in (("/unit", "5s"), ("/bare", "5000")):
+            self.troupe("create", "-t", ttl, name)
+            self.assertIn("5000", self.troupe("tree-export", name).stdout)
+        self.troupe("create", "/limited")
+        self.troupe("quota-set", "/limited", "-b", "1.5KiB", "-B", "4096")
+        self.assertIn("bytes=1536=;byteHardLimit=4096", self.troupe("quota", "/limited").stdout)
+        self.troupe("quota-set", "/limited", "-b", "-1")
+        self.assertIn("bytes=-1=;byteHardLimit=4096", self.troupe("quota", "/limited").stdout)
+        self.troupe("lock", "unlimited", "--wait", "-1", "--", "true")
+
+    def test_an_error_names_the_option_the_text_and_the_form(self):
+        for line, expected in (
+                ("topic configure t --max-bytes 1MB", '--max-bytes: "1MB" .* did you mean 1MiB'),
+                ("topic configure t --max-bytes -1", '--max-bytes: "-1" .* negative.* 64MiB'),
+                ("queue put q a --ttl nan", '--ttl: "nan" is not a duration.* 1h30m'),
+                ("queue put q a --ttl 4000d", '--ttl: "4000d" is out of range.* ten years'),
+                ("create -t 0s /a", '--ttl: "0s" is out of range.* 1ms'),
+                ("--timeout 1e30 ls", '--timeout: "1e30" is too large'),
+                ("topic seek t 2026-11-22 --group g", 'TO: "2026-11-22" is not a time.* zone'),
+                ("tasks runs --until noon", '--until: "noon" is not a time.* zone')):
+            self.assertRegex(self.refusal(line), expected)
+
+    def test_max_wait_leaves_the_run_active(self):
+        self.define("unserved", {"name": "a"})
+        words = ("tasks", "run", "unserved", "--key", "1", "--max-wait")
+        self.assertEqual(self.json(*words, "50ms", code=3)["state"], "active")
+        self.troupe("tasks", "succeed", "unserved", "1", "a")
+        self.troupe(*words, "1h")
+
+
 if __name__ == "__main__":
     main()

@@ -13,8 +13,8 @@ IMPURE_HEADERS = {
 PUBLIC_FOR_ROOMS = ("troupe/base/", "troupe/roles/", "troupe/sdk/", "troupe/version.hpp")
 # The only places that know the list of built-in components.
 KNOWS_BUILT_INS = ("runtime/embed/builtins.cpp",)
-# The offline tools work on stored data, so they use the code of storage and of the tree.
-OFFLINE_MODULES = ("actors/storage/", "actors/tree/")
+# The offline tools work on stored data, so they use storage, the tree and the Jute codec.
+OFFLINE_MODULES = ("actors/storage/", "actors/tree/", "actors/gateway/zookeeper/codec/")
 # The one module that the gateways share.
 SESSION_CORE = "actors/gateway/sessions/"
 

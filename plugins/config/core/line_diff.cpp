@@ -4,20 +4,12 @@
 #include <cstdint>
 #include <span>
 
+#include <troupe/base/text.hpp>
+
 namespace configuration {
 namespace {
 
 using lines = std::span<const std::string_view>;
-
-std::vector<std::string_view> lines_of(std::string_view text) {
-  std::vector<std::string_view> all;
-  for (std::size_t start = 0; start <= text.size();) {
-    const auto end = std::min(text.find('\n', start), text.size());
-    all.push_back(text.substr(start, end - start));
-    start = end + 1;
-  }
-  return all;
-}
 
 void add_lines(std::vector<std::string>& result, char mark, lines added) {
   for (const auto line : added)
@@ -60,7 +52,7 @@ std::vector<std::string> line_diff(std::string_view before, std::string_view aft
     before.remove_suffix(1);
     after.remove_suffix(1);
   }
-  const auto left = lines_of(before), right = lines_of(after);
+  const auto left = troupe::split(before, "\n"), right = troupe::split(after, "\n");
   const auto shorter = std::min(left.size(), right.size());
   std::size_t head = 0, tail = 0;
   while (head < shorter && left[head] == right[head])

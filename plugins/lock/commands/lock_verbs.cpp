@@ -171,7 +171,8 @@ void add_lock(command_spec& app, const take_job& take) {
       .add_option("--wait", wish->wait_s,
                   "How long to wait for the lock; 0: not at all (default: for ever). With --force: "
                   "how long the holder has to release it (default: 0)")
-      ->seconds();
+      ->seconds()
+      ->or_unlimited();
   command.add_option("--owner", wish->owner, "Who asks, within this session");
   command.add_option("--data", wish->data, "For others to read");
   command.add_option("--revoke", wish->revoke, "Ask the holder with this token to give up")

@@ -11,6 +11,7 @@
 #include "codec/job_codec.hpp"
 #include "commands/codec/job_file.hpp"
 #include "commands/json_output.hpp"
+#include "core/portable_schedule.hpp"
 #include "core/schedule_warnings.hpp"
 #include "decisions/tasks/settle.hpp"
 #include "zone_files.hpp"
@@ -76,6 +77,7 @@ result<schedule_preview> preview_schedule(const scheduler::job_definition& job) 
       preview.zone.empty() ? scheduler::time_zone{} : scheduler::read_zone(preview.zone);
   if (!zone) return zone.error();
   if (text.empty()) return preview;
+  text = scheduler::portable_schedule(std::move(text));
   const auto schedule = scheduler::parse_schedule(text, *zone, job.repeat_dst);
   if (!schedule) return schedule.error();
   const auto now = wall_clock_ms();

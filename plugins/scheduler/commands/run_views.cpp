@@ -5,6 +5,7 @@
 #include <ostream>
 
 #include <troupe/base/znode_path.hpp>
+#include <troupe/commands/recipe_commands.hpp>
 #include <troupe/commands/times.hpp>
 
 #include "codec/record_codec.hpp"
@@ -64,19 +65,25 @@ std::string task_status(const task_record& task) {
          (attempt->error.empty() ? std::string{to_string(attempt->why)} : attempt->error);
 }
 
-/// Prints each change of a task's state until the run has ended or its znode is gone.
+/// Prints each change of a task's state until the run has ended, its znode is gone, or
+/// `--max-wait` has passed.
 class run_follower {
 public:
   run_follower(const task_wish& wish, workplace& at)
       : path_(scheduler::layout{wish.mount}.run(wish.on.job, wish.on.run)), at_(at),
         reporter_(at.with.native(), scheduler::layout{wish.mount}, wish.on.job,
-                  [this](const std::string& reason) { print_line("waiting: " + reason); }) {}
+                  [this](const std::string& reason) { print_line("waiting: " + reason); }) {
+    if (wish.max_wait_s >= 0)
+      deadline_ = std::chrono::steady_clock::now() + milliseconds{to_milliseconds(wish.max_wait_s)};
+  }
 
-  void follow() {
+  /// Returns false if the time has run out.
+  bool follow() {
     // A run can be too large to be sent with its contents, and a stream can fall behind.
     for (bool with_contents = true;; with_contents = false) {
       try {
-        return follow_once(with_contents);
+        follow_once(with_contents);
+        return !timed_out_;
       } catch (const feed_ended& end) {
         if (++restarts_ > max_restarts) throw not_connected(end.what());
       }
@@ -92,9 +99,11 @@ private:
       throw not_connected("the session is lost; the run goes on, and `tasks explain` shows it");
     if (!run.ok() || has_ended(run.read.data)) return;
     const auto feed = at_.with.follow(
-        {path_, with_contents, with_contents ? std::nullopt : std::optional{run.zxid}});
+        {path_, with_contents, with_contents ? std::nullopt : std::optional{run.zxid}, deadline_});
     for (;;) {
       const auto change = feed->next();
+      timed_out_ = change.event == "deadline";
+      if (timed_out_) return;
       if (change.event == "contents") {
         if (at_.with.read(get_data_op{path_}).error != error_code::ok) return;
         continue;
@@ -133,7 +142,8 @@ private:
   workplace& at_;
   std::map<std::string, std::string> printed_;  ///< The last printed status of each task.
   int restarts_ = 0;                            ///< Streams that ended without a change.
-  bool is_over_ = false;
+  bool is_over_ = false, timed_out_ = false;
+  std::optional<std::chrono::steady_clock::time_point> deadline_;
   std::mutex printing_;
   wait_reporter reporter_;  ///< Last, because its thread uses the other members.
 };
@@ -192,7 +202,7 @@ int show_result(const task_wish& wish, task_door& door, workplace& at) {
 
 int wait_for_run(const task_wish& wish, task_door& door, workplace& at) {
   at.show.record("", wish.on.run + "\n");
-  run_follower{wish, at}.follow();
+  const bool in_time = run_follower{wish, at}.follow();
   explanation lines;
   try {
     lines = explained_lines(door.explain(wish.mount, wish.on.job, wish.on.run));
@@ -204,7 +214,7 @@ int wait_for_run(const task_wish& wish, task_door& door, workplace& at) {
   complete_errors(lines, wish, at);
   const auto fields = explanation_fields(lines);
   const auto state = fields.value(json_value::json_pointer{"/run/state"}, "unknown");
-  if (state == "active") {
+  if (state == "active" && in_time) {
     at.err << "troupe: the run is active, but this client may not read its znodes; pass --auth\n";
     return exit_refused;
   }
@@ -213,10 +223,11 @@ int wait_for_run(const task_wish& wish, task_door& door, workplace& at) {
                           {"tasks", fields.value("tasks", json_value::array())}};
   at.show.record(json_line(object), "");
   at.err << "run " << wish.on.run << ": " << state;
+  if (state == "active") at.err << " after --max-wait; the run goes on";
   if (state != "succeeded")
     at.err << "; see `troupe tasks explain " << wish.on.job << ' ' << wish.on.run << '`';
   at.err << '\n';
-  return state == "succeeded" ? exit_ok : exit_failure;
+  return state == "succeeded" ? exit_ok : state == "active" ? exit_refused : exit_failure;
 }
 
 }  // namespace troupe::cli

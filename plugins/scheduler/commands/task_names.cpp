@@ -41,8 +41,8 @@ std::string scheduler_mount(const std::string& chosen, const std::vector<client:
 
 std::string run_named(const std::string& word, const std::string& job, const std::string& mount,
                       task_door& door) {
-  auto name = word;
-  if (read_utc(name)) std::erase_if(name, [](char c) { return c == '-' || c == ':'; });
+  const auto time = read_utc(word);
+  auto name = time ? scheduler::run_of(*time) : word;
   auto of_key = scheduler::run_of_key(word);
   if (!scheduler::is_run(of_key) && !scheduler::is_run(name))
     throw usage_error(config::quoted(word) +

@@ -9,6 +9,7 @@
 #include <random>
 #include <vector>
 
+#include <troupe/commands/recipe_commands.hpp>
 #include <troupe/commands/times.hpp>
 
 #include "client/codec/native_tasks.hpp"
@@ -59,7 +60,7 @@ int run(const task_wish& wish, task_door& door, workplace& at) {
   const auto key = wish.key.empty() ? new_key() : wish.key;
   const auto got = door.start(wish.mount, wish.on.job, key, wish.parameters);
   if (!got.begun) at.err << "troupe: this run was begun before\n";
-  if (wish.wait) {
+  if (wish.wait || wish.max_wait_s >= 0) {
     auto begun = wish;
     begun.on.run = got.run;
     return wait_for_run(begun, door, at);
@@ -69,10 +70,8 @@ int run(const task_wish& wish, task_door& door, workplace& at) {
 }
 
 int backfill(const task_wish& wish, task_door& door, workplace& at) {
-  const auto from = read_utc(wish.from);
-  const auto until = read_utc(wish.until);
-  if (!from || !until) return no_time(at, from ? wish.until : wish.from);
-  door.backfill(wish.mount, wish.on.job, *from, *until, wish.at_a_time);
+  door.backfill(wish.mount, wish.on.job, read_time(wish.from)->ms, read_time(wish.until)->ms,
+                wish.at_a_time);
   at.show.done();
   return exit_ok;
 }
@@ -152,6 +151,15 @@ int with_door(task_job how, task_wish wish, workplace& at) {
 /// such as the whole job in place of one run.
 std::string not_empty_word(const std::string& word) { return word.empty() ? "it is empty" : ""; }
 
+std::string problem_of_time(const std::string& word) {
+  const auto time = read_time(word);
+  return time ? "" : time.error().message(word);
+}
+
+std::string problem_of_bound(const std::string& word) {
+  return word.empty() ? "" : problem_of_time(word);
+}
+
 /// Declares commands below `tasks`.
 class declarer {
 public:
@@ -195,8 +203,9 @@ void add_views(declarer& to) {
       to.add("runs", "Runs of a job, or of all, also those in the history", show_runs), 0, 1);
   runs.add_option("--state", to.wish().state, "Only those: active, succeeded, failed, cancelled")
       ->one_of({"active", "succeeded", "failed", "cancelled"});
-  runs.add_option("--from", to.wish().from, "Due then or later: UTC, such as 2026-11-22T05:00:00Z");
-  runs.add_option("--until", to.wish().until, "Due then or before");
+  runs.add_option("--from", to.wish().from, "Due then or later, such as 2026-11-22T05:00:00Z")
+      ->check(problem_of_bound);
+  runs.add_option("--until", to.wish().until, "Due then or before")->check(problem_of_bound);
   runs.add_option("-n,--limit", to.wish().limit, "So many at most")
       ->between(1, 100'000)
       ->show_default();
@@ -225,10 +234,14 @@ void add_beginnings(declarer& to) {
   run_command.add_option("--parameters", to.wish().parameters, "Text for its workers");
   run_command.add_flag("--wait", to.wish().wait,
                        "Show progress until the run ends; exit with 0 only if it succeeded");
+  add_duration(run_command, "--max-wait", to.wish().max_wait_s,
+               "Like --wait, but exit with 3 if the run is still active after this time");
   auto& range =
       to.about(to.add("backfill", "Runs for all instants of a past range", backfill), 1, 1);
-  range.add_option("FROM", to.wish().from, "UTC, such as 2026-11-22T05:00:00Z")->required();
-  range.add_option("UNTIL", to.wish().until)->required();
+  range.add_option("FROM", to.wish().from, "A time, such as 2026-11-22T05:00:00Z")
+      ->required()
+      ->check(problem_of_time);
+  range.add_option("UNTIL", to.wish().until)->required()->check(problem_of_time);
   range.add_option("--at-a-time", to.wish().at_a_time, "So many runs")->show_default();
 }
 
@@ -258,10 +271,6 @@ void add_controls(declarer& to) {
 }
 
 }  // namespace
-
-int no_time(workplace& at, const std::string& word) {
-  return wrong(at, "\"" + word + "\" is not a time such as 2026-11-22T05:00:00Z");
-}
 
 void add_task_verbs(command_spec& app, const take_job& take) {
   auto& command = *app.add_subcommand("tasks", "Jobs, runs and tasks of a recipe.scheduler");

@@ -19,20 +19,18 @@ struct task_wish {
   std::string key, parameters;
   std::string state;
   std::uint32_t limit = 100;
-  std::string from, until;
+  std::string from, until;  ///< Valid times, or empty.
   std::uint32_t at_a_time = 1;
   std::int32_t priority = 0;
   std::string pool;
   bool paused = false;
   bool all = false;  ///< jobs
   bool wait = false;
+  double max_wait_s = -1;  ///< Negative if the wait has no limit.
 };
 
 /// Declares `tasks` and its subcommands.
 void add_task_verbs(command_spec& app, const take_job& take);
-
-/// Says that a word of the command is no time. Returns the exit code.
-int no_time(workplace& at, const std::string& word);
 
 using task_job = int (*)(const task_wish& wish, task_door& door, workplace& at);
 

@@ -167,11 +167,8 @@ int show_runs(const task_wish& wish, task_door& door, workplace& at) {
   run_wish ask;
   ask.job = wish.on.job;
   ask.limit = wish.limit;
-  const auto from = read_utc(wish.from), until = read_utc(wish.until);
-  if (!from && !wish.from.empty()) return no_time(at, wish.from);
-  if (!until && !wish.until.empty()) return no_time(at, wish.until);
-  ask.from_ms = from.value_or(ask.from_ms);
-  ask.until_ms = until.value_or(ask.until_ms);
+  ask.from_ms = read_utc(wish.from).value_or(ask.from_ms);
+  ask.until_ms = read_utc(wish.until).value_or(ask.until_ms);
   const auto* const state = std::find(std::begin(run_states), std::end(run_states), wish.state);
   if (state != std::end(run_states)) ask.state = static_cast<std::uint8_t>(state - run_states);
   std::vector<table_line> all;

@@ -211,8 +211,6 @@ workers::worker_settings checked_settings(const worker_options& options) {
     throw usage_error("troupe: worker", "write either --shell, to run each task's `command`, or "
                                         "-- PROGRAM, to run one program for every task");
   if (!options.shell) require_executable(options.program.front());
-  if (options.kill_after_s < 0 || options.kill_after_s > 86'400)
-    throw usage_error("--kill-after", "write a duration between 0s and 24h");
   const auto name = options.name.empty() ? default_worker_name() : options.name;
   require_name("--name", name);
   return {{}, {}, name, record_of(options)};
@@ -237,7 +235,10 @@ void add_worker_verb(command_host& host) {
   command
       .add_option("--kill-after", options->kill_after_s,
                   "The time from SIGTERM to SIGKILL for a stopped command (default: 10s)")
-      ->seconds();
+      ->seconds()
+      ->check([](const std::string& seconds) {
+        return std::stod(seconds) <= 86'400 ? "" : "write a duration of at most 24h";
+      });
   command.add_option("--mount", options->mount, "The scheduler's mount (default: the only one)");
   command.footer(R"(A command's stdout is the task's result, and the end of its stderr is the error.
 Its environment has TROUPE_JOB, TROUPE_RUN, TROUPE_TASK, TROUPE_ATTEMPT, TROUPE_FENCE,

@@ -4,6 +4,8 @@
 #include <charconv>
 #include <string>
 
+#include <troupe/base/text.hpp>
+
 namespace scheduler {
 
 namespace {
@@ -81,22 +83,13 @@ std::optional<unsigned> parse_cron_value(std::string_view text, const cron_field
 }
 
 std::vector<std::string_view> cron_words(std::string_view text) {
-  constexpr std::string_view white_space = " \t\r\n";
-  std::vector<std::string_view> words;
-  while (true) {
-    const auto begin = text.find_first_not_of(white_space);
-    if (begin == text.npos) return words;
-    text.remove_prefix(begin);
-    words.push_back(text.substr(0, text.find_first_of(white_space)));
-    text.remove_prefix(words.back().size());
-  }
+  auto words = troupe::split(text, " \t\r\n");
+  std::erase(words, std::string_view{});
+  return words;
 }
 
 std::vector<std::string_view> cron_elements(std::string_view text) {
-  std::vector<std::string_view> elements;
-  for (std::size_t begin = 0; begin <= text.size(); begin += elements.back().size() + 1)
-    elements.push_back(text.substr(begin, text.find(',', begin) - begin));
-  return elements;
+  return troupe::split(text, ",");
 }
 
 bool equal_ignoring_case(std::string_view a, std::string_view b) noexcept {

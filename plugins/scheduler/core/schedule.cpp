@@ -5,9 +5,9 @@
 #include <string>
 
 #include <troupe/base/prng.hpp>
+#include <troupe/base/quantities.hpp>
 
 #include "core/cron_field.hpp"
-#include "core/duration.hpp"
 
 namespace scheduler {
 
@@ -75,13 +75,14 @@ troupe::result<schedule> parse_schedule(std::string_view text, const time_zone& 
   const auto keyword = words.empty() ? std::string_view{} : words.front();
   const auto argument = words.size() == 2 ? words.back() : std::string_view{};
   if (equal_ignoring_case(keyword, "@every")) {
-    const auto period = parse_duration(argument);
-    if (!period || *period < 1000 || *period % 1000 != 0) {
+    const auto period = troupe::read_duration(argument);
+    constexpr std::chrono::seconds second{1};
+    if (!period || *period < second || (*period % second).count() != 0) {
       return troupe::failure{"\"" + std::string{text} +
                              "\" is no interval; write whole seconds, "
                              "at least one, such as @every 1h30m or @every 90s"};
     }
-    return schedule{interval_schedule{*period}};
+    return schedule{interval_schedule{*period / std::chrono::milliseconds{1}}};
   }
   if (equal_ignoring_case(keyword, "@at")) {
     instant when = 0;
@@ -90,8 +91,8 @@ troupe::result<schedule> parse_schedule(std::string_view text, const time_zone& 
     if (error != std::errc{} || end != argument.data() + argument.size() || when <= 0 ||
         when > farthest) {
       return troupe::failure{"\"" + std::string{text} +
-                             "\" is no point in time; write the "
-                             "milliseconds since 1970, such as @at 1766000000000"};
+                             "\" is no point in time; write one such as @at 2026-11-22T05:00:00Z, "
+                             "or the milliseconds since 1970, such as @at 1766000000000"};
     }
     return schedule{single_schedule{when}};
   }

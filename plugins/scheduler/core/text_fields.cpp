@@ -3,15 +3,11 @@
 #include <algorithm>
 #include <array>
 
+#include <troupe/base/text.hpp>
+
 namespace scheduler {
 
 namespace {
-
-std::string_view trimmed(std::string_view text) noexcept {
-  constexpr std::string_view blanks = " \t\r";
-  text.remove_prefix(std::min(text.find_first_not_of(blanks), text.size()));
-  return text.substr(0, text.find_last_not_of(blanks) + 1);
-}
 
 char folded(char c) noexcept {
   return c == '_' ? '-' : c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c;
@@ -31,7 +27,7 @@ troupe::result<text_fields> text_fields::parse(std::string_view text) {
   text.remove_prefix(std::min(text.find_first_not_of(" \t\r\n"), text.size()));
   while (!text.empty()) {
     const auto end = std::min(text.find('\n'), text.size());
-    const auto line = trimmed(text.substr(0, end));
+    const auto line = troupe::trim_blanks(text.substr(0, end));
     text.remove_prefix(std::min(end + 1, text.size()));
     if (line.empty()) break;
     const auto colon = line.find(':');
@@ -39,13 +35,13 @@ troupe::result<text_fields> text_fields::parse(std::string_view text) {
       return troupe::failure{"\"" + std::string{line.substr(0, 80)} +
                              "\" is no line of the form key: value"};
     }
-    const auto key = trimmed(line.substr(0, colon));
+    const auto key = troupe::trim_blanks(line.substr(0, colon));
     if (!is_plain_key(key)) {
       return troupe::failure{"the key of field " + std::to_string(result.fields_.size() + 1) +
                              " is not a plain ASCII word; write lines of the form key: value in "
                              "UTF-8, without quotes or brackets"};
     }
-    result.fields_.emplace_back(key, trimmed(line.substr(colon + 1)));
+    result.fields_.emplace_back(key, troupe::trim_blanks(line.substr(colon + 1)));
   }
   result.body_ = text;
   return result;
@@ -78,7 +74,7 @@ std::vector<std::string_view> split_list(std::string_view text) {
   std::vector<std::string_view> words;
   while (!text.empty()) {
     const auto comma = std::min(text.find(','), text.size());
-    words.push_back(trimmed(text.substr(0, comma)));
+    words.push_back(troupe::trim_blanks(text.substr(0, comma)));
     text.remove_prefix(std::min(comma + 1, text.size()));
   }
   return words;

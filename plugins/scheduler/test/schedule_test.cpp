@@ -3,7 +3,7 @@
 
 #include <set>
 
-#include "core/duration.hpp"
+#include "core/portable_schedule.hpp"
 #include "core/schedule.hpp"
 #include "zone_files.hpp"
 
@@ -73,7 +73,7 @@ TEST_CASE("errors say which field, and what it takes", "[cron]") {
 TEST_CASE("arbitrary text never hurts", "[cron]") {
   CHECK(rc::check([](const std::string& text) {
     if (const auto parsed = cron::parse(text)) (void)parsed->next(0, 1'000'000'000);
-    (void)parse_duration(text);
+    (void)portable_schedule("@every " + text);
   }));
   CHECK(rc::check([] {
     const auto text = *rc::gen::container<std::string>(
@@ -84,13 +84,15 @@ TEST_CASE("arbitrary text never hurts", "[cron]") {
   }));
 }
 
-TEST_CASE("durations", "[cron]") {
-  CHECK(parse_duration("1h30m") == 5'400'000);
-  CHECK(parse_duration("250ms") == 250);
-  CHECK(parse_duration("1d") == 86'400'000);
-  CHECK(parse_duration("0s") == 0);
-  for (const char* text : {"", "5", "1m1h", "1s1s", "-1s", "1.5h", "99999999999d", "s", "40000d"})
-    CHECK_FALSE(parse_duration(text));
+TEST_CASE("a schedule is stored in a form that older releases read", "[schedule]") {
+  CHECK(portable_schedule("@every 1.5h") == "@every 5400s");
+  CHECK(portable_schedule("@every 30m1h") == "@every 5400s");
+  CHECK(portable_schedule("@every 1s1s") == "@every 2s");
+  CHECK(portable_schedule("@every 2000000us") == "@every 2s");
+  CHECK(portable_schedule("@at 1970-01-01T02:00:05.250+02:00") == "@at 5250");
+  for (const char* text : {"@every 1d1h30m5s1000ms", "@every 2000ms", "@every 1.5s", "@every 5",
+                           "@at 5000", "@at noon", "@daily", "* * * * *", ""})
+    CHECK(portable_schedule(text) == text);
 }
 
 TEST_CASE("a skipped local time is due once, at the jump", "[dst]") {
@@ -120,7 +122,8 @@ TEST_CASE("intervals are whole multiples since the epoch, single ones are due on
   const auto once = *parse_schedule("@at 5000", {}, false);
   CHECK(next_after(once, 4999) == 5000);
   CHECK_FALSE(next_after(once, 5000));
-  for (const char* text : {"@every 500ms", "@every 1500ms", "@every", "@at x", "@at -5"})
+  for (const char* text : {"@every 500ms", "@every 1500ms", "@every 1.5s", "@every 5", "@every -1s",
+                           "@every 99999999999d", "@every", "@at x", "@at -5"})
     CHECK_FALSE(parse_schedule(text, {}, false));
 }
 

@@ -1,12 +1,10 @@
 /// `troupe topic` (docs/topics.md).
 #include <algorithm>
-#include <chrono>
 #include <memory>
 #include <ostream>
 
+#include <troupe/base/quantities.hpp>
 #include <troupe/commands/recipe_commands.hpp>
-#include <troupe/commands/times.hpp>
-#include <troupe/config/scalars.hpp>
 
 namespace topics {
 namespace {
@@ -19,20 +17,12 @@ constexpr std::uint64_t page_messages = 100;
 
 struct arguments {
   std::string topic, group, dedup_id, from = "earliest", to;
-  std::optional<std::string> data, max_age;
-  std::optional<std::int64_t> max_messages, max_bytes;
+  std::optional<std::string> data;
+  std::optional<std::int64_t> max_messages, max_bytes, max_age_ms;
   std::uint64_t count = 0;
   double wait_s = -1;
   bool takeover = false;
 };
-
-/// A bare number is refused: taking a user's days for seconds would delete the messages.
-std::int64_t retention_age_ms(const std::string& text) {
-  if (text == "0") return 0;
-  const auto age = troupe::config::parse_duration(text).value;
-  if (!age) throw cli::usage_error{"--max-age takes a whole number with a unit, such as 7d or 12h"};
-  return std::chrono::ceil<std::chrono::milliseconds>(*age).count();
-}
 
 int publish_message(recipe_client& client, const arguments& given) {
   auto params = cli::data_field(given.data, client.at);
@@ -106,8 +96,10 @@ int consume_messages(recipe_client& client, const arguments& given) {
 
 int seek_group(recipe_client& client, const arguments& given) {
   json_value params{{"topic", given.topic}, {"group", given.group}};
-  if (const auto time = cli::read_utc(given.to))
-    params["time_ms"] = *time;
+  if (const auto time = troupe::read_time(given.to))
+    params["time_ms"] = time->ms;
+  else if (given.to.find_first_of("-:T", 1) != std::string::npos)
+    throw cli::usage_error{"TO", time.error().message(given.to)};
   else
     params["to"] = given.to;
   return client.print_fields(client.call("seek", params));
@@ -138,7 +130,7 @@ int configure_topic(recipe_client& client, const arguments& given) {
   params["topic"] = given.topic;
   if (given.max_messages) params["max_messages"] = *given.max_messages;
   if (given.max_bytes) params["max_bytes"] = *given.max_bytes;
-  if (given.max_age) params["max_age_ms"] = retention_age_ms(*given.max_age);
+  if (given.max_age_ms) params["max_age_ms"] = *given.max_age_ms;
   return client.print(client.call("configure", params), "");
 }
 
@@ -199,10 +191,11 @@ void add_topic_commands(cli::command_host& host) {
     auto [command, given] =
         add("configure", "Set a topic's retention; 0 means the mount's limit", configure_topic);
     command.add_option("--max-messages", given.max_messages, "Keep at most so many messages");
-    command.add_option("--max-bytes", given.max_bytes,
-                       "Keep at most so many bytes; a plain number");
-    command.add_option("--max-age", given.max_age, "Keep a message at most so long, such as 7d")
-        ->type_name("DURATION");
+    command.add_option("--max-bytes", given.max_bytes, "Keep at most so much, such as 64MiB")
+        ->bytes();
+    // Taking a user's days for seconds would delete the messages, so the unit is required.
+    command.add_option("--max-age", given.max_age_ms, "Keep a message at most so long, such as 7d")
+        ->duration_ms(troupe::bare_number::only_zero);
   }
   add("stats", "Show a topic's size and each group's lag", show_stats);
   add("delete", "Delete a topic with its messages and groups", delete_topic);

@@ -158,8 +158,10 @@ command_spec& add_create(command_spec& app, const take_item& take) {
       command.add_flag("-c,--container", wish->container, "Gone after its last child");
   auto* const ttl =
       command
-          .add_option("-t,--ttl", wish->ttl_ms, "Gone when not changed for so many milliseconds")
-          ->positive();
+          .add_option("-t,--ttl", wish->ttl_ms,
+                      "Gone when unchanged for so long (default unit: ms)")
+          ->duration_ms(bare_number::whole)
+          ->check([](const std::string& ms) { return ms == "0" ? "write at least 1ms" : ""; });
   container->excludes(ephemeral);
   ttl->excludes(ephemeral)->excludes(container);
   command.callback([take, wish] {

@@ -159,10 +159,14 @@ void add_quota_verbs(command_spec& app, const take_job& take) {
   auto& set = add("quota-set", "setquota", "Limit a node and everything below it");
   set.footer("A limit that is not named stays as it is.");
   set.add_option("-n,--nodes", wish->nodes, "More nodes are logged");
-  set.add_option("-b,--bytes", wish->bytes, "More bytes of data are logged");
+  set.add_option("-b,--bytes", wish->bytes, "More bytes of data are logged")
+      ->bytes()
+      ->or_unlimited();
   set.add_option("-N,--hard-nodes", wish->hard_nodes,
                  "More nodes are refused, if the tree enforces quotas");
-  set.add_option("-B,--hard-bytes", wish->hard_bytes, "More bytes are refused");
+  set.add_option("-B,--hard-bytes", wish->hard_bytes, "More bytes are refused")
+      ->bytes()
+      ->or_unlimited();
   set.callback([take, wish] {
     if (wish->names_none())
       throw usage_error("name at least one limit: --nodes, --bytes, --hard-nodes or --hard-bytes");

@@ -5,9 +5,9 @@
 #include <optional>
 #include <string>
 #include <string_view>
-#include <vector>
 
 #include <troupe/base/result.hpp>
+#include <troupe/base/text.hpp>
 
 namespace troupe::cli::zoo_cfg {
 
@@ -19,9 +19,6 @@ result<std::string> normalise_text(std::string_view bytes);
 
 /// Removes spaces and control characters from both ends, as Java's String.trim does.
 std::string_view trim(std::string_view text);
-
-/// Splits at each of the `separators`. Returns at least one part, and keeps empty parts.
-std::vector<std::string_view> split(std::string_view text, std::string_view separators);
 
 std::string lower_case(std::string_view text);
 

@@ -10,6 +10,7 @@
 #include <troupe/base/check.hpp>
 #include <troupe/sdk/replace_file.hpp>
 
+#include "actors/gateway/zookeeper/codec/jute.hpp"
 #include "runtime/offline/stored_tree.hpp"
 #include "runtime/offline/zookeeper/data_files.hpp"
 #include "runtime/offline/zookeeper/jute_input.hpp"
@@ -28,15 +29,13 @@ class jute_output {
 public:
   explicit jute_output(sdk::file& file) : file_(file) {}
 
-  void int32(std::int64_t value) {
-    append_big_endian(bytes_, static_cast<std::uint64_t>(value), 4);
-  }
-  void int64(std::int64_t value) { uint64(static_cast<std::uint64_t>(value)); }
-  void uint64(std::uint64_t value) { append_big_endian(bytes_, value, 8); }
-  void length(std::size_t size) { append_big_endian(bytes_, size, 4); }
+  void int32(std::int64_t value) { writer_.int32(static_cast<std::int32_t>(value)); }
+  void int64(std::int64_t value) { writer_.int64(value); }
+  void uint64(std::uint64_t value) { int64(static_cast<std::int64_t>(value)); }
+  void length(std::size_t size) { int32(static_cast<std::int64_t>(size)); }
+  void access_list(const acl& list) { writer_.acl(list); }
   void text(std::string_view value) {
-    length(value.size());
-    bytes_ += value;
+    writer_.buffer(value);
     if (bytes_.size() >= flush_bytes) flush();
   }
   void seal() {
@@ -59,6 +58,7 @@ private:
 
   sdk::file& file_;
   std::string bytes_;
+  zk::jute_writer writer_{bytes_};
   std::uint64_t offset_ = 0;
   std::uint32_t checksum_ = 1;  ///< Of the bytes before `bytes_`.
   sdk::io_status error_;
@@ -73,14 +73,8 @@ void write_acls(jute_output& out, const tree::state& state) {
     used.insert(node->acl);
   out.length(used.size());
   for (const auto number : used) {
-    const auto& list = *state.acls()[number].list;
     out.int64(acl_key(number));
-    out.length(list.size());
-    for (const auto& entry : list) {
-      out.int32(entry.permissions);
-      out.text(entry.who.scheme);
-      out.text(entry.who.id);
-    }
+    out.access_list(*state.acls()[number].list);
   }
 }
 

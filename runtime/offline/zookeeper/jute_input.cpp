@@ -6,17 +6,12 @@
 #define ZLIB_CONST
 #include <zlib.h>
 
+#include "actors/gateway/zookeeper/codec/jute.hpp"
+
 namespace troupe::offline::zookeeper {
 namespace {
 
 constexpr std::size_t refill_bytes = std::size_t{128} << 10U;
-
-std::uint64_t big_endian(std::string_view bytes) {
-  std::uint64_t value = 0;
-  for (const char byte : bytes)
-    value = value << 8U | static_cast<unsigned char>(byte);
-  return value;
-}
 
 }  // namespace
 
@@ -55,9 +50,9 @@ std::string_view jute_input::take(std::size_t size) {
   return bytes;
 }
 
-std::int32_t jute_input::int32() { return static_cast<std::int32_t>(big_endian(take(4))); }
+std::int32_t jute_input::int32() { return zk::jute_reader{take(4)}.int32(); }
 
-std::uint64_t jute_input::uint64() { return big_endian(take(8)); }
+std::int64_t jute_input::int64() { return zk::jute_reader{take(8)}.int64(); }
 
 std::optional<std::size_t> jute_input::length() {
   const auto size = int32();

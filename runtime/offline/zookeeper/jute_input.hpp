@@ -1,4 +1,4 @@
-/// Reads Jute, ZooKeeper's big-endian encoding, from memory or from a stream.
+/// Feeds the gateway's `zk::jute_reader` from a file: adds buffering, a checksum and a size limit.
 #pragma once
 
 #include <cstddef>
@@ -35,8 +35,8 @@ public:
   [[nodiscard]] bool at_end() { return peek(1).empty(); }
 
   std::int32_t int32();
-  std::int64_t int64() { return static_cast<std::int64_t>(uint64()); }
-  std::uint64_t uint64();
+  std::int64_t int64();
+  std::uint64_t uint64() { return static_cast<std::uint64_t>(int64()); }
   /// The length of a buffer or a vector; nothing for null.
   std::optional<std::size_t> length();
   std::optional<std::string_view> buffer();

@@ -1,9 +1,9 @@
 #include "runtime/offline/zookeeper/znodes.hpp"
 
-#include <array>
-
 #define ZLIB_CONST
 #include <zlib.h>
+
+#include "actors/gateway/zookeeper/codec/big_endian.hpp"
 
 namespace troupe::offline::zookeeper {
 namespace {
@@ -26,13 +26,6 @@ void append_path(std::string& out, std::string_view path, path_encoding encoding
 }
 
 }  // namespace
-
-void append_big_endian(std::string& out, std::uint64_t value, unsigned size) {
-  std::array<char, 8> bytes{};
-  for (unsigned i = 0; i < size; ++i)
-    bytes[i] = static_cast<char>(value >> (8 * (size - 1 - i)));
-  out.append(bytes.data(), size);
-}
 
 std::uint64_t stored_owner(const tree::node& node) {
   if (node.kind() == node_kind::container) return container_owner;
@@ -63,13 +56,11 @@ std::uint64_t zookeeper_digest(const tree::node_store& nodes, path_encoding enco
     bytes.clear();
     append_path(bytes, walk.stored_path(), encoding);
     bytes += nodes.data(*node);
-    for (const auto id : {node->czxid, node->mzxid, nodes.pzxid(*node)})
-      append_big_endian(bytes, id.value, 8);
-    for (const auto time : {node->ctime_ms, node->mtime_ms})
-      append_big_endian(bytes, static_cast<std::uint64_t>(time), 8);
-    for (const auto version : {node->version, nodes.children_created(*node), node->aversion})
-      append_big_endian(bytes, static_cast<std::uint32_t>(version), 4);
-    append_big_endian(bytes, stored_owner(*node), 8);
+    const zk::fixed_bytes<60> fields{
+        node->czxid.value,  node->mzxid.value, nodes.pzxid(*node).value,      node->ctime_ms,
+        node->mtime_ms,     node->version,     nodes.children_created(*node), node->aversion,
+        stored_owner(*node)};
+    bytes += fields.view();
     sum += crc32_z(0, reinterpret_cast<const Bytef*>(bytes.data()), bytes.size());
   }
   return sum;

@@ -51,7 +51,4 @@ enum class path_encoding { utf8, ascii, latin1 };
 /// Version 2 of ZooKeeper's tree digest, which covers paths, data and Stats but not ACLs.
 std::uint64_t zookeeper_digest(const tree::node_store& nodes, path_encoding encoding);
 
-/// Appends the low `size` bytes of `value` in big-endian order.
-void append_big_endian(std::string& out, std::uint64_t value, unsigned size);
-
 }  // namespace troupe::offline::zookeeper

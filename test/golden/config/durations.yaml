@@ -6,8 +6,8 @@ components:
   a0: { type: session.replicated, timeout: { min: 4 } }
   a1: { type: session.replicated, timeout: { min: 4S } }
   a2: { type: session.replicated, timeout: { min: 4sec } }
-  a3: { type: session.replicated, timeout: { min: 1.5s } }
-  a4: { type: session.replicated, timeout: { min: 04s } }
+  a3: { type: session.replicated, timeout: { min: 1_5s } }
+  a4: { type: session.replicated, timeout: { min: nan } }
   a5: { type: session.replicated, timeout: { min: 2h } }
   a6: { type: session.replicated, timeout: { min: 100ns } }
   a7: { type: session.replicated, timeout: { min: 999999999999h } }

@@ -4,9 +4,9 @@ components:
   a0: { type: storage.wal, segment_bytes: 64 }
   a1: { type: storage.wal, segment_bytes: 64MB }
   a2: { type: storage.wal, segment_bytes: 64mib }
-  a3: { type: storage.wal, segment_bytes: 1.5MiB }
+  a3: { type: storage.wal, segment_bytes: 1_5MiB }
   a4: { type: storage.wal, segment_bytes: MiB }
-  a5: { type: storage.wal, segment_bytes: 064MiB }
+  a5: { type: storage.wal, segment_bytes: 0x4MiB }
   a6: { type: storage.wal, segment_bytes: 512KiB }
   a7: { type: storage.wal, segment_bytes: 8GiB }
   a8: { type: storage.wal, segment_bytes: 99999999999TiB }

@@ -9,17 +9,13 @@
 #include <openssl/sha.h>
 
 #include <troupe/base/login_policy.hpp>
+#include <troupe/base/text.hpp>
 
 namespace troupe::http {
 namespace {
 
 constexpr std::string_view line_blanks = " \t\r";
 constexpr std::string_view hash_prefix = "sha256:";
-
-std::string_view without_blanks(std::string_view text) {
-  text.remove_prefix(std::min(text.size(), text.find_first_not_of(line_blanks)));
-  return text.substr(0, text.find_last_not_of(line_blanks) + 1);
-}
 
 token_table::hash hash_token(std::string_view token) {
   token_table::hash hash{};
@@ -65,7 +61,7 @@ result<identity> parse_identity(std::string_view text) {
     return failure{"the identity must be sasl:NAME, x509:SUBJECT or digest:USER:HASH"};
   constexpr std::size_t max_id_bytes = 4096;
   if (id.size() > max_id_bytes) return failure{"the identity is longer than 4096 bytes"};
-  if (id != without_blanks(id)) return failure{"the identity's name begins or ends with a space"};
+  if (id != trim_blanks(id)) return failure{"the identity's name begins or ends with a space"};
   if (scheme == "x509") return parse_super_user(text);
   constexpr std::size_t digest_hash_bytes = 28;
   const auto hash_begin = id.find(':') + 1;
@@ -84,7 +80,7 @@ result<token_table> token_table::parse(std::string_view text) {
   token_table table;
   for (std::size_t number = 1; !text.empty(); ++number) {
     const auto line_end = std::min(text.find('\n'), text.size());
-    const auto line = without_blanks(text.substr(0, line_end));
+    const auto line = trim_blanks(text.substr(0, line_end));
     text.remove_prefix(std::min(line_end + 1, text.size()));
     if (line.empty() || line.starts_with('#')) continue;
     const auto at_line = [number](const std::string& message) {
@@ -93,7 +89,7 @@ result<token_table> token_table::parse(std::string_view text) {
     const auto word = line.substr(0, line.find_first_of(line_blanks));
     const auto token_hash = parse_token(word);
     if (!token_hash) return at_line(token_hash.error().message);
-    auto subject = parse_identity(without_blanks(line.substr(word.size())));
+    auto subject = parse_identity(trim_blanks(line.substr(word.size())));
     if (!subject) return at_line(subject.error().message);
     if (subject->id.find(" #") != std::string::npos)
       return at_line("a comment must have a line of its own");

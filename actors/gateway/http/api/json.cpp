@@ -6,6 +6,8 @@
 
 #include <absl/strings/escaping.h>
 
+#include <troupe/base/text.hpp>
+
 #include "actors/gateway/http/api/errors.hpp"
 #include "actors/gateway/http/api/headers.hpp"
 
@@ -40,25 +42,6 @@ void check_structure(std::string_view text) {
   if (values <= api_limits::json_values) return;
   throw api_error{413, "limit_exceeded",        "the JSON has too many values",
                   {},  api_limits::json_values, values};
-}
-
-/// Follows the table of well-formed sequences in RFC 3629, section 4.
-bool is_utf8(std::string_view bytes) {
-  for (std::size_t i = 0; i < bytes.size();) {
-    const auto lead = static_cast<unsigned char>(bytes[i++]);
-    if (lead < 0x80) continue;
-    if (lead < 0xc2 || lead > 0xf4) return false;
-    int low = lead == 0xe0 ? 0xa0 : lead == 0xf0 ? 0x90 : 0x80;
-    int high = lead == 0xed ? 0x9f : lead == 0xf4 ? 0x8f : 0xbf;
-    for (int rest = lead < 0xe0 ? 1 : lead < 0xf0 ? 2 : 3; rest > 0; --rest) {
-      if (i == bytes.size()) return false;
-      const auto next = static_cast<unsigned char>(bytes[i++]);
-      if (next < low || next > high) return false;
-      low = 0x80;
-      high = 0xbf;
-    }
-  }
-  return true;
 }
 
 /// Reads a JSON integer or a string that holds one.

@@ -2,16 +2,9 @@
 
 #include <algorithm>
 
+#include <troupe/base/text.hpp>
+
 namespace troupe::zk {
-namespace {
-
-std::string_view without_blanks(std::string_view text) {
-  constexpr std::string_view blanks = " \t\r";
-  text.remove_prefix(std::min(text.find_first_not_of(blanks), text.size()));
-  return text.substr(0, text.find_last_not_of(blanks) + 1);
-}
-
-}  // namespace
 
 result<sasl_users> parse_sasl_users(std::string_view text) {
   if (text.size() >= sasl_users_file_limit) return failure{"it must be smaller than 64 KiB"};
@@ -20,7 +13,7 @@ result<sasl_users> parse_sasl_users(std::string_view text) {
   sasl_users users;
   for (int number = 1; !text.empty(); ++number) {
     const auto end = std::min(text.find('\n'), text.size());
-    const auto line = without_blanks(text.substr(0, end));
+    const auto line = trim_blanks(text.substr(0, end));
     text.remove_prefix(std::min(end + 1, text.size()));
     if (line.empty() || line.starts_with('#')) continue;
     const auto invalid = [number](const char* problem) {
@@ -30,8 +23,8 @@ result<sasl_users> parse_sasl_users(std::string_view text) {
       return invalid("contains a control character; save the file as UTF-8 text");
     const auto colon = line.find(':');
     if (colon == std::string_view::npos) return invalid("does not have the form USER:PASSWORD");
-    const auto user = without_blanks(line.substr(0, colon));
-    const auto password = without_blanks(line.substr(colon + 1));
+    const auto user = trim_blanks(line.substr(0, colon));
+    const auto password = trim_blanks(line.substr(colon + 1));
     if (user.empty()) return invalid("has no user name");
     if (password.empty()) return invalid("has no password");
     if (!users.emplace(user, password).second) return invalid("repeats an earlier user");

@@ -12,12 +12,12 @@
 #include <schemas/scheduler.capnp.h>
 #include <yaml-cpp/yaml.h>
 
+#include <troupe/base/quantities.hpp>
 #include <troupe/config/scalars.hpp>
 #include <troupe/sdk/component_type.hpp>
 
 #include "client/codec/message_bytes.hpp"
 #include "commands/job_keys.hpp"
-#include "core/duration.hpp"
 
 namespace troupe::cli {
 namespace {
@@ -152,12 +152,14 @@ private:
 
   /// A bare number is milliseconds only under a key that says so, such as `backoffMs`.
   std::optional<std::int64_t> duration(const located_value& value, bool key_has_unit) {
-    if (const auto with_unit = scheduler::parse_duration(value.text)) return with_unit;
+    const auto with_unit = read_duration(value.text, bare_number::only_zero);
+    if (with_unit) return std::chrono::ceil<milliseconds>(*with_unit).count();
     const auto bare = config::parse_integer(value.text).value;
-    if (bare && (key_has_unit || *bare == 0)) return bare;
+    if (bare && key_has_unit) return bare;
     errors_.error(value.where,
-                  config::quoted(value.text) + (bare ? " has no unit" : " is not a duration"),
-                  "write one such as 500ms, 30s, 5m, 1h30m or 7d");
+                  config::quoted(value.text) + " " +
+                      (bare ? "has no unit" : with_unit.error().reason),
+                  with_unit.error().hint);
     return std::nullopt;
   }
 

@@ -10,6 +10,8 @@
 #include <variant>
 #include <vector>
 
+#include <troupe/base/quantities.hpp>
+
 namespace troupe::cli {
 
 class session;
@@ -44,6 +46,12 @@ public:
   virtual argument_spec* between(std::int64_t min, std::int64_t max) = 0;
   /// For a `double` that counts seconds: accepts a duration (`500ms`, `1h30m`) or a bare number.
   virtual argument_spec* seconds() = 0;
+  /// For an integer that counts milliseconds: accepts a duration, and rounds it up.
+  virtual argument_spec* duration_ms(bare_number bare) = 0;
+  /// For an integer that counts bytes: accepts a size (`64MiB`) or a bare number.
+  virtual argument_spec* bytes() = 0;
+  /// Lets a duration or a size be `-1`, for "no limit". Other negative values stay invalid.
+  virtual argument_spec* or_unlimited() = 0;
 
   virtual argument_spec* excludes(argument_spec* other) = 0;
   virtual argument_spec* needs(argument_spec* other) = 0;

@@ -1,6 +1,7 @@
 /// What the commands that work on a tree need of a client.
 #pragma once
 
+#include <chrono>
 #include <memory>
 #include <optional>
 #include <stdexcept>
@@ -36,6 +37,8 @@ struct feed_wish {
   std::string path;
   bool contents = false;              ///< what is there first, and then what changes
   std::optional<troupe::zxid> after;  ///< what was committed after it; else from now on
+  /// After this time, the feed no longer waits: it returns the event "deadline" instead.
+  std::optional<std::chrono::steady_clock::time_point> deadline = std::nullopt;
 };
 
 /// A change of a subtree, in the order of the history.

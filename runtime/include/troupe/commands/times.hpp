@@ -13,8 +13,7 @@ std::int64_t wall_clock_ms();
 /// "2026-11-22T05:04:09Z" of milliseconds since the Unix epoch; empty for zero.
 std::string utc_text(std::int64_t ms);
 
-/// The other way round; also as the names of runs have it: 20261122T050409Z. Nothing if it is
-/// neither.
+/// `read_time` of troupe/base/quantities.hpp, without the reason for a failure.
 std::optional<std::int64_t> read_utc(const std::string& text);
 
 }  // namespace troupe::cli

@@ -35,10 +35,10 @@ parsed<bool> parse_boolean(std::string_view text);
 /// Decimal digits with an optional minus sign, no leading zeros.
 parsed<std::int64_t> parse_integer(std::string_view text);
 
-/// Digits and one of B, KiB, MiB, GiB, TiB; at most 2^63 - 1 bytes.
+/// `read_size` of troupe/base/quantities.hpp; the unit is required.
 parsed<std::uint64_t> parse_size(std::string_view text);
 
-/// Terms in d, h, m, s, ms, us and ns, such as `1m30s`; at most 2^63 - 1 nanoseconds (292 years).
+/// `read_duration` of troupe/base/quantities.hpp; the unit is required.
 parsed<std::chrono::nanoseconds> parse_duration(std::string_view text);
 
 /// `host:port`, IPv6 literals in brackets.

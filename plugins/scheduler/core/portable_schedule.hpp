@@ -1,0 +1,12 @@
+/// The form in which a job's schedule is stored.
+#pragma once
+
+#include <string>
+
+namespace scheduler {
+
+/// Rewrites `@every 1.5h` in seconds and `@at 2026-11-22T05:00:00Z` in milliseconds, because a
+/// leader of an older release must be able to read the job. Returns any other text unchanged.
+std::string portable_schedule(std::string text);
+
+}  // namespace scheduler
