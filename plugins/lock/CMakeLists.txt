@@ -85,8 +85,7 @@ troupe_add_plugin(
         test/wait_graph_test.cpp
         test/support/competitors.cpp
         test/support/desk_world.cpp
-        test/support/small_tree.cpp
-        test/support/codec/test_host.cpp)
+        test/support/codec/lock_caller.cpp)
 if(TARGET plugin_lock_tests) # simulated servers load the library
   target_compile_definitions(plugin_lock_tests PRIVATE "LOCK_PLUGIN=\"$<TARGET_FILE:plugin_lock>\"")
   add_dependencies(plugin_lock_tests plugin_lock)

@@ -31,9 +31,9 @@ TEST_CASE("who does not wait leaves nothing behind", "[acquire]") {
   world w;
   const auto [one, two] = std::pair{w.tree.open(), w.tree.open()};
   w.mutex(one);
-  const auto before = w.tree.now_is().last_zxid;
+  const auto before = w.tree.contents().last_zxid;
   CHECK(kind_of(w.acquire(w.ask(two, "/locks/a", claim_kind::mutex, false))) == refusal_kind::busy);
-  CHECK(w.tree.now_is().last_zxid == before);
+  CHECK(w.tree.contents().last_zxid == before);
 }
 
 TEST_CASE("a retry finds what the first one made", "[acquire]") {
@@ -116,9 +116,9 @@ TEST_CASE("a writer may go on as a reader, a reader not as a writer", "[acquire]
 TEST_CASE("clients of other makes stand in the same line", "[acquire]") {
   world w;
   const auto [curator, native] = std::pair{w.tree.open(), w.tree.open()};
-  w.tree.put("/locks", {}, false);
-  w.tree.put("/locks/a", {}, false);
-  const auto node = w.tree.put(plain_curator, curator);
+  w.tree.put("/locks");
+  w.tree.put("/locks/a");
+  const auto node = w.tree.put_sequential(plain_curator, curator);
   const auto waits = w.mutex(native);
   CHECK_FALSE(waits.held);
   w.tree.erase(node);
@@ -130,8 +130,8 @@ TEST_CASE("below a node of another dialect nobody is given anything", "[acquire]
   world w;
   const auto one = w.tree.open();
   for (const char* path : {"/locks", "/locks/a"})
-    w.tree.put(path, {}, false);
-  w.tree.put("/locks/a/6a2f1c0e7d574a8e9a522f0a3f3d9b11__lock__", one);
+    w.tree.put(path);
+  w.tree.put_sequential("/locks/a/6a2f1c0e7d574a8e9a522f0a3f3d9b11__lock__", one);
   const auto answer = w.acquire(w.ask(one, "/locks/a", claim_kind::mutex));
   CHECK(kind_of(answer) == refusal_kind::foreign_node);
   CHECK(answer.error().why.find("__lock__0000000000") != std::string::npos);
@@ -229,9 +229,9 @@ TEST_CASE("a lock whose numbers are used up refuses instead of changing the orde
   world w;
   const auto one = w.tree.open();
   w.mutex(one);
-  auto state = w.tree.now_is();
+  auto state = w.tree.contents();
   state.nodes["/locks/a"].children_created = -2147483647 - 1;
-  w.tree.go_back_to(state);
+  w.tree.restore(state);
   CHECK_THROWS_AS(w.mutex(w.tree.open()), troupe::decision_refused);
   CHECK(w.tree.children("/locks/a").size() == 1);
 }

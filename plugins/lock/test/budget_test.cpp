@@ -33,7 +33,7 @@ struct tight_desk : desk_driver {
     desk.failed(desk.take_effects().decisions.at(0).ticket, {refusal_kind::failed, "too much"});
   }
   std::size_t claims_of(const party& who) {
-    const auto& all = tree.now_is().nodes;
+    const auto& all = tree.contents().nodes;
     return static_cast<std::size_t>(std::count_if(all.begin(), all.end(), [&](const auto& one) {
       return one.second.stat.ephemeral_owner == who.session;
     }));
@@ -41,11 +41,8 @@ struct tight_desk : desk_driver {
 };
 
 template <class F>
-auto within_budget(small_tree& tree, F decide) {
-  return tree.run([&](auto& whole) {
-    budgeted_tree tight{whole, budget};
-    return decide(tight);
-  });
+auto within_budget(troupe::testing::memory_tree& tree, F decide) {
+  return tree.run(decide, {budget});
 }
 
 TEST_CASE("a wait for very many locks leaves none of them when it ends", "[budget]") {
@@ -94,7 +91,7 @@ TEST_CASE("nobody is given a lock while its claim is being taken back", "[budget
     return release(t, d.rules, {"/locks/a", one.session, held.token});
   });
   d.tell();
-  d.desk.learned(done.value().after, {d.tree.now_is().last_zxid});
+  d.desk.learned(done.value().after, {d.tree.contents().last_zxid});
   d.pump();
   CHECK(d.refused(waits));
   CHECK(d.claims_of(two) == 0);

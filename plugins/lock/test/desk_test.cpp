@@ -64,8 +64,8 @@ TEST_CASE("a ring through a client of another make is noticed when somebody look
   const party one{d.tree.open(), ""};
   const auto other = d.tree.open();
   REQUIRE(d.granted(d.acquire(one, {"/locks/a"})));
-  d.tree.put("/locks/b", {}, false);
-  d.tree.put("/locks/b" + lock, other);
+  d.tree.put("/locks/b");
+  d.tree.put_sequential("/locks/b" + lock, other);
   const auto waits = d.acquire(one, {"/locks/b"});
   const auto look = [&] {
     REQUIRE(d.desk.needs_plain_waits());
@@ -74,7 +74,7 @@ TEST_CASE("a ring through a client of another make is noticed when somebody look
   };
   look();
   CHECK_FALSE(d.refused(waits));
-  const auto node = d.tree.put("/locks/a" + lock, other);
+  const auto node = d.tree.put_sequential("/locks/a" + lock, other);
   look();
   REQUIRE(d.refused(waits));
   CHECK(d.refused(waits)->kind == refusal_kind::deadlock);
@@ -99,10 +99,10 @@ TEST_CASE("a client of another make that waits no more is part of no ring", "[de
   const party one{d.tree.open(), ""}, two{d.tree.open(), ""};
   const auto other = d.tree.open();
   REQUIRE(d.granted(d.acquire(one, {"/locks/a"})));
-  d.tree.put("/locks/b", {}, false);
-  d.tree.put("/locks/b" + lock, other);
+  d.tree.put("/locks/b");
+  d.tree.put_sequential("/locks/b" + lock, other);
   d.acquire(two, {"/locks/b"});
-  const auto waited = d.tree.put("/locks/a" + lock, other);
+  const auto waited = d.tree.put_sequential("/locks/a" + lock, other);
   d.desk.plain_waits(find_plain_waits(d.tree, d.rules));
   d.tree.erase(waited);  // nobody has looked since
   const auto waits = d.acquire(one, {"/locks/b"});
@@ -114,17 +114,17 @@ TEST_CASE("the look for clients of other makes that wait keeps to its budget", "
   const std::string lock = "/_c_6a2f1c0e-7d57-4a8e-9a52-2f0a3f3d9b11-lock-";
   const auto one = d.tree.open(), other = d.tree.open();
   for (const char* path : {"/locks", "/locks/long", "/locks/short"})
-    d.tree.put(path, {}, false);
+    d.tree.put(path);
   for (int i = 0; i < 50; ++i)
-    d.tree.put("/locks/long" + lock, i == 0 ? one : other);
+    d.tree.put_sequential("/locks/long" + lock, i == 0 ? one : other);
   for (const auto session : {one, other})
-    d.tree.put("/locks/short" + lock, session);
+    d.tree.put_sequential("/locks/short" + lock, session);
   CHECK(find_plain_waits(d.tree, d.rules).size() == 2);
-  const auto before = d.tree.names_given();
+  const auto before = d.tree.stats.names_listed;
   const auto found = find_plain_waits(d.tree, d.rules, 100);
   REQUIRE(found.size() == 1);
   CHECK(found[0].path == "/locks/short");
-  CHECK(d.tree.names_given() - before < 100);
+  CHECK(d.tree.stats.names_listed - before < 100);
 }
 
 TEST_CASE("a ring through permits is noticed when nobody else could make room", "[desk]") {
@@ -223,7 +223,7 @@ TEST_CASE("a lock that is handed to one who waits is given by that wait", "[desk
   // The changes come first: the node with which it waited is gone.
   d.tell();
   d.desk.moved(outcome.value().replaced, outcome.value().given);
-  d.desk.learned(outcome.value().after, {d.tree.now_is().last_zxid});
+  d.desk.learned(outcome.value().after, {d.tree.contents().last_zxid});
   d.pump();
   REQUIRE(d.granted(third));
   CHECK(d.granted(third)->front().token == outcome.value().given.token);
@@ -374,7 +374,7 @@ TEST_CASE("what cannot be looked at is looked at again later, not at once", "[de
   const party one{d.tree.open(), ""}, two{d.tree.open(), ""};
   const auto held = d.granted(d.acquire(one, {"/locks/a"}))->front();
   const auto waits = d.acquire(two, {"/locks/a"});
-  d.tree.put("/locks/a/somebody", {}, false);
+  d.tree.put("/locks/a/somebody");
   d.tree.erase("/locks/a/" + held.name);
   d.tell();
   auto effects = d.desk.take_effects();
@@ -382,7 +382,7 @@ TEST_CASE("what cannot be looked at is looked at again later, not at once", "[de
   for (int i = 0; i < 20; ++i) {
     REQUIRE(effects.decisions.size() == 1);
     auto outcome = decide(d.tree, d.rules, effects.decisions[0].ask);
-    d.desk.decided(effects.decisions[0].ticket, std::move(outcome), {d.tree.now_is().last_zxid});
+    d.desk.decided(effects.decisions[0].ticket, std::move(outcome), {d.tree.contents().last_zxid});
     effects = d.desk.take_effects();
     REQUIRE(effects.decisions.empty());
     REQUIRE(effects.pauses.size() == 1);
@@ -395,7 +395,7 @@ TEST_CASE("what cannot be looked at is looked at again later, not at once", "[de
   d.tree.erase("/locks/a/somebody");
   d.tell();
   auto outcome = decide(d.tree, d.rules, effects.decisions.at(0).ask);
-  d.desk.decided(effects.decisions[0].ticket, std::move(outcome), {d.tree.now_is().last_zxid});
+  d.desk.decided(effects.decisions[0].ticket, std::move(outcome), {d.tree.contents().last_zxid});
   d.pump();
   CHECK(d.granted(waits));
 }

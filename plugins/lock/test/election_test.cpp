@@ -47,7 +47,7 @@ struct campaign : world {
     release(who, what);
     told();
   }
-  [[nodiscard]] troupe::zxid now() const { return {tree.now_is().last_zxid}; }
+  [[nodiscard]] troupe::zxid now() const { return {tree.contents().last_zxid}; }
 
   election log{dialect::curator};
 };
@@ -202,8 +202,8 @@ TEST_CASE("a client of another make that led among priorities has had a term", "
   const auto one = c.tree.open();
   const auto first = c.campaigns(one, 1);
   c.look_now();
-  const auto other =
-      c.tree.put("/locks/a/_c_6a2f1c0e-7d57-4a8e-9a52-2f0a3f3d9b11-latch-", c.tree.open());
+  const auto other = c.tree.put_sequential(
+      "/locks/a/_c_6a2f1c0e-7d57-4a8e-9a52-2f0a3f3d9b11-latch-", c.tree.open());
   c.told();
   c.resigns(one, first);
   c.tree.erase(other);
@@ -216,7 +216,7 @@ TEST_CASE("a client of another make that led among priorities has had a term", "
 TEST_CASE("nodes of another dialect are a refusal", "[election]") {
   campaign c;
   c.campaigns(c.tree.open());
-  c.tree.put("/locks/a/somebody", {}, false);
+  c.tree.put("/locks/a/somebody");
   CHECK(kind_of(look_at_election(c.tree, c.rules, "/locks/a", true)) == refusal_kind::foreign_node);
 }
 

@@ -121,10 +121,10 @@ TEST_CASE("a line is not read again for each of those who expire together", "[gh
     const std::string path = "/locks/" + std::string{to_string(kind)};
     for (std::size_t i = 0; i < most; ++i)
       w.take(w.ask(all.emplace_back(w.tree.open()), path, kind));
-    const auto before = w.tree.names_given();
+    const auto before = w.tree.stats.names_listed;
     for (const auto one : all)
       CHECK(bool{w.tree.expire(one, guard)} == (kind == claim_kind::read || one == all.front()));
-    CHECK(w.tree.names_given() - before <= 2 * most);
+    CHECK(w.tree.stats.names_listed - before <= 2 * most);
   }
 }
 
@@ -138,10 +138,10 @@ TEST_CASE("nor is that of an election with priorities", "[ghost]") {
     wish.locks[0].as.priority = 1;
     w.take(wish);
   }
-  const auto before = w.tree.names_given();
+  const auto before = w.tree.stats.names_listed;
   for (const auto one : all)
     CHECK(bool{w.tree.expire(one, guard)} == (one == all.front()));
-  CHECK(w.tree.names_given() - before <= 2 * most);
+  CHECK(w.tree.stats.names_listed - before <= 2 * most);
 }
 
 TEST_CASE("what a guard remembers of a line is what it would read there", "[ghost]") {
@@ -216,7 +216,7 @@ TEST_CASE("permits have a token as well", "[holding]") {
     CHECK(w.held(got.leases.at(1), got.token));
     CHECK_FALSE(w.held("/locks/s", {got.token.value + 1}));
     w.expire(ask.who.session);
-    CHECK_FALSE(w.held("/locks/s", {w.tree.now_is().last_zxid}));
+    CHECK_FALSE(w.held("/locks/s", {w.tree.contents().last_zxid}));
   }
 }
 

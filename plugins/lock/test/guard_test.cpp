@@ -44,10 +44,10 @@ TEST_CASE("the server gives a claim its place, but for a writer that reads", "[g
   CHECK(why->find("sequential") != std::string::npos);
   CHECK(w.ask(curator, troupe::node_kind::persistent, false));
   // The second number is its writer's own, the first one is somebody else's, the third nobody's.
-  w.tree.put("/locks", {}, false);
-  w.tree.put("/locks/b", {}, false);
+  w.tree.put("/locks");
+  w.tree.put("/locks/b");
   for (const auto session : {w.tree.open(), w.tree.open()})
-    w.tree.put("/locks/b/_c_6a2f1c0e-7d57-4a8e-9a52-2f0a3f3d9b11-__WRIT__", session);
+    w.tree.put_sequential("/locks/b/_c_6a2f1c0e-7d57-4a8e-9a52-2f0a3f3d9b11-__WRIT__", session);
   const auto reads = [&](const char* number) {
     const auto path =
         std::string{"/locks/b/_c_6a2f1c0e-7d57-4a8e-9a52-2f0a3f3d9b11-__READ__"} + number;
@@ -87,7 +87,7 @@ TEST_CASE("who holds, who waits, since when", "[listing]") {
   world w;
   const auto [one, two] = std::pair{w.tree.open(), w.tree.open()};
   const auto held = w.mutex(one);
-  w.tree.put(std::string{curator}.substr(0, std::string{curator}.size() - 10), two);
+  w.tree.put_sequential(std::string{curator}.substr(0, std::string{curator}.size() - 10), two);
   const auto all = w.tree.run([&](auto& tree) { return list(tree, w.rules, "/locks/a"); }).value();
   REQUIRE(all.size() == 2);
   CHECK(all[0].holds);

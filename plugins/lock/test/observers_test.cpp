@@ -46,7 +46,7 @@ struct audience : world {
     const auto found = answers.find(call);
     return found == answers.end() ? nullptr : std::get_if<refusal>(&found->second);
   }
-  [[nodiscard]] troupe::zxid now() const { return {tree.now_is().last_zxid}; }
+  [[nodiscard]] troupe::zxid now() const { return {tree.contents().last_zxid}; }
 
   observers desk{rules};
   std::map<call_number, observers::outcome> answers;
@@ -100,7 +100,7 @@ TEST_CASE("what cannot be observed is refused", "[observers]") {
   const auto got = a.mutex(a.tree.open());
   a.told();
   const auto waits = a.observe(got.token);
-  a.tree.put("/locks/a/somebody", {}, false);
+  a.tree.put("/locks/a/somebody");
   a.told();
   REQUIRE(a.refused(waits));
   CHECK(a.refused(waits)->kind == refusal_kind::foreign_node);

@@ -122,7 +122,7 @@ TEST_CASE("a foreign node keeps nobody from giving back or taking away", "[paths
   path_world w;
   const auto held = w.mutex(w.session);
   const auto waits = w.mutex(w.tree.open());
-  w.tree.put("/locks/a/somebody", {}, false);
+  w.tree.put("/locks/a/somebody");
   const bool forced = GENERATE(false, true);
   const auto end = [&](auto& t) {
     if (!forced) return release(t, w.rules, {held.path, w.session, held.token});
@@ -148,10 +148,10 @@ TEST_CASE("a large folder is not listed for each new lock in it", "[paths]") {
       t.create({"/locks/users/" + std::to_string(i), {}, {}}, {});
     return 0;
   });
-  const auto before = w.tree.names_given();
+  const auto before = w.tree.stats.names_listed;
   CHECK(w.may_create("/locks/users/plain"));
   CHECK_FALSE(w.lock("/locks/users/native"));
-  CHECK(w.tree.names_given() == before);
+  CHECK(w.tree.stats.names_listed == before);
 }
 
 TEST_CASE("a number of permits overwrites nothing but another one", "[paths]") {

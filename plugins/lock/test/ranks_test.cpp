@@ -29,7 +29,7 @@ struct campaign : desk_driver {
     });
     REQUIRE(done);
     tell();
-    desk.learned(done->after, {tree.now_is().last_zxid});
+    desk.learned(done->after, {tree.contents().last_zxid});
     pump();
   }
   void vanish(const party& who) {
@@ -124,8 +124,8 @@ TEST_CASE("a candidate is not elected while its znode is missing", "[ranks]") {
   c.resign(two, second);
   CHECK_FALSE(c.leads(first));
   // Nobody tells that it is there: it is looked for.
-  c.tree.put("/healthy", {}, false);
-  c.tree.put("/healthy/one", {}, false);
+  c.tree.put("/healthy");
+  c.tree.put("/healthy/one");
   c.desk.wake("/locks/a");
   c.pump();
   CHECK(c.leads(first));
@@ -138,7 +138,7 @@ TEST_CASE("a candidate is not elected while its znode is missing", "[ranks]") {
 TEST_CASE("a znode is looked for also after a release that was refused", "[ranks]") {
   campaign c;
   const auto call = c.stand(c.party_of_new_session(), {1, false, "/healthy"});
-  c.tree.put("/healthy", {}, false);
+  c.tree.put("/healthy");
   c.desk.expect("/locks/a");
   c.desk.wake("/locks/a");
   c.pump();
@@ -206,7 +206,7 @@ TEST_CASE("clients that know no priorities keep their turn, or stay away", "[ran
   const auto one = c.party_of_new_session();
   const auto first = c.stand(one, {1});
   REQUIRE(joins());
-  const auto waits = c.tree.put(plain, other);
+  const auto waits = c.tree.put_sequential(plain, other);
   const auto second = c.stand(c.party_of_new_session(), {2});
   CHECK_FALSE(joins());
   c.resign(one, first);
@@ -221,7 +221,7 @@ TEST_CASE("clients that know no priorities keep their turn, or stay away", "[ran
 TEST_CASE("an election in which a plain client waits gets no priorities", "[ranks]") {
   campaign c;
   c.stand(c.party_of_new_session(), {});
-  c.tree.put(plain, c.tree.open());
+  c.tree.put_sequential(plain, c.tree.open());
   const auto call = c.stand(c.party_of_new_session(), {2});
   REQUIRE(c.refused(call));
   CHECK(c.refused(call)->kind == refusal_kind::foreign_waits);

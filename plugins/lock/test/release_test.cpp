@@ -72,10 +72,10 @@ TEST_CASE("the end of a wait in a long line keeps to the budget of decisions", "
   const auto wish = w.ask(w.tree.open(), "/locks/a", claim_kind::mutex);
   w.take(wish);
   const withdraw_ask ask{wish, w.nodes_of(wish), false, {}};
-  const auto before = w.tree.names_given();
+  const auto before = w.tree.stats.names_listed;
   REQUIRE(w.tree.run([&](auto& t) { return withdraw(t, w.rules, ask); }).value().withdrawn);
   // 20,000 accesses, and up to 5,000 claims.
-  CHECK(w.tree.names_given() - before <= 3 * most);
+  CHECK(w.tree.stats.names_listed - before <= 3 * most);
 }
 
 TEST_CASE("a wait that ends when its turn has come ends with the lock", "[release]") {

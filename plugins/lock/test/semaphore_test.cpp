@@ -117,17 +117,17 @@ TEST_CASE("the permits of clients of other makes count", "[semaphore]") {
   semaphore_world w;
   const auto one = w.tree.open(), two = w.tree.open();
   for (const char* path : {"/locks", "/locks/s", "/locks/s/leases", "/locks/s/locks"})
-    w.tree.put(path, {}, false);
+    w.tree.put(path);
   const std::string uuid = "_c_6a2f1c0e-7d57-4a8e-9a52-2f0a3f3d9b11";
-  w.tree.put("/locks/s/leases/" + uuid + "-lease-", one);
+  w.tree.put_sequential("/locks/s/leases/" + uuid + "-lease-", one);
   CHECK(kind_of(w.take(w.wish(two, 3, false))) == refusal_kind::busy);
   CHECK(w.take(w.wish(two, 1, false)).value().held);
   // One that stands in the line is before us, though there is a permit left.
-  const auto first = w.tree.put("/locks/s/locks/" + uuid + "-lock-", one);
+  const auto first = w.tree.put_sequential("/locks/s/locks/" + uuid + "-lock-", one);
   CHECK(kind_of(w.take(w.wish(two, 1, false))) == refusal_kind::busy);
   w.tree.erase(first);
   CHECK(w.take(w.wish(two, 1, false)).value().held);
-  w.tree.put("/locks/s/leases/mine", one, false);
+  w.tree.put("/locks/s/leases/mine", {}, one);
   CHECK(kind_of(w.take(w.wish(two, 1, false))) == refusal_kind::foreign_node);
 }
 

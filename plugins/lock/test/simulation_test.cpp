@@ -26,12 +26,12 @@ TEST_CASE("a free lock is given, a held one waits for its release", "[simulation
   const auto waits = w.begin_acquire(session, "two");
   w.ensemble.run_for(100ms);
   CHECK(w.claims().size() == 2);
-  CHECK_FALSE(w.notes.answers[waits].granted);
-  w.notes.release("1", session, "/locks/a", first.locks.at(0).token);
+  CHECK_FALSE(w.calls.acquired(waits).granted);
+  w.calls.release(1, session, "/locks/a", first.locks.at(0).token);
   REQUIRE(w.granted(waits));
-  CHECK(w.notes.answers[waits].locks.at(0).token > first.locks.at(0).token);
+  CHECK(w.calls.acquired(waits).locks.at(0).token > first.locks.at(0).token);
   // Dropping the capability gives the lock back.
-  w.notes.drop("1", w.notes.answers[waits].lease);
+  w.calls.drop(1, w.calls.acquired(waits).lease);
   CHECK(w.ensemble.run_until([&] { return w.claims().empty(); }));
 }
 
@@ -43,10 +43,10 @@ TEST_CASE("a lock that a party got twice is held until both leases are dropped",
   const auto again = w.acquire(session, "one", 0);
   REQUIRE((first.granted && again.granted));
   CHECK(first.locks.at(0).token == again.locks.at(0).token);
-  w.notes.drop("1", first.lease);
+  w.calls.drop(1, first.lease);
   w.ensemble.run_for(100ms);
   CHECK(w.claims().size() == 1);
-  w.notes.drop("1", again.lease);
+  w.calls.drop(1, again.lease);
   CHECK(w.ensemble.run_until([&] { return w.claims().empty(); }));
 }
 
@@ -57,12 +57,12 @@ TEST_CASE("what a party is about to get again is not given back", "[simulation]"
   const auto first = w.acquire(session, "one", 0);
   REQUIRE(first.granted);
   const auto again = w.begin_acquire(session, "one");
-  w.notes.drop("1", first.lease);  // while that is decided
+  w.calls.drop(1, first.lease);  // while that is decided
   REQUIRE(w.granted(again));
-  CHECK(w.notes.answers[again].locks.at(0).token == first.locks.at(0).token);
+  CHECK(w.calls.acquired(again).locks.at(0).token == first.locks.at(0).token);
   w.ensemble.run_for(1s);
   CHECK(w.claims().size() == 1);
-  w.notes.drop("1", w.notes.answers[again].lease);
+  w.calls.drop(1, w.calls.acquired(again).lease);
   CHECK(w.ensemble.run_until([&] { return w.claims().empty(); }));
 }
 
@@ -74,19 +74,19 @@ TEST_CASE("what a party gets by another call stays when its wait for more ends",
     REQUIRE(client.open());
     REQUIRE(w.acquire(client.session(), "other", 0).granted);
     const auto ask = [&](std::vector<std::string> paths) {
-      return w.notes.acquire(w.leader(), client.session(), "one", std::move(paths), ++w.requests,
+      return w.calls.acquire(w.leader(), client.session(), "one", std::move(paths), ++w.requests,
                              -1);
     };
     const auto both = ask({"/locks/a", "/locks/b"});
     w.ensemble.run_for(100ms);
     const auto again = ask({"/locks/b"});
     if (before) REQUIRE(w.granted(again));
-    w.notes.cancel("1", both);  // or while that is decided
-    REQUIRE(w.ensemble.run_until([&] { return !w.notes.open.contains(both); }));
+    w.host.cancel(both);  // or while that is decided
+    REQUIRE(w.ensemble.run_until([&] { return w.host.ended(both); }));
     REQUIRE(w.granted(again));
     CHECK(w.claims().size() == 1);
     CHECK(client.children("/locks/b").size() == 1);
-    w.notes.drop("1", w.notes.answers[again].lease);
+    w.calls.drop(1, w.calls.acquired(again).lease);
     CHECK(w.ensemble.run_until([&] { return client.children("/locks/b").empty(); }));
   }
 }
@@ -97,15 +97,15 @@ TEST_CASE("a call that is cancelled leaves nothing behind, whenever that comes",
   const auto session = w.ensemble.client(1).session();
   // While it is decided.
   const auto early = w.begin_acquire(session, "one");
-  w.notes.cancel("1", early);
-  REQUIRE(w.ensemble.run_until([&] { return !w.notes.open.contains(early); }));
-  CHECK_FALSE(w.notes.answers[early].granted);
+  w.host.cancel(early);
+  REQUIRE(w.ensemble.run_until([&] { return w.host.ended(early); }));
+  CHECK_FALSE(w.calls.acquired(early).granted);
   CHECK(w.claims().empty());
   // When it has got the lock: its host gives back what came for nobody.
   const auto late = w.begin_acquire(session, "one");
   REQUIRE(w.granted(late));
-  w.notes.cancel("1", late);
-  w.notes.drop("1", w.notes.answers[late].lease);
+  w.host.cancel(late);
+  w.calls.drop(1, w.calls.acquired(late).lease);
   CHECK(w.ensemble.run_until([&] { return w.claims().empty(); }));
 }
 
@@ -115,10 +115,10 @@ TEST_CASE("a release by token gives back what leases of lost connections hold", 
   const auto session = w.ensemble.client(1).session();
   REQUIRE(w.acquire(session, "one", 0).granted);  // this lease is never dropped
   const auto again = w.acquire(session, "one", 0);
-  w.notes.drop("1", again.lease);
+  w.calls.drop(1, again.lease);
   w.ensemble.run_for(100ms);
   CHECK(w.claims().size() == 1);
-  w.notes.release("1", session, "/locks/a", again.locks.at(0).token);
+  w.calls.release(1, session, "/locks/a", again.locks.at(0).token);
   CHECK(w.ensemble.run_until([&] { return w.claims().empty(); }));
 }
 
@@ -130,22 +130,22 @@ TEST_CASE("an election is observed term by term, over a change of the ensemble's
   /// Asks again until somebody who leads has answered.
   const auto observe = [&](std::uint64_t after) {
     for (;;) {
-      const auto call = w.notes.observe(w.leader(), watches, "/locks/a", after, 0);
-      REQUIRE(w.ensemble.run_until([&] { return call == 0 || !w.notes.open.contains(call); }));
-      if (w.notes.terms.contains(call)) return w.notes.terms[call];
+      const auto call = w.calls.observe(w.leader(), watches, "/locks/a", after, 0);
+      REQUIRE(w.ensemble.run_until([&] { return w.host.ended(call); }));
+      if (const auto term = w.calls.observed(call)) return *term;
     }
   };
-  const auto waits = w.notes.observe(w.leader(), watches, "/locks/a", 0, -1);
+  const auto waits = w.calls.observe(w.leader(), watches, "/locks/a", 0, -1);
   w.ensemble.run_for(100ms);
-  CHECK_FALSE(w.notes.terms.contains(waits));
+  CHECK_FALSE(w.calls.observed(waits));
   auto has = w.acquire(leads, "one", 0).locks.at(0);
-  REQUIRE(w.ensemble.run_until([&] { return w.notes.terms.contains(waits); }));
-  CHECK(w.notes.terms[waits].token == has.token);
+  REQUIRE(w.ensemble.run_until([&] { return w.calls.observed(waits).has_value(); }));
+  CHECK(w.calls.observed(waits)->token == has.token);
   // Two terms between two questions.
   const auto known = has.token;
   std::vector<std::uint64_t> later;
   for (int i = 0; i < 2; ++i) {
-    w.notes.release(w.leader(), leads, "/locks/a", has.token);
+    w.calls.release(w.leader(), leads, "/locks/a", has.token);
     REQUIRE(w.ensemble.run_until([&] { return w.claims().empty(); }));
     has = w.acquire(leads, "one", 0).locks.at(0);
     later.push_back(has.token);
@@ -166,12 +166,12 @@ TEST_CASE("what is dropped while too many decisions are under way is given back"
   sim_world w{7, 1, "curator, max_decisions: 1"};
   REQUIRE(w.ensemble.client(1).open());
   const auto session = w.ensemble.client(1).session();
-  std::vector<call_notes::answer> all;
+  std::vector<lock_caller::acquire_result> all;
   for (const auto* path : {"/locks/a", "/locks/b", "/locks/c"})
     all.push_back(w.acquire(session, "one", 0, path));
   for (const auto& one : all) {
     REQUIRE(one.granted);
-    w.notes.drop("1", one.lease);
+    w.calls.drop(1, one.lease);
   }
   w.ensemble.run_for(5s);
   for (const auto* path : {"/locks/a", "/locks/b", "/locks/c"}) {
@@ -187,15 +187,15 @@ TEST_CASE("a release that comes late takes nothing from a party that got it agai
   const auto session = w.ensemble.client(1).session();
   const auto first = w.acquire(session, "one", 0);
   REQUIRE(first.granted);
-  const auto other = w.notes.acquire("1", session, "two", {"/locks/b"}, ++w.requests, -1);
-  w.notes.drop("1", first.lease);  // there is no room for this decision yet
+  const auto other = w.calls.acquire(1, session, "two", {"/locks/b"}, ++w.requests, -1);
+  w.calls.drop(1, first.lease);  // there is no room for this decision yet
   REQUIRE(w.granted(other));
   const auto again = w.begin_acquire(session, "one");
   REQUIRE(w.granted(again));
-  CHECK(w.notes.answers[again].locks.at(0).token == first.locks.at(0).token);
+  CHECK(w.calls.acquired(again).locks.at(0).token == first.locks.at(0).token);
   w.ensemble.run_for(1s);
   CHECK(w.claims().size() == 1);
-  w.notes.drop("1", w.notes.answers[again].lease);
+  w.calls.drop(1, w.calls.acquired(again).lease);
   CHECK(w.ensemble.run_until([&] { return w.claims().empty(); }));
 }
 
@@ -227,7 +227,7 @@ TEST_CASE("a waiter gets the lock of a plain client, and of one whose session en
   const auto third = w.begin_acquire(w.ensemble.client(3).session(), "third");
   REQUIRE(w.ensemble.client(2).close());
   w.ensemble.run_for(1s);
-  CHECK_FALSE(w.notes.answers[third].granted);  // the plain client is before it
+  CHECK_FALSE(w.calls.acquired(third).granted);  // the plain client is before it
   REQUIRE(plain.remove(made->front().path) == error_code::ok);
   CHECK(w.granted(third));
 }
@@ -251,23 +251,23 @@ TEST_CASE("a native caller and a plain client that wait for each other are told 
   claim("/locks/a");
   const auto waits = w.begin_acquire(client.session(), "one");
   w.ensemble.run_for(3s);
-  CHECK(w.notes.open.contains(waits));
+  CHECK_FALSE(w.host.ended(waits));
   claim("/locks/b");
-  REQUIRE(w.ensemble.run_until([&] { return !w.notes.open.contains(waits); }));
-  CHECK(w.notes.answers[waits].refusal.starts_with("waiting for ever"));
+  REQUIRE(w.ensemble.run_until([&] { return w.host.ended(waits); }));
+  CHECK(w.calls.acquired(waits).refusal.starts_with("waiting for ever"));
 }
 
 TEST_CASE("the lock of a holder that expired is held back, over a change of the leader",
           "[simulation]") {
   sim_world w{10, 3, "curator, lock_delay: 20s"};
-  const auto first = std::stoul(w.leader());
-  const auto holder = static_cast<std::uint32_t>(first % 3 + 1);
+  const auto first = w.leader();
+  const auto holder = first % 3 + 1;
   const auto waiter = static_cast<std::uint32_t>(holder % 3 + 1);
   REQUIRE((w.ensemble.client(holder).open(4s) && w.ensemble.client(waiter).open(10s)));
   REQUIRE(w.acquire(w.ensemble.client(holder).session(), "one", 0).granted);
   const auto session = w.ensemble.client(waiter).session();
   const auto asks = [&] {
-    return w.notes.acquire(w.leader(), session, "two", {"/locks/a"}, 1000, -1);
+    return w.calls.acquire(w.leader(), session, "two", {"/locks/a"}, 1000, -1);
   };
   const auto waits = asks();
   const auto claims = [&] { return w.ensemble.client(waiter).children("/locks/a"); };
@@ -280,31 +280,31 @@ TEST_CASE("the lock of a holder that expired is held back, over a change of the 
   const auto expired = w.ensemble.world().now();
   w.ensemble.restart(holder);
   w.ensemble.run_for(5s);
-  w.ensemble.crash(static_cast<std::uint32_t>(first));
+  w.ensemble.crash(first);
   REQUIRE(w.ensemble.run_until([&] { return w.ensemble.leader().has_value(); }));
   const auto leads = w.ensemble.world().now();
   const auto again = asks();
   CHECK(claims().size() == 2);
   REQUIRE(w.granted(again));
-  CHECK_FALSE(w.notes.answers[waits].granted);
+  CHECK_FALSE(w.calls.acquired(waits).granted);
   CHECK(w.ensemble.world().now().since_start > expired.since_start + 20s);
   CHECK(w.ensemble.world().now().since_start < leads.since_start + 23s);
 }
 
 TEST_CASE("a ghost has no use for the time that a forced revocation leaves", "[simulation]") {
   sim_world w{12, 3, "curator, lock_delay: 1h"};
-  const auto leader = static_cast<std::uint32_t>(std::stoul(w.leader()));
+  const auto leader = w.leader();
   const auto holder = leader % 3 + 1;
   auto& waiter = w.ensemble.client(leader);
   REQUIRE((w.ensemble.client(holder).open(4s) && waiter.open()));
   const auto had = w.acquire(w.ensemble.client(holder).session(), "one", 0).locks.at(0);
-  const auto waits = w.notes.acquire(w.leader(), waiter.session(), "two", {"/locks/a"}, 1000, -1);
+  const auto waits = w.calls.acquire(w.leader(), waiter.session(), "two", {"/locks/a"}, 1000, -1);
   w.ensemble.crash(holder);
   REQUIRE(w.ensemble.run_until([&] { return !waiter.get(had.node); }));
   const auto ghost =
       waiter.read(troupe::exists_op{"/locks/a/" + waiter.children("/locks/a").at(0)});
   REQUIRE(ghost);
-  w.notes.revoke(w.leader(), waiter.session(), "/locks/a", ghost->stat.czxid.value, 600'000);
+  w.calls.revoke(w.leader(), waiter.session(), "/locks/a", ghost->stat.czxid.value, 600'000);
   CHECK(w.granted(waits));
 }
 
@@ -345,12 +345,13 @@ TEST_CASE("only the leader answers", "[simulation]") {
   sim_world w{5};
   REQUIRE(w.ensemble.client(1).open());
   const auto leader = w.leader();
-  for (const auto& [server, host] : w.notes.hosts) {
+  for (std::uint32_t server = 1; server <= w.ensemble.size(); ++server) {
     if (server == leader) continue;
     const auto call =
-        w.notes.acquire(server, w.ensemble.client(1).session(), "x", {"/locks/a"}, 1, 0);
-    REQUIRE(w.ensemble.run_until([&] { return !w.notes.open.contains(call); }));
-    CHECK(w.notes.answers[call].error == error_code::not_leader);
+        w.calls.acquire(server, w.ensemble.client(1).session(), "x", {"/locks/a"}, 1, 0);
+    REQUIRE(w.ensemble.run_until([&] { return w.host.ended(call); }));
+    REQUIRE(w.host.find(call));
+    CHECK(w.host.find(call)->error == error_code::not_leader);
   }
 }
 

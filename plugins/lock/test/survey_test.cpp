@@ -23,8 +23,8 @@ struct seen_world : world {
   /// A client of another make stands in line.
   void stand(const std::string& lock, troupe::session_id session) {
     for (const std::string& folder : {std::string{"/locks"}, lock})
-      if (!tree.node(folder)) tree.put(folder, {}, false);
-    tree.put(lock + plain_claim, session);
+      if (!tree.node(folder)) tree.put(folder);
+    tree.put_sequential(lock + plain_claim, session);
   }
 };
 
@@ -100,6 +100,7 @@ TEST_CASE("a page has what is at and below its path", "[survey]") {
   const auto one = w.tree.open();
   w.stand("/locks/a", one);
   w.stand("/locks/ab", one);
+  w.tree.set_time({w.tree.now().ms + 1'000'000});
   CHECK(w.page("/locks/a") ==
         "{\"locks\":[{\"path\":\"/locks/a\",\"holders\":[{\"node\":\"" +
             std::string{plain_claim}.substr(1) +

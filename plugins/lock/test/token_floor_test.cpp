@@ -197,13 +197,13 @@ TEST_CASE("nothing is given past a client of another make, whose token cannot be
   floor_world w;
   const auto one = w.tree.open(), two = w.tree.open(), three = w.tree.open();
   const auto held = w.mutex(one);
-  const auto foreign = w.tree.put("/locks/a/" + std::string{stranger} + "-lock-", three);
+  const auto foreign = w.tree.put_sequential("/locks/a/" + std::string{stranger} + "-lock-", three);
   CHECK(kind_of(w.hand(held, one, two)) == refusal_kind::foreign_waits);
   w.tree.erase(foreign);
   CHECK(w.hand(held, one, two));
 
   const auto writes = w.take(w.ask(one, "/locks/b", claim_kind::write));
-  w.tree.put("/locks/b/" + std::string{stranger} + "-__READ__", three);
+  w.tree.put_sequential("/locks/b/" + std::string{stranger} + "-__READ__", three);
   CHECK(kind_of(w.acquire(w.ask(one, "/locks/b", claim_kind::read))) ==
         refusal_kind::foreign_waits);
   CHECK(w.holders("/locks/b").at(0).token == writes.token);

@@ -50,17 +50,17 @@ struct two_jobs : desk {
 TEST_CASE("a record that cannot be read is named, and its run waits alone", "[aside]") {
   two_jobs f;
   const std::string damaged = "/tasks/eu/runs/bad/k-1/a";
-  const auto was = f.tree.data(damaged);
+  const auto was = f.node_data(damaged);
   f.worker("w", 7);
   SECTION("while tasks are given out") {
-    f.tree.put(damaged, "scribbled over");
+    f.put_node(damaged, "scribbled over");
     work give;
     give.assign = true;
     CHECK(f.work_on(give).assigned->given_out == 1);
     CHECK(f.record({"good", "k-1", "a"}).state == task_state::assigned);
   }
   SECTION("while time passes") {
-    f.tree.put(damaged, "scribbled over");
+    f.put_node(damaged, "scribbled over");
     f.pass(61'000);
     work look;
     look.time = true;
@@ -71,8 +71,8 @@ TEST_CASE("a record that cannot be read is named, and its run waits alone", "[as
   }
   SECTION("while its worker is gone") {
     CHECK(f.assign().given_out == 2);
-    f.tree.put(damaged, "scribbled over");
-    f.tree.end_session(7);
+    f.put_node(damaged, "scribbled over");
+    f.tree.close({7});
     work sweep;
     sweep.gone.emplace_back("w", "");
     CHECK(f.work_on(sweep).gone_again.empty());
@@ -80,7 +80,7 @@ TEST_CASE("a record that cannot be read is named, and its run waits alone", "[as
   }
   CHECK(f.common.aside.scopes() == std::set<std::string>{"/tasks/eu/runs/bad/k-1"});
   // Put back, it goes on where it was.
-  f.tree.put(damaged, was);
+  f.put_node(damaged, was);
   f.common.aside = {};
   CHECK(f.record({"bad", "k-1", "a"}).first_ready != 0);
 }
@@ -99,7 +99,7 @@ TEST_CASE("a timer that cannot be handled waits alone", "[aside]") {
   auto due = job("bad", {task("a")});
   due.schedule = "* * * * *";
   f.decide([&](book& with) { define_job(with, due); });
-  f.tree.put("/tasks/eu/jobs/bad/2", std::string{encode(elsewhere("bad")).view()});
+  f.put_node("/tasks/eu/jobs/bad/2", std::string{encode(elsewhere("bad")).view()});
   f.worker("w", 7);
   f.pass(61'000);
   work all;
@@ -118,12 +118,12 @@ TEST_CASE("a job that cannot be handled does not stop those that it follows", "[
   after.follows = {"good"};
   f.decide([&](book& with) { define_job(with, after); });
   SECTION("because its definition cannot be read") {
-    f.tree.put("/tasks/eu/jobs/after/1", "scribbled over");
+    f.put_node("/tasks/eu/jobs/after/1", "scribbled over");
   }
   SECTION("because its zone is not here") {
     auto there = elsewhere("after");
     there.follows = {"good"};
-    f.tree.put("/tasks/eu/jobs/after/1", std::string{encode(there).view()});
+    f.put_node("/tasks/eu/jobs/after/1", std::string{encode(there).view()});
   }
   f.pass(61'000);
   work look;
@@ -137,7 +137,7 @@ TEST_CASE("all can be paused although an inbox cannot be read", "[aside]") {
   two_jobs f;
   f.worker("w", 7);
   f.worker("v", 8);
-  f.tree.put("/tasks/eu/inbox/w", "scribbled over");
+  f.put_node("/tasks/eu/inbox/w", "scribbled over");
   f.common.aside = set_aside{std::set<std::string>{"/tasks/eu/inbox/w"}};
   f.decide([](book& with) { pause_all(with, true); });
   CHECK(f.assign().given_out == 0);
@@ -145,8 +145,8 @@ TEST_CASE("all can be paused although an inbox cannot be read", "[aside]") {
 
 TEST_CASE("a worker whose node says nothing is named, and given nothing", "[aside]") {
   two_jobs f;
-  f.tree.sessions.insert(7);
-  f.tree.put("/tasks/eu/workers/w", "slots: many", 7);
+  f.tree.open({7});
+  f.put_node("/tasks/eu/workers/w", "slots: many", 7);
   work hello;
   hello.came = {"w"};
   hello.assign = true;
@@ -180,7 +180,7 @@ TEST_CASE("plain clients write their workers and reports, and nothing else", "[g
   const nodes_guard guard{layout{"/tasks/eu"}};
   const auto may = [&](kind what, const std::string& path, std::uint64_t session,
                        troupe::node_kind node = troupe::node_kind::persistent) {
-    return f.tree.run([&](troupe::decision_tree& tree) {
+    return f.transact([&](troupe::decision_tree& tree) {
       return !guard.objection(tree, {what, path, false, node, {session}}).has_value();
     });
   };
@@ -213,13 +213,13 @@ TEST_CASE("plain clients write their workers and reports, and nothing else", "[g
   CHECK_FALSE(may(kind::set_data, "/tasks/eu/once/report", 8));
   CHECK_FALSE(may(kind::remove, "/tasks/eu/once", 8));
   for (std::size_t i = 0; i < most_events; ++i)
-    f.tree.put("/tasks/eu/events/good/x" + std::to_string(i), "");
+    f.put_node("/tasks/eu/events/good/x" + std::to_string(i), "");
   CHECK_FALSE(may(kind::create, "/tasks/eu/events/good/n-1", 8));
   CHECK(may(kind::set_acl, "/tasks/eu/jobs", 8));
   // What cannot be read may be repaired.
   for (const char* path : {"/jobs/good", "/jobs/good/1", "/triggers/good", "/runs/good/k-1",
                            "/runs/good/k-1/a", "/inbox/w"}) {
-    f.tree.put(std::string{"/tasks/eu"} + path, "scribbled over");
+    f.put_node(std::string{"/tasks/eu"} + path, "scribbled over");
     CHECK(may(kind::set_data, std::string{"/tasks/eu"} + path, 8));
     CHECK(may(kind::remove, std::string{"/tasks/eu"} + path, 8));
   }
@@ -232,15 +232,15 @@ TEST_CASE("more tasks than a decision may look at are held when the lead begins"
   for (int i = 0; i < 3; ++i) {
     const auto worker = "w" + std::to_string(i);
     inboxes.push_back(worker);
-    if (i != 1) f.tree.put("/tasks/eu/inbox/" + worker, "");
+    if (i != 1) f.put_node("/tasks/eu/inbox/" + worker, "");
     for (int j = 0; j < 9'000; ++j) {
       const auto entry = "/tasks/eu/inbox/" + worker + "/j.k-1.t" + std::to_string(j);
-      f.tree.put(entry, "");
-      if (j % 1'000 == 7) f.tree.put(entry + "/report", "");
+      f.put_node(entry, "");
+      if (j % 1'000 == 7) f.put_node(entry + "/report", "");
     }
   }
   inboxes.emplace_back("w3");
-  f.tree.most_used = 0;
+  f.tree.stats.max_accesses = 0;
   inbox_place place;
   std::vector<std::string> gone;
   std::set<std::pair<std::string, std::string>> reports;
@@ -257,14 +257,14 @@ TEST_CASE("more tasks than a decision may look at are held when the lead begins"
   CHECK(portions >= 27'000 / 2'000);
   CHECK(gone == std::vector<std::string>{"w0", "w2", "w3"});
   CHECK(reports.size() == 27);
-  CHECK(f.tree.most_used < 12'000);
+  CHECK(f.tree.stats.max_accesses < 12'000);
 }
 
 TEST_CASE("a leader begins, however many jobs, workers and inboxes there are", "[aside]") {
   desk f;
   const auto fill = [&](const std::string& folder, std::size_t count) {
-    for (std::size_t i = f.tree.below(folder).size(); i < count; ++i)
-      f.tree.put(folder + "/n" + std::to_string(i), "");
+    for (std::size_t i = f.node_names(folder).size(); i < count; ++i)
+      f.put_node(folder + "/n" + std::to_string(i), "");
   };
   fill("/tasks/eu/workers", most_workers);
   fill("/tasks/eu/inbox", most_workers);
@@ -272,11 +272,11 @@ TEST_CASE("a leader begins, however many jobs, workers and inboxes there are", "
   CHECK(f.decide([](book& with) { return begin_to_lead(with); }).size() == most_workers);
   CHECK_THROWS_AS(f.decide([](book& with) { define_job(with, job("j", {task("a")})); }),
                   troupe::decision_refused);
-  f.tree.sessions.insert(7);
+  f.tree.open({7});
   CHECK_THROWS_AS(f.decide([](book& with) { register_worker(with, "w", "", {7}); }),
                   troupe::decision_refused);
   const nodes_guard guard{layout{"/tasks/eu"}};
-  CHECK(f.tree.run([&](troupe::decision_tree& tree) {
+  CHECK(f.transact([&](troupe::decision_tree& tree) {
     return guard
         .objection(tree,
                    {kind::create, "/tasks/eu/workers/w", false, troupe::node_kind::ephemeral, {7}})
@@ -286,9 +286,9 @@ TEST_CASE("a leader begins, however many jobs, workers and inboxes there are", "
 
 TEST_CASE("a call that is made again finds its answer, as long as its session lives", "[asked]") {
   desk f;
-  f.tree.sessions.insert(7);
+  f.tree.open({7});
   const auto ask = [&](std::uint64_t session, std::uint64_t request, const std::string& answer) {
-    return f.tree.run([&](troupe::decision_tree& tree) {
+    return f.transact([&](troupe::decision_tree& tree) {
       const asked_call call{{session}, request};
       if (auto before = answered_before(tree, f.common.paths, call)) {
         return std::string{before->view()};

@@ -61,7 +61,7 @@ struct fanned_out : begun {
   void finish_batches() {
     for (int batches = 0; next_batch(); ++batches)
       REQUIRE(batches < 100);
-    REQUIRE_FALSE(tree.has(bulk_run_path + "/~bulk"));
+    REQUIRE_FALSE(has_node(bulk_run_path + "/~bulk"));
   }
   void cancel_whole_run() {
     decide([](book& with) { cancel_all(with, "j", "k-1"); });
@@ -73,16 +73,16 @@ struct fanned_out : begun {
   }
   std::map<task_state, std::size_t> count_states() {
     std::map<task_state, std::size_t> counts;
-    for (const auto& task : tree.below(bulk_run_path)) {
+    for (const auto& task : node_names(bulk_run_path)) {
       task_record stored;
-      if (task != "~bulk" && decode(tree.data(bulk_run_path + "/" + task), stored))
+      if (task != "~bulk" && decode(node_data(bulk_run_path + "/" + task), stored))
         ++counts[stored.state];
     }
     return counts;
   }
   void check_indexes_are_empty() {
     for (const auto* folder : {"ready", "timers", "inbox/w"})
-      CHECK(tree.below(std::string{"/tasks/eu/"} + folder).empty());
+      CHECK(node_names(std::string{"/tasks/eu/"} + folder).empty());
   }
 };
 
@@ -114,14 +114,14 @@ TEST_CASE("a run of 10,000 tasks is cancelled, rerun and deleted in batches", "[
   REQUIRE(f.assign().given_out > 0);
   f.decide([](book& with) { delete_run(with, "j", "k-1"); });
   f.finish_batches();
-  CHECK_FALSE(f.tree.has(bulk_run_path));
+  CHECK_FALSE(f.has_node(bulk_run_path));
   CHECK(f.decide([](book& with) { return with.trigger("j")->active; }).empty());
   f.check_indexes_are_empty();
 }
 
 TEST_CASE("large items and payloads make the batches smaller", "[bulk]") {
   fanned_out f{2, 700, most_item, most_payload};
-  REQUIRE(f.tree.below("/tasks/eu/inbox/w").size() == 100);
+  REQUIRE(f.node_names("/tasks/eu/inbox/w").size() == 100);
   SECTION("of a run that is cancelled and rerun") {
     f.cancel_whole_run();
     f.finish_batches();
@@ -148,21 +148,21 @@ TEST_CASE("large items and payloads make the batches smaller", "[bulk]") {
 
 TEST_CASE("a large run is cancelled before the run that replaces it begins", "[bulk]") {
   fanned_out f{5, 1'000};
-  f.tree.put("/tasks/eu/events/j/next", "");
+  f.put_node("/tasks/eu/events/j/next", "");
   f.decide([](book& with) { fire(with, "j"); });
-  CHECK_FALSE(f.tree.has("/tasks/eu/runs/j/k-next"));
+  CHECK_FALSE(f.has_node("/tasks/eu/runs/j/k-next"));
   f.run_timers();
-  CHECK(f.tree.has("/tasks/eu/runs/j/k-next"));
+  CHECK(f.has_node("/tasks/eu/runs/j/k-next"));
   CHECK(f.count_states()[task_state::ready] == 0);
   CHECK(f.why("cleanup") == reason::run_replaced);
 }
 
 TEST_CASE("reports and further commands may arrive between the batches", "[bulk]") {
   fanned_out f{3, 1'000};
-  const auto held = *task_of(*f.tree.below("/tasks/eu/inbox/w").rbegin());
+  const auto held = *task_of(*f.node_names("/tasks/eu/inbox/w").rbegin());
   SECTION("a report during a deletion") {
     f.decide([](book& with) { delete_run(with, "j", "k-1"); });
-    REQUIRE_FALSE(f.tree.has(bulk_run_path + "/each0"));
+    REQUIRE_FALSE(f.has_node(bulk_run_path + "/each0"));
     CHECK(f.complete(held.task, {"w", 1, 1}) == hearing::accepted);
   }
   SECTION("a deletion during a cancellation") {
@@ -199,9 +199,9 @@ TEST_CASE("a new leader finds an unfinished deletion, and does not archive the r
 
 TEST_CASE("the largest run is archived or deleted beside the most runs of a job", "[bulk]") {
   fanned_out f{11, 907};
-  const auto active = f.tree.data(bulk_run_path);
+  const auto active = f.node_data(bulk_run_path);
   for (std::size_t i = 1; i < most_runs_of_job; ++i)
-    f.tree.put("/tasks/eu/runs/j/k-other" + std::to_string(i), active);
+    f.put_node("/tasks/eu/runs/j/k-other" + std::to_string(i), active);
   const bool archived = GENERATE(true, false);
   if (archived) {
     f.cancel_whole_run();
@@ -211,7 +211,7 @@ TEST_CASE("the largest run is archived or deleted beside the most runs of a job"
     f.decide([](book& with) { delete_job(with, "j"); });
   }
   compact_place place;
-  for (int decisions = 0; f.tree.has(bulk_run_path); ++decisions) {
+  for (int decisions = 0; f.has_node(bulk_run_path); ++decisions) {
     REQUIRE(decisions < 100);
     place = f.decide([&](book& with) { return compact(with, "j", with.now(), 4'000, place); }).next;
   }

@@ -24,7 +24,7 @@ struct redefined : triggered {
     what.schedule = "* * * * *";
     define(what);
   }
-  std::set<std::string> definitions() { return tree.below("/tasks/eu/jobs/j"); }
+  std::set<std::string> definitions() { return node_names("/tasks/eu/jobs/j"); }
   /// Goes on to the end with what is there to compact.
   void compact_all(compact_place from = {}, instant before = 0) {
     for (int decisions = 0;; ++decisions) {
@@ -39,8 +39,8 @@ struct redefined : triggered {
     run_record one{0, 0, 0, 0, run_state::succeeded, run_cause::request, 0, 0, 0, 0};
     for (int i = 0; i < count; ++i) {
       one.revision = revision(i);
-      one.ended = tree.clock_ms;
-      tree.put("/tasks/eu/runs/j/k-" + std::to_string(1'000 + i), std::string{encode(one).view()});
+      one.ended = tree.now().ms;
+      put_node("/tasks/eu/runs/j/k-" + std::to_string(1'000 + i), std::string{encode(one).view()});
     }
   }
 };
@@ -60,7 +60,7 @@ TEST_CASE("a definition goes when no run has it, and the history does not name i
   f.work();
   CHECK(f.run("j", run_of(1'000'001 * minute)).state == run_state::succeeded);
   f.pass(minute);
-  f.compact_all({}, f.tree.clock_ms);
+  f.compact_all({}, f.tree.now().ms);
   CHECK(f.definitions() == std::set<std::string>{"3"});
 }
 
@@ -105,7 +105,7 @@ TEST_CASE("a run that cannot be read may have any definition", "[definitions]") 
   redefined f;
   f.redefine(2);
   f.pass(32 * day);
-  f.tree.put("/tasks/eu/runs/j/k-1", "scribbled over");
+  f.put_node("/tasks/eu/runs/j/k-1", "scribbled over");
   f.common.aside = set_aside{std::set<std::string>{"/tasks/eu/runs/j/k-1"}};
   f.compact_all();
   CHECK(f.definitions().size() == 2);
@@ -114,7 +114,7 @@ TEST_CASE("a run that cannot be read may have any definition", "[definitions]") 
 TEST_CASE("a job gets no more definitions than can be listed", "[definitions]") {
   redefined f;
   for (std::size_t i = 2; i <= most_definitions; ++i)
-    f.tree.put("/tasks/eu/jobs/j/" + std::to_string(100'000 + i), "");
+    f.put_node("/tasks/eu/jobs/j/" + std::to_string(100'000 + i), "");
   CHECK_THROWS_AS(f.redefine(2), troupe::decision_refused);
 }
 

@@ -1,6 +1,13 @@
 /// A namespace in a tree in memory, and decisions in it.
 #pragma once
 
+#include <set>
+#include <stdexcept>
+#include <string>
+
+#include <troupe/base/znode_path.hpp>
+#include <troupe/testing/memory_tree.hpp>
+
 #include "decisions/calls/asked.hpp"
 #include "decisions/calls/control.hpp"
 #include "decisions/runs/deleting.hpp"
@@ -11,16 +18,20 @@
 #include "decisions/tasks/speaking.hpp"
 #include "decisions/tasks/watching.hpp"
 #include "decisions/workers/assigning.hpp"
-#include "memory_tree.hpp"
 
 namespace scheduler_tests {
 
 class desk {
 public:
+  /// Runs a transaction within the budget.
+  template <class Decide>
+  auto transact(Decide what) {
+    return tree.run(what, budget);
+  }
   /// Runs a decision and commits what it did.
   template <class Decide>
   auto decide(Decide what) {
-    return tree.run([&](troupe::decision_tree& on) {
+    return transact([&](troupe::decision_tree& on) {
       scheduler::book with{on, common, ++decisions_};
       if constexpr (std::is_void_v<decltype(what(with))>) {
         what(with);
@@ -48,8 +59,8 @@ public:
     });
   }
   void worker(const std::string& id, std::uint64_t session, const std::string& text = "slots: 4") {
-    tree.sessions.insert(session);
-    tree.put("/tasks/eu/workers/" + id, text, session);
+    tree.open({session});
+    put_node("/tasks/eu/workers/" + id, text, session);
     decide([&](scheduler::book& with) { greet(with, id); });
   }
   scheduler::batch_reply assign(std::size_t most = 64) {
@@ -60,13 +71,41 @@ public:
   std::size_t tick(std::size_t most = 1000) {
     return decide([&](scheduler::book& with) { return scheduler::tick(with, most).handled; });
   }
-  void pass(std::int64_t ms) { tree.clock_ms += ms; }
+  void pass(std::int64_t ms) { tree.set_time({tree.now().ms + ms}); }
+
+  /// Overwrites a znode, or creates it and its missing ancestors.
+  void put_node(const std::string& path, const std::string& data, std::uint64_t owner = 0) {
+    if (const std::string parent{troupe::parent_path(path)}; !has_node(parent))
+      put_node(parent, "");
+    const auto error = tree.run([&](auto& on) {
+      const auto existing = on.node(path);
+      if (existing && existing->stat.ephemeral_owner.value == owner)
+        return on.set_data(path, troupe::blob{data}, troupe::any_version);
+      if (existing) on.erase(path);
+      return on.put(path, data, {owner});
+    });
+    if (error != troupe::error_code::ok)
+      throw std::runtime_error("cannot put " + path + ": " + std::string{to_string(error)});
+  }
+  bool has_node(const std::string& path) const { return tree.contents().nodes.contains(path); }
+  /// Returns "-" for a missing znode.
+  std::string node_data(const std::string& path) const {
+    return has_node(path) ? std::string{tree.contents().nodes.at(path).data.view()} : "-";
+  }
+  std::set<std::string> node_names(const std::string& parent) {
+    const auto names = tree.children(parent);
+    return {names.begin(), names.end()};
+  }
+  std::size_t node_count() const { return tree.contents().nodes.size(); }
 
   desk() {
+    tree.set_time({1'700'000'000'000});
     decide([](scheduler::book& with) { make_folders(with); });
   }
 
-  memory_tree tree;
+  troupe::testing::memory_tree tree;
+  /// The server's default.
+  troupe::testing::decision_budget budget{20'000, troupe::decision_tree::most_bytes};
   scheduler::time_zone utc;
   scheduler::settings common{
       scheduler::layout{"/tasks/eu"},

@@ -42,7 +42,7 @@ TEST_CASE("an instant that was missed tells since when, and by which policy", "[
     f.pass(60 * minute + 31'000);  // nobody led for an hour
     f.tick();
     CHECK(f.says(begin_at + 20 * minute, words));
-    CHECK(f.says(begin_at + 20 * minute, "noticed only at " + run_of(f.tree.clock_ms)));
+    CHECK(f.says(begin_at + 20 * minute, "noticed only at " + run_of(f.tree.now().ms)));
   }
 }
 

@@ -43,10 +43,10 @@ TEST_CASE("a run follows runs of the same name of other jobs, once", "[trigger]"
   followed f;
   f.start("j", "x");
   f.work();
-  CHECK(f.tree.below("/tasks/eu/runs/after").empty());
+  CHECK(f.node_names("/tasks/eu/runs/after").empty());
   f.start("k", "x");
   f.work();
-  CHECK(f.tree.below("/tasks/eu/runs/after") == std::set<std::string>{"k-x"});
+  CHECK(f.node_names("/tasks/eu/runs/after") == std::set<std::string>{"k-x"});
   CHECK(f.run("after", "k-x").cause == run_cause::upstream);
   CHECK(f.run("after", "k-x").due == f.run("j", "k-x").due);
   f.work();
@@ -55,7 +55,7 @@ TEST_CASE("a run follows runs of the same name of other jobs, once", "[trigger]"
   f.decide([](book& with) { delete_run(with, "k", "k-x"); });
   f.start("k", "x");
   f.work();
-  CHECK(f.tree.below("/tasks/eu/runs/after").size() == 1);
+  CHECK(f.node_names("/tasks/eu/runs/after").size() == 1);
 }
 
 TEST_CASE("a run follows one of an instant also when that is history by then", "[trigger]") {
@@ -68,13 +68,13 @@ TEST_CASE("a run follows one of an instant also when that is history by then", "
   const auto run = run_of(1'000'001 * minute);
   const auto compact_runs_of = [&](const char* name) {
     f.decide([&](book& with) { return compact(with, name, with.now() + 1, 1'000); });
-    REQUIRE(f.tree.below(std::string{"/tasks/eu/runs/"} + name).empty());
+    REQUIRE(f.node_names(std::string{"/tasks/eu/runs/"} + name).empty());
   };
   f.assign();
   f.decide([&](book& with) { return complete(with, {"j", run, "a"}, {"w", 1, 1}, "", {}); });
   compact_runs_of("j");
   f.work();
-  REQUIRE(f.tree.below("/tasks/eu/runs/after") == std::set<std::string>{run});
+  REQUIRE(f.node_names("/tasks/eu/runs/after") == std::set<std::string>{run});
   CHECK(f.run("after", run).due == 1'000'001 * minute);
   // The other one again: what followed stays as it is, also in the history.
   f.work();
@@ -85,7 +85,7 @@ TEST_CASE("a run follows one of an instant also when that is history by then", "
   f.tick();
   f.work();
   CHECK(f.run("k", run).state == run_state::succeeded);
-  CHECK(f.tree.below("/tasks/eu/runs/after").empty());
+  CHECK(f.node_names("/tasks/eu/runs/after").empty());
 }
 
 TEST_CASE("a run is followed however far back histories go", "[trigger]") {
@@ -97,13 +97,13 @@ TEST_CASE("a run is followed however far back histories go", "[trigger]") {
     after.follows = {"j"};
     f.define(after);
     for (int folder = 19'800'000; folder < 19'802'500; ++folder)
-      f.tree.put("/tasks/eu/history/" + name + "/" + std::to_string(folder), "");
+      f.put_node("/tasks/eu/history/" + name + "/" + std::to_string(folder), "");
   }
   f.pass(minute);
   f.tick();
   f.work();
   for (const auto& name : followers)
-    CHECK(f.tree.below("/tasks/eu/runs/" + name).size() == 1);
+    CHECK(f.node_names("/tasks/eu/runs/" + name).size() == 1);
   // Also there what followed once does not do so again.
   f.work();
   for (const auto& name : followers)
@@ -114,7 +114,7 @@ TEST_CASE("a run is followed however far back histories go", "[trigger]") {
   f.tick();
   f.work();
   for (const auto& name : followers)
-    CHECK(f.tree.below("/tasks/eu/runs/" + name).empty());
+    CHECK(f.node_names("/tasks/eu/runs/" + name).empty());
 }
 
 TEST_CASE("what a run that failed lets others do is their rule", "[trigger]") {
@@ -125,7 +125,7 @@ TEST_CASE("what a run that failed lets others do is their rule", "[trigger]") {
     f.start("k", "x");
     f.fail_one({"k", "k-x", "a"});
     CHECK(f.run("k", "k-x").state == run_state::failed);
-    CHECK(f.tree.below("/tasks/eu/runs/after").empty() == !goes);
+    CHECK(f.node_names("/tasks/eu/runs/after").empty() == !goes);
   }
 }
 
@@ -144,33 +144,33 @@ TEST_CASE("jobs do not follow each other for ever, or nobody", "[trigger]") {
   f.define(after);
   f.start("k", "y");
   f.work();
-  CHECK(f.tree.below("/tasks/eu/runs/after") == std::set<std::string>{"k-y"});
+  CHECK(f.node_names("/tasks/eu/runs/after") == std::set<std::string>{"k-y"});
 }
 
 TEST_CASE("a node below events begins a run, and is taken away by it", "[trigger]") {
   triggered f{{overlap_policy::queue, 100, 10}};
-  f.tree.put("/tasks/eu/events/j/n-0000000001", "what came in");
-  f.tree.put("/tasks/eu/events/j/n-0000000002", "");
+  f.put_node("/tasks/eu/events/j/n-0000000001", "what came in");
+  f.put_node("/tasks/eu/events/j/n-0000000002", "");
   const auto look = [&] { f.decide([](book& with) { fire(with, "j"); }); };
   look();
   look();
   CHECK(f.runs() == std::set<std::string>{"k-n-0000000001"});
-  CHECK(f.tree.data("/tasks/eu/runs/j/k-n-0000000001/~params") == "what came in");
-  CHECK(f.tree.below("/tasks/eu/events/j") == std::set<std::string>{"n-0000000002"});
+  CHECK(f.node_data("/tasks/eu/runs/j/k-n-0000000001/~params") == "what came in");
+  CHECK(f.node_names("/tasks/eu/events/j") == std::set<std::string>{"n-0000000002"});
   f.work();
   CHECK(f.runs().size() == 2);
-  CHECK(f.tree.below("/tasks/eu/events/j").empty());
+  CHECK(f.node_names("/tasks/eu/events/j").empty());
 }
 
 TEST_CASE("an event that can be no run is told of", "[trigger]") {
   triggered f;
-  f.tree.put("/tasks/eu/events/j/large", std::string(most_parameters + 1, 'x'));
+  f.put_node("/tasks/eu/events/j/large", std::string(most_parameters + 1, 'x'));
   const auto seen = f.decide([](book& with) {
     fire(with, "j");
     return with.seen;
   });
   CHECK(f.runs().empty());
-  CHECK(f.tree.below("/tasks/eu/events/j").empty());
+  CHECK(f.node_names("/tasks/eu/events/j").empty());
   REQUIRE(seen.notices.size() == 1);
   CHECK(seen.notices[0].run == "k-large");
   CHECK(seen.notices[0].reason.find("at most 65536") != std::string::npos);
@@ -178,7 +178,7 @@ TEST_CASE("an event that can be no run is told of", "[trigger]") {
 
 TEST_CASE("a job is deleted with everything, in pieces, whatever goes on", "[delete]") {
   triggered f;
-  const auto empty = f.tree.size();
+  const auto empty = f.node_count();
   auto large = job("big", {});
   for (int i = 0; i < 900; ++i)
     large.tasks.push_back(task("t" + std::to_string(i)));
@@ -187,24 +187,24 @@ TEST_CASE("a job is deleted with everything, in pieces, whatever goes on", "[del
     f.decide([&](book& with) { request_run(with, {"big", key, "parameters"}); });
   f.worker("w", 1, "slots: 100");
   CHECK(f.assign().given_out > 0);
-  f.tree.put("/tasks/eu/runs/big/k-2/t7", "scribbled over");
-  f.tree.put("/tasks/eu/history/big/20260101/k-0", "run k-0 FAILED due=1");
-  f.tree.put("/tasks/eu/history/big/20260101", "");
-  f.tree.put("/tasks/eu/history/big", "");
+  f.put_node("/tasks/eu/runs/big/k-2/t7", "scribbled over");
+  f.put_node("/tasks/eu/history/big/20260101/k-0", "run k-0 FAILED due=1");
+  f.put_node("/tasks/eu/history/big/20260101", "");
+  f.put_node("/tasks/eu/history/big", "");
   f.decide([](book& with) { delete_job(with, "big"); });
   CHECK_THROWS_AS(f.define(large), troupe::decision_refused);
-  f.tree.most_used = 0;
+  f.tree.stats.max_accesses = 0;
   int pieces = 0;
   while (f.decide([](book& with) { return compact(with, "big", 0, 800); }).more)
     REQUIRE(++pieces < 20);
   CHECK(pieces >= 3);
-  CHECK(f.tree.most_used < 20'000);
+  CHECK(f.tree.stats.max_accesses < 20'000);
   for (const char* folder : {"jobs", "runs", "triggers", "history", "events"})
-    CHECK_FALSE(f.tree.has(std::string{"/tasks/eu/"} + folder + "/big"));
-  CHECK(f.tree.below("/tasks/eu/inbox/w").empty());
+    CHECK_FALSE(f.has_node(std::string{"/tasks/eu/"} + folder + "/big"));
+  CHECK(f.node_names("/tasks/eu/inbox/w").empty());
   f.assign();  // finds out what index entries are for nothing
-  CHECK(f.tree.below("/tasks/eu/ready").empty());
-  CHECK(f.tree.size() == empty + 2);  // the worker and its inbox
+  CHECK(f.node_names("/tasks/eu/ready").empty());
+  CHECK(f.node_count() == empty + 2);  // the worker and its inbox
   f.define(large);
   CHECK(f.decide([](book& with) { return with.job("big")->revision; }) == 1);
 }
@@ -214,7 +214,7 @@ TEST_CASE("a run that cannot be read is deleted, and its job goes on", "[delete]
   f.pass(minute);
   f.tick();
   const auto run = run_of(1'000'001 * minute);
-  f.tree.put("/tasks/eu/runs/j/" + run, "scribbled over");
+  f.put_node("/tasks/eu/runs/j/" + run, "scribbled over");
   f.decide([&](book& with) { delete_run(with, "j", run); });
   CHECK(f.runs().empty());
   CHECK(f.trigger().active.empty());
@@ -222,7 +222,7 @@ TEST_CASE("a run that cannot be read is deleted, and its job goes on", "[delete]
   f.tick();
   CHECK(f.runs().size() == 1);
   f.work();
-  CHECK(f.tree.below("/tasks/eu/ready").empty());
+  CHECK(f.node_names("/tasks/eu/ready").empty());
 }
 
 TEST_CASE("a job that others follow is not deleted", "[delete]") {
@@ -290,10 +290,10 @@ TEST_CASE("runs of all jobs are listed by time, page by page, however many jobs 
   f.decide([](book& with) { return complete(with, {"j0", "k-old", "a"}, {"w", 1, 1}, "", {}); });
   f.decide([](book& with) { return compact(with, "j0", with.now() + 1, 1000); });
   f.pass(3 * 86'400'000);
-  const auto since = f.tree.clock_ms;
+  const auto since = f.tree.now().ms;
   for (const char* name : {"j0", "j7", "j2999"})
     start(name, "new");
-  f.tree.most_used = 0;
+  f.tree.stats.max_accesses = 0;
   const auto list = [&](instant from) {
     run_query query;
     query.from = from;
@@ -311,7 +311,7 @@ TEST_CASE("runs of all jobs are listed by time, page by page, however many jobs 
   };
   CHECK(list(since) == std::vector<std::string>{"j0.k-new", "j2999.k-new", "j7.k-new"});
   CHECK(list(0) == std::vector<std::string>{"j0.k-new", "j0.k-old", "j2999.k-new", "j7.k-new"});
-  CHECK(f.tree.most_used < 14'000);
+  CHECK(f.tree.stats.max_accesses < 14'000);
 }
 
 TEST_CASE("something is done once per slot, by who asks first", "[once]") {

@@ -23,14 +23,14 @@ struct large : triggered {
     const std::string bytes{encode(done).view()};
     for (const auto& [run, tasks] : {std::pair{"k-1", 7'000U}, std::pair{"k-2", 1U}}) {
       run_record one{1, 0, 0, 0, run_state::succeeded, run_cause::request, tasks, tasks, 0, 0};
-      one.ended = tree.clock_ms;
+      one.ended = tree.now().ms;
       const auto path = std::string{"/tasks/eu/runs/j/"} + run;
-      tree.put(path, std::string{encode(one).view()});
+      put_node(path, std::string{encode(one).view()});
       for (unsigned i = 0; i < tasks; ++i)
-        tree.put(path + "/a~" + std::to_string(i), bytes);
+        put_node(path + "/a~" + std::to_string(i), bytes);
     }
     pass(1);
-    tree.most_used = 0;
+    tree.stats.max_accesses = 0;
   }
   /// One decision. True if there is more to do.
   bool compact_some() {
@@ -55,20 +55,20 @@ TEST_CASE("a run with thousands of tasks becomes history, and so do those after 
                   troupe::decision_refused);
   f.compact_all();
   CHECK(f.runs().empty());
-  CHECK(f.tree.below("/tasks/eu/history/j/" + day_of(f.tree.clock_ms)).size() == 2);
+  CHECK(f.node_names("/tasks/eu/history/j/" + day_of(f.tree.now().ms)).size() == 2);
   const auto outcome = f.decide([](book& with) { return find_outcome(with, "j", "k-1"); });
   CHECK(outcome.find(" tasks=7000") != std::string::npos);
   CHECK(f.trigger().fence == 3);
-  CHECK(f.tree.most_used < 15'000);
+  CHECK(f.tree.stats.max_accesses < 15'000);
 }
 
 TEST_CASE("a job with such a run is deleted", "[large]") {
   large f;
   f.decide([](book& with) { delete_job(with, "j"); });
   f.compact_all();
-  CHECK_FALSE(f.tree.has("/tasks/eu/jobs/j"));
-  CHECK_FALSE(f.tree.has("/tasks/eu/runs/j"));
-  CHECK(f.tree.most_used < 15'000);
+  CHECK_FALSE(f.has_node("/tasks/eu/jobs/j"));
+  CHECK_FALSE(f.has_node("/tasks/eu/runs/j"));
+  CHECK(f.tree.stats.max_accesses < 15'000);
 }
 
 TEST_CASE("a result with more items than can be made tasks of is a failure", "[large]") {
@@ -101,7 +101,7 @@ TEST_CASE("a task that ends while its job is deleted keeps nothing of that back"
   each.each_of = "list";
   begun f{{scheduler_tests::task("list"), each}};
   for (int i = 0; i < 999; ++i)
-    f.tree.put("/tasks/eu/runs/j/k-1/before-" + std::to_string(i), "");
+    f.put_node("/tasks/eu/runs/j/k-1/before-" + std::to_string(i), "");
   f.worker("w", 1);
   REQUIRE(f.assign().given_out == 1);
   f.decide([](book& with) { delete_job(with, "j"); });
@@ -109,11 +109,11 @@ TEST_CASE("a task that ends while its job is deleted keeps nothing of that back"
     return f.decide([](book& with) { return delete_some(with, "j", 500); });
   };
   REQUIRE(delete_more());
-  REQUIRE_FALSE(f.tree.has("/tasks/eu/runs/j/k-1/each"));
+  REQUIRE_FALSE(f.has_node("/tasks/eu/runs/j/k-1/each"));
   CHECK(f.complete("list", {"w", 1, 1}, {"x", "y"}) == hearing::accepted);
   while (delete_more())
     continue;
-  CHECK_FALSE(f.tree.has("/tasks/eu/jobs/j"));
+  CHECK_FALSE(f.has_node("/tasks/eu/jobs/j"));
 }
 
 }  // namespace

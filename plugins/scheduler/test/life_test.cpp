@@ -20,11 +20,11 @@ TEST_CASE("a task goes from submission to success, and leaves nothing in the ind
   begun f{{task("a")}};
   CHECK(f.state("a") == s::ready);
   CHECK(f.assign().given_out == 0);
-  CHECK(f.tree.below("/tasks/eu/ready").size() == 1);
+  CHECK(f.node_names("/tasks/eu/ready").size() == 1);
   f.worker("w", 7);
   CHECK(f.assign().given_out == 1);
   CHECK(f.state("a") == s::assigned);
-  const auto told = read_assignment(f.tree.data("/tasks/eu/inbox/w/j.k-1.a"));
+  const auto told = read_assignment(f.node_data("/tasks/eu/inbox/w/j.k-1.a"));
   REQUIRE(told);
   CHECK(told->payload == "do a");
   CHECK(told->attempt == 1);
@@ -38,8 +38,8 @@ TEST_CASE("a task goes from submission to success, and leaves nothing in the ind
   CHECK(f.record(f.name("a")).result == "result");
   CHECK(f.end() == run_state::succeeded);
   for (const char* index : {"ready", "timers"})
-    CHECK(f.tree.below(std::string{"/tasks/eu/"} + index).empty());
-  CHECK(f.tree.below("/tasks/eu/inbox/w").empty());
+    CHECK(f.node_names(std::string{"/tasks/eu/"} + index).empty());
+  CHECK(f.node_names("/tasks/eu/inbox/w").empty());
   CHECK(f.decide([](book& with) { return *with.trigger("j"); }).active.empty());
   CHECK(f.decide([](book& with) { return with.holding("w")->tasks; }) == 0);
 }
@@ -137,7 +137,7 @@ TEST_CASE("a worker that dies loses its task after the grace, under the next fen
   f.worker("w", 7);
   f.assign();
   f.beat("a", {"w", 1, 1});
-  f.tree.end_session(7);
+  f.tree.close({7});
   CHECK(f.gone("w").handled == 1);
   CHECK(f.state("a") == s::lost);
   f.worker("v", 8);
@@ -146,7 +146,7 @@ TEST_CASE("a worker that dies loses its task after the grace, under the next fen
   f.tick();
   CHECK(f.state("a") == s::ready);
   CHECK(f.record(f.name("a")).fence == 2);
-  CHECK_FALSE(f.tree.has("/tasks/eu/inbox/w"));
+  CHECK_FALSE(f.has_node("/tasks/eu/inbox/w"));
   CHECK(f.complete("a", {"w", 1, 1}) == hearing::stale);
   f.assign();
   CHECK(f.complete("a", {"v", 2, 2}) == hearing::accepted);
@@ -192,9 +192,9 @@ TEST_CASE("a sign of life that is read after its worker went saves no task", "[l
   begun f{{task("a")}};
   f.worker("w", 7);
   f.assign();
-  f.tree.end_session(7);
+  f.tree.close({7});
   f.gone("w");
-  f.tree.put("/tasks/eu/inbox/w/j.k-1.a/report", "state: running\nattempt: 1\nfence: 1\n");
+  f.put_node("/tasks/eu/inbox/w/j.k-1.a/report", "state: running\nattempt: 1\nfence: 1\n");
   const auto heard = f.decide([](book& with) { return take_report(with, "w", "j.k-1.a"); });
   REQUIRE(heard);
   CHECK(*heard == hearing::stale);
@@ -208,7 +208,7 @@ TEST_CASE("a worker that comes back within the grace goes on, with the same fenc
   f.worker("w", 7);
   f.assign();
   f.beat("a", {"w", 1, 1});
-  f.tree.end_session(7);
+  f.tree.close({7});
   f.gone("w");
   f.worker("w", 9);
   CHECK(f.beat("a", {"w", 1, 1}) == hearing::accepted);
@@ -228,7 +228,7 @@ TEST_CASE("a task that kills its workers dies in the end", "[life]") {
     const auto worker = "w" + std::to_string(session);
     f.worker(worker, session);
     CHECK(f.assign().given_out == 1);
-    f.tree.end_session(session);
+    f.tree.close({session});
     f.gone(worker);
     f.pass(10'100);
     f.tick();
@@ -294,7 +294,7 @@ TEST_CASE("cancelling: at once where nobody works, by agreement or force where s
   CHECK(f.state("c") == s::cancelled);
   CHECK(f.state("d") == s::cancelled);
   CHECK(f.state("a") == s::cancelling);
-  CHECK(read_assignment(f.tree.data("/tasks/eu/inbox/w/j.k-1.a"))->cancelled);
+  CHECK(read_assignment(f.node_data("/tasks/eu/inbox/w/j.k-1.a"))->cancelled);
   CHECK(f.beat("a", {"w", 1, 1}) == hearing::give_up);
   CHECK(f.decide([&](book& with) {
     return give_up(with, f.name("a"), {"w", 1, 1});
@@ -317,7 +317,7 @@ TEST_CASE("one task for each item, and one that waits for all of them", "[life]"
     CHECK(f.complete("list", {"w", 1, 1}, {"x", "y", "z"}) == hearing::accepted);
     CHECK(f.run("j", "k-1").tasks == 6);
     CHECK(f.assign().given_out == 3);
-    CHECK(read_assignment(f.tree.data("/tasks/eu/inbox/w/j.k-1.each~1"))->item == "y");
+    CHECK(read_assignment(f.node_data("/tasks/eu/inbox/w/j.k-1.each~1"))->item == "y");
     for (const char* one : {"each~0", "each~1", "each~2"}) {
       CHECK(f.state("sum") == s::blocked);
       CHECK(f.complete(one, {"w", 1, 1}) == hearing::accepted);
@@ -411,7 +411,7 @@ TEST_CASE("pause, resume, skip, mark, priority", "[life]") {
   CHECK(f.state("c") == s::assigned);
   f.decide([&](book& with) { resume_task(with, f.name("a")); });
   f.decide([&](book& with) { set_priority(with, f.name("a"), 9); });
-  CHECK(f.tree.below("/tasks/eu/ready").size() == 1);
+  CHECK(f.node_names("/tasks/eu/ready").size() == 1);
   f.decide([&](book& with) { mark_success(with, f.name("a")); });
   CHECK(f.state("b") == s::paused);
   f.decide([&](book& with) { resume_task(with, f.name("b")); });
@@ -439,7 +439,7 @@ TEST_CASE("who is refused hears what to do", "[life]") {
   CHECK(refusal(skip).ends_with("A worker has it: cancel it first"));
   f.complete("a", {"w", 1, 1});
   CHECK(refusal(skip).find("It is over: rerun") != std::string::npos);
-  f.tree.sessions.insert(8);
+  f.tree.open({8});
   CHECK(refusal([](book& with) {
           register_worker(with, "w", "", {8});
         }).find("register again when that is over") != std::string::npos);
@@ -451,7 +451,7 @@ TEST_CASE("a plain client works through its inbox alone", "[life]") {
   f.assign();
   const std::string path = "/tasks/eu/inbox/w/j.k-1.a";
   const auto report = [&](const std::string& text) {
-    f.tree.put(path + "/report", text);
+    f.put_node(path + "/report", text);
     return f.decide([](book& with) { return take_report(with, "w", "j.k-1.a"); });
   };
   CHECK_FALSE(report("what?"));
@@ -460,19 +460,19 @@ TEST_CASE("a plain client works through its inbox alone", "[life]") {
   CHECK(*report("state: succeeded\nattempt: 1\nfence: 9\n") == hearing::stale);
   CHECK(*report("state: succeeded\nattempt: 1\nfence: 1\n\nall") == hearing::accepted);
   CHECK(f.record(f.name("a")).result == "all");
-  CHECK_FALSE(f.tree.has(path));
+  CHECK_FALSE(f.has_node(path));
   CHECK(f.state("b") == s::ready);
 }
 
 TEST_CASE("a decision that is refused changes nothing", "[life]") {
   begun f{{task("a")}};
-  const auto size = f.tree.size();
+  const auto size = f.node_count();
   CHECK_THROWS_AS(f.decide([](book& with) {
     request_run(with, {"j", "2", ""});
     request_run(with, {"j", "no key!", ""});
   }),
                   troupe::decision_refused);
-  CHECK(f.tree.size() == size);
+  CHECK(f.node_count() == size);
 }
 
 }  // namespace

@@ -70,9 +70,7 @@ TEST_CASE("a task that waits for one of many workers keeps its reason, and nobod
   w.send("first", worker);
   w.send("second", worker);
   const auto decisions = [&] {
-    const auto call = w.notes.scrape(w.leader());
-    REQUIRE(w.ensemble.run_until([&] { return w.notes.scraped.contains(call); }));
-    const auto& page = w.notes.scraped.at(call);
+    const auto page = w.scrape();
     return std::stoul(page.substr(page.find(' ', page.find(R"(mount="/tasks",outcome="done")"))));
   };
   const auto before = decisions();

@@ -13,12 +13,6 @@ using scheduler_tests::simulated::world;
 
 namespace {
 
-std::string scrape(world& w) {
-  const auto call = w.notes.scrape(w.leader());
-  REQUIRE(w.ensemble.run_until([&] { return w.notes.scraped.contains(call); }));
-  return w.notes.scraped.at(call);
-}
-
 /// The value of the series with this name that has `label`.
 double series(const std::string& page, const std::string& name, const std::string& label) {
   std::istringstream lines{page};
@@ -50,7 +44,7 @@ TEST_CASE("metrics count what became of tasks and runs", "[simulation]") {
     w.work(1, spoil_bad);
     w.ensemble.run_for(500ms);
   }
-  const auto page = scrape(w);
+  const auto page = w.scrape();
   CHECK(metric(page, "tasks_total", R"(became="succeeded")") == 3);
   CHECK(metric(page, "tasks_total", R"(became="retried")") == 2);
   CHECK(metric(page, "tasks_total", R"(became="dead")") == 1);
@@ -82,7 +76,7 @@ TEST_CASE("metrics show what waits, and how much of the workers is used", "[simu
   w.define(job);
   w.start("j", "1");
   w.ensemble.run_for(35s);
-  const auto page = scrape(w);
+  const auto page = w.scrape();
   CHECK(metric(page, "slots") == 5);
   CHECK(metric(page, "free_slots") == 4);
   CHECK(metric(page, "workers", R"(use="idle")") == 1);

@@ -136,7 +136,7 @@ private:
 
   void worker_comes() {
     const auto id = "w" + std::to_string(chance_.below(4));
-    if (desk_.tree.has("/tasks/eu/workers/" + id)) return;
+    if (desk_.has_node("/tasks/eu/workers/" + id)) return;
     desk_.worker(id, ++session_,
                  chance_.chance(1, 2) ? "slots: 3\nlabels: gpu, zone-a\nresource-cpu: 4"
                                       : "slots: 2\nresource-cpu: 3");
@@ -145,16 +145,16 @@ private:
 
   void worker_goes() {
     const auto id = "w" + std::to_string(chance_.below(4));
-    if (sessions_.contains(id)) desk_.tree.end_session(sessions_[id]);
+    if (sessions_.contains(id)) desk_.tree.close({sessions_[id]});
     decide([&](book& with) { return sweep(with, id, 2).handled; });
   }
 
   /// Workers remember what they were ever given: so some speak with old fences.
   void look_into_inboxes() {
-    for (const auto& worker : desk_.tree.below("/tasks/eu/inbox"))
-      for (const auto& entry : desk_.tree.below("/tasks/eu/inbox/" + worker)) {
+    for (const auto& worker : desk_.node_names("/tasks/eu/inbox"))
+      for (const auto& entry : desk_.node_names("/tasks/eu/inbox/" + worker)) {
         const auto told =
-            read_assignment(desk_.tree.data("/tasks/eu/inbox/" + worker + "/" + entry));
+            read_assignment(desk_.node_data("/tasks/eu/inbox/" + worker + "/" + entry));
         REQUIRE(told);
         beliefs_.push_back({told->task, worker, told->attempt, told->fence});
         if (beliefs_.size() > 40) beliefs_.erase(beliefs_.begin());
@@ -196,7 +196,7 @@ private:
   void interfere() {
     if (runs_ == 0) return;
     const auto run = "k-" + std::to_string(1 + chance_.below(runs_));
-    const auto names = desk_.tree.below("/tasks/eu/runs/j/" + run);
+    const auto names = desk_.node_names("/tasks/eu/runs/j/" + run);
     auto which = names.begin();
     std::advance(which, static_cast<std::ptrdiff_t>(chance_.below(names.size())));
     const task_name name{"j", run, *which};
@@ -260,10 +260,10 @@ private:
     });
     CHECK(ready.size() == is_ready);
     CHECK(timers.size() == has_timer);
-    for (const auto& worker : desk_.tree.below("/tasks/eu/inbox")) {
-      CHECK(desk_.tree.below("/tasks/eu/inbox/" + worker).size() == held_by[worker]);
+    for (const auto& worker : desk_.node_names("/tasks/eu/inbox")) {
+      CHECK(desk_.node_names("/tasks/eu/inbox/" + worker).size() == held_by[worker]);
       holding_record holding;
-      REQUIRE(decode(desk_.tree.data("/tasks/eu/inbox/" + worker), holding));
+      REQUIRE(decode(desk_.node_data("/tasks/eu/inbox/" + worker), holding));
       CHECK(holding.tasks == held_by[worker]);
       CHECK(holding.spread == spread_at[worker]);
     }
@@ -273,7 +273,7 @@ private:
   std::set<std::string> entries(const std::string& path, int levels) {
     if (levels == 0) return {path};
     std::set<std::string> found;
-    for (const auto& name : desk_.tree.below(path)) {
+    for (const auto& name : desk_.node_names(path)) {
       const auto below = entries(path + "/" + name, levels - 1);
       CHECK_FALSE(below.empty());  // nothing empty is left
       found.insert(below.begin(), below.end());
@@ -284,28 +284,28 @@ private:
   /// One good worker, and nobody who interferes: everything comes to an end.
   void finish() {
     for (const auto& [id, session] : sessions_)
-      desk_.tree.end_session(session);
+      desk_.tree.close({session});
     desk_.worker("good", 1'000'000, "slots: 50\nlabels: gpu\nresource-cpu: 500");
     for (int round = 0; round < 400 && !all_over(); ++round) {
-      for (const auto& worker : desk_.tree.below("/tasks/eu/inbox"))
+      for (const auto& worker : desk_.node_names("/tasks/eu/inbox"))
         desk_.decide([&](book& with) { sweep(with, worker, 100); });
       for (std::uint64_t i = 1; i <= runs_; ++i)
-        for (const auto& name : desk_.tree.below("/tasks/eu/runs/j/k-" + std::to_string(i)))
+        for (const auto& name : desk_.node_names("/tasks/eu/runs/j/k-" + std::to_string(i)))
           resume({"j", "k-" + std::to_string(i), name});
       desk_.pass(5'000);
       desk_.tick();
       desk_.assign();
-      for (const auto& entry : desk_.tree.below("/tasks/eu/inbox/good"))
+      for (const auto& entry : desk_.node_names("/tasks/eu/inbox/good"))
         do_it(*task_of(entry));
       check();
     }
-    for (const auto& worker : desk_.tree.below("/tasks/eu/inbox"))
+    for (const auto& worker : desk_.node_names("/tasks/eu/inbox"))
       desk_.decide([&](book& with) { sweep(with, worker, 100); });
     INFO(what_is_left());
     CHECK(all_over());
-    CHECK(desk_.tree.below("/tasks/eu/ready").empty());
-    CHECK(desk_.tree.below("/tasks/eu/timers").empty());
-    CHECK(desk_.tree.below("/tasks/eu/inbox") == std::set<std::string>{"good"});
+    CHECK(desk_.node_names("/tasks/eu/ready").empty());
+    CHECK(desk_.node_names("/tasks/eu/timers").empty());
+    CHECK(desk_.node_names("/tasks/eu/inbox") == std::set<std::string>{"good"});
   }
 
   void resume(const task_name& name) {
@@ -326,7 +326,7 @@ private:
     std::string text;
     for (std::uint64_t i = 1; i <= runs_; ++i) {
       const auto run = "k-" + std::to_string(i);
-      for (const auto& name : desk_.tree.below("/tasks/eu/runs/j/" + run)) {
+      for (const auto& name : desk_.node_names("/tasks/eu/runs/j/" + run)) {
         const auto one = desk_.record({"j", run, name});
         if (is_over(one.state)) continue;
         text += run + "." + name + " " + std::string{to_string(one.state)} + " after " +

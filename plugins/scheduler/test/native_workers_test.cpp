@@ -41,14 +41,13 @@ public:
   /// Returns whether it has just said that a task is done.
   bool take_turn() {
     constexpr int patience = 10;  // in turns: a leader that stands still refuses nothing
-    if (w_.notes.open.contains(call_) && ++waited_ < patience) return false;
-    if (w_.notes.answers.contains(call_)) hear(w_.notes.answers.at(call_).error);
+    if (!w_.host.ended(call_) && ++waited_ < patience) return false;
+    if (const auto* const answer = w_.host.find(call_)) hear(answer->error);
     hang_up();
     auto& client = w_.ensemble.client(member_);
     if (!client.session() && (!serves(member_) || !client.open(2s))) return false;
     for (std::uint32_t at = 1; at <= 3; ++at)
-      if (serves(at) && w_.ensemble.client(at).leads())
-        return call(std::to_string(at), client.session());
+      if (serves(at) && w_.ensemble.client(at).leads()) return call(at, client.session());
     return false;
   }
   /// It will not learn what became of its call.
@@ -63,14 +62,14 @@ private:
     return w_.ensemble.client(member).connected() && !w_.ensemble.server(member).paused();
   }
 
-  bool call(const std::string& at, troupe::session_id session) {
+  bool call(std::uint32_t at, troupe::session_id session) {
     if (!registered_) {
-      call_ = w_.notes.enlist(at, session, id_, "slots: 3");
+      call_ = w_.calls.enlist(at, session, id_, "slots: 3");
     } else if (idle()) {
-      call_ = w_.notes.poll(at, session, id_, 1'000);
+      call_ = w_.calls.poll(at, session, id_, 1'000);
     } else {
       const auto& [name, said] = to_say_.front();
-      call_ = w_.notes.report(at, session, id_, name, write_report(said));
+      call_ = w_.calls.report(at, session, id_, name, write_report(said));
       if (said.state != report_text::what::succeeded) return false;
       all_.completions[name].push_back({call_, said.body});
       return true;
@@ -83,7 +82,7 @@ private:
     if (error != error_code::ok) return;
     if (!std::exchange(registered_, true)) return;
     if (!idle()) return to_say_.pop_front();
-    for (const auto& [name, text] : w_.notes.polled(call_))
+    for (const auto& [name, text] : w_.calls.polled(call_))
       take(name, read_assignment(text).value());
   }
 
@@ -166,7 +165,7 @@ struct crew : world {
     int accepted = 0;
     std::set<std::string> counted;
     for (const auto& one : all.completions["j.k-1." + name]) {
-      const auto heard = notes.heard(one.call);
+      const auto heard = calls.heard(one.call);
       if (heard == hearing::accepted) ++accepted;
       if (heard == hearing::accepted || heard == hearing::known) counted.insert(one.result);
     }

@@ -39,7 +39,7 @@ struct centres : desk {
   /// What a centre finds in its inbox.
   std::vector<parcel> inbox(const std::string& centre) {
     std::vector<parcel> found;
-    for (const auto& entry : tree.below("/tasks/eu/inbox/" + centre)) {
+    for (const auto& entry : node_names("/tasks/eu/inbox/" + centre)) {
       const auto now = record(*task_of(entry));
       found.push_back({*task_of(entry), now.attempt, now.fence});
     }
@@ -64,13 +64,13 @@ TEST_CASE("all parcels are delivered once, no late one is accepted, each can be 
       burnt = f.inbox("centre1");
       slept_over = f.inbox("centre2");
       CHECK((burnt.size() == 10 && slept_over.size() == 10));
-      f.tree.end_session(1);
-      f.tree.end_session(2);
+      f.tree.close({1});
+      f.tree.close({2});
       for (const char* centre : {"centre1", "centre2"})
         f.decide([&](book& with) { sweep(with, centre, 100); });
     }
     for (const char* centre : {"centre1", "centre2", "centre3", "centre4"}) {
-      if (!f.tree.has(std::string{"/tasks/eu/workers/"} + centre)) continue;
+      if (!f.has_node(std::string{"/tasks/eu/workers/"} + centre)) continue;
       for (const auto& one : f.inbox(centre))
         if (f.deliver(centre, one) == hearing::accepted) ++delivered[one.name.task];
     }

@@ -34,7 +34,7 @@ TEST_CASE("while all is paused no run begins, and no task is given out", "[pause
       f.decide([](book& with) { return find_outcome(with, "j", run_of(1'000'004 * minute)); });
   CHECK(why.find("all jobs are paused") != why.npos);
   pause(f, false);
-  CHECK_FALSE(f.tree.has("/tasks/eu/pools/~all"));
+  CHECK_FALSE(f.has_node("/tasks/eu/pools/~all"));
   CHECK(f.assign().given_out == 1);
   f.pass(10'100);
   f.tick();

@@ -23,7 +23,7 @@ TEST_CASE("a pool's limit, resources and labels bound what is given out", "[life
   f.worker("w", 7);
   CHECK(f.assign().given_out == 1);
   CHECK(f.assign().given_out == 0);
-  const auto ready = f.tree.below("/tasks/eu/ready");
+  const auto ready = f.node_names("/tasks/eu/ready");
   CHECK(ready.size() == 2);
   f.complete("a", {"w", 1, 1});
   CHECK(f.assign().given_out == 1);
@@ -117,7 +117,7 @@ TEST_CASE("those that get the last slots go where they cost least", "[life]") {
   f.worker("b", 2, "slots: 1");
   CHECK(f.assign().given_out == 2);
   CHECK(f.state("high") == task_state::assigned);
-  CHECK(f.tree.has("/tasks/eu/inbox/" + cheap + "/j.k-1.low~0"));
+  CHECK(f.has_node("/tasks/eu/inbox/" + cheap + "/j.k-1.low~0"));
 }
 
 TEST_CASE("who leaves its place to what fits only there gets the next cheapest one", "[life]") {
@@ -131,8 +131,8 @@ TEST_CASE("who leaves its place to what fits only there gets the next cheapest o
   f.worker("near", 3, "slots: 1\nload: 50");
   f.assign();
   f.assign();
-  CHECK(f.tree.has("/tasks/eu/inbox/gpu/j.k-1.high"));
-  CHECK(f.tree.has("/tasks/eu/inbox/near/j.k-1.low"));
+  CHECK(f.has_node("/tasks/eu/inbox/gpu/j.k-1.high"));
+  CHECK(f.has_node("/tasks/eu/inbox/near/j.k-1.low"));
 }
 
 TEST_CASE("a pool that is limited later counts what workers have already", "[life]") {
@@ -170,9 +170,9 @@ TEST_CASE("a pool is deleted when no worker has tasks of it, and none wait for i
   CHECK(f.assign().given_out == 1);
   CHECK(refusal("db").find("workers have tasks") != std::string::npos);
   CHECK(f.complete("a", {"w", 1, 1}) == hearing::accepted);
-  CHECK(f.tree.has("/tasks/eu/pools/db"));
+  CHECK(f.has_node("/tasks/eu/pools/db"));
   CHECK(refusal("db").empty());
-  CHECK_FALSE(f.tree.has("/tasks/eu/pools/db"));
+  CHECK_FALSE(f.has_node("/tasks/eu/pools/db"));
   CHECK(refusal("db").find("there is no pool") != std::string::npos);
 }
 
@@ -184,7 +184,7 @@ TEST_CASE("the limit of all tasks goes at any time, and leaves them paused", "[l
   CHECK(f.assign().given_out == 0);
   f.decide([](book& with) { pause_all(with, false); });
   CHECK(f.assign().given_out == 2);
-  CHECK_FALSE(f.tree.has("/tasks/eu/pools/~all"));
+  CHECK_FALSE(f.has_node("/tasks/eu/pools/~all"));
 }
 
 TEST_CASE("a pool without a limit leaves nothing behind", "[life]") {
@@ -193,9 +193,9 @@ TEST_CASE("a pool without a limit leaves nothing behind", "[life]") {
   begun f{{pooled}};
   f.worker("w", 1);
   CHECK(f.assign().given_out == 1);
-  CHECK(f.tree.has("/tasks/eu/pools/db"));
+  CHECK(f.has_node("/tasks/eu/pools/db"));
   CHECK(f.complete("a", {"w", 1, 1}) == hearing::accepted);
-  CHECK_FALSE(f.tree.has("/tasks/eu/pools/db"));
+  CHECK_FALSE(f.has_node("/tasks/eu/pools/db"));
 }
 
 }  // namespace

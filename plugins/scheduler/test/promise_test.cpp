@@ -72,7 +72,7 @@ TEST_CASE("who ends late before anybody looked is told of as well", "[promise]")
     return with.seen;
   });
   CHECK((last.overdue == 0 && last.runs_overdue == 1));
-  CHECK(f.tree.below("/tasks/eu/timers").empty());
+  CHECK(f.node_names("/tasks/eu/timers").empty());
 }
 
 TEST_CASE("a promise that is kept leaves nothing behind", "[promise]") {
@@ -82,11 +82,11 @@ TEST_CASE("a promise that is kept leaves nothing behind", "[promise]") {
     f.assign();
     f.complete(name, {"w", 1, 1});
   }
-  CHECK(f.tree.below("/tasks/eu/timers").empty());
+  CHECK(f.node_names("/tasks/eu/timers").empty());
   CHECK_FALSE(f.run("j", "k-1").overdue);
   f.decide([](book& with) { request_run(with, {"j", "2", ""}); });
   f.decide([](book& with) { delete_run(with, "j", "k-2"); });
-  CHECK(f.tree.below("/tasks/eu/timers").empty());
+  CHECK(f.node_names("/tasks/eu/timers").empty());
 }
 
 TEST_CASE("a job of the far future is told of in time", "[promise]") {

@@ -31,7 +31,7 @@ struct busy : begun {
   std::size_t balance() {
     return decide([](book& with) { return rebalance(with, {}, "").moved; });
   }
-  std::size_t has(const std::string& id) { return tree.below("/tasks/eu/inbox/" + id).size(); }
+  std::size_t has(const std::string& id) { return node_names("/tasks/eu/inbox/" + id).size(); }
 };
 
 TEST_CASE("a new worker gets what waits at a busy one, with the reason, and keeps it",
@@ -46,7 +46,7 @@ TEST_CASE("a new worker gets what waits at a busy one, with the reason, and keep
     f.pass(10'000);
     CHECK(f.balance() == 0);
   }
-  const auto moved = task_of(*f.tree.below("/tasks/eu/inbox/idle").begin())->task;
+  const auto moved = task_of(*f.node_names("/tasks/eu/inbox/idle").begin())->task;
   CHECK(moved != "t0");
   const auto record = f.record(f.name(moved));
   REQUIRE(record.attempts.size() == 2);
@@ -65,7 +65,7 @@ TEST_CASE("a move is no failure, and no new wait", "[balance]") {
   f.worker("idle", 2, "slots: 20");
   f.pass(10'000);
   CHECK(f.balance() == 4);
-  const auto moved = task_of(*f.tree.below("/tasks/eu/inbox/idle").begin())->task;
+  const auto moved = task_of(*f.node_names("/tasks/eu/inbox/idle").begin())->task;
   const auto record = f.record(f.name(moved));
   CHECK(record.forgiven == 1);
   CHECK(record.ready == record.first_ready);
@@ -119,7 +119,7 @@ TEST_CASE("what stays: tasks that are begun, young, dear elsewhere, spread, or a
     busy f;
     f.worker("idle", 2, "slots: 20");
     for (int i = 1; i < 10; ++i)
-      f.tree.put("/tasks/eu/inbox/busy/j.k-1.t" + std::to_string(i) + "/report",
+      f.put_node("/tasks/eu/inbox/busy/j.k-1.t" + std::to_string(i) + "/report",
                  "state: succeeded");
     f.pass(10'000);
     CHECK(f.balance() == 0);
@@ -139,7 +139,7 @@ TEST_CASE("a pool that cannot be read keeps its own tasks from moving, and no ot
   auto tasks = many(10);
   tasks[1].needs.pool = "p";
   busy f{tasks};
-  f.tree.put("/tasks/eu/pools/p", "scribbled over");
+  f.put_node("/tasks/eu/pools/p", "scribbled over");
   f.worker("idle", 2, "slots: 20");
   f.pass(10'000);
   CHECK_THROWS_AS(f.balance(), troupe::decision_refused);
@@ -168,13 +168,13 @@ TEST_CASE("workers that call themselves busy in turns do not throw tasks to and 
   f.worker("other", 2, "slots: 20");
   std::size_t moves = 0;
   for (int i = 0; i < 40; ++i) {
-    f.tree.put("/tasks/eu/workers/busy", i % 2 == 0 ? "slots: 20\nload: 100" : "slots: 20", 1);
-    f.tree.put("/tasks/eu/workers/other", i % 2 == 0 ? "slots: 20" : "slots: 20\nload: 100", 2);
+    f.put_node("/tasks/eu/workers/busy", i % 2 == 0 ? "slots: 20\nload: 100" : "slots: 20", 1);
+    f.put_node("/tasks/eu/workers/other", i % 2 == 0 ? "slots: 20" : "slots: 20\nload: 100", 2);
     f.pass(10'000);
     moves += f.balance();
     // Now both are known to say when they begin.
     if (i == 0)
-      f.beat(task_of(*f.tree.below("/tasks/eu/inbox/other").begin())->task, {"other", 2, 2});
+      f.beat(task_of(*f.node_names("/tasks/eu/inbox/other").begin())->task, {"other", 2, 2});
   }
   CHECK(moves == 9);
 }

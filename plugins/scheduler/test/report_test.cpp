@@ -27,7 +27,7 @@ struct working : begun {
     return one;
   }
   /// Nobody reads it yet.
-  void write_report(const std::string& text) { tree.put(assignment + "/report", text); }
+  void write_report(const std::string& text) { put_node(assignment + "/report", text); }
 
   const std::string assignment = "/tasks/eu/inbox/w/j.k-1.a";
 };
@@ -41,7 +41,7 @@ TEST_CASE("what is said before a task is taken away counts, though nobody has re
     f.tick();
   }
   SECTION("before its grace is over") {
-    f.tree.end_session(7);
+    f.tree.close({7});
     f.gone("w");
     f.write_report("state: succeeded\nattempt: 1\nfence: 1\n\nall");
     f.pass(10'100);
@@ -50,12 +50,12 @@ TEST_CASE("what is said before a task is taken away counts, though nobody has re
   SECTION("before its worker is gone, while it is cancelled") {
     f.decide([&](book& with) { cancel_task(with, f.name("a")); });
     f.write_report("state: succeeded\nattempt: 1\nfence: 1\n\nall");
-    f.tree.end_session(7);
+    f.tree.close({7});
     f.gone("w");
   }
   CHECK(f.state("a") == s::succeeded);
   CHECK(f.record(f.name("a")).result == "all");
-  CHECK(f.tree.below("/tasks/eu/timers").empty());
+  CHECK(f.node_names("/tasks/eu/timers").empty());
 }
 
 TEST_CASE("large results that nobody has read are heard as far as a decision may write",
@@ -67,12 +67,12 @@ TEST_CASE("large results that nobody has read are heard as far as a decision may
   CHECK(f.assign(100).given_out == 100);
   f.decide([](book& with) { cancel_all(with, "j", "k-1"); });
   const std::string inbox = "/tasks/eu/inbox/w";
-  for (const auto& entry : f.tree.below(inbox))
-    f.tree.put(inbox + "/" + entry + "/report",
+  for (const auto& entry : f.node_names(inbox))
+    f.put_node(inbox + "/" + entry + "/report",
                "state: succeeded\nattempt: 1\nfence: 1\n\n" + std::string(most_result, 'x'));
   std::function<std::size_t()> handle;
   SECTION("their worker is gone") {
-    f.tree.end_session(7);
+    f.tree.close({7});
     handle = [&] { return f.gone("w").handled; };
   }
   SECTION("their time is over") {
@@ -106,7 +106,7 @@ TEST_CASE("the token of an assignment is its fence, as long as the task is the w
   working f;
   const nodes_guard guard{layout{"/tasks/eu"}};
   const auto holds = [&](const std::string& path, std::uint64_t token) {
-    return f.tree.run(
+    return f.transact(
         [&](troupe::decision_tree& tree) { return guard.is_holder(tree, path, {token}); });
   };
   CHECK(holds(f.assignment, 1) == true);

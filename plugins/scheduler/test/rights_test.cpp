@@ -23,13 +23,13 @@ TEST_CASE("calls need what the lists of jobs and workers allow", "[simulation]")
   job.name = "j";
   job.tasks = {task("a")};
   w.define(job);
-  const auto start = [&](const auto& at) { return w.notes.start(at, "j", "1"); };
+  const auto start = [&](const auto& at) { return w.calls.start(at, "j", "1"); };
   const auto enlist = [&](const auto& at) {
-    return w.notes.enlist(at, client.session(), "n", "slots: 2");
+    return w.calls.enlist(at, client.session(), "n", "slots: 2");
   };
   allow("/tasks/jobs", troupe::permission_read);
   allow("/tasks/workers", troupe::permission_read);
-  CHECK(w.ask([&](const auto& at) { return w.notes.define(at, job); }).error ==
+  CHECK(w.ask([&](const auto& at) { return w.calls.define(at, job); }).error ==
         error_code::no_auth);
   CHECK(w.ask(start).why ==
         "this call needs the permission WRITE at /tasks/jobs: see its access control list");

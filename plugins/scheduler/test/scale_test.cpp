@@ -34,8 +34,8 @@ struct crowd : desk {
   /// All that workers have is begun and completed, so many at a time. Returns how many that were.
   std::size_t work(std::size_t at_a_time) {
     std::vector<std::pair<task_name, std::string>> all;
-    for (const auto& worker : tree.below("/tasks/eu/inbox"))
-      for (const auto& entry : tree.below("/tasks/eu/inbox/" + worker))
+    for (const auto& worker : node_names("/tasks/eu/inbox"))
+      for (const auto& entry : node_names("/tasks/eu/inbox/" + worker))
         all.emplace_back(*task_of(entry), worker);
     for (std::size_t i = 0; i < all.size(); i += at_a_time) {
       const auto end = std::min(all.size(), i + at_a_time);
@@ -60,9 +60,9 @@ private:
 
 TEST_CASE("100,000 tasks wait: every decision stays within the budget", "[scale]") {
   crowd f{100};
-  CHECK(f.tree.most_used < 20'000);
+  CHECK(f.tree.stats.max_accesses < 20'000);
   std::size_t done = 0;
-  f.tree.most_used = 0;
+  f.tree.stats.max_accesses = 0;
   for (int i = 0; i < 20; ++i) {
     f.pass(100);
     CHECK(f.assign(128).given_out == 128);
@@ -71,7 +71,7 @@ TEST_CASE("100,000 tasks wait: every decision stays within the budget", "[scale]
   }
   CHECK(done == 20 * 128);
   // The heads of three priorities, and what is given out: far less than what waits.
-  CHECK(f.tree.most_used < 5'000);
+  CHECK(f.tree.stats.max_accesses < 5'000);
 }
 
 TEST_CASE("many kinds of tasks wait: batches look at some after the others", "[scale]") {
@@ -85,7 +85,7 @@ TEST_CASE("many kinds of tasks wait: batches look at some after the others", "[s
   }
   for (std::uint64_t i = 1; i <= 64; ++i)
     f.worker("w" + std::to_string(i), i, "slots: 100");
-  f.tree.most_used = 0;
+  f.tree.stats.max_accesses = 0;
   std::string last;
   std::set<std::string> seen;
   for (int i = 0; i < 10; ++i) {
@@ -95,7 +95,7 @@ TEST_CASE("many kinds of tasks wait: batches look at some after the others", "[s
     last = reply.last_class;
     CHECK(seen.insert(last).second);
   }
-  CHECK(f.tree.most_used < 12'000);
+  CHECK(f.tree.stats.max_accesses < 12'000);
 }
 
 TEST_CASE("large payloads are given out as far as a decision may write", "[scale]") {
@@ -118,7 +118,7 @@ TEST_CASE("large payloads are given out as far as a decision may write", "[scale
 TEST_CASE("transitions per second of processor time", "[.measure]") {
   crowd f{20};
   for (const std::size_t at_a_time : {1, 16, 64}) {
-    const auto changes = f.tree.changes;
+    const auto changes = f.tree.stats.changes;
     const auto begin = std::clock();
     std::size_t done = 0;
     while (done < 5'000) {
@@ -129,7 +129,7 @@ TEST_CASE("transitions per second of processor time", "[.measure]") {
     const auto seconds = static_cast<double>(std::clock() - begin) / CLOCKS_PER_SEC;
     std::cout << at_a_time << " at a time: " << static_cast<double>(done) * 3 / seconds
               << " transitions per second of processor time, "
-              << static_cast<double>(f.tree.changes - changes) / static_cast<double>(done) / 3
+              << static_cast<double>(f.tree.stats.changes - changes) / static_cast<double>(done) / 3
               << " changes of nodes each\n";
   }
 }

@@ -26,11 +26,11 @@ TEST_CASE("shards have their numbers, spread over workers, and end as one", "[sh
   f.complete("first", {"w", 1, 1});
   f.worker("v", 2);
   CHECK(f.assign().given_out == 4);
-  CHECK(f.tree.below("/tasks/eu/inbox/v").size() == 2);
+  CHECK(f.node_names("/tasks/eu/inbox/v").size() == 2);
   for (int i = 0; i < 4; ++i) {
     const auto name = "parts~" + std::to_string(i);
     const auto at = f.record(f.name(name)).attempts.back().worker;
-    const auto told = read_assignment(f.tree.data("/tasks/eu/inbox/" + at + "/j.k-1." + name));
+    const auto told = read_assignment(f.node_data("/tasks/eu/inbox/" + at + "/j.k-1." + name));
     REQUIRE(told);
     CHECK(told->item == std::to_string(i));
     CHECK(f.state("last") == s::blocked);
@@ -100,7 +100,7 @@ TEST_CASE("a shard whose task never ends has one owner after the other", "[shard
     const auto now = f.record(f.name("parts~0"));
     CHECK(now.fence == session);
     CHECK(f.beat("parts~0", {owner, now.attempt, now.fence}) == hearing::accepted);
-    f.tree.end_session(session);
+    f.tree.close({session});
     f.gone(owner);
     f.pass(10'100);
     f.tick();

@@ -59,20 +59,20 @@ TEST_CASE("a native worker registers, polls and reports", "[simulation]") {
   world w{3};
   REQUIRE(w.ensemble.client(1).open());
   const auto session = w.ensemble.client(1).session();
-  CHECK(w.ask([&](const auto& at) { return w.notes.poll(at, session, "n", 0); }).error ==
+  CHECK(w.ask([&](const auto& at) { return w.calls.poll(at, session, "n", 0); }).error ==
         error_code::no_auth);
-  CHECK(w.ask([&](const auto& at) { return w.notes.enlist(at, session, "n", "slots: 2"); }).error ==
+  CHECK(w.ask([&](const auto& at) { return w.calls.enlist(at, session, "n", "slots: 2"); }).error ==
         error_code::ok);
-  const auto call = w.notes.poll(w.leader(), session, "n", 30'000);
+  const auto call = w.calls.poll(w.leader(), session, "n", 30'000);
   w.ensemble.run_for(1s);
-  CHECK(w.notes.open.contains(call));
+  CHECK_FALSE(w.host.ended(call));
   job_definition job;
   job.name = "j";
   job.tasks = {task("a")};
   w.define(job);
   w.start("j", "1");
-  REQUIRE(w.ensemble.run_until([&] { return !w.notes.open.contains(call); }));
-  const auto got = w.notes.polled(call);
+  REQUIRE(w.ensemble.run_until([&] { return w.host.ended(call); }));
+  const auto got = w.calls.polled(call);
   REQUIRE(got.contains("j.k-1.a"));
   const auto told = read_assignment(got.at("j.k-1.a"));
   REQUIRE(told);
@@ -80,7 +80,7 @@ TEST_CASE("a native worker registers, polls and reports", "[simulation]") {
   const auto report =
       write_report({report_text::what::succeeded, told->attempt, told->fence, "", "done", {}});
   const auto answer =
-      w.ask([&](const auto& at) { return w.notes.report(at, session, "n", "j.k-1.a", report); });
+      w.ask([&](const auto& at) { return w.calls.report(at, session, "n", "j.k-1.a", report); });
   CHECK(answer.error == error_code::ok);
   CHECK(w.run(1, "j", "k-1")->state == run_state::succeeded);
 }
@@ -91,37 +91,38 @@ TEST_CASE("a native worker that gets many tasks at once looks into its inbox onc
   REQUIRE(w.ensemble.client(1).open());
   const auto session = w.ensemble.client(1).session();
   CHECK(w.ask([&](const auto& at) {
-           return w.notes.enlist(at, session, "n", "slots: 100");
+           return w.calls.enlist(at, session, "n", "slots: 100");
          }).error == error_code::ok);
-  const auto call = w.notes.poll(w.leader(), session, "n", 30'000);
+  const auto call = w.calls.poll(w.leader(), session, "n", 30'000);
   job_definition job;
   job.name = "j";
   job.tasks = {task("t")};
   job.tasks[0].shards = 60;
   w.define(job);
   w.start("j", "1");
-  REQUIRE(w.ensemble.run_until([&] { return !w.notes.open.contains(call); }));
-  REQUIRE(w.notes.answers.at(call).error == error_code::ok);
-  CHECK(w.notes.polled(call).size() == 60);
+  REQUIRE(w.ensemble.run_until([&] { return w.host.ended(call); }));
+  REQUIRE(w.host.find(call));
+  REQUIRE(w.host.find(call)->error == error_code::ok);
+  CHECK(w.calls.polled(call).size() == 60);
 }
 
 TEST_CASE("calls that make no sense are refused, and nothing else suffers", "[simulation]") {
   world w{4};
   for (std::uint16_t method = 0; method <= 15; ++method) {
-    const auto answer = w.ask([&](const auto& at) { return w.notes.garbage(at, method); });
+    const auto answer = w.ask([&](const auto& at) { return w.calls.garbage(at, method); });
     CHECK(answer.error == error_code::bad_arguments);
   }
-  CHECK(w.ask([&](const auto& at) { return w.notes.garbage(at, 16); }).error ==
+  CHECK(w.ask([&](const auto& at) { return w.calls.garbage(at, 16); }).error ==
         error_code::unimplemented);
   job_definition job;
   job.name = "j";
   job.tasks = {task("a", {"a"})};
-  const auto cycle = w.ask([&](const auto& at) { return w.notes.define(at, job); });
+  const auto cycle = w.ask([&](const auto& at) { return w.calls.define(at, job); });
   CHECK(cycle.error != error_code::ok);
   CHECK(cycle.why.find("a -> a") != std::string::npos);
   job.tasks = {task("a")};
   job.zone = "Atlantis/Center";
-  CHECK(w.ask([&](const auto& at) { return w.notes.define(at, job); }).error ==
+  CHECK(w.ask([&](const auto& at) { return w.calls.define(at, job); }).error ==
         error_code::bad_arguments);
 }
 
@@ -137,12 +138,12 @@ TEST_CASE("a call that is made again, also of another leader, is done once", "[s
   constexpr std::uint16_t cancel = 2, rerun = 3;
   const auto control = [&](std::uint64_t request, std::uint16_t action) {
     std::uint64_t number = 0;
-    const auto answer = w.ask([&](const std::string& at) {
-      return number = w.notes.control(at, session, request, action, {"j", "k-1", ""});
+    const auto answer = w.ask([&](std::uint32_t at) {
+      return number = w.calls.control(at, session, request, action, {"j", "k-1", ""});
     });
     INFO(answer.why);
     REQUIRE(answer.error == error_code::ok);
-    return w.notes.controlled(number);
+    return w.calls.controlled(number);
   };
   control(1, cancel);
   CHECK(control(2, rerun) == 1);
@@ -169,9 +170,9 @@ TEST_CASE("a slot of runOnce is the first session's, also at another leader", "[
   const auto once = [&](const auto& who, const std::string& name, std::int64_t slot) {
     std::uint64_t call = 0;
     const auto answer = w.ask(
-        [&](const std::string& at) { return call = w.notes.once(at, who.session(), name, slot); });
+        [&](std::uint32_t at) { return call = w.calls.once(at, who.session(), name, slot); });
     REQUIRE(answer.error == error_code::ok);
-    return w.notes.granted(call);
+    return w.calls.granted(call);
   };
   CHECK(once(first, "mail", 7) == mine_and_newest{true, 7});
   CHECK(once(second, "mail", 7) == mine_and_newest{false, 7});
@@ -382,7 +383,7 @@ TEST_CASE("a job that waits for a damaged run goes on when that is repaired", "[
   const auto was = client.get("/tasks/runs/j/k-1");
   REQUIRE(was);
   REQUIRE(client.set("/tasks/runs/j/k-1", "scribbled over") == error_code::ok);
-  const auto again = w.ask([&](const std::string& at) { return w.notes.start(at, "j", "1"); });
+  const auto again = w.ask([&](std::uint32_t at) { return w.calls.start(at, "j", "1"); });
   CHECK(again.error == error_code::marshalling_error);
   REQUIRE(client.set("/tasks/runs/j/k-1", *was) == error_code::ok);
   const auto before = client.children("/tasks/runs/j").size();

@@ -20,7 +20,7 @@ struct parts : begun {
     one.needs.spread = "zone";
     return one;
   }
-  std::size_t has(const std::string& id) { return tree.below("/tasks/eu/inbox/" + id).size(); }
+  std::size_t has(const std::string& id) { return node_names("/tasks/eu/inbox/" + id).size(); }
 };
 
 TEST_CASE("the zone of a worker is what its label ends with", "[spread]") {
@@ -44,7 +44,7 @@ TEST_CASE("each zone gets the same number of tasks, batch after batch, whatever 
   CHECK(f.has("a2") == 1);
   CHECK(f.has("b") == 2);
   CHECK(f.has("c") == 2);
-  for (const auto& entry : f.tree.below("/tasks/eu/inbox/b"))
+  for (const auto& entry : f.node_names("/tasks/eu/inbox/b"))
     CHECK(f.complete(task_of(entry)->task, {"b", 1, 1}) == hearing::accepted);
   CHECK(f.decide([](book& with) { return with.holding("b")->spread; }).empty());
   CHECK(f.decide([](book& with) { return with.holding("c")->spread; }).size() == 1);

@@ -25,17 +25,17 @@ void go_on(desk& f) {
 TEST_CASE("events with large parameters begin their runs, some at a time", "[large]") {
   triggered f;
   for (int i = 0; i < 70; ++i)
-    f.tree.put("/tasks/eu/events/j/e" + std::to_string(i), std::string(most_parameters, 'x'));
+    f.put_node("/tasks/eu/events/j/e" + std::to_string(i), std::string(most_parameters, 'x'));
   f.decide([](book& with) { fire(with, "j"); });
   go_on(f);
   CHECK(f.runs().size() == 70);
-  CHECK(f.tree.data("/tasks/eu/runs/j/k-e69/~params").size() == most_parameters);
+  CHECK(f.node_data("/tasks/eu/runs/j/k-e69/~params").size() == most_parameters);
 }
 
 TEST_CASE("a job is named also if only writing its records is too much", "[aside]") {
   triggered f;
-  f.tree.put("/tasks/eu/events/j/e", std::string(most_parameters, 'x'));
-  f.tree.byte_budget = most_parameters;
+  f.put_node("/tasks/eu/events/j/e", std::string(most_parameters, 'x'));
+  f.budget.bytes = most_parameters;
   work alone;
   SECTION("for its timer") {
     f.pass(scheduler_tests::minute);
@@ -58,15 +58,15 @@ TEST_CASE("a task ends although its successor is of one kind too many", "[large]
   f.worker("w", 1, "slots: 1");
   REQUIRE(f.assign().given_out == 1);
   for (std::size_t i = 0; i < most_classes; ++i)
-    f.tree.put("/tasks/eu/ready/other." + std::to_string(i), "");
+    f.put_node("/tasks/eu/ready/other." + std::to_string(i), "");
   CHECK(f.complete("a", {"w", 1, 1}) == hearing::accepted);
   CHECK(f.state("b") == task_state::ready);
   CHECK(f.decide([](book& with) { return request_run(with, {"j", "2", ""}).begun; }));
   f.pass(5'000);
   f.tick();
-  CHECK(f.tree.below("/tasks/eu/ready").size() == most_classes);
+  CHECK(f.node_names("/tasks/eu/ready").size() == most_classes);
 
-  for (const auto& other : f.tree.below("/tasks/eu/ready"))
+  for (const auto& other : f.node_names("/tasks/eu/ready"))
     f.decide([&](book& with) { with.tree().remove("/tasks/eu/ready/" + other, 0); });
   f.pass(60'000);
   f.tick();
@@ -98,7 +98,7 @@ struct gated : begun {
   }
   std::size_t that_are(task_state wanted) {
     std::size_t found = 0;
-    for (const auto& one : tree.below("/tasks/eu/runs/j/k-1"))
+    for (const auto& one : node_names("/tasks/eu/runs/j/k-1"))
       found += state(one) == wanted ? 1 : 0;
     return found;
   }
@@ -118,7 +118,7 @@ TEST_CASE("the items of several results go, or are skipped, when one task ends",
     go_on(f);
     CHECK(f.end() == run_state::failed);
   }
-  CHECK(f.tree.below("/tasks/eu/timers").empty());
+  CHECK(f.node_names("/tasks/eu/timers").empty());
 }
 
 TEST_CASE("what people do to items that have yet to go counts once", "[large]") {
@@ -191,7 +191,7 @@ TEST_CASE("several large runs are replaced, one after the other", "[large]") {
 TEST_CASE("what begins no run replaces none", "[trigger]") {
   triggered f{{overlap_policy::replace, 100, 0}};
   const auto event = [&](const std::string& key, const std::string& parameters = "") {
-    f.tree.put("/tasks/eu/events/j/" + key, parameters);
+    f.put_node("/tasks/eu/events/j/" + key, parameters);
     f.decide([](book& with) { fire(with, "j"); });
   };
   event("over");
@@ -208,16 +208,16 @@ TEST_CASE("what begins no run replaces none", "[trigger]") {
   SECTION("an instant that has its run, or for which there is no room") {
     const auto instant = run_of(1'000'001 * scheduler_tests::minute);
     if (GENERATE(true, false)) {
-      f.tree.put("/tasks/eu/runs/j/" + instant, f.tree.data("/tasks/eu/runs/j/k-over"));
+      f.put_node("/tasks/eu/runs/j/" + instant, f.node_data("/tasks/eu/runs/j/k-over"));
     } else {
       for (std::size_t i = 0; i < most_runs_of_job; ++i)
-        f.tree.put("/tasks/eu/runs/j/k-" + std::to_string(i), "");
+        f.put_node("/tasks/eu/runs/j/k-" + std::to_string(i), "");
     }
     f.pass(scheduler_tests::minute);
     f.tick();
   }
   CHECK(f.run("j", "k-x").state == run_state::active);
-  CHECK(f.tree.below("/tasks/eu/events/j").empty());
+  CHECK(f.node_names("/tasks/eu/events/j").empty());
 }
 
 }  // namespace

@@ -106,15 +106,15 @@ TEST_CASE("instants that wait begin also when their job queues no more", "[trigg
 TEST_CASE("many that replace each other are done within the budget", "[trigger]") {
   triggered f{{overlap_policy::replace, 100, 0}};
   for (int i = 1000; i < 1200; ++i)
-    f.tree.put("/tasks/eu/events/j/n-" + std::to_string(i), "");
-  f.tree.most_used = 0;
+    f.put_node("/tasks/eu/events/j/n-" + std::to_string(i), "");
+  f.tree.stats.max_accesses = 0;
   f.decide([](book& with) { fire(with, "j"); });
   for (int i = 0; i < 20; ++i) {
     f.pass(100);
     f.tick();
   }
-  CHECK(f.tree.most_used < 10'000);
-  CHECK(f.tree.below("/tasks/eu/events/j").empty());
+  CHECK(f.tree.stats.max_accesses < 10'000);
+  CHECK(f.node_names("/tasks/eu/events/j").empty());
   CHECK(f.runs().size() == 200);
   CHECK(f.trigger().active == std::vector<std::string>{"k-n-1199"});
 }
@@ -129,7 +129,7 @@ TEST_CASE("large runs replace each other, also while workers give up slowly", "[
   large.cancel_grace = 60 * minute;
   f.define(large);
   f.worker("w", 1, "slots: 100");
-  f.tree.most_used = 0;
+  f.tree.stats.max_accesses = 0;
   for (int i = 0; i < 10; ++i) {
     f.pass(minute);
     f.tick();
@@ -139,7 +139,7 @@ TEST_CASE("large runs replace each other, also while workers give up slowly", "[
   }
   CHECK(f.runs().size() == 10);
   CHECK(f.trigger().active.size() == 10);
-  CHECK(f.tree.most_used < 20'000);
+  CHECK(f.tree.stats.max_accesses < 20'000);
 }
 
 TEST_CASE("a paused job begins nothing, and makes up for it by its rule", "[trigger]") {
@@ -268,7 +268,7 @@ TEST_CASE("asking for a run with the same key is one run", "[trigger]") {
   };
   CHECK(ask().begun);
   CHECK_FALSE(ask().begun);
-  CHECK(f.tree.data("/tasks/eu/runs/j/k-slot-7/~params") == "all of it");
+  CHECK(f.node_data("/tasks/eu/runs/j/k-slot-7/~params") == "all of it");
 }
 
 TEST_CASE("a new definition counts from the next run on", "[trigger]") {
@@ -320,15 +320,15 @@ TEST_CASE("runs that are over become history, which is kept for some days", "[tr
   };
   CHECK(compacted().compacted == 5);
   CHECK(f.runs().size() == 1);
-  const auto day = day_of(f.tree.clock_ms);
-  const auto kept = f.tree.below("/tasks/eu/history/j/" + day);
+  const auto day = day_of(f.tree.now().ms);
+  const auto kept = f.node_names("/tasks/eu/history/j/" + day);
   CHECK(kept.size() == 5);
-  const auto text = f.tree.data("/tasks/eu/history/j/" + day + "/" + *kept.begin());
+  const auto text = f.node_data("/tasks/eu/history/j/" + day + "/" + *kept.begin());
   CHECK(text.find(" SUCCEEDED ") != std::string::npos);
   CHECK(text.find("worker=w") != std::string::npos);
   f.pass(40LL * 24 * 60 * minute);
   CHECK(compacted().forgotten == 5);
-  CHECK(f.tree.below("/tasks/eu/history/j").empty());
+  CHECK(f.node_names("/tasks/eu/history/j").empty());
 }
 
 /// As many runs as a job may have, all over, one every four seconds.
@@ -339,8 +339,8 @@ void fill(triggered& f) {
   for (instant i = 0; i < static_cast<instant>(most_runs_of_job); ++i) {
     one.due = one.begun = one.ended = 990'000 * minute + i * 4'000;
     const auto path = "/tasks/eu/runs/j/" + run_of(one.due);
-    f.tree.put(path, std::string{encode(one).view()});
-    f.tree.put(path + "/a", std::string{encode(done).view()});
+    f.put_node(path, std::string{encode(one).view()});
+    f.put_node(path + "/a", std::string{encode(done).view()});
   }
 }
 
@@ -359,7 +359,7 @@ int compact_all(triggered& f, instant before) {
 TEST_CASE("as many runs as there may be become history, and are forgotten", "[trigger]") {
   triggered f;
   fill(f);
-  f.tree.most_used = 0;
+  f.tree.stats.max_accesses = 0;
   f.pass(5 * minute);
   f.tick();
   CHECK(f.runs().size() == most_runs_of_job);  // it begins nothing now
@@ -374,11 +374,11 @@ TEST_CASE("as many runs as there may be become history, and are forgotten", "[tr
   CHECK(f.runs().size() > most_runs_kept);
   f.work();
   const auto kept = f.runs().size();
-  compact_all(f, f.tree.clock_ms);
+  compact_all(f, f.tree.now().ms);
   CHECK(f.runs().size() < 10);
   std::size_t in_history = 0;
-  for (const auto& folder : f.tree.below("/tasks/eu/history/j")) {
-    const auto size = f.tree.below("/tasks/eu/history/j/" + folder).size();
+  for (const auto& folder : f.node_names("/tasks/eu/history/j")) {
+    const auto size = f.node_names("/tasks/eu/history/j/" + folder).size();
     CHECK(size <= 1'000);
     in_history += size;
   }
@@ -388,14 +388,14 @@ TEST_CASE("as many runs as there may be become history, and are forgotten", "[tr
          }).find(" SUCCEEDED ") != std::string::npos);
   f.pass(200LL * 24 * 60 * minute);
   compact_all(f, 0);
-  CHECK(f.tree.below("/tasks/eu/history/j").empty());
-  CHECK(f.tree.most_used < 16'000);
+  CHECK(f.node_names("/tasks/eu/history/j").empty());
+  CHECK(f.tree.stats.max_accesses < 16'000);
 }
 
 TEST_CASE("a job with as many runs as there may be is listed and deleted", "[trigger]") {
   triggered f;
   fill(f);
-  f.tree.most_used = 0;
+  f.tree.stats.max_accesses = 0;
   run_query pages;
   pages.job = "j";
   pages.limit = 1'000;
@@ -409,8 +409,8 @@ TEST_CASE("a job with as many runs as there may be is listed and deleted", "[tri
   CHECK(seen.size() == most_runs_of_job);
   f.decide([](book& with) { delete_job(with, "j"); });
   compact_all(f, 0);
-  CHECK_FALSE(f.tree.has("/tasks/eu/jobs/j"));
-  CHECK(f.tree.most_used < 16'000);
+  CHECK_FALSE(f.has_node("/tasks/eu/jobs/j"));
+  CHECK(f.tree.stats.max_accesses < 16'000);
 }
 
 TEST_CASE("more runs than one decision may begin are begun by the next ones", "[trigger]") {
@@ -422,7 +422,7 @@ TEST_CASE("more runs than one decision may begin are begun by the next ones", "[
   large.misfire = {misfire_policy::fire_all, 100, minute, 0};
   f.define(large);
   f.pass(5 * minute);
-  f.tree.most_used = 0;
+  f.tree.stats.max_accesses = 0;
   int decisions = 0;
   while (f.runs().size() < 5) {
     f.tick();
@@ -430,7 +430,7 @@ TEST_CASE("more runs than one decision may begin are begun by the next ones", "[
     REQUIRE(++decisions < 10);
   }
   CHECK(decisions == 5);
-  CHECK(f.tree.most_used < 15'000);
+  CHECK(f.tree.stats.max_accesses < 15'000);
   f.tick();
   CHECK(f.runs().size() == 5);
 }
@@ -440,14 +440,14 @@ TEST_CASE("each instant becomes one run, however decisions are cut and repeated"
     triggered f{{}, {misfire_policy::fire_all, 100, minute, 0}};
     const auto steps =
         *rc::gen::container<std::vector<instant>>(rc::gen::inRange<instant>(-minute, 4 * minute));
-    auto newest = f.tree.clock_ms;
+    auto newest = f.tree.now().ms;
     for (const auto step : steps) {
       f.pass(step);
-      newest = std::max(newest, f.tree.clock_ms);
+      newest = std::max(newest, f.tree.now().ms);
       if (*rc::gen::arbitrary<bool>()) {
         // One that does not come to pass, and runs again.
         try {
-          f.tree.run([&](troupe::decision_tree& on) {
+          f.transact([&](troupe::decision_tree& on) {
             book with{on, f.common, 99};
             scheduler::tick(with, 100);
             with.commit();
@@ -460,10 +460,10 @@ TEST_CASE("each instant becomes one run, however decisions are cut and repeated"
       f.tick();
       f.work();
     }
-    f.pass(newest - f.tree.clock_ms + 100);
+    f.pass(newest - f.tree.now().ms + 100);
     f.tick();
     std::set<std::string> expected;
-    for (instant due = 1'000'001; due * minute <= f.tree.clock_ms; ++due)
+    for (instant due = 1'000'001; due * minute <= f.tree.now().ms; ++due)
       expected.insert(run_of(due * minute));
     RC_ASSERT(f.runs() == expected);
   }));

@@ -12,7 +12,7 @@ inline constexpr instant minute = 60'000;
 /// A job that is due every minute.
 struct triggered : desk {
   explicit triggered(overlap_rules overlap = {}, misfire_rules misfire = {}, duration spread = 0) {
-    tree.clock_ms = 1'000'000 * minute + 1;
+    tree.set_time({1'000'000 * minute + 1});
     auto what = job("j", {task("a")});
     what.schedule = "* * * * *";
     what.overlap = overlap;
@@ -23,15 +23,15 @@ struct triggered : desk {
   void define(const job_definition& what) {
     decide([&](book& with) { define_job(with, what); });
   }
-  std::set<std::string> runs() { return tree.below("/tasks/eu/runs/j"); }
+  std::set<std::string> runs() { return node_names("/tasks/eu/runs/j"); }
   trigger_record trigger() {
     return decide([](book& with) { return *with.trigger("j"); });
   }
   /// A worker does everything that is there to do.
   void work() {
-    if (!tree.has("/tasks/eu/workers/w")) worker("w", 1, "slots: 100");
+    if (!has_node("/tasks/eu/workers/w")) worker("w", 1, "slots: 100");
     assign();
-    for (const auto& entry : tree.below("/tasks/eu/inbox/w")) {
+    for (const auto& entry : node_names("/tasks/eu/inbox/w")) {
       const auto name = *task_of(entry);
       const auto now = record(name);
       decide([&](book& with) {

@@ -56,11 +56,11 @@ TEST_CASE("many kinds of tasks are looked at some after the others", "[waiting]"
     f.decide([&](book& with) { request_run(with, {name, "1", ""}); });
     f.pass(1'000);
   }
-  f.tree.most_used = 0;
+  f.tree.stats.max_accesses = 0;
   int looks = 0;
   CHECK(longest_in(f, looks) == 2'000);
   CHECK(looks == 2);
-  CHECK(f.tree.most_used < 10'000);
+  CHECK(f.tree.stats.max_accesses < 10'000);
 }
 
 }  // namespace

@@ -30,14 +30,14 @@ struct crowd : desk {
       REQUIRE(more > 0);
       given += more;
     }
-    tree.most_used = 0;
+    tree.stats.max_accesses = 0;
   }
 
   /// All sessions end at once. Returns how many tasks are lost then.
   std::size_t lose(std::uint64_t workers) {
     work left;
     for (std::uint64_t i = 1; i <= workers; ++i) {
-      tree.end_session(i);
+      tree.close({i});
       left.gone.emplace_back("w" + std::to_string(i), "");
     }
     std::size_t lost = 0;
@@ -54,7 +54,7 @@ struct crowd : desk {
 TEST_CASE("many workers are gone at once, and lose all that they had", "[work]") {
   crowd f{50, 100};
   CHECK(f.lose(50) == 5'000);
-  CHECK(f.tree.most_used < 10'000);
+  CHECK(f.tree.stats.max_accesses < 10'000);
 }
 
 TEST_CASE("a worker with as many tasks as it may have loses all of them", "[work]") {
@@ -71,8 +71,8 @@ TEST_CASE("large results that come together are heard as far as a decision may w
   f.worker("w", 1, "slots: 100");
   REQUIRE(f.assign().given_out == 64);
   work left;
-  for (const auto& entry : f.tree.below("/tasks/eu/inbox/w")) {
-    f.tree.put("/tasks/eu/inbox/w/" + entry + "/report",
+  for (const auto& entry : f.node_names("/tasks/eu/inbox/w")) {
+    f.put_node("/tasks/eu/inbox/w/" + entry + "/report",
                "state: succeeded\nattempt: 1\nfence: 1\n\n" + std::string(most_result, 'x'));
     left.reports.emplace_back("w", entry);
   }

@@ -13,10 +13,11 @@
 #include <troupe/sdk/log.hpp>
 #include <troupe/testing/sim_ensemble.hpp>
 
-#include "codec/calling_host.hpp"
 #include "codec/record_codec.hpp"
+#include "codec/scheduler_caller.hpp"
 #include "core/layout.hpp"
 #include "core/text.hpp"
+#include "metrics_scraper.hpp"
 
 namespace scheduler_tests::simulated {
 
@@ -66,13 +67,11 @@ struct world {
 
   explicit world(std::uint64_t seed, std::uint32_t members = 1, const std::string& options = "")
       : ensemble(seed, {.members = members,
-                        .components = "  host: { type: test.host }\n"
+                        .components = "  scraper: { type: test.scraper }\n"
                                       "  tasks: { type: recipe.scheduler, mount: /tasks" +
                                       options + " }\n",
-                        .add =
-                            [this](troupe::sdk::catalog& types) {
-                              types.add(scheduler_tests::host_type(notes));
-                            },
+                        .add = [this](troupe::sdk::catalog& types) { types.add(scraper.type()); },
+                        .host = true,
                         .plugins = "{ path: " SCHEDULER_PLUGIN " }"}) {
     troupe::sdk::log::set_level(troupe::sdk::log::level::none);
     REQUIRE(ensemble.start());
@@ -80,9 +79,15 @@ struct world {
         ensemble.run_until([&] { return ensemble.client(1).get("/tasks/timers").has_value(); }));
   }
 
-  std::string leader() {
+  std::uint32_t leader() {
     REQUIRE(ensemble.run_until([&] { return ensemble.leader().has_value(); }));
-    return std::to_string(*ensemble.leader());
+    return *ensemble.leader();
+  }
+  /// Returns the text of the leader's `/metrics`.
+  std::string scrape() {
+    scraper.request(leader());
+    REQUIRE(ensemble.run_until([&] { return scraper.page().has_value(); }));
+    return *scraper.page();
   }
   /// Asks again until somebody who leads has answered.
   template <class Ask>
@@ -93,22 +98,22 @@ struct world {
         ensemble.run_for(10ms);
         continue;
       }
-      REQUIRE(ensemble.run_until([&] { return !notes.open.contains(call); }));
-      const auto found = notes.answers.find(call);
-      if (found != notes.answers.end() && found->second.error != error_code::not_leader &&
-          found->second.error != error_code::operation_timeout) {
-        return found->second;
+      REQUIRE(ensemble.run_until([&] { return host.ended(call); }));
+      const auto* const answer = host.find(call);
+      if (answer != nullptr && answer->error != error_code::not_leader &&
+          answer->error != error_code::operation_timeout) {
+        return *answer;
       }
       ensemble.run_for(10ms);
     }
   }
   void define(const job_definition& job) {
-    const auto answer = ask([&](const std::string& at) { return notes.define(at, job); });
+    const auto answer = ask([&](std::uint32_t at) { return calls.define(at, job); });
     INFO(answer.why);
     REQUIRE(answer.error == error_code::ok);
   }
   void start(const std::string& job, const std::string& key) {
-    const auto answer = ask([&](const std::string& at) { return notes.start(at, job, key); });
+    const auto answer = ask([&](std::uint32_t at) { return calls.start(at, job, key); });
     INFO(answer.why);
     REQUIRE(answer.error == error_code::ok);
   }
@@ -147,8 +152,10 @@ struct world {
     }
   }
 
-  call_notes notes;
+  metrics_scraper scraper;
   troupe::testing::sim_ensemble ensemble;
+  troupe::testing::sim_host& host = ensemble.host();
+  scheduler_caller calls{host};
 };
 
 }  // namespace scheduler_tests::simulated

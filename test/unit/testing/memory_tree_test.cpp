@@ -53,3 +53,31 @@ TEST_CASE("memory tree: ephemeral nodes go with their session", "[testing]") {
   CHECK_FALSE(tree.is_open(session));
   CHECK(tree.changed() == std::vector<std::string>{"/a"});
 }
+
+TEST_CASE("memory tree: a transaction over its budget restores nodes and parents", "[testing]") {
+  memory_tree tree;
+  tree.put("/a", "old");
+  tree.put("/a/gone");
+  const auto before = tree.node("/a")->stat;
+  const auto decision = [](memory_tree& inside) {
+    inside.set_data("/a", blob{"new"}, any_version);
+    inside.erase("/a/gone");
+    inside.put_sequential("/a/n");
+    return inside.children("/a");  // One access, and one for the name.
+  };
+  CHECK_THROWS_AS(tree.run(decision, {.accesses = 4}), decision_over_budget);
+  CHECK_THROWS_AS(tree.run(decision, {.bytes = 15}), decision_over_budget);
+  CHECK(tree.node("/a")->data.view() == "old");
+  CHECK((tree.node("/a")->stat == before));
+  CHECK(tree.children("/a") == std::vector<std::string>{"gone"});
+  CHECK(tree.run(decision, {5, 16}) == std::vector<std::string>{"n0000000001"});
+  CHECK(tree.stats.max_accesses == 5);
+}
+
+TEST_CASE("memory tree: a page of children has no descendants", "[testing]") {
+  memory_tree tree;
+  for (const auto* path : {"/a", "/a/x", "/a-b", "/a-b/y", "/a0", "/b"})
+    tree.put(path);
+  CHECK(tree.children("/") == std::vector<std::string>{"a", "a-b", "a0", "b"});
+  CHECK(tree.children_after("/", "a", 2) == std::vector<std::string>{"a-b", "a0"});
+}

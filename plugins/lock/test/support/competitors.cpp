@@ -28,7 +28,7 @@ const char* marker_of(const arena& at) {
 
 }  // namespace
 
-bool fencing_store::write(const call_notes::held& by) {
+bool fencing_store::write(const lock_caller::held& by) {
   if (by.token < std::max(newest_.token, newest_reader_)) {
     refused_.push_back(by.node);
     return false;
@@ -39,7 +39,7 @@ bool fencing_store::write(const call_notes::held& by) {
   return true;
 }
 
-bool fencing_store::read(const call_notes::held& by) {
+bool fencing_store::read(const lock_caller::held& by) {
   if (by.token < newest_.token) {
     refused_.push_back(by.node);
     return false;
@@ -93,33 +93,33 @@ bool native_competitor::has_session(arena& at) {
 }
 
 void native_competitor::call(arena& at, std::uint32_t leader) {
-  auto& notes = at.world.notes;
-  const auto server = std::to_string(leader), owner = std::to_string(number_);
-  if (now_ == stage::releasing) call_ = notes.release(server, session_, has_.path, has_.token);
+  auto& calls = at.world.calls;
+  const auto owner = std::to_string(number_);
+  if (now_ == stage::releasing) call_ = calls.release(leader, session_, has_.path, has_.token);
   if (now_ == stage::asking && at.readers)
-    call_ = notes.read_or_write(server, session_, owner, arena::path, reads(at), request_);
+    call_ = calls.read_or_write(leader, session_, owner, arena::path, reads(at), request_);
   else if (now_ == stage::asking && at.priorities < 0)
-    call_ = notes.acquire(server, session_, owner, {arena::path}, request_, -1);
+    call_ = calls.acquire(leader, session_, owner, {arena::path}, request_, -1);
   if (now_ == stage::asking && at.priorities >= 0)
-    call_ = notes.stand(server, session_, owner, arena::path,
+    call_ = calls.stand(leader, session_, owner, arena::path,
                         static_cast<std::int32_t>(number_) % (at.priorities + 1), request_);
   asked_ = leader;
 }
 
 void native_competitor::take_answer(arena& at, std::uint32_t leader) {
-  const auto& notes = at.world.notes;
-  if (notes.open.contains(call_)) {
+  if (!at.world.host.ended(call_)) {
     if (asked_ != leader) call_ = 0;  // as gateways do it: the same call, at the next leader
     return;
   }
-  const auto found = notes.answers.find(std::exchange(call_, 0));
-  if (found == notes.answers.end() || found->second.error != error_code::ok) return;  // again
-  if (now_ == stage::releasing || !found->second.granted) {
+  const auto& calls = at.world.calls;
+  const auto call = std::exchange(call_, 0);
+  if (!calls.succeeded(call)) return;  // again
+  if (now_ == stage::releasing || !calls.acquired(call).granted) {
     now_ = stage::idle;
     return;
   }
   now_ = stage::holding;
-  has_ = found->second.locks.at(0);
+  has_ = calls.acquired(call).locks.at(0);
   at.grants.push_back(has_.token);
 }
 
@@ -187,15 +187,14 @@ void plain_competitor::leave(arena& at) {
 // --------------------------------------------------------------- observers
 
 void term_listener::step(arena& at) {
-  auto& notes = at.world.notes;
+  auto& calls = at.world.calls;
   const auto leader = at.leader();
   if (!leader) return;
   if (call_ != 0) {
-    const auto term = notes.terms.find(call_);
-    if (term != notes.terms.end()) {
-      CHECK((heard_.empty() || term->second.token > heard_.back().token));
-      heard_.push_back(term->second);
-    } else if (notes.open.contains(call_) && asked_ == *leader) {
+    if (const auto term = calls.observed(call_)) {
+      CHECK((heard_.empty() || term->token > heard_.back().token));
+      heard_.push_back(*term);
+    } else if (!at.world.host.ended(call_) && asked_ == *leader) {
       return;
     }
   }
@@ -203,7 +202,7 @@ void term_listener::step(arena& at) {
   if (!session) return;
   asked_ = *leader;
   // Only of newer terms, not of what a leader says.
-  call_ = notes.observe(std::to_string(*leader), session, arena::path,
+  call_ = calls.observe(*leader, session, arena::path,
                         heard_.empty() ? 0 : heard_.back().token,
                         std::numeric_limits<std::int32_t>::max());
 }

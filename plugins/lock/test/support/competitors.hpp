@@ -16,16 +16,16 @@ namespace locks::test {
 class fencing_store {
 public:
   /// False: somebody with a newer token has written or read, and nothing is done.
-  bool write(const call_notes::held& by);
+  bool write(const lock_caller::held& by);
   /// False: somebody with a newer token has written.
-  bool read(const call_notes::held& by);
+  bool read(const lock_caller::held& by);
   /// How often a reader came after a newer one: they had the lock together.
   [[nodiscard]] std::size_t shared() const noexcept { return shared_; }
   /// Nodes of those who were refused.
   [[nodiscard]] const std::vector<std::string>& refused() const noexcept { return refused_; }
 
 private:
-  call_notes::held newest_;  ///< of writers
+  lock_caller::held newest_;  ///< of writers
   std::uint64_t newest_reader_ = 0;
   std::size_t shared_ = 0;
   std::vector<std::string> refused_;
@@ -74,7 +74,7 @@ private:
   std::uint64_t request_ = 0;
   std::uint64_t call_ = 0;   ///< under way; zero: none
   std::uint32_t asked_ = 0;  ///< the member that has it
-  call_notes::held has_;
+  lock_caller::held has_;
 };
 
 /// The same by Curator's recipe, at the client's own server: a node in the line, and looks at it.
@@ -99,7 +99,7 @@ private:
   stage now_ = stage::idle;  ///< busy: an answer is to come
   troupe::session_id session_;
   std::uint64_t attempt_ = 0;  ///< answers to earlier ones do not count
-  call_notes::held node_;
+  lock_caller::held node_;
 };
 
 /// Asks who leads, one term after the other.
@@ -113,7 +113,7 @@ public:
 private:
   std::uint64_t call_ = 0;
   std::uint32_t asked_ = 0;
-  std::vector<call_notes::term> heard_;
+  std::vector<lock_caller::term> heard_;
 };
 
 }  // namespace locks::test

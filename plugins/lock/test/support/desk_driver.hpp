@@ -9,9 +9,9 @@
 #include <utility>
 #include <vector>
 
-#include "budgeted_tree.hpp"
+#include <troupe/testing/memory_tree.hpp>
+
 #include "core/desk.hpp"
-#include "small_tree.hpp"
 
 namespace locks::test {
 
@@ -30,12 +30,9 @@ struct desk_driver {
   }
   void carry_out(const desk::decision& one) {
     try {
-      auto outcome = tree.run([&](auto& whole) {
-        budgeted_tree t{whole, accesses};
-        return decide(t, rules, one.ask);
-      });
+      auto outcome = tree.run([&](auto& t) { return decide(t, rules, one.ask); }, {accesses});
       tell();
-      desk.decided(one.ticket, std::move(outcome), {tree.now_is().last_zxid});
+      desk.decided(one.ticket, std::move(outcome), {tree.contents().last_zxid});
     } catch (const troupe::decision_over_budget& error) {
       ++failures;
       desk.failed(one.ticket, {refusal_kind::failed, error.what()});
@@ -49,7 +46,7 @@ struct desk_driver {
   }
   void tell() {
     for (const auto& one : tree.changes())
-      desk.changed(one.path, one.deleted, {tree.now_is().last_zxid});
+      desk.changed(one.path, one.deleted, {tree.contents().last_zxid});
   }
   call_number acquire(const party& who, std::vector<std::string> paths, bool wait = true) {
     acquire_ask ask{{}, who, ++requests, "", wait};
@@ -85,7 +82,7 @@ struct desk_driver {
   }
 
   mount_rules rules{"/locks", dialect::curator, 100, 100};
-  small_tree tree;
+  troupe::testing::memory_tree tree;
   locks::desk desk{rules};
   std::map<call_number, desk::outcome> answers;
   call_number calls = 0;

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include <troupe/base/check.hpp>
 #include <troupe/base/znode_path.hpp>
 
 namespace locks::test {
@@ -14,9 +15,9 @@ constexpr std::int32_t all_permits = 3;
 bool alone(claim_kind kind) { return kind != claim_kind::read; }
 
 /// With their sessions, one in a line.
-std::string all_claims(const small_tree& tree) {
+std::string all_claims(const troupe::testing::memory_tree& tree) {
   std::string text;
-  for (const auto& [path, one] : tree.now_is().nodes)
+  for (const auto& [path, one] : tree.contents().nodes)
     if (one.stat.ephemeral_owner)
       text += "\n" + path + " of " + std::to_string(one.stat.ephemeral_owner.value);
   return text;
@@ -28,12 +29,13 @@ desk_world::desk_world(std::uint64_t seed, options what)
     : options_(std::move(what)), rules_{"/locks", options_.how, 1000, 100,
                                         troupe::milliseconds{options_.lock_delay ? 1 : 0}},
       guard_(rules_), random_(seed) {
+  troupe::enable_audits();
   desk_.emplace(rules_);
   for (int i = 0; i < options_.callers; ++i)
     callers_.push_back({{tree_.open(), std::to_string(i)}, {}, {}});
   other_session_ = tree_.open();
   for (const char* path : {"/locks", "/locks/0", "/locks/1", "/locks/2"})
-    tree_.put(path, {}, false);
+    tree_.put(path);
 }
 
 void desk_world::complain(const std::string& what) {
@@ -44,9 +46,9 @@ void desk_world::complain(const std::string& what) {
 template <class F>
 auto desk_world::transact(F f) {
   auto result = tree_.run(std::move(f));
-  const troupe::zxid at{tree_.now_is().last_zxid};
+  const troupe::zxid at{tree_.contents().last_zxid};
   for (const auto& one : tree_.changes())
-    stream_.push_back({at, event{one.path, one.deleted}, tree_.now_is()});
+    stream_.push_back({at, event{one.path, one.deleted}, tree_.contents()});
   return result;
 }
 
@@ -56,8 +58,8 @@ void desk_world::carry_out() {
     answered(one);
   for (auto& one : effects.decisions) {
     auto outcome = transact([&](auto& tree) { return decide(tree, rules_, one.ask); });
-    const troupe::zxid at{tree_.now_is().last_zxid};
-    stream_.push_back({at, reply{one.ticket, std::move(outcome)}, tree_.now_is()});
+    const troupe::zxid at{tree_.contents().last_zxid};
+    stream_.push_back({at, reply{one.ticket, std::move(outcome)}, tree_.contents()});
   }
 }
 
@@ -291,8 +293,8 @@ void desk_world::send(std::uint64_t number, const giving& one) {
     answer.outcome = transact([&](auto& tree) { return release(tree, rules_, ask); });
     if (!answer.outcome) complain("a release is refused: " + answer.outcome.error().why);
   }
-  const troupe::zxid at{tree_.now_is().last_zxid};
-  stream_.push_back({at, std::move(answer), tree_.now_is()});
+  const troupe::zxid at{tree_.contents().last_zxid};
+  stream_.push_back({at, std::move(answer), tree_.contents()});
 }
 
 void desk_world::hand_on(std::size_t from, std::size_t which) {
@@ -313,7 +315,7 @@ void desk_world::send(std::uint64_t number, const handing& one) {
                     {{one.what.path, one.session, one.what.token}, one.heir, one.request, ""});
   });
   stream_.push_back(
-      {{tree_.now_is().last_zxid}, handed{number, std::move(outcome)}, tree_.now_is()});
+      {{tree_.contents().last_zxid}, handed{number, std::move(outcome)}, tree_.contents()});
 }
 
 void desk_world::other_client() {
@@ -351,7 +353,8 @@ void desk_world::end(troupe::session_id session) {
   const auto heir = tree_.expire(session, guard_);
   if (heir) heirs_[session] = heir;
   for (const auto& one : tree_.changes())
-    stream_.push_back({{tree_.now_is().last_zxid}, event{one.path, one.deleted}, tree_.now_is()});
+    stream_.push_back(
+        {{tree_.contents().last_zxid}, event{one.path, one.deleted}, tree_.contents()});
 }
 
 void desk_world::end_delay() {
@@ -367,26 +370,26 @@ void desk_world::change_leader() {
   if (!stream_.empty()) {
     const auto cut = random_.below(stream_.size() + 1);
     const auto at =
-        cut == stream_.size() ? troupe::zxid{tree_.now_is().last_zxid} : stream_[cut].at;
+        cut == stream_.size() ? troupe::zxid{tree_.contents().last_zxid} : stream_[cut].at;
     const auto last = std::find_if(stream_.rbegin(), stream_.rend(),
                                    [&](const item& one) { return one.at <= at; });
     // Sessions never come back: those that are not open now end once more.
     auto state = last->after;
-    const auto open = tree_.now_is().sessions;
-    state.last_zxid = tree_.now_is().last_zxid + 1;
+    const auto open = tree_.contents().sessions;
+    state.last_zxid = tree_.contents().last_zxid + 1;
     std::set<troupe::session_id> gone;
     for (const auto& [path, one] : state.nodes)
       if (one.stat.ephemeral_owner && !open.contains(one.stat.ephemeral_owner.value))
         gone.insert(one.stat.ephemeral_owner);
     state.sessions = open;
-    tree_.go_back_to(state);
+    tree_.restore(state);
     for (const auto session : gone)
       end(session);
     stream_.clear();
   }
   desk_.emplace(rules_);
   others_.clear();
-  for (const auto& [path, one] : tree_.now_is().nodes)
+  for (const auto& [path, one] : tree_.contents().nodes)
     if (one.stat.ephemeral_owner == other_session_) others_.insert(path);
   // Before the wishes: nobody takes again what it has not given back.
   for (const auto& [number, one] : givings_)
@@ -464,7 +467,7 @@ bool desk_world::come_to_rest() {
       complain("somebody waits for ever among" + all_claims(tree_));
       return false;
     }
-  for (const auto& [path, one] : tree_.now_is().nodes)
+  for (const auto& [path, one] : tree_.contents().nodes)
     if (one.stat.ephemeral_owner) {
       complain(path + " stays behind");
       return false;

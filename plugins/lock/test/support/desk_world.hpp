@@ -12,10 +12,10 @@
 #include <vector>
 
 #include <troupe/base/prng.hpp>
+#include <troupe/testing/memory_tree.hpp>
 
 #include "core/desk.hpp"
 #include "core/guard.hpp"
-#include "small_tree.hpp"
 
 namespace locks::test {
 
@@ -110,7 +110,7 @@ private:
   struct item {
     troupe::zxid at;
     std::variant<event, reply, told, handed> what;
-    small_tree::state after;
+    troupe::testing::memory_tree::state after;
   };
 
   template <class F>
@@ -146,7 +146,7 @@ private:
   const mount_rules rules_;
   const dialect_guard guard_;
   troupe::prng random_;
-  small_tree tree_;
+  troupe::testing::memory_tree tree_;
   std::optional<desk> desk_;
   std::vector<caller> callers_;
   std::vector<zombie> zombies_;

@@ -5,9 +5,10 @@
 #include <utility>
 #include <vector>
 
+#include <troupe/testing/memory_tree.hpp>
+
 #include "core/release.hpp"
 #include "core/semaphore.hpp"
-#include "small_tree.hpp"
 
 namespace locks::test {
 
@@ -53,7 +54,7 @@ struct world {
   }
 
   mount_rules rules;
-  small_tree tree;
+  troupe::testing::memory_tree tree;
   std::uint64_t requests = 0;
 };
 

@@ -1,0 +1,128 @@
+#include "scheduler_caller.hpp"
+
+#include <stdexcept>
+
+#include <troupe/sdk/recipe_codec.hpp>
+
+#include "codec/capnp_bytes.hpp"
+#include "codec/job_reader.hpp"
+#include "schemas/scheduler.capnp.h"
+
+namespace scheduler_tests {
+
+using api = scheduler::wire::Scheduler;
+
+std::uint64_t scheduler_caller::send(std::uint32_t server, std::uint16_t method,
+                                     troupe::blob params, troupe::session_id session) {
+  return host_.begin(server,
+                     {"/tasks", {capnp::typeId<api>(), method, ""}, std::move(params), session});
+}
+
+const troupe::blob& scheduler_caller::results_of(std::uint64_t call) const {
+  const auto* const answer = host_.find(call);
+  if (answer == nullptr) throw std::logic_error{"call " + std::to_string(call) + " has no answer"};
+  return answer->results;
+}
+
+std::uint64_t scheduler_caller::define(std::uint32_t server, const scheduler::job_definition& job) {
+  return send(server, 0, scheduler::encoded<api::DefineJobParams>([&](auto root) {
+                scheduler::put(job, root.initJob());
+              }));
+}
+
+std::uint64_t scheduler_caller::start(std::uint32_t server, const std::string& job,
+                                      const std::string& key) {
+  return send(server, 1, scheduler::encoded<api::StartRunParams>([&](auto root) {
+                root.setJob(job);
+                root.setKey(key);
+              }));
+}
+
+std::uint64_t scheduler_caller::enlist(std::uint32_t server, troupe::session_id session,
+                                       const std::string& worker, const std::string& record) {
+  return send(server, 6, scheduler::encoded<api::RegisterParams>([&](auto root) {
+                root.setWorker(worker);
+                root.setRecord(record);
+              }),
+              session);
+}
+
+std::uint64_t scheduler_caller::poll(std::uint32_t server, troupe::session_id session,
+                                     const std::string& worker, std::int64_t timeout_ms) {
+  return send(server, 7, scheduler::encoded<api::PollParams>([&](auto root) {
+                root.setWorker(worker);
+                root.initCall().setTimeoutMs(timeout_ms);
+              }),
+              session);
+}
+
+std::uint64_t scheduler_caller::report(std::uint32_t server, troupe::session_id session,
+                                       const std::string& worker, const std::string& name,
+                                       const std::string& text) {
+  return send(server, 8, scheduler::encoded<api::ReportParams>([&](auto root) {
+                root.setWorker(worker);
+                auto reports = root.initReports(1);
+                reports[0].setName(name);
+                reports[0].setText(scheduler::data_of(text));
+              }),
+              session);
+}
+
+std::uint64_t scheduler_caller::control(std::uint32_t server, troupe::session_id session,
+                                        std::uint64_t request, std::uint16_t action,
+                                        const scheduler::task_name& on) {
+  return send(server, 3, scheduler::encoded<api::ControlParams>([&](auto root) {
+                root.initCall().setRequestId(request);
+                root.setAction(static_cast<scheduler::wire::Action>(action));
+                root.setJob(on.job);
+                root.setRun(on.run);
+                root.setTask(on.task);
+              }),
+              session);
+}
+
+std::uint32_t scheduler_caller::controlled(std::uint64_t call) const {
+  return troupe::sdk::read_params<api::ControlResults>(
+      results_of(call), [](api::ControlResults::Reader root) { return root.getTasks(); });
+}
+
+std::optional<scheduler::hearing> scheduler_caller::heard(std::uint64_t call) const {
+  const auto* const answer = host_.find(call);
+  if (answer == nullptr || answer->error != troupe::error_code::ok) return std::nullopt;
+  return troupe::sdk::read_params<api::ReportResults>(
+      answer->results, [](api::ReportResults::Reader root) {
+        return static_cast<scheduler::hearing>(root.getHearings()[0]);
+      });
+}
+
+std::uint64_t scheduler_caller::once(std::uint32_t server, troupe::session_id session,
+                                     const std::string& name, std::int64_t slot) {
+  return send(server, 10, scheduler::encoded<api::RunOnceParams>([&](auto root) {
+                root.setName(name);
+                root.setSlot(slot);
+              }),
+              session);
+}
+
+std::pair<bool, std::int64_t> scheduler_caller::granted(std::uint64_t call) const {
+  return troupe::sdk::read_params<api::RunOnceResults>(
+      results_of(call), [](api::RunOnceResults::Reader root) {
+        return std::pair{root.getMine(), root.getNewest()};
+      });
+}
+
+std::uint64_t scheduler_caller::garbage(std::uint32_t server, std::uint16_t method) {
+  return send(server, method, troupe::blob{std::string_view{"no message at all"}});
+}
+
+std::map<std::string, std::string> scheduler_caller::polled(std::uint64_t call) const {
+  std::map<std::string, std::string> found;
+  return troupe::sdk::read_params<api::PollResults>(
+      results_of(call), [&](api::PollResults::Reader root) {
+        for (const auto one : root.getAssignments())
+          found[scheduler::string_of(one.getName())] = scheduler::string_of(one.getText());
+        return found;
+      });
+}
+
+}  // namespace scheduler_tests

@@ -1,0 +1,56 @@
+/// Encodes calls of the scheduler for the simulator's host, and decodes their answers.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+#include <utility>
+
+#include <troupe/testing/sim_host.hpp>
+
+#include "core/job.hpp"
+#include "core/layout.hpp"
+#include "decisions/tasks/speaking.hpp"
+
+namespace scheduler_tests {
+
+/// Each request returns the number of its call, or zero if `server` has no scheduler now.
+class scheduler_caller {
+public:
+  explicit scheduler_caller(troupe::testing::sim_host& host) : host_(host) {}
+
+  std::uint64_t define(std::uint32_t server, const scheduler::job_definition& job);
+  std::uint64_t start(std::uint32_t server, const std::string& job, const std::string& key);
+  std::uint64_t enlist(std::uint32_t server, troupe::session_id session, const std::string& worker,
+                       const std::string& record);
+  std::uint64_t poll(std::uint32_t server, troupe::session_id session, const std::string& worker,
+                     std::int64_t timeout_ms);
+  std::uint64_t report(std::uint32_t server, troupe::session_id session, const std::string& worker,
+                       const std::string& name, const std::string& text);
+  std::uint64_t control(std::uint32_t server, troupe::session_id session, std::uint64_t request,
+                        std::uint16_t action, const scheduler::task_name& on);
+  std::uint64_t once(std::uint32_t server, troupe::session_id session, const std::string& name,
+                     std::int64_t slot);
+  /// Calls a method with parameters that are no Cap'n Proto message.
+  std::uint64_t garbage(std::uint32_t server, std::uint16_t method);
+
+  /// Returns the assignments from an answered `poll`: their texts by name.
+  [[nodiscard]] std::map<std::string, std::string> polled(std::uint64_t call) const;
+  /// Returns the number of tasks from an answered `control`.
+  [[nodiscard]] std::uint32_t controlled(std::uint64_t call) const;
+  /// Returns the reply to a `report`, or nothing if the call was refused or lost.
+  [[nodiscard]] std::optional<scheduler::hearing> heard(std::uint64_t call) const;
+  /// Returns from an answered `once` whether the slot is the caller's, and the newest slot.
+  [[nodiscard]] std::pair<bool, std::int64_t> granted(std::uint64_t call) const;
+
+private:
+  std::uint64_t send(std::uint32_t server, std::uint16_t method, troupe::blob params,
+                     troupe::session_id session = {1});
+  /// @throws std::logic_error if the call has no answer.
+  [[nodiscard]] const troupe::blob& results_of(std::uint64_t call) const;
+
+  troupe::testing::sim_host& host_;
+};
+
+}  // namespace scheduler_tests
