@@ -35,6 +35,7 @@ troupe_add_plugin(
           core/folders.cpp
           core/guard.cpp
           core/holding.cpp
+          core/invariants.cpp
           core/leases.cpp
           core/listing.cpp
           core/lock_walk.cpp
@@ -70,6 +71,7 @@ troupe_add_plugin(
         test/fencing_token_test.cpp
         test/guard_test.cpp
         test/election_test.cpp
+        test/invariants_test.cpp
         test/leases_test.cpp
         test/losses_test.cpp
         test/observers_test.cpp

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include <troupe/base/check.hpp>
 #include <troupe/base/znode_path.hpp>
 
 #include "core/folders.hpp"
@@ -116,7 +117,9 @@ answer_or_refusal<plan> plan_for(troupe::decision_tree& tree, const mount_rules&
 
 void carry_out(troupe::decision_tree& tree, const mount_rules& rules, const acquire_ask& ask,
                const wanted_lock& want, plan& next) {
-  ensure_path(tree, want.path, troupe::node_kind::container);
+  const auto other_claims = ensure_path(tree, want.path, troupe::node_kind::container);
+  TROUPE_CHECK(!next.free || want.kind == claim_kind::read || other_claims == 0,
+               "an exclusive lock is granted beside another claim");
   auto prefix = claim_prefix(rules.how, want.kind, claim_id(ask.who, ask.request));
   if (next.passed) prefix += troupe::sequence_suffix(next.place);
   const auto made = next.stood ? stand(tree, rules.how, want.path, *next.stood,
@@ -280,12 +283,15 @@ std::optional<std::vector<taken>> held_already(troupe::decision_tree& tree,
   return all;
 }
 
-void ensure_path(troupe::decision_tree& tree, std::string_view path, troupe::node_kind kind) {
-  std::vector<std::string_view> missing;
-  for (; path != "/" && !tree.node(path); path = troupe::parent_path(path))
+std::int32_t ensure_path(troupe::decision_tree& tree, std::string_view path,
+                         troupe::node_kind kind) {
+  if (const auto node = tree.node(path)) return node->stat.num_children;
+  std::vector<std::string_view> missing{path};
+  while ((path = troupe::parent_path(path)) != "/" && !tree.node(path))
     missing.push_back(path);
   for (auto one = missing.rbegin(); one != missing.rend(); ++one)
     make_folder(tree, *one, kind);
+  return 0;
 }
 
 std::string make_claim(troupe::decision_tree& tree, std::string path, bool sequential,

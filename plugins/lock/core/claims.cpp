@@ -4,6 +4,8 @@
 #include <limits>
 #include <utility>
 
+#include "core/invariants.hpp"
+
 namespace locks {
 
 namespace {
@@ -83,6 +85,7 @@ void claims::mark_holders() {
     one.holds = reads ? one.parsed.sequence <= first_writer : &one == &all_.front();
     if (!reads) first_writer = std::min<std::int64_t>(first_writer, one.parsed.sequence);
   }
+  audit_queue(all_);
 }
 
 void claims::remove(std::string_view name) {

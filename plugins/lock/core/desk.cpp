@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include <troupe/base/check.hpp>
 #include <troupe/base/znode_path.hpp>
 
 namespace locks {
@@ -30,6 +31,15 @@ std::vector<std::string> paths_of(const acquire_ask& ask) {
 }
 std::vector<std::string> paths_of(const permits_ask& ask) { return {ask.path}; }
 
+bool satisfies(const desk::outcome& grant, const acquire_ask& request) {
+  const auto* const locks = std::get_if<std::vector<taken>>(&grant);
+  return locks != nullptr && locks->size() == request.locks.size() && all_held(*locks);
+}
+bool satisfies(const desk::outcome& grant, const permits_ask&) {
+  const auto* const permits = std::get_if<permits_taken>(&grant);
+  return permits != nullptr && permits->held && !permits->leases.empty();
+}
+
 }  // namespace
 
 desk_outcome decide(troupe::decision_tree& tree, const mount_rules& rules, const desk_ask& ask) {
@@ -51,7 +61,7 @@ desk_outcome decide(troupe::decision_tree& tree, const mount_rules& rules, const
 void desk::acquire(call_number number, acquire_ask ask) {
   auto checked = canonical(rules_, std::move(ask));
   if (!checked) return effects_.answers.push_back({number, checked.error()});
-  calls_[number].ask = *checked;
+  open_call(number).ask = *checked;
   for (const auto& one : checked->locks)
     deciding_for_.emplace(checked->who, one.path);
   this->ask({number, {}}, *std::move(checked));
@@ -60,7 +70,7 @@ void desk::acquire(call_number number, acquire_ask ask) {
 void desk::acquire(call_number number, permits_ask ask) {
   if (auto wrong = check(rules_, ask))
     return effects_.answers.push_back({number, *std::move(wrong)});
-  calls_[number].ask = ask;
+  open_call(number).ask = ask;
   this->ask({number, {}}, ask);
 }
 
@@ -89,7 +99,38 @@ void desk::clear(const refusal& why) {
   expected_.clear();
 }
 
+desk::effects desk::take_effects() {
+  TROUPE_AUDIT(answers_are_final(), "a call is answered twice, or stays open after its answer");
+  TROUPE_AUDIT(indexes_only_open_calls(), "a call that has ended still waits for a lock");
+  steps_ = {};
+  return std::exchange(effects_, {});
+}
+
 // ---------------------------------------------------------------- inside
+
+bool desk::answers_are_final() const {
+  std::set<call_number> answered;
+  return std::all_of(effects_.answers.begin(), effects_.answers.end(), [&](const answer& each) {
+    return answered.insert(each.call).second && !calls_.contains(each.call);
+  });
+}
+
+bool desk::indexes_only_open_calls() const {
+  const auto are_open = [this](const std::set<call_number>& numbers) {
+    return std::all_of(numbers.begin(), numbers.end(),
+                       [this](call_number number) { return calls_.contains(number); });
+  };
+  return std::all_of(by_node_.begin(), by_node_.end(),
+                     [&](const auto& node) { return are_open(node.second); }) &&
+         std::all_of(locks_.begin(), locks_.end(),
+                     [&](const auto& lock) { return are_open(lock.second.calls); });
+}
+
+desk::call& desk::open_call(call_number number) {
+  const auto [entry, is_new] = calls_.try_emplace(number);
+  TROUPE_CHECK(is_new, "two open calls have the same number");
+  return entry->second;
+}
 
 void desk::ask(ticket about, desk_ask what) {
   for (const auto& path : about.paths)
@@ -115,7 +156,13 @@ void desk::end_expectation(const std::string& path) {
 }
 
 void desk::finish(call_number number, outcome with) {
-  if (!calls_.at(number).forgotten) effects_.answers.push_back({number, std::move(with)});
+  const auto& ending = calls_.at(number);
+  if (!std::holds_alternative<refusal>(with)) {
+    TROUPE_CHECK(!ending.unwanted, "a cancelled call is granted");
+    TROUPE_CHECK(std::visit([&](const auto& wish) { return satisfies(with, wish); }, ending.ask),
+                 "a grant is not what its call asked for");
+  }
+  if (!ending.forgotten) effects_.answers.push_back({number, std::move(with)});
   drop(number);
 }
 

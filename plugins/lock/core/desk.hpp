@@ -110,10 +110,7 @@ public:
   /// This server leads no more: everybody is told.
   void clear(const refusal& why);
 
-  effects take_effects() {
-    steps_ = {};
-    return std::exchange(effects_, {});
-  }
+  effects take_effects();
   [[nodiscard]] std::size_t waiting() const noexcept { return calls_.size(); }
 
 private:
@@ -157,6 +154,7 @@ private:
 
   // desk.cpp
   void ask(ticket about, desk_ask what);
+  call& open_call(call_number number);
   void end_asking(call_number number);
   void finish(call_number number, outcome with);
   void end(call_number number, refusal why, bool unwanted);
@@ -168,6 +166,8 @@ private:
   void drop(call_number number);
   void end_expectation(const std::string& path);
   [[nodiscard]] std::vector<std::string> nodes_of(const call& one) const;
+  [[nodiscard]] bool answers_are_final() const;
+  [[nodiscard]] bool indexes_only_open_calls() const;
 
   // desk_outcomes.cpp
   void take(const ticket& about, refusal why, troupe::zxid as_of);

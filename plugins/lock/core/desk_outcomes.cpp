@@ -5,6 +5,7 @@
 #include <troupe/base/znode_path.hpp>
 
 #include "core/desk.hpp"
+#include "core/invariants.hpp"
 
 namespace locks {
 
@@ -75,6 +76,7 @@ void desk::moved(const std::string& replaced, const taken& given) {
   if (found == by_node_.end()) return;
   for (const auto number : std::set<call_number>{found->second}) {
     auto& one = calls_.at(number);
+    if (std::holds_alternative<permits_ask>(one.ask)) continue;  // See `turn_of`.
     for (auto& lock : one.locks)
       if (lock.path == given.path) lock = given;
     graph_.got(number, given.path);
@@ -228,6 +230,7 @@ void desk::begin_waiting(call_number number) {
 // ----------------------------------------------------------------- turns
 
 void desk::apply(const lock_state& state, troupe::zxid as_of) {
+  audit_holders(rules_.how, state.holders);
   for (const auto& one : state.holders) {
     const auto found = by_node_.find(below(state.path, one.name));
     if (found == by_node_.end()) continue;
@@ -274,6 +277,8 @@ void desk::explain(const std::string& path, troupe::zxid as_of) {
 
 void desk::turn_of(call_number number, const std::string& path, const holder& as) {
   auto& one = calls_.at(number);
+  // A client can name a semaphore's queue as a lock, but holding that queue grants no permits.
+  if (std::holds_alternative<permits_ask>(one.ask)) return;
   for (auto& lock : one.locks) {
     if (lock.path != path) continue;
     lock.held = true;

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include <troupe/base/check.hpp>
 #include <troupe/base/znode_path.hpp>
 
 #include "core/access.hpp"
@@ -259,6 +260,7 @@ answer_or_refusal<transfer_done> transfer(troupe::decision_tree& tree, const mou
   auto wanted = claim_prefix(rules.how, place.kind, id) + troupe::sequence_suffix(place.sequence);
   make_claim(tree, below(path, wanted), false, ask.to.session, ask.data);
   done.given = {path, std::move(wanted), tree.next_zxid(), true, true, false, {}};
+  TROUPE_AUDIT(done.given.token > ask.from.token, "a transfer does not raise the fencing token");
   const auto after = claims::read(tree, rules.how, path);
   if (!after) return after.error();
   raise_floor(tree, path, after.value());

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <charconv>
 
+#include <troupe/base/check.hpp>
+
 #include "core/access.hpp"
 #include "core/folders.hpp"
 
@@ -106,9 +108,11 @@ void remove(troupe::decision_tree& tree, const std::string& path) {
     throw troupe::decision_refused(error, path + " cannot be deleted");
 }
 
-permits_taken take(troupe::decision_tree& tree, const mount_rules& rules, const permits_ask& ask) {
+permits_taken take(troupe::decision_tree& tree, const mount_rules& rules, const permits_ask& ask,
+                   std::int32_t permits) {
   const auto where = layout_of(rules.how, ask.path);
-  ensure_path(tree, where.leases, troupe::node_kind::container);
+  const auto in_use = ensure_path(tree, where.leases, troupe::node_kind::container);
+  TROUPE_CHECK(ask.count <= permits - in_use, "a grant exceeds the permits of a semaphore");
   permits_taken now{true, tree.next_zxid(), {}, {}, 0, {}};
   for (std::int32_t i = 0; i < ask.count; ++i)
     now.leases.push_back(
@@ -173,7 +177,7 @@ answer_or_refusal<permits_taken> acquire_permits(troupe::decision_tree& tree,
   }
   if (free) {
     if (own != nullptr) remove(tree, below(line_path, own->name));
-    return take(tree, rules, ask);
+    return take(tree, rules, ask, permits.value());
   }
   if (own != nullptr)
     return permits_taken{

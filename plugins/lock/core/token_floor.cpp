@@ -4,6 +4,8 @@
 #include <charconv>
 #include <set>
 
+#include <troupe/base/check.hpp>
+
 #include "core/acquire.hpp"
 
 namespace locks {
@@ -37,6 +39,8 @@ std::optional<std::int32_t> stale_by(troupe::tree_view& tree, const std::string&
 /// The same claim with a newer token.
 void make_anew(troupe::decision_tree& tree, const std::string& node) {
   const auto before = tree.node(node);
+  TROUPE_AUDIT(tree.next_zxid() > before->stat.czxid,
+               "a recreated claim does not get a higher fencing token");
   const auto error = tree.remove(node, troupe::any_version);
   if (error != troupe::error_code::ok)
     throw troupe::decision_refused(error, node + " cannot be made anew");
