@@ -37,6 +37,7 @@ troupe_add_plugin(
           core/folders.cpp
           core/guard.cpp
           core/holding.cpp
+          core/invariants.cpp
           core/leases.cpp
           core/listing.cpp
           core/lock_walk.cpp
@@ -72,6 +73,7 @@ troupe_add_plugin(
         test/fencing_token_test.cpp
         test/guard_test.cpp
         test/election_test.cpp
+        test/invariants_test.cpp
         test/leases_test.cpp
         test/losses_test.cpp
         test/observers_test.cpp
@@ -87,8 +89,7 @@ troupe_add_plugin(
         test/wait_graph_test.cpp
         test/support/competitors.cpp
         test/support/desk_world.cpp
-        test/support/small_tree.cpp
-        test/support/codec/test_host.cpp)
+        test/support/codec/lock_caller.cpp)
 if(TARGET plugin_lock_tests) # simulated servers load the library
   target_compile_definitions(plugin_lock_tests PRIVATE "LOCK_PLUGIN=\"$<TARGET_FILE:plugin_lock>\"")
   add_dependencies(plugin_lock_tests plugin_lock)
