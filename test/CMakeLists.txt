@@ -1,4 +1,5 @@
-# Tests: C++ ones with Catch2 (one ctest entry per case), and folders with runners of their own.
+# Tests: C++ ones with Catch2 (one ctest entry per case), and Python ones that start real processes
+# through the package support/. README.md says what belongs in each folder.
 
 # Adds executable NAME from all sources below FOLDER, if there are any, labelled LABEL.
 function(troupe_test_program name folder label)
@@ -17,9 +18,42 @@ function(troupe_test_program name folder label)
   _troupe_add_cases(${name} "${label}:" ${label})
 endfunction()
 
+# Adds the Catch2 program NAME from the remaining arguments. Its entries are PREFIX:CASE.
+function(troupe_small_test_program name prefix)
+  add_executable(${name} ${ARGN})
+  target_link_libraries(${name} PRIVATE test_common)
+  target_compile_options(${name} PRIVATE ${TROUPE_TEST_OPTIONS})
+  add_dependencies(cpp_tests ${name})
+  _troupe_add_cases(${name} "${prefix}:" unit)
+endfunction()
+
+# troupe_process_test(LABEL:NAME SCRIPT TIMEOUT_S [SERIAL] [ARGUMENTS ...] [ENVIRONMENT ...])
+#
+# SERIAL is for a test whose short timeouts a busy neighbour could exceed. The timeout is also the
+# cost, so long tests start first.
+function(troupe_process_test name script timeout_s)
+  cmake_parse_arguments(PARSE_ARGV 3 arg SERIAL "" "ARGUMENTS;ENVIRONMENT")
+  cmake_path(ABSOLUTE_PATH script)
+  cmake_path(GET script PARENT_PATH folder)
+  string(REGEX REPLACE ":.*" "" label "${name}")
+  set(environment "PYTHONPATH=${PROJECT_SOURCE_DIR}/test" PYTHONDONTWRITEBYTECODE=1
+                  "TROUPE_SUITE=${name}" ${arg_ENVIRONMENT})
+  if(TARGET troupe_program)
+    list(APPEND environment "TROUPE_PROGRAM=$<TARGET_FILE:troupe_program>")
+  endif()
+  if(NOT TARGET plugin_scheduler)
+    list(APPEND environment TROUPE_WITHOUT_SCHEDULER=1)
+  endif()
+  add_test(NAME "${name}" COMMAND "${Python3_EXECUTABLE}" -W ignore "${script}" ${arg_ARGUMENTS}
+           WORKING_DIRECTORY "${folder}")
+  set_tests_properties(
+    "${name}" PROPERTIES LABELS ${label} TIMEOUT ${timeout_s} COST ${timeout_s} SKIP_RETURN_CODE 77
+                         RUN_SERIAL ${arg_SERIAL} ENVIRONMENT "${environment}")
+endfunction()
+
 if(TROUPE_FUZZ)
   add_subdirectory(fuzz)
-  add_subdirectory(json)
+  add_subdirectory(clients/http/json)
 endif()
 if(NOT TROUPE_TESTS)
   return()
@@ -31,7 +65,7 @@ find_package(Python3 REQUIRED COMPONENTS Interpreter)
 find_package(Catch2 2.13 REQUIRED)
 find_package(rapidcheck REQUIRED)
 
-add_subdirectory(tidy)
+add_subdirectory(lint)
 
 if(TARGET troupe)
   # Helpers that unit tests and simulations share; Debian's Catch2 brings the main function.
@@ -72,11 +106,8 @@ add_dependencies(simulations simulation_tests unit_tests ${plugin_tests})
 
 if(NOT TROUPE_FUZZ)
   add_subdirectory(fuzz)
-  add_subdirectory(json)
+  add_subdirectory(clients/http/json)
 endif()
-foreach(folder audit sasl_security sdk storage_security tls conformance plugins embedded package
-               bench robustness compat lint docs zoo_cfg console contract)
-  if(EXISTS "${CMAKE_CURRENT_SOURCE_DIR}/${folder}/CMakeLists.txt")
-    add_subdirectory(${folder})
-  endif()
+foreach(folder release conformance server clients recipes bench)
+  add_subdirectory(${folder})
 endforeach()

@@ -65,12 +65,8 @@ endif()
 
 # Adds ctest entry bench:NAME, which runs function test_NAME of test_mode.py.
 function(troupe_bench_test name timeout_s)
-  add_test(NAME "bench:${name}"
-           COMMAND /usr/bin/python3 -B "${CMAKE_CURRENT_SOURCE_DIR}/test_mode.py" ${name})
-  set_tests_properties(
-    "bench:${name}"
-    PROPERTIES LABELS bench TIMEOUT ${timeout_s}
-               ENVIRONMENT "TROUPE_BENCH_BIN=${CMAKE_RUNTIME_OUTPUT_DIRECTORY}")
+  troupe_process_test(bench:${name} test_mode.py ${timeout_s} ARGUMENTS ${name}
+                      ENVIRONMENT "TROUPE_BENCH_BIN=${CMAKE_RUNTIME_OUTPUT_DIRECTORY}")
 endfunction()
 
 if(TARGET troupe_program)

@@ -22,9 +22,10 @@ from runner.native import NATIVE
 from runner.neighbours import NEIGHBOURS
 from runner.queues import QUEUES
 from runner.security import SECURITY
-from runner.servers import KINDS, ROOT, BenchError
+from runner.servers import KINDS, BenchError
 from runner.single import SINGLE as ALONE
 from runner.workloads import COMPARABLE, ENSEMBLE, PAIRED, disk_folder
+from support.servers import ROOT, ServerError
 
 RESULTS = ROOT / "build" / "bench"
 SINGLE = {**ALONE, **NATIVE, **CATCHING_UP, **HTTP_API, **QUEUES, **DISCOVERY, **SECURITY}
@@ -229,6 +230,6 @@ def main():
 if __name__ == "__main__":
     try:
         sys.exit(main())
-    except BenchError as problem:
+    except ServerError as problem:
         say(f"bench: {problem}")
         sys.exit(2)

@@ -21,9 +21,10 @@ from runner import (catching_up, discovery, envelope, ephemerals, http_api, nati
                     queues, security, single, snapshots, tables)
 from runner.ensembles import BareEnsemble, TroupeEnsemble
 from runner.neighbours import NEIGHBOURS
-from runner.servers import ROOT, BareEpoll, BareKj, BenchError, Troupe, binary
+from runner.servers import BareEpoll, BareKj, Troupe, binary
 from runner.workloads import COMPARABLE, run_load
 from support.ports import FIRST_OUTGOING, free_port
+from support.servers import ROOT, ServerError
 
 TINY = {"count": 300, "warm_up": 0, "keys": 64, "stall": 60}
 
@@ -47,7 +48,7 @@ def expect_refusal(words, action):
     """`action` fails, and says why."""
     try:
         action()
-    except BenchError as problem:
+    except ServerError as problem:
         expect(words in str(problem), f"the message lacks '{words}': {problem}")
     else:
         raise AssertionError(f"nothing was refused with '{words}'")
@@ -115,7 +116,7 @@ def test_bare(folder):
         first, second, leader = ensemble.members
         first.process.send_signal(signal.SIGSTOP)
         run_load(ensemble, ("write", "--root", "/replicated"), keep=True, **TINY)
-        logs = [(member.data / "log").read_bytes() for member in (second, leader)]
+        logs = [(member.data_dir / "log").read_bytes() for member in (second, leader)]
         expect(logs[0] == logs[1] and b"/replicated" in logs[0], "the follower lacks the log")
         second.process.send_signal(signal.SIGSTOP)
         expect_refusal("does not answer", lambda: run_load(ensemble, ("write",), stall=0.2))
@@ -190,7 +191,7 @@ def test_ensemble(folder):
         expect(ensemble.leader() in ensemble.members, "the leader is somebody else")
         for load in (("mixed",), ("sessions",), ("watch",), ("create",), ("queue",)):
             verified(ensemble, *load, "--connections", 9)
-        modes = [member.ask(b"srvr").count(b"Mode: follower") for member in ensemble.members]
+        modes = [member.mode() == "follower" for member in ensemble.members]
         expect(sum(modes) == 2, f"followers: {modes}")
         results = [paired.measure(COMPARABLE[name], servers, timing, print)
                    for name in ("ensemble-write-64x16", "ensemble-sessions")]

@@ -1,7 +1,6 @@
 #!/usr/bin/python3
 """A real ZooKeeper ensemble is replaced by Troupe while clients hold locks, and then comes back."""
 
-import contextlib
 import json
 import pathlib
 import select
@@ -16,12 +15,12 @@ from kazoo.retry import KazooRetry
 
 from support import servers, wire
 from support.case import Worker, main
+from support.curator import CURATOR, compile_java, curator_installed
+from support.java_shell import Shell
+from support.kazoo_case import Writer
 from support.ports import free_port
-from support.servers import four_letter, wait_until
+from support.servers import SUPER_DIGEST, SUPER_LOGIN, wait_until
 from support.zookeeper_files import read_tree
-from test_java_shell import Shell
-from test_mixed_locks import CURATOR, JAVAC, curator_installed
-from test_reconfig import LOGIN, SUPER, Writer
 
 DEADLINE_S = 90
 CREDENTIALS = b"alice:secret"
@@ -45,18 +44,16 @@ class PingingWire(wire.Wire):
         raise TimeoutError(f"{self.address} did not answer request {xid}")
 
 
-class Member:
+class Member(servers.Server):
     """One zoo.cfg with its ports and directories, which ZooKeeper or Troupe runs."""
 
     def __init__(self, folder, number):
+        super().__init__(folder / str(number))
         self.number = number
-        self.home = folder / str(number)
-        self.data_dir, self.log_dir = self.home / "data", self.home / "logs"
-        self.config, self.output = self.home / "zoo.cfg", self.home / "output"
-        self.address = ("127.0.0.1", free_port())
+        self.log_dir, self.config = self.folder / "logs", self.folder / "zoo.cfg"
         self.line = (f"server.{number}=127.0.0.1:{free_port()}:{free_port()}:participant;"
                      f"127.0.0.1:{self.address[1]}")
-        self.process = None
+        self._program = []
         self.data_dir.mkdir(parents=True)
         (self.data_dir / "myid").write_text(f"{number}\n")
 
@@ -66,35 +63,26 @@ class Member:
             "initLimit=30", "syncLimit=30", "maxSessionTimeout=60000", "snapCount=100",
             "preAllocSize=1024", "admin.enableServer=false", "4lw.commands.whitelist=*",
             "extendedTypesEnabled=true", "reconfigEnabled=true",
-            f"DigestAuthenticationProvider.superDigest={SUPER}",
+            f"DigestAuthenticationProvider.superDigest={SUPER_DIGEST}",
             *(member.line for member in members), ""]))
 
-    def start(self, *command):
-        with open(self.output, "ab") as output:
-            self.process = subprocess.Popen([*command, self.config], stdin=subprocess.DEVNULL,
-                                            stdout=output, stderr=output, cwd=self.home)
+    def command(self):
+        return [*self._program, self.config]
 
     def start_zookeeper(self):
         method = COMPRESSION.get(self.number, "")
-        self.start(*JAVA, f"-Dzookeeper.snapshot.compression.method={method}",
-                   "-cp", f"{servers.ZOOKEEPER_CLASSPATH}:/usr/share/java/snappy-java.jar",
-                   "org.apache.zookeeper.server.quorum.QuorumPeerMain")
+        self._program = [*JAVA, f"-Dzookeeper.snapshot.compression.method={method}",
+                         "-cp", f"{servers.ZOOKEEPER_CLASSPATH}:/usr/share/java/snappy-java.jar",
+                         "org.apache.zookeeper.server.quorum.QuorumPeerMain"]
+        self.spawn()
 
     def start_troupe(self):
-        self.start(servers.troupe_program(), "run")
-
-    def stop(self):
-        if self.process:
-            self.process.terminate()
-            self.process.wait(servers.STOP_DEADLINE_S)
+        self._program = [servers.troupe_program(), "run"]
+        self.spawn()
 
     def mode(self):
-        if self.process.poll() is not None:
-            raise AssertionError(f"member {self.number} has ended:\n{self.output.read_text()}")
-        with contextlib.suppress(OSError):
-            status = four_letter(self.address, "srvr", timeout_s=2)
-            return status.partition("Mode: ")[2].partition("\n")[0]
-        return ""
+        self.check_alive()
+        return super().mode()
 
     def client(self):
         connection = PingingWire if self.process.args[0] == servers.JAVA else wire.Wire
@@ -110,7 +98,7 @@ class Member:
         return tree
 
     def zookeeper_files(self):
-        return {path: path.read_bytes() for path in self.home.glob("*/version-2/*")}
+        return {path: path.read_bytes() for path in self.folder.glob("*/version-2/*")}
 
 
 @unittest.skipUnless(servers.ZooKeeper.installed() and curator_installed(),
@@ -151,9 +139,8 @@ class Migration(unittest.TestCase):
         for member in self.members:
             member.configure(self.members)
             member.start_zookeeper()
-        source = pathlib.Path(__file__).parent / "support" / "CuratorLock.java"
-        subprocess.run([JAVAC, "-J-XX:TieredStopAtLevel=1", "-cp", CURATOR, "-d", self.folder,
-                        source], check=True, timeout=DEADLINE_S)
+        source = pathlib.Path(__file__).with_name("CuratorLock.java")
+        compile_java(source, self.folder)
         self.wait_for_leader()
 
     def kazoo(self, hosts):
@@ -226,8 +213,8 @@ class Migration(unittest.TestCase):
         self.wait_for_leader()
         self.assertEqual([member.zookeeper_files() for member in self.members], files)
         for member, suffix in zip(self.members, ("", r"\.gz", r"\.snappy")):
-            self.assertRegex(member.output.read_text(), rf'reading \S+/snapshot\.\w+{suffix}"')
-            self.assertRegex(member.output.read_text(), "import_finished .* digest=verified")
+            self.assertRegex(member.log(), rf'reading \S+/snapshot\.\w+{suffix}"')
+            self.assertRegex(member.log(), "import_finished .* digest=verified")
 
     def check_clients_and_tree(self):
         wait_until(lambda: self.holder.connected and self.waiter.connected, "kazoo", DEADLINE_S)
@@ -258,7 +245,7 @@ class Migration(unittest.TestCase):
         self.addCleanup(setattr, writer, "stopping", True)
         shell = Shell("{}:{}".format(*self.members[2].address))
         self.addCleanup(shell.quit)
-        shell.run(f"addauth digest {LOGIN}")
+        shell.run(f"addauth digest {SUPER_LOGIN}")
         for member in joiners:
             member.configure(self.members)
             member.start_troupe()
@@ -297,7 +284,7 @@ class Migration(unittest.TestCase):
         self.assertEqual(done.returncode, 0, done.stderr)
         self.assertGreaterEqual(int(json.loads(done.stdout)["sessions"]), len(self.sessions))
         for member in self.members:
-            for folder in member.home.glob("*/version-2"):
+            for folder in member.folder.glob("*/version-2"):
                 shutil.rmtree(folder)
             shutil.copytree(exported / "version-2", member.data_dir / "version-2")
             member.configure(self.members)

@@ -122,7 +122,7 @@ class Sasl(unittest.TestCase):
         cls.java = cls.enterClassContext(subprocess.Popen(
             [servers.JAVA, *servers.JVM_FLAGS, *(f"-D{key}={value}" for key, value in java.items()),
              "-Dorg.slf4j.simpleLogger.defaultLogLevel=off", "-cp", servers.ZOOKEEPER_CLASSPATH,
-             str(pathlib.Path(__file__).parent / "support" / "SaslLogin.java")],
+             str(pathlib.Path(__file__).with_name("SaslLogin.java"))],
             stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True))
         cls.addClassCleanup(cls.java.kill)
 

@@ -2,20 +2,18 @@
 """Writes the seeds of the fuzz targets, corpus/NAME/seed-*, from the protocol and from samples.
 
 Findings are kept beside them under names of their own; this script leaves those alone.
+Usage: PYTHONPATH=test test/fuzz/make_corpus.py
 """
 
 import gzip
 import pathlib
 import struct
 import subprocess
-import sys
+
+from support import wire, zookeeper_files as files
 
 HERE = pathlib.Path(__file__).resolve().parent
 ROOT = HERE.parents[1]
-sys.path.insert(0, str(ROOT / "test" / "conformance"))
-
-from support import wire, zookeeper_files as files  # noqa: E402
-
 FROZEN = ROOT / "test" / "frozen"
 
 
@@ -398,7 +396,7 @@ def zookeeper_files():
 
 
 def deployment():
-    golden = ROOT / "test" / "golden" / "config"
+    golden = ROOT / "test" / "unit" / "golden" / "config"
     for path in sorted(golden.glob("*.yaml")):
         text = path.read_bytes()
         if len(text) > 2500:

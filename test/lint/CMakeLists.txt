@@ -1,7 +1,12 @@
-# Tests of the lint driver. `./dev lint` runs the driver itself on the source tree.
+# The rules of the house, and tests of the tools that check the source tree and report on tests.
+# `./dev lint` runs the linters themselves.
 
-add_test(NAME lint_finds_violations
-         COMMAND /usr/bin/python3 -B "${CMAKE_CURRENT_SOURCE_DIR}/lint_test.py")
-set_tests_properties(
-  lint_finds_violations PROPERTIES LABELS lint TIMEOUT 300 SKIP_RETURN_CODE 77
-                                   ENVIRONMENT "TROUPE_SUITE=lint_finds_violations")
+set(tidy "${CMAKE_CURRENT_SOURCE_DIR}/tidy")
+add_test(NAME tidy COMMAND "${Python3_EXECUTABLE}" -B "${tidy}/tidy.py" "${PROJECT_SOURCE_DIR}")
+add_test(NAME tidy_finds_violations COMMAND "${Python3_EXECUTABLE}" -B "${tidy}/tidy_test.py")
+add_test(NAME unity_groups COMMAND "${Python3_EXECUTABLE}" -B "${tidy}/unity_groups_test.py")
+add_test(NAME build_scripts COMMAND "${Python3_EXECUTABLE}" -B "${tidy}/build_scripts_test.py")
+set_tests_properties(tidy tidy_finds_violations unity_groups build_scripts PROPERTIES LABELS tidy)
+
+troupe_process_test(lint:finds_violations lint_test.py 300)
+troupe_process_test(lint:skips test_skips.py 60)

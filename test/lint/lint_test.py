@@ -10,11 +10,9 @@ import sys
 import tempfile
 import unittest
 
+from support.skips import main
+
 HERE = pathlib.Path(__file__).resolve().parent
-sys.path.insert(0, str(HERE.parent / "conformance"))
-
-from support.skips import main  # noqa: E402
-
 LIST = "test/lint/released_files.txt"
 CLEAN_CPP = "int twice(int value) { return 2 * value; }\n"
 REDUNDANT_CPP = "inline bool same(int value) { return value == value; }\n"

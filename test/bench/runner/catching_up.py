@@ -5,8 +5,10 @@ import re
 import statistics
 import time
 
+from support.servers import START_DEADLINE_S, four_letter
+
 from .ensembles import TroupeEnsemble
-from .servers import START_DEADLINE_S, BenchError
+from .servers import BenchError
 from .workloads import run_load
 
 MILLION = 1_000_000
@@ -44,7 +46,7 @@ class Others:
 
 
 def connections_of(member):
-    found = re.search(rb"Connections: (\d+)", member.ask(b"srvr"))
+    found = re.search(r"Connections: (\d+)", four_letter(member.address, "srvr"))
     return int(found[1]) if found else 0
 
 
@@ -83,10 +85,9 @@ def figures_of(rounds):
 
 def expect_snapshot(member, seen):
     """Whether it was given a snapshot must be as the workload says."""
-    log = (member.folder / "log").read_text("utf-8", "replace")
-    if ("snapshot_received" in log) != seen:
+    if ("snapshot_received" in member.log()) != seen:
         raise BenchError(f"a member caught up {'without' if seen else 'by'} a snapshot; its log "
-                         f"is {member.folder / 'log'}")
+                         f"is {member.log_path}")
 
 
 def rounds_of(one_round, timing):

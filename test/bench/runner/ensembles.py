@@ -1,57 +1,31 @@
 """Three members of each kind on loopback, started and measured like one server."""
 
 import contextlib
-import re
 import shutil
 import time
 
+from support import ensemble
 from support.ports import free_port
+from support.servers import START_DEADLINE_S
 
-from .servers import (ROOT, START_DEADLINE_S, BareEpoll, BareFollower, BenchError, Server, Troupe,
-                      ZooKeeper, binary)
+from .servers import BareEpoll, BareFollower, BenchError, ZooKeeper, binary
 
 MEMBERS = (1, 2, 3)
-
-
-class TroupeMember(Troupe):
-    """One member of configs/ensemble-3.yaml."""
-
-    def __init__(self, folder, number, peers, **options):
-        super().__init__(folder, **options)
-        self.number = number
-        self.peers = peers
-
-    def command(self):
-        # Ports of its own: the one of the shipped configuration may be taken on this machine.
-        text = (ROOT / "configs" / "ensemble-3.yaml").read_text()
-        addresses = ", ".join(f'{id_}: "127.0.0.1:{ports[0]}"' for id_, ports in self.peers.items())
-        text, found = re.subn(r"members: \{[^}]*\}", f"members: {{ {addresses} }}", text)
-        if found != 1:
-            raise BenchError("configs/ensemble-3.yaml has no list of members to be replaced")
-        config = self.folder / "member.yaml"
-        config.write_text(text)
-        settings = {"node.id": self.number, "clients.listen": self.hosts,
-                    "http.listen": "127.0.0.1:0", "native.listen": "127.0.0.1:0",
-                    "node.data_dir": str(self.data), **self.options}
-        line = [self.program or binary("troupe"), "run", str(config)]
-        for name, value in settings.items():
-            line += ["--set", f"{name}={value}"]
-        return line
 
 
 class ZooKeeperMember(ZooKeeper):
     """One member with the usual zoo.cfg of an ensemble, and a heap of 512 MB."""
 
-    heap = "512m"
+    jvm_flags = ["-Xmx512m"]
     main_class = "org.apache.zookeeper.server.quorum.QuorumPeerMain"
 
-    def __init__(self, folder, number, peers, **options):
-        super().__init__(folder, **options)
+    def __init__(self, folder, number, peers):
+        super().__init__(folder)
         self.number = number
         self.peers = peers
 
     def configuration(self):
-        (self.data / "myid").write_text(f"{self.number}\n")
+        (self.data_dir / "myid").write_text(f"{self.number}\n")
         members = "".join(f"server.{id_}=127.0.0.1:{ports[0]}:{ports[1]}\n"
                           for id_, ports in self.peers.items())
         return super().configuration() + "initLimit=10\nsyncLimit=5\n" + members
@@ -61,13 +35,10 @@ class Ensemble:
     """Three members with data below `folder`; stands for one server in measurements."""
 
     kind = "ensemble"
-    member_type = Server
 
-    def __init__(self, folder, **options):
+    def __init__(self, folder, members):
         self.folder = folder
-        peers = {number: (free_port(), free_port()) for number in MEMBERS}
-        self.members = [self.member_type(folder / str(number), number, peers, **options)
-                        for number in MEMBERS]
+        self.members = members
 
     @property
     def hosts(self):
@@ -94,7 +65,7 @@ class Ensemble:
     def leader(self):
         """The member that leads."""
         for member in self.members:
-            if b"Mode: leader" in member.ask(b"srvr"):
+            if member.mode() == "leader":
                 return member
         raise BenchError(f"{self.kind}: nobody leads")
 
@@ -125,14 +96,23 @@ class TroupeEnsemble(Ensemble):
     """configs/ensemble-3.yaml, with ports of its own."""
 
     kind = "troupe"
-    member_type = TroupeMember
+
+    def __init__(self, folder, **options):
+        super().__init__(folder, list(ensemble.Ensemble(folder=folder).members.values()))
+        for member in self.members:
+            member.program = binary("troupe")
+            member.options.update(options)
 
 
 class ZooKeeperEnsemble(Ensemble):
     """Three ZooKeepers of Debian's package."""
 
     kind = "zookeeper"
-    member_type = ZooKeeperMember
+
+    def __init__(self, folder):
+        peers = {number: (free_port(), free_port()) for number in MEMBERS}
+        super().__init__(folder, [ZooKeeperMember(folder / str(number), number, peers)
+                                  for number in MEMBERS])
 
 
 class BareEnsemble(Ensemble):
@@ -141,9 +121,8 @@ class BareEnsemble(Ensemble):
     kind = "bare-epoll"
 
     def __init__(self, folder):
-        self.folder = folder
         followers = [BareFollower(folder / str(number)) for number in MEMBERS[:-1]]
-        self.members = [*followers, BareEpoll(folder / str(MEMBERS[-1]), followers=followers)]
+        super().__init__(folder, [*followers, BareEpoll(folder / str(MEMBERS[-1]), followers)])
 
     @property
     def hosts(self):

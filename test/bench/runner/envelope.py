@@ -11,6 +11,7 @@ import urllib.request
 from collections.abc import Iterator
 
 from support.ports import free_port
+from support.servers import Server, four_letter
 
 from . import first_answer
 from .catching_up import expect_snapshot
@@ -18,7 +19,7 @@ from .ensembles import TroupeEnsemble
 from .ephemerals import elections_won
 from .http_api import Figures
 from .paired import Timing
-from .servers import BenchError, Server, Troupe
+from .servers import BenchError, Troupe
 from .session import ADD_WATCH, LONG_SESSIONS, Session, sized
 from .single import figure, known_read, load_znodes
 
@@ -57,7 +58,7 @@ def require_resources(folder: pathlib.Path, znodes: int) -> None:
 
 
 def require_count(server: Server, name: str, expected: int) -> None:
-    found = re.search(rf"^{name}\t(\d+)", server.ask(b"mntr").decode(), re.MULTILINE)
+    found = re.search(rf"^{name}\t(\d+)", four_letter(server.address, "mntr"), re.MULTILINE)
     if found is None or int(found[1]) < expected:
         raise BenchError(f"{name} is {found[1] if found else 'missing'}, not at least {expected}")
 
@@ -126,7 +127,9 @@ def measure(folder: pathlib.Path, znodes: int) -> Readings:
     with contextlib.ExitStack() as cleanup:
         cleanup.callback(ensemble.wipe)
         cleanup.callback(ensemble.kill9)
-        alone = Troupe(founder.folder, **OPTIONS, **{"http.listen": http}).start()
+        alone = Troupe(folder / "alone", **OPTIONS, **{"http.listen": http})
+        alone.data_dir = founder.data_dir
+        alone.start()
         cleanup.callback(alone.kill9)
         readings = measure_alone(alone, http, znodes)
         alone.stop()

@@ -7,10 +7,12 @@ import struct
 import threading
 import time
 
+from support.servers import START_DEADLINE_S, Server
+
 from .ensembles import TroupeEnsemble
 from .http_api import Figures
 from .paired import Timing
-from .servers import START_DEADLINE_S, BenchError, Server
+from .servers import BenchError
 from .session import (CLOSE, CREATE, EPHEMERAL, EXISTS, LONG_SESSIONS, SET_DATA, Session,
                       create_record, sized)
 from .single import figure
@@ -41,7 +43,7 @@ def probe(session: Session, kind: str, done: threading.Event) -> tuple[float, bo
 
 def elections_won(ensemble: TroupeEnsemble) -> int:
     """Also counts a leader that lost its role and was elected again."""
-    return sum((member.folder / "log").read_text("utf-8", "replace").count(" leading ")
+    return sum(member.log().count(" leading ")
                for member in ensemble.members if member.process is not None)
 
 

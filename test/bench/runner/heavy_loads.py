@@ -11,9 +11,9 @@ from support.api import Api
 from support.heavy_clients import HeavyClients, open_watches, read_all
 from support.http import Http
 from support.servers import wait_until
+from support.servers import Server
 
 from .http_api import Figures
-from .servers import Server
 from .session import CREATE, Session, create_record
 from .single import figure
 from .workloads import run_load

@@ -14,10 +14,11 @@ from collections.abc import Callable
 from typing import Any
 
 from support.ports import free_port
+from support.servers import Server
 
 from .native import least
 from .paired import Timing
-from .servers import BenchError, Server, Troupe
+from .servers import BenchError, Troupe
 from .single import figure
 
 CONNECTIONS = 64
@@ -72,7 +73,7 @@ class HttpTroupe(Troupe):
         self.http_port = free_port()
         super().__init__(folder, **{"http.listen": f"127.0.0.1:{self.http_port}"})
 
-    def _answers(self) -> bool:
+    def answers(self) -> bool:
         try:
             send(self.http_port, ("GET", "/health/ready", ""))
         except OSError:
@@ -97,12 +98,12 @@ class Etcd(Server):
 
     def command(self) -> list[str]:
         clients, peers = f"http://{self.hosts}", f"http://127.0.0.1:{free_port()}"
-        return [installed("etcd", "etcd-server"), f"--data-dir={self.data}",
+        return [installed("etcd", "etcd-server"), f"--data-dir={self.data_dir}",
                 f"--listen-client-urls={clients}", f"--advertise-client-urls={clients}",
                 f"--listen-peer-urls={peers}", f"--initial-advertise-peer-urls={peers}",
                 f"--initial-cluster=default={peers}"]
 
-    def _answers(self) -> bool:
+    def answers(self) -> bool:
         try:
             send(self.port, self.request("read", KEYS[0]))
         except OSError:

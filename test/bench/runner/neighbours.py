@@ -8,8 +8,7 @@ from collections.abc import Callable
 
 from support.api import Api
 from support.heavy_clients import DISCONNECTED, REFUSALS
-from support.ports import free_port
-from support.servers import wait_until
+from support.servers import Server, wait_until
 
 from .ensembles import TroupeEnsemble, ZooKeeperEnsemble
 from .ephemerals import elections_won
@@ -17,7 +16,7 @@ from .heavy_loads import LOADS, Load, Scene, write_pipelined, writers
 from .http_api import Figures
 from .paired import Timing
 from .quiet_client import QuietClient, Samples, p99
-from .servers import BenchError, Server
+from .servers import BenchError
 from .session import LONG_SESSIONS
 from .single import figure
 
@@ -59,10 +58,9 @@ def latency_figures(alone: Samples, beside: Samples) -> Figures:
 def beside_load(load: Load, folder: pathlib.Path, timing: Timing,
                 scale: float) -> tuple[Figures, Samples]:
     ensemble = TroupeEnsemble(folder / "neighbours", **LONG_SESSIONS, **load.options)
-    ports = {member: free_port() for member in ensemble.members}
-    for member, port in ports.items():
-        member.options["http.listen"] = f"127.0.0.1:{port}"
-        if load.memory_cap_bytes:
+    ports = {member: member.http_port for member in ensemble.members}
+    if load.memory_cap_bytes:
+        for member in ensemble.members:
             member.launcher = ["prlimit", f"--data={load.memory_cap_bytes}"]
     with ensemble:
         leader = ensemble.leader()
@@ -84,7 +82,7 @@ def beside_load(load: Load, folder: pathlib.Path, timing: Timing,
             scene.clients.stop()
             beside = quiet.collect()
         repeated = sum(first != retry for first, retry in zip(first_results, keyed_results(port)))
-        alive = [member for member in ports if member.process and member.process.poll() is None]
+        alive = [member for member in ports if member.running()]
         figures = [
             *latency_figures(alone, beside),
             figure("retries without the first result", repeated, "", 0),

@@ -12,12 +12,13 @@ import urllib.request
 from typing import Any
 
 from support.ports import free_port
+from support.servers import Server
 
 from .ensembles import TroupeEnsemble
 from .http_api import Figures, HttpTroupe, send
 from .native import least, native_load
 from .paired import Timing
-from .servers import BenchError, Server, ZooKeeper
+from .servers import BenchError, ZooKeeper
 from .single import MILLION, figure
 
 BACKLOG = 10_000
@@ -51,10 +52,10 @@ class Redis(Server):
         if program is None:
             raise BenchError("redis-server is not installed; `./dev bench queue` installs it, and "
                              "--only troupe leaves it out")
-        return [program, "--bind", "127.0.0.1", "--port", str(self.port), "--dir", str(self.data),
+        return [program, "--bind", "127.0.0.1", "--port", str(self.port), "--dir", str(self.folder),
                 "--appendonly", "yes", "--appendfsync", "always", "--save", ""]
 
-    def _answers(self) -> bool:
+    def answers(self) -> bool:
         try:
             with socket.create_connection(("127.0.0.1", self.port), timeout=2) as link:
                 link.sendall(b"PING\r\n")
@@ -179,9 +180,7 @@ def first_take(ports: list[int]) -> tuple[int, str]:
 
 def failover(folder: pathlib.Path, backlog: int) -> Figures:
     ensemble = TroupeEnsemble(folder)
-    ports = {member: free_port() for member in ensemble.members}
-    for member, port in ports.items():
-        member.options["http.listen"] = f"127.0.0.1:{port}"
+    ports = {member: member.http_port for member in ensemble.members}
     with ensemble:
         Queue("http", ports[ensemble.leader()], folder / "ledger").run("fill", backlog)
         for port in ports.values():  # A linearizable read waits until the member has caught up.

@@ -8,11 +8,12 @@ from collections.abc import Sequence
 
 from support.pki import Authority
 from support.ports import free_port
+from support.servers import Server
 
 from .http_api import Figures
 from .native import least
 from .paired import Timing
-from .servers import Server, Troupe, ZooKeeper
+from .servers import Troupe, ZooKeeper
 from .single import figure
 from .workloads import PAIRED, run_load
 

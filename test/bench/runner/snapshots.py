@@ -14,7 +14,7 @@ OFTEN = {"log.snapshot_transactions": 20_000, "log.snapshot_log_bytes": "1TiB"}
 def snapshots_of(server):
     """The snapshots that exist, by name and time."""
     found = set()
-    for path in server.data.rglob("*snapshot*"):
+    for path in server.data_dir.rglob("*snapshot*"):
         with contextlib.suppress(FileNotFoundError):  # the server renames and removes them
             if path.is_file():
                 found.add((path.name, path.stat().st_mtime_ns))

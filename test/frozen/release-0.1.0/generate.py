@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Wrote `stored`, `expected` and installed_paths.txt. Usage: generate.py PREFIX
+"""Wrote `stored`, `expected` and installed_paths.txt. Usage: PYTHONPATH=test generate.py PREFIX
 
 PREFIX is an installation of release 0.1.0 (commit 83662f8). This script records how the files were
 made. Do not run it with a later program, and do not edit the files to make a test pass.
@@ -14,13 +14,11 @@ import time
 from pathlib import Path
 from typing import Any
 
+from kazoo.security import make_acl, make_digest_acl
+from support.release import OWNER, Server, dump_tree, finish_task, wait_for_run
+from support.servers import wait_until
+
 HERE = Path(__file__).resolve().parent
-sys.path.insert(0, str(HERE.parents[1] / "compat"))
-
-from harness.release import OWNER, Server, dump_tree, finish_task, wait_for_run  # noqa: E402
-from kazoo.security import make_acl, make_digest_acl  # noqa: E402
-from support.servers import wait_until  # noqa: E402
-
 CREATED_AT = 1748779200  # 2025-06-01T12:00:00Z, the server's wall clock.
 SESSION_TIMEOUT_S = 3600
 

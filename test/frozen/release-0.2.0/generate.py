@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Wrote the data, `expected` and installed_paths.txt. Usage: generate.py PREFIX
+"""Wrote the data, `expected` and installed_paths.txt. Usage: PYTHONPATH=test generate.py PREFIX
 
 PREFIX is an installation of release 0.2.0 (commit ca1278d5). This script records how the files were
 made. Do not run it with a later program, and do not edit the files to make a test pass.
@@ -12,13 +12,11 @@ import sys
 import time
 from pathlib import Path
 
+from support.answers import answer, offered
+from support.release import OWNER, Server, dump_tree
+from support.servers import wait_until
+
 HERE = Path(__file__).resolve().parent
-sys.path.insert(0, str(HERE.parents[1] / "compat"))
-
-from harness.answers import answer, offered  # noqa: E402
-from harness.release import OWNER, Server, dump_tree  # noqa: E402
-from support.servers import wait_until  # noqa: E402
-
 CREATED_AT = 1780315200  # 2026-06-01T12:00:00Z, the server's wall clock.
 TIMER_MS = 600_000
 DAY_MS = 86_400_000

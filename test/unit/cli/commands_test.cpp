@@ -36,14 +36,14 @@ outcome troupe_program(std::vector<const char*> arguments,
   return {code, out.str(), err.str()};
 }
 
-constexpr const char* good = "test/golden/config/ok_smallest.yaml";
-constexpr const char* bad = "test/golden/config/missing_wire.yaml";
+constexpr const char* good = "test/unit/golden/config/ok_smallest.yaml";
+constexpr const char* bad = "test/unit/golden/config/missing_wire.yaml";
 
 TEST_CASE("check says what it found", "[cli]") {
   const auto fine = troupe_program({"check", good});
   CHECK(fine.code == 0);
   CHECK(fine.err.empty());
-  CHECK(fine.out == "test/golden/config/ok_smallest.yaml: ok, 2 components\n"
+  CHECK(fine.out == "test/unit/golden/config/ok_smallest.yaml: ok, 2 components\n"
                     "  log (storage.wal)\n"
                     "  tree (tree.znode) uses log\n");
   const auto wrong = troupe_program({"check", bad});

@@ -1,4 +1,4 @@
-/// Pins every message about a deployment file, to the byte: test/golden/config/NAME.yaml and what
+/// Pins every message about a deployment file, to the byte: ../golden/config/NAME.yaml and what
 /// is said about it in NAME.expected. With TROUPE_UPDATE_GOLDEN=1 in the environment the expected
 /// texts are rewritten; read the diff. Lines of the form `#! --set PATH=VALUE` and
 /// `#! env NAME=VALUE` at the top of a file are what the command line and the environment hold.
@@ -20,7 +20,7 @@ namespace {
 
 namespace fs = std::filesystem;
 
-const fs::path folder = "test/golden/config";
+const fs::path folder = "test/unit/golden/config";
 
 std::string read(const fs::path& path) {
   std::ifstream file(path, std::ios::binary);

@@ -1,4 +1,4 @@
-/// Pins what is said about plugins that do not fit, to the byte: test/golden/plugin/NAME.yaml and
+/// Pins what is said about plugins that do not fit, to the byte: ../golden/plugin/NAME.yaml and
 /// NAME.expected, with the folder of the libraries called TOYS. With TROUPE_UPDATE_GOLDEN=1 in the
 /// environment the expected texts are rewritten; read the diff.
 
@@ -50,7 +50,7 @@ TEST_CASE("messages about plugins are the recorded ones", "[plugin][golden]") {
   const auto types = troupe::toys::types();
   const bool update = std::getenv("TROUPE_UPDATE_GOLDEN") != nullptr;
   std::set<fs::path> inputs;
-  for (const auto& entry : fs::directory_iterator("test/golden/plugin")) {
+  for (const auto& entry : fs::directory_iterator("test/unit/golden/plugin")) {
     if (entry.path().extension() == ".yaml") inputs.insert(entry.path());
   }
   REQUIRE(inputs.size() >= 5);

@@ -1,0 +1,43 @@
+# Troupe's own clients and interfaces: the shell, HTTP, C++, Python and the web console.
+
+if(NOT TARGET troupe_program)
+  return()
+endif()
+
+troupe_process_test(clients:call shell/test_call.py 120)
+troupe_process_test(clients:paged_listing shell/test_paged_listing.py 60)
+troupe_process_test(clients:plugin_commands shell/test_plugin_commands.py 60)
+troupe_process_test(clients:shell shell/test_shell.py 120)
+troupe_process_test(clients:shell_lock shell/test_shell_lock.py 120)
+troupe_process_test(clients:shell_multi shell/test_shell_multi.py 120)
+troupe_process_test(clients:suspend shell/test_suspend.py 120)
+troupe_process_test(clients:typed_shell shell/test_typed_shell.py 120)
+
+troupe_process_test(clients:http_api http/test_http_api.py 180)
+troupe_process_test(clients:http_api_ensemble http/test_http_api_ensemble.py 180)
+troupe_process_test(clients:retry_keys http/test_retry_keys.py 120)
+if(TARGET plugin_scheduler)
+  troupe_process_test(clients:http_api_recipes http/test_http_api_recipes.py 180)
+  troupe_process_test(clients:http_examples http/test_http_examples.py 180)
+endif()
+
+add_executable(native_client native/native_client.cpp)
+target_link_libraries(native_client PRIVATE Troupe::troupe)
+troupe_process_test(clients:native native/test_native.py 180
+                    ENVIRONMENT "NATIVE_CLIENT_PROGRAM=$<TARGET_FILE:native_client>")
+
+if(TARGET plugin_scheduler)
+  troupe_process_test(clients:python_client python/test_python_client.py 120)
+  troupe_process_test(clients:python_failover python/test_python_failover.py 180 SERIAL)
+  troupe_process_test(clients:python_install python/test_python_install.py 120)
+  troupe_process_test(clients:python_worker python/test_python_worker.py 120)
+endif()
+
+# The web console in headless Chromium. Every test_NAME.py becomes the entry console:NAME.
+if(TARGET plugin_scheduler)
+  file(GLOB scripts CONFIGURE_DEPENDS "${CMAKE_CURRENT_SOURCE_DIR}/console/test_*.py")
+  foreach(script IN LISTS scripts)
+    string(REGEX REPLACE ".*/test_(.*)\\.py$" "console:\\1" name "${script}")
+    troupe_process_test("${name}" "${script}" 300)
+  endforeach()
+endif()

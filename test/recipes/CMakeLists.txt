@@ -1,0 +1,51 @@
+# The recipes through real servers, their common contract, and the SDK that they are written with.
+# The tests of one recipe's C++ code are in plugins/NAME/test.
+
+# The typed recipe SDK, on a recipe that uses each of its facilities.
+troupe_small_test_program(sdk_tests sdk sdk/mailbox.cpp sdk/mailbox_test.cpp)
+troupe_add_schemas(sdk_tests PRIVATE "${TROUPE_SCHEMA_DIR}/recipe.capnp" sdk/mailbox.capnp)
+
+# The recipe contract, on the shipped recipes and on a recipe with planted faults.
+troupe_small_test_program(contract_tests contract contract/faulty_recipe_test.cpp
+                          contract/shipped_recipes_test.cpp)
+_troupe_embed_schemas(contract_tests "${TROUPE_SCHEMA_DIR}/recipe.capnp" contract/faulty.capnp)
+if(NOT TROUPE_TEST_OBJECTS)
+  add_dependencies(contract_tests program_and_plugins)
+endif()
+
+if(NOT TARGET troupe_program)
+  return()
+endif()
+
+add_subdirectory("${PROJECT_SOURCE_DIR}/configs/mixed-lock" mixed-lock)
+if(TARGET plugin_scheduler)
+  add_subdirectory("${PROJECT_SOURCE_DIR}/configs/parcels" parcels)
+endif()
+
+troupe_process_test(recipes:configuration test_configuration.py 120)
+troupe_process_test(recipes:discovery test_discovery.py 120)
+troupe_process_test(recipes:groups test_groups.py 120)
+troupe_process_test(recipes:locks test_locks.py 120)
+troupe_process_test(recipes:messaging_failover test_messaging_failover.py 240 SERIAL)
+troupe_process_test(recipes:mixed_http_locks test_mixed_http_locks.py 180)
+troupe_process_test(recipes:mixed_locks test_mixed_locks.py 180 SERIAL
+                    ENVIRONMENT "NATIVE_TURNS_PROGRAM=$<TARGET_FILE:native_turns>")
+troupe_process_test(recipes:queues test_queues.py 180)
+troupe_process_test(recipes:recipe_costs test_recipe_costs.py 120)
+troupe_process_test(recipes:stray_znodes test_stray_znodes.py 120)
+troupe_process_test(recipes:sync test_sync.py 120)
+troupe_process_test(recipes:topics test_topics.py 120)
+if(TARGET plugin_scheduler)
+  troupe_process_test(recipes:crowded_locks test_crowded_locks.py 60)
+  troupe_process_test(recipes:inbox test_inbox.py 180)
+  troupe_process_test(recipes:job_commands test_job_commands.py 120)
+  troupe_process_test(recipes:large_runs test_large_runs.py 240)
+  troupe_process_test(recipes:parcels test_parcels.py 120
+                      ENVIRONMENT "PARCELS_PROGRAM=$<TARGET_FILE:parcels>")
+  troupe_process_test(recipes:recipe_acls test_recipe_acls.py 120)
+  troupe_process_test(recipes:recipe_lists test_recipe_lists.py 60)
+  troupe_process_test(recipes:run_outcomes test_run_outcomes.py 120)
+  troupe_process_test(recipes:triggers test_triggers.py 120)
+  troupe_process_test(recipes:typed_jobs test_typed_jobs.py 120)
+  troupe_process_test(recipes:worker test_worker.py 240)
+endif()

@@ -1,0 +1,64 @@
+# What a release delivers beside the program: the installed SDK, the examples, the manual, the
+# Debian packages, and compatibility with earlier releases, whose samples are in test/frozen.
+
+if(NOT TARGET troupe)
+  return()
+endif()
+
+# The unit tests know this build folder as TOY_PLUGINS.
+add_subdirectory(plugins "${CMAKE_BINARY_DIR}/test/plugins")
+
+add_subdirectory("${PROJECT_SOURCE_DIR}/configs/embedded"
+                 "${CMAKE_BINARY_DIR}/test/embedded/programs")
+function(troupe_embedded_test part)
+  troupe_process_test(embedded:${part} embedded/test_embedded.py 300
+                      ARGUMENTS ${part} "${CMAKE_BINARY_DIR}" "$<TARGET_FILE_DIR:crew>")
+endfunction()
+foreach(part document smallest crew foremen)
+  troupe_embedded_test(${part})
+endforeach()
+
+if(NOT TARGET troupe_program)
+  return()
+endif()
+
+troupe_process_test(compat:rolling_upgrade compat/test_rolling_upgrade.py 240)
+
+# The marked examples of the manual, as printed. Each page has its own network namespace, so the
+# pages can use the default ports in parallel. CONTRIBUTING.md describes the markers.
+if(TARGET plugin_scheduler)
+  troupe_process_test(docs:runner docs/test_runner.py 180)
+  file(GLOB pages CONFIGURE_DEPENDS RELATIVE "${PROJECT_SOURCE_DIR}"
+       "${PROJECT_SOURCE_DIR}/docs/*.md")
+  foreach(page README.md ${pages})
+    file(STRINGS "${PROJECT_SOURCE_DIR}/${page}" markers REGEX "^ *<!-- *test:" LIMIT_COUNT 1)
+    if(markers)
+      troupe_process_test("docs:${page}" docs/run_page.py 180
+                          ARGUMENTS "${PROJECT_SOURCE_DIR}/${page}")
+    endif()
+  endforeach()
+endif()
+
+# The others take the build as it is shipped: a sanitized one accepts neither an unsanitized plugin
+# nor a preloaded clock.
+if(TROUPE_SANITIZE)
+  return()
+endif()
+
+troupe_embedded_test(installed)
+foreach(part headers example)
+  troupe_process_test(install:${part} plugins/test_install.py 600
+                      ARGUMENTS ${part} "${CMAKE_BINARY_DIR}")
+endforeach()
+troupe_process_test(install:guide plugins/test_guide.py 600 ARGUMENTS "${CMAKE_BINARY_DIR}")
+foreach(part subproject case_names)
+  troupe_process_test(cmake:${part} plugins/test_${part}.py 3600)
+endforeach()
+troupe_process_test(package:install package/test_package.py 600 ARGUMENTS "${CMAKE_BINARY_DIR}")
+
+troupe_process_test(compat:installed_api compat/test_installed_api.py 300
+                    ENVIRONMENT "TROUPE_BUILD=${CMAKE_BINARY_DIR}")
+if(TARGET plugin_scheduler)
+  troupe_process_test(compat:stored_state compat/test_stored_state.py 120)
+  troupe_process_test(compat:stored_recipes compat/test_stored_recipes.py 180)
+endif()

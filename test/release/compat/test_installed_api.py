@@ -1,0 +1,110 @@
+#!/usr/bin/python3
+"""Sources written for earlier releases build and run with an installation of TROUPE_BUILD."""
+
+import os
+import pathlib
+import subprocess
+import tempfile
+import unittest
+
+from support.case import main
+from support.release import DEADLINE_S, FROZEN, FROZEN_0_2, Server
+
+WITH_SCHEDULER = not os.environ.get("TROUPE_WITHOUT_SCHEDULER")
+
+
+def run(*command, timeout_s=240):
+    done = subprocess.run(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
+                          timeout=timeout_s, check=False)
+    if done.returncode != 0:
+        raise AssertionError(f"{' '.join(map(str, command))} exited with {done.returncode}:\n"
+                             f"{done.stdout}")
+    return done.stdout
+
+
+class InstalledApi(unittest.TestCase):
+
+    @classmethod
+    def setUpClass(cls):
+        folder = cls.enterClassContext(tempfile.TemporaryDirectory(prefix="troupe-compat-"))
+        cls.work = pathlib.Path(folder)
+        cls.prefix = cls.work / "prefix"
+        run("cmake", "--install", os.environ["TROUPE_BUILD"], "--prefix", cls.prefix)
+
+    def build(self, project, *options):
+        folder = self.work / project.parent.name / project.name
+        run("cmake", "-G", "Ninja", "-S", project, "-B", folder,
+            f"-DCMAKE_PREFIX_PATH={self.prefix}", *options)
+        run("cmake", "--build", folder, "--parallel", "1")
+        return folder
+
+    def deployment_file(self, plugin, component):
+        """The frozen deployment file with a frozen plugin mounted at /COMPONENT."""
+        text = (FROZEN / "deployment.yaml").read_text("utf-8")
+        text = text.replace("[ lock,", f"[ {plugin}, lock,")
+        if not WITH_SCHEDULER:
+            text = text.replace(", scheduler ]", " ]").replace("  tasks:", "  # tasks:")
+        file = self.work / "deployment.yaml"
+        text += f"  {component}: {{ type: recipe.{plugin}, mount: /{component} }}\n"
+        file.write_text(text, "utf-8")
+        return file
+
+    def test_every_header_schema_and_cmake_file_is_still_installed(self):
+        paths = {path for release in (FROZEN, FROZEN_0_2)
+                 for path in (release / "installed_paths.txt").read_text("utf-8").splitlines()}
+        if not WITH_SCHEDULER:
+            paths.remove("share/troupe/schemas/scheduler.capnp")
+        self.assertIn("include/troupe/client/lock.hpp", paths)
+        self.assertEqual([path for path in paths if not (self.prefix / path).is_file()], [])
+
+    def test_the_plugin_and_the_client_build_and_work(self):
+        plugin = self.build(FROZEN / "plugin")
+        client = self.build(FROZEN / "client", f"-DWITH_SCHEDULER={WITH_SCHEDULER}")
+        server = Server(self.prefix / "bin" / "troupe", self.deployment_file("groups", "group"))
+        server.arguments = ["--plugin-path", plugin / "plugins"]
+        with server:
+            output = run(client / "client", server.native, timeout_s=DEADLINE_S)
+            self.assertEqual(output.splitlines(), [
+                "lock: held by frozen", "lock: released", "group: size 1", "group: size 2",
+                *(["scheduler: revision 1"] if WITH_SCHEDULER else []), "memory_tree: 1 then 0"])
+            if WITH_SCHEDULER:
+                job = server.json("tasks", "show", "from-client")["job"]
+                self.assertEqual(job["tasks"][0]["mostAttempts"], 7)
+
+    def test_find_package_accepts_each_released_version(self):
+        project = self.work / "versions"
+        project.mkdir()
+        (project / "CMakeLists.txt").write_text(
+            "cmake_minimum_required(VERSION 3.25)\nproject(versions LANGUAGES CXX)\n"
+            "find_package(Troupe ${WANTED} REQUIRED)\n")
+        for version in ("0.1", "0.2"):
+            self.build(project, f"-DWANTED={version}")
+        with self.assertRaisesRegex(AssertionError, r'requested\s+version\s+"0.999"'):
+            self.build(project, "-DWANTED=0.999")
+
+    def test_the_typed_plugin_builds_and_works(self):
+        def read(name):
+            return server.api.call("notes", "read", name=name, wait_ms=20_000).ok().json
+
+        plugin = self.build(FROZEN_0_2 / "plugin")
+        server = Server(self.prefix / "bin" / "troupe", self.deployment_file("notes", "notes"))
+        server.arguments = ["--plugin-path", plugin / "plugins", "--set", "http.api=true"]
+        with server:
+            server.wait_for_recipes()
+            for key, revision in (("a", 1), ("b", 2), ("a", 1)):
+                written = server.api.with_key(key).call("notes", "write", name="n", text=key)
+                self.assertEqual(written.json, {"revision": revision})
+            self.assertEqual(read("n"), {"text": "b", "revision": 2})
+            self.assertEqual(server.api.call("notes", "write", name="n", text="x" * 11).outcome,
+                             (413, "limit_exceeded"))
+            server.run("call", "notes", "remind", "name=later", "delay_ms=100")
+            self.assertEqual(read("later")["text"], "from a timer")
+            session = server.api.session()
+            session.call("notes", "attend").ok()
+            session.delete("/sessions").ok()
+            self.assertEqual(read("farewell")["text"], "from a batch")
+
+
+if __name__ == "__main__":
+    os.environ.pop("TROUPE_PLUGIN_PATH", None)
+    main()

@@ -1,0 +1,142 @@
+#!/usr/bin/python3
+"""The current program opens the data of release 0.2.0, and answers as that release did."""
+
+import json
+import shutil
+import subprocess
+import unittest
+
+from support.answers import AGES, GENERATED, MESSAGES, answer, comparable, offered
+from support.case import main
+from support.release import DEADLINE_S, FROZEN_0_2, Server, assert_same_tree, dump_tree
+from support.servers import troupe_program, wait_until
+
+WAIT_MS = 20_000
+
+
+def expected(name):
+    return json.loads((FROZEN_0_2 / "expected" / f"{name}.json").read_text("utf-8"))
+
+
+class StoredRecipes(unittest.TestCase):
+    maxDiff = None
+
+    def open(self, source="stored", at="time"):
+        self.server = Server(troupe_program(), FROZEN_0_2 / "deployment.yaml",
+                             expected("context")[at])
+        if source.endswith(".backup"):
+            for words in (["verify"], ["restore", "--data-dir", self.server.data_dir]):
+                subprocess.run([troupe_program(), "backup", *words, FROZEN_0_2 / source],
+                               timeout=DEADLINE_S, check=True)
+        else:
+            shutil.copytree(FROZEN_0_2 / source, self.server.data_dir)
+        if source == "encrypted":
+            self.server.encrypt()
+        self.enterContext(self.server).wait_for_recipes()
+
+    def call(self, component, method, /, **parameters):
+        return self.server.api.call(component, method, **parameters).ok().json
+
+    def replay(self, exchanges, varying=frozenset()):
+        self.assertTrue(exchanges)
+        for request, frozen in exchanges:
+            with self.subTest(request):
+                self.assertEqual(comparable(answer(self.server, request), frozen, varying), frozen)
+
+    def replay_reads(self, *words):
+        """Replays the HTTP reads whose path has one of the words."""
+        self.replay([(request, frozen) for request, frozen in expected("reads")
+                     if isinstance(request, list)
+                     and any(word in request[1] for word in words)], MESSAGES | AGES)
+
+    def assert_tree(self, frozen):
+        actual = dump_tree(self.server)
+        # Each new leader writes to a service's znode, in release 0.2.0 too.
+        for field in ("version", "mzxid", "mtime"):
+            for tree in (actual, frozen):
+                del tree["/troupe/services/web"]["stat"][field]
+        assert_same_tree(self, actual, frozen)
+
+    def take(self, queue):
+        messages = self.call("queues", "take", queue=queue, wait_ms=WAIT_MS)["messages"]
+        return [message["data"] for message in messages]
+
+    def test_znodes_and_answers_are_unchanged(self):
+        self.open()
+        self.assert_tree(expected("tree"))
+        self.assertEqual(set(expected("offered")) - set(offered(self.server)), set())
+        self.replay(expected("reads"), MESSAGES | AGES)
+
+    def test_sessions_tokens_and_receipts_continue_their_work(self):
+        self.open()
+        self.replay(expected("writes"), MESSAGES | GENERATED)
+
+    def test_a_retry_gets_the_first_result_and_changes_nothing(self):
+        self.open()
+        self.replay(expected("retries"))
+        # The old records must also outlive a record and a snapshot of the current program.
+        session = self.server.api.with_headers(expected("context")["session"])
+        for api in (session, self.server.api):
+            api.with_key("new").call("sync", "add", name="new").ok()
+        self.server.run("backup", "save", self.server.data_dir.with_name("discarded"))
+        self.server.stop()
+        self.server.start().wait_for_recipes()
+        self.replay(expected("retries"))
+        self.replay_reads("/tree", "/queues", "/sync", "/config", "/tasks")
+
+    def test_the_encrypted_directory_has_the_same_state(self):
+        self.open("encrypted")
+        marker = {"/app/marker": expected("context")["encrypted_marker"]}
+        self.assert_tree(expected("tree") | marker)
+        self.replay(expected("retries"))
+        self.replay_reads("/tree", "/queues", "/config", "/tasks")
+
+    def test_the_backup_restores(self):
+        self.open("state.backup")
+        self.replay_reads("/tree", "/queues/peek", "/topics/stats", "/config/history",
+                          "/sync/get_counter", "/tasks/describe_job", "/services/get")
+
+    def test_stored_timers_fire(self):
+        self.open(at="timers_due")
+        for queue in ("delayed", "invisible"):
+            self.assertEqual(self.take(queue), [queue])
+        wait_until(lambda: self.call("queues", "stats", queue="expiring")["ready"] == 0,
+                   "the TTL of the message")
+        wait_until(lambda: self.call("topics", "stats", topic="brief")["messages"] == 0,
+                   "the retention of the topic")
+        wait_until(lambda: self.server.api.call("services", "get", service="web", id="b").status
+                   == 404, "the TTL of the instance")
+        wait_until(lambda: self.call("tasks", "list_runs", job="timed")["runs"], "the fire time")
+
+    def test_the_end_of_the_stored_session_releases_what_it_held(self):
+        self.open()
+        self.server.api.delete("/sessions", expected("context")["session"]).ok()
+        self.assertEqual(self.take("bound"), ["bound"])
+        self.assertEqual(self.server.api.claims("/troupe/locks/backup"), [])
+        wait_until(lambda: self.call("groups", "describe", group="crawlers")["size"] == 0,
+                   "the empty view")
+
+    def test_rules_deliver_stored_and_new_events_without_a_gap(self):
+        self.open()
+        self.call("triggers", "resume", name="held")
+        self.server.api.put("/tree/watched/b", b"after").ok()
+        for name in ("live", "held"):
+            wait_until(lambda: self.call("triggers", "describe", name=name)["done"] >= 2, name)
+            events = [json.loads(message["data"])
+                      for message in self.call("topics", "read", topic=name)["messages"]]
+            self.assertEqual([event.get("data") for event in events], ["before", "after"])
+
+
+class Comparison(unittest.TestCase):
+
+    def test_only_added_fields_and_varying_values_pass(self):
+        frozen = {"code": "busy", "detail": "old", "items": [{"n": 1}]}
+        grown = {"code": "busy", "detail": "new", "items": [{"n": 1, "more": 2}], "more": 3}
+        self.assertEqual(comparable(grown, frozen, MESSAGES), frozen)
+        for change in ({"code": "other"}, {"detail": 1}, {"detail": ""}, {"items": []},
+                       {"items": [{}]}, {"items": [{"n": "1"}]}):
+            self.assertNotEqual(comparable(grown | change, frozen, MESSAGES), frozen, change)
+
+
+if __name__ == "__main__":
+    main()

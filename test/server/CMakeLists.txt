@@ -1,0 +1,104 @@
+# Servers and ensembles as their operators meet them.
+
+troupe_small_test_program(audit_tests audit security/audit_test.cpp)
+troupe_small_test_program(sasl_security_tests sasl security/sasl_test.cpp)
+target_link_libraries(sasl_security_tests PRIVATE troupe_cli)
+troupe_small_test_program(storage_security_tests storage_security security/storage/files_test.cpp
+                          security/storage/matrix_test.cpp)
+troupe_small_test_program(tls_tests tls security/tls/engine_test.cpp security/tls/ensemble_test.cpp)
+
+# The parsers of ZooKeeper's configuration. server:zoo_cfg tests the translation as a whole.
+troupe_small_test_program(zoo_cfg_tests zoo_cfg deployment/parsers_test.cpp
+                          "${PROJECT_SOURCE_DIR}/test/fuzz/targets/zoo_cfg.cpp")
+target_link_libraries(zoo_cfg_tests PRIVATE troupe_zoo_cfg)
+target_compile_definitions(
+  zoo_cfg_tests PRIVATE "ZOO_CFG_CORPUS=\"${PROJECT_SOURCE_DIR}/test/fuzz/corpus/zoo_cfg\"")
+
+if(NOT TARGET troupe_program)
+  return()
+endif()
+
+troupe_process_test(server:addresses deployment/test_addresses.py 120)
+troupe_process_test(server:configs deployment/test_configs.py 180)
+troupe_process_test(server:debugging deployment/test_debugging.py 60)
+troupe_process_test(server:failed_recipe deployment/test_failed_recipe.py 120)
+troupe_process_test(server:load_balancing deployment/test_load_balancing.py 180)
+troupe_process_test(server:plugin_options deployment/test_plugin_options.py 60)
+troupe_process_test(server:service_status deployment/test_service_status.py 120)
+troupe_process_test(server:typed_deployment deployment/test_typed_deployment.py 60)
+if(TARGET plugin_scheduler)
+  troupe_process_test(server:kubernetes deployment/test_kubernetes.py 180)
+  troupe_process_test(server:zoo_cfg deployment/test_zoo_cfg.py 180)
+endif()
+
+troupe_process_test(server:directory_in_use storage/test_directory_in_use.py 120)
+troupe_process_test(server:failing_disk storage/test_failing_disk.py 180)
+troupe_process_test(server:foreign_files storage/test_foreign_files.py 60)
+troupe_process_test(server:import storage/test_import.py 180)
+troupe_process_test(server:kill9 storage/test_kill9.py 300)
+troupe_process_test(server:lost_log_end storage/test_lost_log_end.py 120)
+troupe_process_test(server:restore storage/test_restore.py 120)
+if(TARGET plugin_scheduler)
+  troupe_process_test(server:backup storage/test_backup.py 180)
+  troupe_process_test(server:inspect storage/test_inspect.py 120)
+endif()
+
+set(hanging_plugin "HANGING_PLUGIN=$<TARGET_FILE:toy_plugin_hanging>")
+troupe_process_test(server:damaged_member ensemble/test_damaged_member.py 240)
+troupe_process_test(server:ensemble ensemble/test_ensemble.py 240 SERIAL)
+troupe_process_test(server:ensemble_configs ensemble/test_ensemble_configs.py 240 SERIAL)
+troupe_process_test(server:ensemble_history ensemble/test_ensemble_history.py 240 SERIAL)
+troupe_process_test(server:ensemble_members ensemble/test_ensemble_members.py 120)
+troupe_process_test(server:ensemble_plugins ensemble/test_ensemble_plugins.py 120 SERIAL
+                    ENVIRONMENT "${hanging_plugin}")
+troupe_process_test(server:foreign_member ensemble/test_foreign_member.py 240)
+troupe_process_test(server:leaderless ensemble/test_leaderless.py 120)
+troupe_process_test(server:read_only ensemble/test_read_only.py 180)
+troupe_process_test(server:reconfig ensemble/test_reconfig.py 240)
+troupe_process_test(server:run_ensemble ensemble/test_run_ensemble.py 120)
+troupe_process_test(server:slow_writes ensemble/test_slow_writes.py 120
+                    ENVIRONMENT "${hanging_plugin}")
+
+troupe_process_test(server:http monitoring/test_http.py 120)
+troupe_process_test(server:http_faults monitoring/test_http_faults.py 180)
+troupe_process_test(server:http_metrics monitoring/test_http_metrics.py 120)
+troupe_process_test(server:top monitoring/test_top.py 180)
+troupe_process_test(server:zookeeper_alerts monitoring/test_zookeeper_alerts.py 120)
+if(TARGET plugin_scheduler)
+  troupe_process_test(server:monitoring_files monitoring/test_monitoring_files.py 120)
+endif()
+
+troupe_process_test(server:encryption security/test_encryption.py 180)
+troupe_process_test(server:tls security/test_tls.py 180)
+if(TARGET plugin_scheduler)
+  troupe_process_test(server:audit security/test_audit.py 120)
+  troupe_process_test(server:disclosure security/test_disclosure.py 60)
+  troupe_process_test(server:secure_deployment security/test_secure_deployment.py 180)
+endif()
+
+troupe_process_test(server:bad_input limits/test_bad_input.py 240)
+troupe_process_test(server:hostile_bytes limits/test_hostile_bytes.py 120)
+troupe_process_test(server:hostile_floods limits/test_hostile_floods.py 120)
+troupe_process_test(server:hostile_pace limits/test_hostile_pace.py 120)
+troupe_process_test(server:many_children limits/test_many_children.py 120)
+troupe_process_test(server:mount_budgets limits/test_mount_budgets.py 120)
+troupe_process_test(server:session_end limits/test_session_end.py 60)
+troupe_process_test(server:tree_limit limits/test_tree_limit.py 180)
+if(TARGET plugin_topic)
+  add_executable(fanout_client limits/fanout_client.cpp)
+  target_link_libraries(fanout_client PRIVATE Troupe::client ZLIB::ZLIB)
+  troupe_add_schemas(fanout_client PRIVATE "${TROUPE_SCHEMA_DIR}/recipe.capnp"
+                     "${TROUPE_SCHEMA_DIR}/topic.capnp")
+  troupe_process_test(server:fanout limits/test_fanout.py 300
+                      ENVIRONMENT "FANOUT_CLIENT_PROGRAM=$<TARGET_FILE:fanout_client>")
+endif()
+
+# Ensembles under load and faults. TROUPE_ROBUSTNESS_ROUNDS=N repeats every fault N times.
+troupe_process_test(robustness:history robustness/test_history.py 60)
+foreach(name processes partitions stale_sync disks clients failover load_generator)
+  troupe_process_test(robustness:${name} robustness/test_${name}.py 3600 SERIAL
+                      ENVIRONMENT "TROUPE_BENCH_PROGRAM=$<TARGET_FILE:troupe_bench>")
+endforeach()
+if(TARGET plugin_scheduler)
+  troupe_process_test(robustness:isolation robustness/test_isolation.py 240 SERIAL)
+endif()

@@ -1,0 +1,130 @@
+"""Runs a server with the files of an earlier release and reads its state."""
+
+import json
+import pathlib
+import subprocess
+import time
+
+from kazoo.client import KazooClient
+
+from . import servers
+from .api import Api
+from .http import Http
+from .ports import free_port
+
+FROZEN = servers.ROOT / "test" / "frozen" / "release-0.1.0"
+FROZEN_0_2 = FROZEN.with_name("release-0.2.0")
+STORAGE_KEY = bytes(range(32)).hex()  # The key of the frozen encrypted directory.
+OWNER = "ann:secret"  # The digest identity that may read every stored znode.
+DEADLINE_S = 60
+
+
+class Server(servers.Troupe):
+    """`program` on free loopback ports. If `now` is given, its wall clock starts at that time."""
+
+    defaults = {}
+
+    def __init__(self, program, config=FROZEN / "deployment.yaml", now=None):
+        self.native = f"127.0.0.1:{free_port()}"
+        self.api = Api(free_port())
+        super().__init__(config, {"native.listen": self.native,
+                                  "http.listen": f"127.0.0.1:{self.api.port}"},
+                         program=str(program))
+        self._clients = []
+        if now is not None:
+            self._shift_clock(now)
+
+    def _shift_clock(self, now):
+        library = self.folder / "shifted_clock.so"
+        source = pathlib.Path(__file__).with_name("shifted_clock.c")
+        subprocess.run(["cc", "-shared", "-fPIC", "-o", library, source], check=True)
+        self.variables = {"LD_PRELOAD": library, "CLOCK_SHIFT_S": str(round(now - time.time()))}
+
+    def encrypt(self):
+        """Turns on encryption and compression for the next start."""
+        file = self.folder / "storage.key"
+        file.touch(0o600)
+        file.write_text(STORAGE_KEY + "\n")
+        self.options.update({"log.encryption_key_file": file, "log.compression": "zstd"})
+
+    def wait_for_recipes(self):
+        servers.wait_until(lambda: Http(self.api.port).answers("/health") and self.api.serves(),
+                           "all components to serve")
+
+    def command_line(self, *words):
+        return [self.program, "--server", self.native, *map(str, words)]
+
+    def run(self, *words, expect=0):
+        """Runs a command of the program against this server and returns its output."""
+        done = subprocess.run(self.command_line(*words), capture_output=True, text=True,
+                              stdin=subprocess.DEVNULL, timeout=DEADLINE_S, check=False)
+        if done.returncode != expect:
+            raise AssertionError(f"troupe {' '.join(map(str, words))} exited with "
+                                 f"{done.returncode}, not {expect}: {done.stdout}{done.stderr}")
+        return done.stdout
+
+    def json(self, *words):
+        return json.loads(self.run("--json", "--auth", f"digest:{OWNER}", *words))
+
+    def connect(self, **options):
+        """Returns a connected ZooKeeper client, which `close_clients` closes."""
+        client = KazooClient(self.hosts, **options)
+        self._clients.append(client)
+        client.start(DEADLINE_S)
+        return client
+
+    def close_clients(self):
+        while self._clients:
+            client = self._clients.pop()
+            client.stop()
+            client.close()
+
+    def __exit__(self, kind, error, trace):
+        self.close_clients()
+        super().__exit__(kind, error, trace)
+
+
+def dump_tree(server):
+    """Maps every path to its data, ACL and stat. Data is decoded as Latin-1, which is lossless.
+
+    It leaves out `.sdk`, which no client may read.
+    """
+    client = server.connect(auth_data=[("digest", OWNER)])
+    nodes = {}
+    pending = ["/"]
+    while pending:
+        path = pending.pop()
+        data, stat = client.get(path)
+        nodes[path] = {
+            "data": None if data is None else data.decode("latin-1"),
+            "acl": [f"{acl.id.scheme}:{acl.id.id}:{acl.perms}" for acl in client.get_acls(path)[0]],
+            "stat": stat._asdict(),
+        }
+        pending += (f"{path.rstrip('/')}/{child}" for child in client.get_children(path)
+                    if child != ".sdk")
+    return dict(sorted(nodes.items()))
+
+
+def assert_same_tree(case, actual, frozen):
+    """Compares two results of `dump_tree`."""
+    case.assertEqual(list(actual), list(frozen))
+    for path, node in frozen.items():
+        case.assertEqual(actual[path], node, path)
+
+
+def finish_task(worker, name, result=b"", state="succeeded"):
+    """Waits until the worker `w1` is assigned JOB.RUN.TASK and reports its outcome."""
+    path = f"/tasks/inbox/w1/{name}"
+    servers.wait_until(lambda: worker.exists(path) and not worker.exists(f"{path}/report"),
+                       f"the assignment {name}")
+    header = worker.get(path)[0].split(b"\n\n")[0].splitlines()
+    attempt = [line for line in header if line.startswith((b"attempt:", b"fence:"))]
+    worker.create(f"{path}/report",
+                  b"\n".join([f"state: {state}".encode(), *attempt, b"", result]))
+
+
+def wait_for_run(server, job, run, state):
+    servers.wait_until(
+        lambda: run in [row["run"]
+                        for row in server.json("tasks", "runs", job, "--state", state)["runs"]],
+        f"run {run} of job {job} to reach the state {state}", poll_s=0.05)
