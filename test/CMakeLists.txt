@@ -27,6 +27,13 @@ function(troupe_small_test_program name prefix)
   _troupe_add_cases(${name} "${prefix}:" unit)
 endfunction()
 
+# For programs and plugins whose speed no test needs: they compile faster without optimisation.
+function(troupe_do_not_optimise)
+  foreach(target IN LISTS ARGN)
+    target_compile_options(${target} PRIVATE $<$<CONFIG:Release>:-O0> $<$<CONFIG:Release>:-g0>)
+  endforeach()
+endfunction()
+
 # troupe_process_test(LABEL:NAME SCRIPT TIMEOUT_S [SERIAL] [ARGUMENTS ...] [ENVIRONMENT ...])
 #
 # SERIAL is for a test whose short timeouts a busy neighbour could exceed. The timeout is also the

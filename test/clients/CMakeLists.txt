@@ -23,6 +23,7 @@ endif()
 
 add_executable(native_client native/native_client.cpp)
 target_link_libraries(native_client PRIVATE Troupe::troupe)
+troupe_do_not_optimise(native_client)
 troupe_process_test(clients:native native/test_native.py 180
                     ENVIRONMENT "NATIVE_CLIENT_PROGRAM=$<TARGET_FILE:native_client>")
 

@@ -18,8 +18,10 @@ if(NOT TARGET troupe_program)
 endif()
 
 add_subdirectory("${PROJECT_SOURCE_DIR}/configs/mixed-lock" mixed-lock)
+troupe_do_not_optimise(native_turns)
 if(TARGET plugin_scheduler)
   add_subdirectory("${PROJECT_SOURCE_DIR}/configs/parcels" parcels)
+  troupe_do_not_optimise(parcels)
 endif()
 
 troupe_process_test(recipes:configuration test_configuration.py 120)

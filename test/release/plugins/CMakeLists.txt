@@ -10,6 +10,7 @@ function(toy_library name source)
   add_library(${target} MODULE "libraries/${source}")
   target_link_libraries(${target} PRIVATE troupe)
   target_compile_definitions(${target} PRIVATE ${ARGN})
+  troupe_do_not_optimise(${target})
   set_target_properties(${target} PROPERTIES PREFIX lib OUTPUT_NAME troupe_${name}
                                              LIBRARY_OUTPUT_DIRECTORY "${folder}")
   set(libraries ${libraries} ${target} PARENT_SCOPE)
