@@ -139,6 +139,11 @@ components:
     # used before, so that zxids and fencing tokens of locks keep growing. (number, from 1 to
     # 2000000000)
     min_epoch: 1
+    # Prepares the way back to release 0.2.0: the leader stores retry results as that release
+    # does, and each server logs downgrade_allowed when its data is ready. Meanwhile a write to
+    # the tree takes only a session's growing numbers as its Idempotency-Key. Setting it on one
+    # member is enough. (true or false)
+    allow_downgrade: false
 
   # Links to the other servers over TCP: authenticated, in order, by server id.
   # Gives peer; needs nothing.
@@ -260,6 +265,11 @@ components:
 #    # A member whose disk is full, or hangs, serves on without counting, and keeps in memory what
 #    # is to be logged. When that is more than this, it stops. (size, from 1KiB to 64GiB)
 #    max_unlogged_bytes: 256MiB
+#    # Prepares the way back to release 0.2.0: the leader stores retry results as that release
+#    # does, and each server logs downgrade_allowed when its data is ready. Meanwhile a write to
+#    # the tree takes only a session's growing numbers as its Idempotency-Key. Setting it on one
+#    # member is enough. (true or false)
+#    allow_downgrade: false
 
   # Client sessions that survive the loss of a server: opening, resuming, expiry.
   # Gives session; needs broadcast, tree.

@@ -236,7 +236,7 @@ class Strays(MessagingCase):
         with self.refused("no_node", "no available instance"):
             services.pick(service=self.name)
         heartbeat_with_ttl(b'"ttl_ms":100', b'"ttl_ms":3600000')
-        self.assertEqual(services.pick(service=self.name)["instance"]["id"], "a")
+        self.assertEqual(services.pick(service=self.name)["id"], "a")
         expire()
         self.assertEqual(self.admin.get(f"{path}/x")[0], b"foreign")
         self.admin.delete(f"{path}/x")
