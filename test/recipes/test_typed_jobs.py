@@ -123,9 +123,13 @@ class Units(CommandCase):
             self.assertEqual(moved["offset"], offset)
 
     def test_ttls_and_quotas(self):
-        for name, ttl in (("/unit", "5s"), ("/bare", "5000")):
-            self.troupe("create", "-t", ttl, name)
-            self.assertIn("5000", self.troupe("tree-export", name).stdout)
+        self.troupe("create", "-t", "5s", "/accepted")
+        self.troupe("create", "-t", "1.5h", "/unit")
+        self.troupe("create", "-t", "5400000", "/bare")
+        self.troupe("backup", "save", "saved")
+        for path in ("/unit", "/bare"):
+            exported = self.troupe("tree-export", path, "--from", "saved").stdout
+            self.assertEqual(json.loads(exported)["ttl_ms"], 5_400_000)
         self.troupe("create", "/limited")
         self.troupe("quota-set", "/limited", "-b", "1.5KiB", "-B", "4096")
         self.assertIn("bytes=1536=;byteHardLimit=4096", self.troupe("quota", "/limited").stdout)
