@@ -11,6 +11,7 @@
 #include <troupe/roles/tree.hpp>
 #include <troupe/sdk/component_context.hpp>
 
+#include "actors/broadcast/codec/txn_origin.hpp"
 #include "actors/broadcast/local_actor.hpp"
 #include "actors/broadcast/zab_actor.hpp"
 
@@ -115,6 +116,22 @@ std::vector<sdk::option_spec> zab_options() {
   };
 }
 
+zab::settings settings_of(const sdk::component_context& context) {
+  zab::settings settings;
+  settings.self = context.deployment.server;
+  settings.members_in = codec::members_in;
+  settings.init_limit = context.options.duration("init_limit");
+  settings.sync_limit = context.options.duration("sync_limit");
+  settings.ping_interval = context.options.duration("ping_interval");
+  settings.lease = context.options.duration("lease");
+  // A few hundred transactions of usual size are worth a message and a sync of their own.
+  settings.most_gathered = 512;
+  settings.commit_delay = context.options.duration("commit_delay");
+  settings.keep_bytes = context.options.bytes("keep_bytes");
+  settings.allows_downgrade = context.options.boolean("allow_downgrade");
+  return settings;
+}
+
 /// A lease that is not renewed in time is never held; one that outlives the patience of those who
 /// wait for its end keeps every new leader from being established.
 std::vector<sdk::option_problem> check_zab(const sdk::option_values& options) {
@@ -155,7 +172,8 @@ sdk::component_type zab_type() {
   type.check = check_zab;
   type.on_failure = sdk::failure_policy::stop_node;
   type.factory = [](sdk::component_context& context) {
-    return sdk::component_instance{sdk::spawn_pinned<zab_actor>(context.unit, context)};
+    return sdk::component_instance{
+        sdk::spawn_pinned<zab_actor>(context.unit, context, settings_of(context))};
   };
   return type;
 }

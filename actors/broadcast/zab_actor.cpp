@@ -1,125 +1,102 @@
 #include "actors/broadcast/zab_actor.hpp"
 
-#include <algorithm>
 #include <string>
+#include <utility>
+#include <variant>
 
 #include <caf/system_messages.hpp>
 
 #include <troupe/sdk/log.hpp>
 
-#include "actors/broadcast/codec/message_codec.hpp"
-#include "actors/broadcast/codec/txn_origin.hpp"
-#include "actors/broadcast/core/empty_write.hpp"
-#include "actors/broadcast/voters_note.hpp"
-
 namespace troupe::broadcast {
 
+namespace api = role::broadcast;
+namespace effect = zab::effect;
 namespace storage = role::storage;
 namespace log = sdk::log;
 
 namespace {
 
-/// Some hundred transactions of usual size are worth a message and a sync of their own.
-constexpr std::size_t most_gathered = 512;
+template <class... Handlers>
+struct effect_handlers : Handlers... {
+  using Handlers::operator()...;
+};
 
-zab::settings settings_of(const sdk::component_context& context) {
-  zab::settings settings;
-  settings.self = context.deployment.server;
-  settings.members_in = codec::members_in;
-  settings.init_limit = context.options.duration("init_limit");
-  settings.sync_limit = context.options.duration("sync_limit");
-  settings.ping_interval = context.options.duration("ping_interval");
-  settings.lease = context.options.duration("lease");
-  settings.most_gathered = most_gathered;
-  settings.commit_delay = context.options.duration("commit_delay");
-  settings.keep_bytes = context.options.bytes("keep_bytes");
-  settings.allows_downgrade = context.options.boolean("allow_downgrade");
-  return settings;
+template <class Message>
+void send_if(const storage::actor& to, std::optional<Message>&& message) {
+  if (message) to.send(*std::move(message));
 }
 
 }  // namespace
 
 zab_actor::zab_actor(caf::actor_config& config, sdk::reactor_unit& home,
-                     sdk::component_context& context)
+                     sdk::component_context& context, zab::settings settings)
     : sdk::pinned_actor(config, home, context.number, context.supervisor),
       storage_(context.wire<storage::actor>("storage")),
       tree_(context.wire<role::tree::actor>("tree")),
       election_(context.wire<role::election::actor>("election")),
       peers_(context.wire<role::peer::actor>("peer")), ports_(context.ports),
-      server_(context.deployment.server),
-      max_unlogged_bytes_(context.options.bytes("max_unlogged_bytes")),
-      settings_(settings_of(context)), metrics_(context.metrics),
-      member_requests_(server_, context.options.boolean("reconfig")) {}
+      server_(context.deployment.server), settings_(std::move(settings)),
+      member_requests_(server_, context.options.boolean("reconfig")),
+      log_(settings_.keep_bytes + context.options.bytes("max_unlogged_bytes")),
+      metrics_(context.metrics) {}
+
+template <class Event>
+void zab_actor::step(Event event) {
+  if (phase_ != phase::running) return;
+  pauses_.step(ports_.clock.now());
+  core_->at(pauses_.last_step());
+  event();
+  carry_out_effects();
+  if (leaving_ && phase_ == phase::running && !core_->leads()) leave();
+}
 
 caf::behavior zab_actor::make_behavior() {
   set_down_handler([this](const caf::down_msg& m) {
-    std::erase_if(listeners_,
-                  [&](const auto& one) { return one.pointer()->address() == m.source; });
+    std::erase_if(listeners_, [&](const auto& l) { return l.pointer()->address() == m.source; });
   });
-  return handlers<role::component::actor, role::broadcast::actor, storage::log_client,
-                  storage::history_client, role::tree::sequencer, role::peer::client,
-                  role::election::client, handle<zab_tick>>(
-      [this](role::peer::received& m) { received(m); },
-      [this](role::broadcast::submit& m) { submit(m); },
+  return handlers<role::component::actor, api::actor, storage::log_client, storage::history_client,
+                  role::tree::sequencer, role::peer::client, role::election::client,
+                  handle<zab_tick>>(
+      [this](role::peer::received& m) { received(m); }, [this](api::submit& m) { submit(m); },
       [this](role::tree::prepared& m) { prepared(m); },
-      [this](const storage::persisted& m) {
-        step([&](zab::member& core) { core.persisted(m.zxid); });
+      [this](storage::persisted& m) { step([&] { core_->persisted(m.zxid); }); },
+      [this](storage::epochs_written& m) {
+        step([&] { core_->epochs_written(to_core(m.epochs)); });
       },
-      [this](const storage::epochs_written& m) {
-        step([&](zab::member& core) {
-          core.epochs_written(
-              {m.epochs.accepted, m.epochs.current, m.epochs.member, m.epochs.shared});
-        });
-      },
-      [this](const storage::truncated& m) { truncated(m.last.zxid); },
+      [this](storage::truncated& m) { truncated(m.last.zxid); },
       [this](storage::range& m) {
-        step([&](zab::member& core) {
-          core.range(m.token, m.after.zxid, std::move(m.txns), m.gone);
-        });
+        step([&] { core_->range(m.token, m.after.zxid, std::move(m.txns), m.gone); });
       },
-      [this](const storage::located& m) { located(m); },
-      [](const storage::described&) {},  // not asked for
-      [this](const storage::install_progress& m) { install_progress(m); },
-      [this](const storage::installed& m) { reload(m.last.zxid); },
-      [this](storage::snapshot_piece& m) { snapshot_piece(m); },
-      [this](const storage::space_changed& m) { space_changed(m); },
-      [this](storage::recovered& m) { recovered(m); },
-      [this](const role::tree::loaded& m) {
-        if (!m.failure.empty()) return fail("the recovered state cannot be loaded: " + m.failure);
-        lineage_ = m.lineage;
-        loaded_members_ = m.members;
-        if (phase_ == phase::recovering) return storage_.send(storage::recover_next{});
-        if (applying_ > 0) return announce_when_applied();
-        if (reloading_) storage_.send(storage::next_snapshot_chunk{reloading_->token});
+      [this](storage::located& m) { step([&] { core_->located(m.token, m.zxid, m.hash); }); },
+      [](storage::described&) {},  // Never requested.
+      [this](storage::install_progress& m) { install_progress(m.failed); },
+      [this](storage::installed& m) { storage_.send(snapshots_.begin_reload(m.last.zxid)); },
+      [this](storage::snapshot_piece& m) { snapshot_read(m); },
+      [this](storage::space_changed& m) {
+        log_.space_changed(m);  // If space has returned, the next tick refills the log.
+        if (!m.available) step([&] { core_->space_changed(false); });
       },
-      [this](const role::tree::digested& m) {
-        step([&](zab::member& core) { core.digested(m.zxid, m.digest); });
+      [this](storage::recovered& m) { recovered(m); }, [this](role::tree::loaded& m) { loaded(m); },
+      [this](role::tree::digested& m) { step([&] { core_->digested(m.zxid, m.digest); }); },
+      [this](role::peer::membership& m) { members(m); },
+      [this](role::peer::link_up& m) {
+        outbox_.link_up(m.peer, m.link);
+        step([&] { core_->link_up(m.peer); });
       },
-      [this](const role::peer::membership& m) { members(m); },
-      [this](const role::peer::link_up& m) { link_up(m); },
-      [this](const role::peer::link_down& m) { link_down(m); },
-      [this](const role::election::elected& m) {
-        step([&](zab::member& core) { core.elected(m.leader, m.for_good); });
+      [this](role::peer::link_down& m) { link_down(m); },
+      [this](role::election::elected& m) { step([&] { core_->elected(m.leader, m.for_good); }); },
+      [this](zab_tick&) { tick(); }, [this](api::attach& m) { attach(m.listener); },
+      [this](api::attach_touches& m) { sessions_ = m.listener; },
+      [this](api::inspect& m) { m.to.send(inspect(m.token)); },
+      [this](api::touch& m) { step([&] { core_->tell_touched(std::move(m.sessions)); }); },
+      [this](api::ask_leader& m) { step([&] { core_->ask_claims(std::move(m.claims)); }); },
+      [this](api::answer_claims& m) {
+        step([&] { core_->answer_claims(m.to, std::move(m.answers)); });
       },
-      [this](const zab_tick&) { tick(); },
-      [this](const role::broadcast::attach& m) { attach(m.listener); },
-      [this](const role::broadcast::attach_touches& m) { sessions_ = m.listener; },
-      [this](const role::broadcast::inspect& m) { m.to.send(look_around(m.token)); },
-      [this](role::broadcast::touch& m) {
-        step([&](zab::member& core) { core.tell_touched(std::move(m.sessions)); });
-      },
-      [this](role::broadcast::ask_leader& m) {
-        step([&](zab::member& core) { core.ask_claims(std::move(m.claims)); });
-      },
-      [this](role::broadcast::answer_claims& m) {
-        step([&](zab::member& core) { core.answer_claims(m.to, std::move(m.answers)); });
-      },
-      [this](const role::broadcast::tell_moved& m) {
-        step([&](zab::member& core) { core.tell_moved(m.session, m.from, m.to); });
-      },
-      [this](const role::component::start&) { start(); },
-      [this](const role::component::stop&) { stop(); },
-      [this](const role::component::report_status& m) { report_status(m.token); });
+      [this](api::tell_moved& m) { step([&] { core_->tell_moved(m.session, m.from, m.to); }); },
+      [this](role::component::start&) { start(); }, [this](role::component::stop&) { stop(); },
+      [this](role::component::report_status& m) { report_status(m.token); });
 }
 
 void zab_actor::on_exit() {
@@ -130,137 +107,69 @@ void zab_actor::on_exit() {
   sessions_.reset();
 }
 
-void zab_actor::attach(const role::broadcast::listener& listener) {
-  listeners_.push_back(listener);
-  monitor(caf::actor_cast<caf::actor>(listener.pointer()));
-  listener.send(serving());
-}
-
-// ---------------------------------------------------------------- life
-
 void zab_actor::start() {
   phase_ = phase::recovering;
   tree_.send(role::tree::attach_sequencer{self<role::tree::sequencer>()});
   storage_.send(storage::attach_log{self<storage::log_client>()});
   storage_.send(storage::attach_history{self<storage::history_client>()});
   election_.send(role::election::attach{self<role::election::client>()});
-  attach_to_peers({.pending = true});
-  recovering_.emplace(zxid{}, settings_.keep_bytes);
+  attach_to_peers(role::peer::affiliation{.pending = true});
   storage_.send(storage::recover_next{});
 }
 
 void zab_actor::recovered(storage::recovered& message) {
-  namespace recovery = storage::recovery;
-  if (auto* end = std::get_if<recovery::end>(&message.piece)) {
-    recovered_end_ = std::move(*end);
-    std::vector<zxid> ends;
-    for (const auto& point : recovered_end_->epoch_ends)
-      ends.push_back(point.zxid);
-    recovering_->know_older_ends(ends);
-    // Every other history gets its lineage with its first transaction.
-    if (lineage_ == 0 && recovering_->base() != zxid{}) recovering_->mark_imported();
-    tree_.send(role::tree::load_finished{server_, recovered_end_->start_number});
-    return begin_if_known();
-  }
-  if (auto* rest = std::get_if<recovery::uncommitted>(&message.piece)) {
-    // Whether they are committed, the next leader will know.
-    for (auto& txn : rest->txns)
-      recovering_->recovered(std::move(txn), false);
-    storage_.send(storage::recover_next{});
-    return;
-  }
-  if (const auto* begin = std::get_if<recovery::snapshot_begin>(&message.piece))
-    recovering_.emplace(begin->zxid, settings_.keep_bytes);
-  if (const auto* committed = std::get_if<recovery::committed>(&message.piece))
-    for (const auto& txn : committed->txns)
-      recovering_->recovered(txn, true);
-  // The next piece is asked for when the tree has taken this one.
-  std::visit(
-      [this](auto& piece) {
-        using piece_type = std::decay_t<decltype(piece)>;
-        if constexpr (!std::is_same_v<piece_type, recovery::end> &&
-                      !std::is_same_v<piece_type, recovery::uncommitted>)
-          tree_.send(role::tree::load{std::move(piece)});
-      },
-      message.piece);
+  if (auto load = recovery_.add(message)) return tree_.send(*std::move(load));
+  if (!recovery_.complete()) return storage_.send(storage::recover_next{});
+  tree_.send(role::tree::load_finished{server_, recovery_.end().start_number});
+  start_core_if_ready();
 }
 
-void zab_actor::begin_if_known() {
-  if (!identity_ || !recovered_end_ || core_) return;
-  const auto& on_disk = recovered_end_->epochs;
-  const zab::epochs epochs{on_disk.accepted, on_disk.current, on_disk.member, on_disk.shared};
-  core_.emplace(settings_, std::move(*recovering_), epochs, ports_.clock.now());
-  recovering_.reset();
-  core_->loaded_members(loaded_members_);
-  stored_exclusion_ = recovered_end_->excludes_older_releases;
-  core_->exclude_older_releases(stored_exclusion_);
-  std::optional<std::string> objection;
-  if (!core_->members().is_dynamic()) {
-    objection = objection_to_voters(ports_.disk, settings_.voters, on_disk.shared);
-  } else if (epochs.founds()) {
-    objection = "this history still names the members of its former ensemble. Run the server "
-                "alone once more, until it logs `ready`, and stop it with SIGTERM";
+void zab_actor::loaded(const role::tree::loaded& message) {
+  if (!message.failure.empty())
+    return fail("the recovered state cannot be loaded: " + message.failure);
+  recovery_.tree_loaded(message);
+  if (phase_ == phase::recovering) return storage_.send(storage::recover_next{});
+  if (serving_.awaits_barrier()) {
+    if (serving_.barrier_passed()) announce(serving_.take_replaced());
+  } else if (const auto token = snapshots_.reload_token()) {
+    storage_.send(storage::next_snapshot_chunk{*token});
   }
-  if (!objection) identity_->load(epochs);
-  if (!identity_->error().empty()) objection = identity_->error();
-  if (objection) {
-    core_.reset();
-    recovered_end_.reset();
-    return fail(std::move(*objection));
-  }
-  last_delivered_ = core_->log().committed();
+}
+
+void zab_actor::members(const role::peer::membership& message) {
+  settings_.voters = message.voters;
+  settings_.members = message.list;
+  status_.show(message);
+  identity_.emplace(ports_, message);
+  start_core_if_ready();
+}
+
+void zab_actor::start_core_if_ready() {
+  if (!identity_ || !recovery_.complete() || core_) return;
+  const auto epochs = to_core(recovery_.end().epochs);
+  core_.emplace(settings_, recovery_.take_history(), epochs, ports_.clock.now());
+  core_->loaded_members(recovery_.members());
+  core_->exclude_older_releases(recovery_.end().excludes_older_releases);
+  log_.exclude_older_releases(recovery_.end().excludes_older_releases);
+  if (auto error = recovery_.check_members(core_->members(), settings_.voters, ports_.disk))
+    return fail(*std::move(error));
+  identity_->load(epochs);
+  if (!identity_->error().empty()) return fail(identity_->error());
+  writes_.start_at(core_->log().committed());
   phase_ = phase::running;
-  for (const auto& [peer, link] : links_)
+  for (const auto& [peer, link] : outbox_.links())
     core_->link_up(peer);
-  if (log_skips_) core_->space_changed(false);
-  step([](zab::member& core) { core.start(); });
-  schedule_tick();
+  if (log_.discards()) core_->space_changed(false);
+  step([&] { core_->start(); });
+  tick_timer_ = tick_after(tick_interval());
   report_ready();
 }
 
-/// By a message: what a tick leads to may end this actor, which needs a message to end in.
-void zab_actor::schedule_tick() {
-  tick_timer_ = ports_.timers.after(tick_interval(),
-                                    [me = self<handle<zab_tick>>()] { me.send(zab_tick{}); });
-}
-
-/// Writes that wait for others do not wait for the next tick.
-void zab_actor::tick_in_time() {
-  const auto latest = core_->proposes_by();
-  if (!latest) return early_tick_timer_.reset();
-  if (early_tick_timer_) return;
-  early_tick_timer_ = ports_.timers.after(*latest - ports_.clock.now(),
-                                          [me = self<handle<zab_tick>>()] { me.send(zab_tick{}); });
-}
-
-void zab_actor::tick() {
-  early_tick_timer_.reset();
-  step([this](zab::member& core) {
-    resign_if_stood_still(core);
-    core.tick();
-    identity_->review(core);
-  });
-  log_again_if_possible();
-  leave_if_too_much_waits();
-  poll_for_downgrade();
-  if (phase_ == phase::running) schedule_tick();
-}
-
-void zab_actor::poll_for_downgrade() {
-  if (phase_ != phase::running || !decides() || core_->hands_over() ||
-      !core_->excludes_older_releases() || core_->retry_support() != member_support::not_all ||
-      stepped_ < next_downgrade_poll_)
-    return;
-  next_downgrade_poll_ = stepped_ + downgrade_poll_interval;
-  prepare({empty_write()});
-}
-
-/// A leader hands over first, so that another has everything that was proposed here, and leads at
-/// once.
+/// A leader hands over first, so that its successor has every proposal and leads at once.
 void zab_actor::stop() {
   leaving_ = true;
   if (!core_ || !core_->leads()) return leave();
-  step([](zab::member& core) { core.hand_over("the server stops"); });
+  step([&] { core_->hand_over("the server stops"); });
 }
 
 void zab_actor::leave() {
@@ -268,53 +177,320 @@ void zab_actor::leave() {
   tick_timer_.reset();
   if (core_) {
     core_->resign("the server stops");
-    carry_out();
-    if (core_->log().durable() == core_->log().last())
-      // The log notes how far everything is committed, so that a clean start replays nothing twice.
-      append_to_log({{}, core_->log().committed()});
+    carry_out_effects();
+    // The log records what is committed, so that a clean start replays nothing twice.
+    const auto& history = core_->log();
+    if (history.durable() == history.last()) storage_.send(log_.marker(history.committed()));
   }
   finish();
 }
 
-// ---------------------------------------------------------------- peers
-
-void zab_actor::attach_to_peers(const role::peer::affiliation& own) {
-  peers_.send(role::peer::attach{role::peer::channel::broadcast, self<role::peer::client>(), own});
+/// A tick is a message, because it may end this actor, and an actor can end only in a handler.
+sdk::timer zab_actor::tick_after(nanoseconds delay) {
+  return ports_.timers.after(delay, [me = self<handle<zab_tick>>()] { me.send(zab_tick{}); });
 }
 
-void zab_actor::link_up(const role::peer::link_up& message) {
-  links_[message.peer] = message.link;
-  step([&](zab::member& core) { core.link_up(message.peer); });
+void zab_actor::tick() {
+  early_tick_timer_.reset();
+  step([&] {
+    // Resigning waits for a tick, so that the proposals of a slow tree reach the log first.
+    // Otherwise a fixed leader would prepare the same writes again and again.
+    if (pauses_.paused()) core_->resign("it was paused for too long");
+    core_->tick();
+    identity_->review(*core_);
+  });
+  if (phase_ != phase::running) return;
+  // Storage makes one change of the history at a time.
+  if (!snapshots_.replaces_history()) send_if(storage_, log_.begin_refill(core_->log().last()));
+  // A member that catches up receives more than its disk takes, and serves only when all is logged.
+  if (auto error = log_.overflow(core_->log()); error && core_->serves()) fail(*std::move(error));
+  if (serving_.leads() && downgrade_.take_due(*core_, pauses_.last_step()))
+    prepare({empty_write()});
+  tick_timer_ = tick_after(tick_interval());
+}
+
+void zab_actor::carry_out_effects() {
+  if (!identity_->error().empty() && phase_ == phase::running) {
+    phase_ = phase::stopping;
+    return fail(identity_->error());
+  }
+  // New members apply before the first link exists; later, after the last messages to old ones.
+  if (outbox_.links().empty()) follow_members();
+  if (const auto own = identity_->take_affiliation(core_->on_disk(), recovery_.lineage()))
+    attach_to_peers(own);
+  // Ahead of the effects, because a snapshot can bring retry records without any append.
+  if (log_.exclude_older_releases(core_->excludes_older_releases())) storage_.send(log_.marker());
+  for (auto& any : core_->take_effects())
+    carry_out(any);
+  outbox_.flush([this](role::peer::send&& messages) { peers_.send(std::move(messages)); });
+  follow_members();
+  const bool began = serving_.take_began();
+  if (began) writes_.leader_found(core_->log());
+  if (began || (serving_.serves() && writes_.may_send())) send_unsent();
+  // Writes that wait for a larger batch must not wait for the next regular tick.
+  const auto due = core_->proposes_by();
+  if (!due) return early_tick_timer_.reset();
+  if (!early_tick_timer_) early_tick_timer_ = tick_after(*due - ports_.clock.now());
+}
+
+void zab_actor::carry_out(zab::any_effect& any) {
+  const effect_handlers dispatch{
+      [this](effect::send& e) {
+        e.message.ensemble = identity_->tag();
+        outbox_.add(e.to, std::move(e.message));
+      },
+      [this](effect::append& e) { send_if(storage_, log_.append(e, ports_.clock.now())); },
+      [this](effect::truncate& e) { storage_.send(log_.truncate(e.after)); },
+      [this](effect::write_epochs& e) {
+        storage_.send(storage::write_epochs{to_storage(e.epochs)});
+      },
+      [this](effect::read_range& e) {
+        storage_.send(storage::read_range{e.token, e.after, e.most_bytes});
+      },
+      [this](effect::locate& e) {
+        storage_.send(storage::locate{e.token, e.at});
+      },
+      [this](effect::read_snapshot& e) { storage_.send(snapshots_.begin_read(e)); },
+      [this](effect::next_snapshot_chunk& e) {
+        storage_.send(storage::next_snapshot_chunk{e.token});
+      },
+      [this](effect::release_snapshot& e) { storage_.send(snapshots_.end_read(e.token)); },
+      [this](effect::install_begin& e) { send_if(storage_, log_.begin_install(e)); },
+      [this](effect::install_chunk& e) {
+        storage_.send(storage::install_chunk{std::move(e.bytes)});
+      },
+      [this](effect::install_end&) { storage_.send(snapshots_.begin_completion()); },
+      [this](effect::install_abandon&) { storage_.send(log_.abandon_install()); },
+      [this](effect::deliver& e) {
+        writes_.resolve(e.committed);
+        tree_.send(role::tree::deliver{std::move(e.committed)});
+      },
+      [this](effect::lead& e) { lead(e.epoch); },
+      [this](effect::prepare& e) { prepare(std::move(e.requests)); },
+      // The next leader may commit the undelivered proposals, so none of them is rejected.
+      [this](effect::stop_leading&) { tree_.send(role::tree::stop_leading{}); },
+      [this](effect::touch& e) { sessions_.send(api::touch{std::move(e.sessions)}); },
+      [this](effect::session_claims& e) {
+        sessions_.send(api::claims_asked{e.from, std::move(e.claims)});
+      },
+      [this](effect::session_answers& e) {
+        sessions_.send(api::claims_answered{std::move(e.answers)});
+      },
+      [this](effect::sessions_moved& e) {
+        sessions_.send(api::sessions_moved{std::move(e.sessions)});
+      },
+      // At the first start no server votes, so the election waits until it has heard all of them.
+      // Otherwise two would elect a leader that must wait for the third, which does not know it.
+      [this](effect::look& e) {
+        if (leaving_) return;
+        election_.send(
+            role::election::look{e.current_epoch, e.last, e.eligible, e.votes, e.founder});
+      },
+      [this](effect::settled& e) {
+        election_.send(role::election::settled{e.leader, e.epoch});
+        if (e.leader != server_)
+          log::info("following", {{"leader", e.leader.value}, {"epoch", e.epoch}});
+      },
+      [this](effect::serving& e) { set_serving(e); },
+      [this](effect::diverged& e) {
+        fail("this server's history contradicts that of its ensemble: " + e.reason +
+             ". Keep its data directory as evidence, and start it with an empty one; the leader "
+             "then sends it the whole state");
+      },
+      [](effect::note& e) {
+        log::info(e.event, {{"reason", e.reason}});
+      },
+      [](effect::alarm& e) {
+        log::error(e.event, {{"reason", e.reason}});
+      }};
+  std::visit(dispatch, any);
+}
+
+void zab_actor::lead(std::uint32_t epoch) {
+  tree_.send(
+      role::tree::lead{epoch, ports_.entropy.secret(32), true, settings_.sync_limit * 3 / 4});
+  log::info("leading", {{"epoch", epoch}, {"last_zxid", to_string(core_->log().last())}});
+  if (auto batch = member_requests_.publication(core_->members())) send_to_tree(*std::move(batch));
+}
+
+void zab_actor::set_serving(effect::serving now) {
+  if (!now.serves) {
+    serving_.end();
+    pauses_.stop_watching();
+    writes_.leader_lost();
+    return announce();
+  }
+  serving_.begin(now.leads, ports_.clock.now());
+  // The ensemble cannot have continued without a server that is a quorum by itself.
+  if (core_->members().is_dynamic() || !settings_.voters.is_quorum(std::vector{server_}))
+    pauses_.watch(now.leads);
+  tree_.send(role::tree::load{storage::recovery::committed{}});  // The barrier.
+}
+
+void zab_actor::attach_to_peers(std::optional<role::peer::affiliation> affiliation,
+                                std::optional<role::peer::membership> members) {
+  peers_.send(role::peer::attach{role::peer::channel::broadcast, self<role::peer::client>(),
+                                 affiliation, std::move(members)});
 }
 
 void zab_actor::link_down(const role::peer::link_down& message) {
-  const auto known = links_.find(message.peer);
-  if (known == links_.end() || known->second != message.link) return;
-  links_.erase(known);
-  std::erase_if(held_joins_, [&](const auto& one) { return one.from == message.peer; });
-  step([&](zab::member& core) { core.link_down(message.peer); });
+  if (!outbox_.link_down(message.peer, message.link)) return;
+  joins_.drop(message.peer);
+  step([&] { core_->link_down(message.peer); });
 }
 
 void zab_actor::received(role::peer::received& message) {
-  const auto known = links_.find(message.from);
-  if (known == links_.end() || known->second != message.link) return;
+  if (!outbox_.is_current(message.from, message.link)) return;
   for (const auto& bytes : message.messages) {
-    auto said = codec::decode(bytes);
-    if (!said) {
+    auto decoded = codec::decode(bytes);
+    if (!decoded) {
       log::warning("message_refused",
-                   {{"server", message.from.value}, {"reason", said.error().message}});
+                   {{"server", message.from.value}, {"reason", decoded.error().message}});
       continue;
     }
     bool joins = false;
-    step([&](zab::member& core) {
-      if (!identity_->admit(core, message.from, *said)) return;
-      joins = std::holds_alternative<zab::join>(said->body);
-      const bool accepts = std::holds_alternative<zab::leader_accepted>(said->body);
-      if (!joins) core.received(message.from, std::move(*said));
-      if (accepts) identity_->review(core);
+    step([&] {
+      if (!identity_->admit(*core_, message.from, *decoded)) return;
+      joins = std::holds_alternative<zab::join>(decoded->body);
+      const bool accepts = std::holds_alternative<zab::leader_accepted>(decoded->body);
+      if (!joins) core_->received(message.from, std::move(*decoded));
+      if (accepts) identity_->review(*core_);
     });
-    if (joins) join_when_prepared(message.from, std::move(*said));
+    if (!joins) continue;
+    joins_.hold(message.from, std::move(*decoded));
+    admit_joins();
   }
+}
+
+void zab_actor::admit_joins() {
+  joins_.release([this](server_id from, zab::message&& join) {
+    step([&] { core_->received(from, std::move(join)); });
+  });
+}
+
+void zab_actor::follow_members() {
+  auto links = member_links_.take_update(*core_);
+  if (!links) return;
+  attach_to_peers(std::nullopt, std::move(links));
+  if (!status_.show_committed(core_->members())) return;
+  if (serving_.announced()) announce();
+  // The log records a commit only with the next transaction. Without that record, a restarted
+  // member would need a quorum of the old members, which may be gone by then.
+  if (core_->leads()) prepare({empty_write()});
+}
+
+void zab_actor::truncated(zxid last) {
+  using event = log_feed::continuation::event;
+  auto next = log_.truncated(last, core_->log(), ports_.clock.now());
+  for (auto& change : next.changes)
+    std::visit([this](auto& message) { storage_.send(std::move(message)); }, change);
+  if (next.for_core == event::truncated) step([&] { core_->truncated(); });
+  if (next.for_core == event::space_available) step([&] { core_->space_changed(true); });
+}
+
+void zab_actor::install_progress(bool failed) {
+  if (failed && snapshots_.fail_completion()) return step([&] { core_->install_end_failed(); });
+  step([&] { core_->install_progress(failed); });
+}
+
+void zab_actor::snapshot_read(storage::snapshot_piece& message) {
+  if (message.token == snapshots_.reload_token()) return reload(message);
+  auto read = snapshots_.read(message);
+  if (!read) return;
+  if (read->release) storage_.send(storage::release_snapshot{message.token});
+  step([&] { core_->snapshot_read(message.token, std::move(read->part)); });
+}
+
+void zab_actor::reload(storage::snapshot_piece& message) {
+  if (std::holds_alternative<storage::reading::none>(message.piece))
+    return fail("the snapshot that the leader has sent cannot be read back");
+  if (auto load = to_load(message)) return tree_.send(*std::move(load));
+  const auto base = snapshots_.end_reload();
+  storage_.send(storage::release_snapshot{message.token});
+  tree_.send(role::tree::load_finished{server_, recovery_.end().start_number});
+  writes_.tree_replaced(base);
+  serving_.tree_replaced();
+  step([&] {
+    core_->loaded_members(recovery_.members());
+    core_->installed(base);
+  });
+}
+
+void zab_actor::submit(api::submit& message) {
+  if (!message.disk_bound)
+    log_.keep_thread_free_until(ports_.clock.now() + message.disk_bound_again);
+  auto [rejected, untracked] = writes_.submit(message.requests, serving_.leads());
+  if (!rejected.empty()) tree_.send(role::tree::deliver{std::move(rejected)});
+  if (serving_.serves()) send_unsent(std::move(untracked));
+}
+
+void zab_actor::send_unsent(std::vector<write_request> untracked) {
+  if (!serving_.leads()) {
+    auto rejected = writes_.reject_decisions();
+    if (!rejected.empty()) tree_.send(role::tree::deliver{std::move(rejected)});
+  }
+  // The next leader gets the writes. New proposals would only delay the handover.
+  if (!leaving_ && core_->hands_over() && untracked.empty()) return;
+  auto requests = writes_.take_unsent(std::move(untracked));
+  if (requests.empty()) return;
+  if (serving_.leads()) return prepare(std::move(requests));
+  step([&] { (void)core_->forward_to_leader(requests); });
+}
+
+void zab_actor::prepare(std::vector<write_request> requests) {
+  role::tree::prepare batch{std::move(requests)};
+  member_requests_.rule(batch, joins_.next_batch(), *core_, pauses_.last_step());
+  send_to_tree(std::move(batch));
+}
+
+void zab_actor::send_to_tree(role::tree::prepare batch) {
+  joins_.batch_sent();
+  batch.support = core_->retry_support();
+  tree_.send(std::move(batch));
+}
+
+void zab_actor::prepared(role::tree::prepared& message) {
+  const auto heir =
+      message.unasked ? server_id{} : member_requests_.prepared(message, joins_.batch_answered());
+  step([&] {
+    if (message.older_releases != older_releases::unchanged && core_->leads() &&
+        core_->on_disk().current == message.epoch)
+      core_->exclude_older_releases(message.older_releases == older_releases::excluded);
+    core_->proposed(message.epoch, std::move(message.proposals));
+    if (heir != server_id{} && core_->leads()) core_->hand_over("an operator asked for it", heir);
+  });
+  admit_joins();
+}
+
+void zab_actor::attach(const api::listener& listener) {
+  listeners_.push_back(listener);
+  monitor(caf::actor_cast<caf::actor>(listener.pointer()));
+  listener.send(announcement());
+}
+
+api::serving_changed zab_actor::announcement() const {
+  return serving_.announcement(core_if_started(), recovery_.end().start_number, pauses_);
+}
+
+void zab_actor::announce(bool replaced) {
+  auto message = announcement();
+  message.replaced = replaced;
+  for (const auto& listener : listeners_)
+    listener.send(message);
+}
+
+api::inspection zab_actor::inspect(std::uint64_t token) {
+  const auto now = ports_.clock.now();
+  if (core_) core_->at(now);
+  return status_.inspect(token, core_if_started(), serving_, now);
+}
+
+void zab_actor::report_status(std::uint64_t token) {
+  const auto view = inspect(0);
+  metrics_.publish(view, serving_.serves(), core_ && core_->look_around().logs, writes_.size());
+  const auto tag = identity_ ? identity_->tag() : zab::ensemble_tag{};
+  supervisor_.send(role::component::status_report{
+      token, number_, status_.report(view, core_if_started(), serving_, tag, writes_.size())});
 }
 
 }  // namespace troupe::broadcast

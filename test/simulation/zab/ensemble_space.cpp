@@ -1,4 +1,4 @@
-// Disks that are full for a while, and what becomes of their logs: as the storage and zab_space.cpp
+// Disks that are full for a while, and what becomes of their logs: as the storage and log_feed.cpp
 // have it.
 #include <algorithm>
 #include <utility>

@@ -1,0 +1,123 @@
+#include "actors/broadcast/member_status.hpp"
+
+#include <algorithm>
+#include <chrono>
+
+#include <troupe/sdk/log.hpp>
+
+#include "actors/broadcast/ensemble_file.hpp"
+#include "actors/broadcast/member_links.hpp"
+
+namespace troupe::broadcast {
+namespace {
+
+using role::broadcast::server_mode;
+
+const char* mode_name(server_mode mode) {
+  if (mode == server_mode::leader) return "leader";
+  if (mode == server_mode::follower) return "follower";
+  return mode == server_mode::observer ? "observer" : "starting";
+}
+
+const char* bool_text(bool value) { return value ? "true" : "false"; }
+
+milliseconds whole_ms(nanoseconds time) { return std::chrono::duration_cast<milliseconds>(time); }
+
+/// For example `2 synced, lag 0; 3 catching_up, lag 1200`.
+std::string learners_text(const role::broadcast::inspection& view) {
+  std::string text;
+  for (const auto& learner : view.learners) {
+    text += (text.empty() ? "" : "; ") + std::to_string(learner.server.value) + " " +
+            learner.stage + (learner.votes ? "" : " observer") + ", lag " +
+            std::to_string(learner.lag);
+  }
+  return text;
+}
+
+}  // namespace
+
+void member_status::show(const role::peer::membership& members) {
+  voters_.clear();
+  observers_.clear();
+  for (const auto& [id, address] : members.addresses)
+    (members.voters.is_voter(id) ? voters_ : observers_).emplace_back(id, address);
+}
+
+bool member_status::show_committed(const zab::roster& members) {
+  const auto& current = members.current();
+  if (std::exchange(version_, current.version) == current.version) return false;
+  show(to_membership(self_, current, members.current_voters()));
+  auto text = current.text();
+  std::replace(text.begin(), text.end(), '\n', ' ');
+  sdk::log::info("members_changed", {{"config", text}});
+  if (!current.members.contains(self_))
+    sdk::log::warning("not_a_member", {{"do", "stop this server, or add it to the ensemble"}});
+  return true;
+}
+
+role::broadcast::inspection member_status::inspect(std::uint64_t token, const zab::member* core,
+                                                   const serving_state& serving,
+                                                   monotonic_time now) const {
+  role::broadcast::inspection view;
+  view.token = token;
+  view.ensemble = true;
+  view.self = self_;
+  view.mode = serving.mode(core);
+  view.voters = voters_;
+  view.observers = observers_;
+  if (!core) return view;
+  const auto overview = core->look_around();
+  view.phase = overview.phase;
+  view.leader = overview.leader;
+  view.epoch = overview.epoch;
+  if (serving.serves()) view.leader_for = whole_ms(now - serving.since());
+  view.leader_silence = whole_ms(overview.leader_silence);
+  view.last = core->log().last();
+  view.committed = core->log().committed();
+  view.lag = overview.lag;
+  view.pending_syncs = overview.pending_syncs;
+  view.last_proposal = overview.sizes.last;
+  view.smallest_proposal = overview.sizes.smallest;
+  view.largest_proposal = overview.sizes.largest;
+  for (const auto& learner : overview.learners) {
+    view.learners.push_back({learner.server, learner.votes, learner.synced,
+                             std::string{learner.stage}, learner.durable, learner.lag,
+                             whole_ms(learner.silence), whole_ms(learner.synced_for)});
+  }
+  return view;
+}
+
+member_status::entries member_status::report(const role::broadcast::inspection& view,
+                                             const zab::member* core, const serving_state& serving,
+                                             const zab::ensemble_tag& tag,
+                                             std::size_t unresolved_writes) const {
+  entries all;
+  const auto add = [&](const char* key, std::string value) {
+    all.emplace_back(key, std::move(value));
+  };
+  add("mode", mode_name(view.mode));
+  add("serving", bool_text(serving.serves()));
+  add("leading", bool_text(serving.leads()));
+  if (core) {
+    const auto overview = core->look_around();
+    add("ensemble_id", tag.id == 0 ? "none" : ensemble_id_text(tag.id));
+    add("ensemble_strict", bool_text(tag.strict));
+    add("phase", view.phase);
+    add("logging", bool_text(overview.logs));
+    add("leader", view.leader ? std::to_string(view.leader->value) : "none");
+    add("leader_for_ms", std::to_string(view.leader_for.count()));
+    add("leader_silence_ms", std::to_string(view.leader_silence.count()));
+    if (uses_lease_) add("lease", overview.holds_lease ? "held" : "not held");
+    add("accepted_epoch", std::to_string(core->on_disk().accepted));
+    add("epoch", std::to_string(view.epoch));
+    add("last_zxid", to_string(view.last));
+    add("durable_zxid", to_string(core->log().durable()));
+    add("committed_zxid", to_string(view.committed));
+    add("lag", std::to_string(view.lag));
+    add("learners", learners_text(view));
+  }
+  add("unresolved_writes", std::to_string(unresolved_writes));
+  return all;
+}
+
+}  // namespace troupe::broadcast

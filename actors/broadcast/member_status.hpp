@@ -1,0 +1,45 @@
+/// A member's view of its ensemble, for operators and monitoring.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include <troupe/roles/broadcast.hpp>
+#include <troupe/roles/peer.hpp>
+
+#include "actors/broadcast/core/zab/member.hpp"
+#include "actors/broadcast/serving_state.hpp"
+
+namespace troupe::broadcast {
+
+/// Keeps the members that are shown, and makes the inspection and the status report. `core` is null
+/// until the history is recovered.
+class member_status {
+public:
+  using entries = std::vector<std::pair<std::string, std::string>>;
+
+  member_status(server_id self, bool uses_lease) : self_(self), uses_lease_(uses_lease) {}
+
+  void show(const role::peer::membership& members);
+  /// Shows and logs the committed members if they have changed. Returns true if so.
+  [[nodiscard]] bool show_committed(const zab::roster& members);
+
+  [[nodiscard]] role::broadcast::inspection inspect(std::uint64_t token, const zab::member* core,
+                                                    const serving_state& serving,
+                                                    monotonic_time now) const;
+  /// `view` is the result of `inspect`.
+  [[nodiscard]] entries report(const role::broadcast::inspection& view, const zab::member* core,
+                               const serving_state& serving, const zab::ensemble_tag& tag,
+                               std::size_t unresolved_writes) const;
+
+private:
+  const server_id self_;
+  const bool uses_lease_;
+  zxid version_;  ///< Of `voters_` and `observers_`; 0 for the deployment file's members.
+  std::vector<std::pair<server_id, std::string>> voters_, observers_;  ///< With their addresses.
+};
+
+}  // namespace troupe::broadcast

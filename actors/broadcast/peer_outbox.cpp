@@ -1,0 +1,33 @@
+#include "actors/broadcast/peer_outbox.hpp"
+
+#include <variant>
+
+#include <troupe/base/check.hpp>
+
+namespace troupe::broadcast {
+
+void peer_outbox::link_up(server_id peer, std::uint64_t link) {
+  TROUPE_CHECK(queued_.empty(), "no message that is meant for an old link leaves on a new one");
+  links_[peer] = link;
+}
+
+bool peer_outbox::link_down(server_id peer, std::uint64_t link) {
+  if (!is_current(peer, link)) return false;
+  links_.erase(peer);
+  return true;
+}
+
+bool peer_outbox::is_current(server_id peer, std::uint64_t link) const {
+  const auto current = links_.find(peer);
+  return current != links_.end() && current->second == link;
+}
+
+void peer_outbox::add(server_id to, zab::message&& message) {
+  auto& messages = queued_[to];
+  if (std::holds_alternative<zab::entries>(message.body))
+    messages.push_back(encoder_.encode(message));
+  else
+    codec::encode_in_parts(std::move(message), max_message_bytes_, messages);
+}
+
+}  // namespace troupe::broadcast

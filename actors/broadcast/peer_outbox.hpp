@@ -1,0 +1,48 @@
+/// A member's open links, and the messages that one step of its core sends over them.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <utility>
+#include <vector>
+
+#include <troupe/roles/peer.hpp>
+
+#include "actors/broadcast/codec/message_codec.hpp"
+
+namespace troupe::broadcast {
+
+/// Encodes messages and groups them by server, so that all messages of a step leave together.
+class peer_outbox {
+public:
+  /// A message with several writes or verdicts is split if it exceeds `max_message_bytes`.
+  explicit peer_outbox(std::size_t max_message_bytes) : max_message_bytes_(max_message_bytes) {}
+
+  void link_up(server_id peer, std::uint64_t link);
+  /// Returns false, and changes nothing, if `link` is not the current link to `peer`.
+  [[nodiscard]] bool link_down(server_id peer, std::uint64_t link);
+  [[nodiscard]] bool is_current(server_id peer, std::uint64_t link) const;
+  [[nodiscard]] const std::map<server_id, std::uint64_t>& links() const noexcept { return links_; }
+
+  void add(server_id to, zab::message&& message);
+  /// Ends the step: calls `send` once per linked server with messages, and drops the others.
+  template <class Send>
+  void flush(Send send) {
+    encoder_.forget();
+    for (auto& [to, messages] : std::exchange(queued_, {})) {
+      if (const auto link = links_.find(to); link != links_.end()) {
+        send(role::peer::send{role::peer::channel::broadcast, to, link->second,
+                              std::move(messages)});
+      }
+    }
+  }
+
+private:
+  const std::size_t max_message_bytes_;
+  std::map<server_id, std::uint64_t> links_;
+  std::map<server_id, std::vector<blob>> queued_;  ///< Empty between steps.
+  codec::step_encoder encoder_;
+};
+
+}  // namespace troupe::broadcast

@@ -1,0 +1,45 @@
+#include "actors/broadcast/serving_state.hpp"
+
+#include <troupe/base/check.hpp>
+
+namespace troupe::broadcast {
+
+using role::broadcast::server_mode;
+
+void serving_state::begin(bool leads, monotonic_time now) {
+  TROUPE_CHECK(!serves_ && !announced_, "a member stops serving before it begins again");
+  serves_ = began_ = true;
+  leads_ = leads;
+  since_ = now;
+  ++barriers_;
+}
+
+bool serving_state::barrier_passed() {
+  TROUPE_CHECK(barriers_ > 0 && !announced_, "the announcement follows the last barrier");
+  announced_ = --barriers_ == 0 && serves_;
+  return announced_;
+}
+
+server_mode serving_state::mode(const zab::member* core) const {
+  if (!announced_) return server_mode::starting;
+  TROUPE_CHECK(serves_ && core != nullptr, "only a serving member is announced");
+  if (leads_) return server_mode::leader;
+  return core->members().current_voters().is_voter(self_) ? server_mode::follower
+                                                          : server_mode::observer;
+}
+
+role::broadcast::serving_changed serving_state::announcement(const zab::member* core,
+                                                             std::uint32_t start,
+                                                             const pause_detector& pauses) const {
+  return {.serving = announced_,
+          .mode = mode(core),
+          .leading = announced_ && leads_,
+          .applied = core ? core->log().committed() : zxid{},
+          .server = self_,
+          .start = start,
+          .writable = announced_,
+          .valid_until = pauses.serves_until(),
+          .unnoticed = pauses.max_unnoticed()};
+}
+
+}  // namespace troupe::broadcast

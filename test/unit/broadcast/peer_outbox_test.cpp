@@ -1,0 +1,39 @@
+#include <catch2/catch.hpp>
+
+#include "actors/broadcast/peer_outbox.hpp"
+#include "test/unit/broadcast/zab_script.hpp"
+
+namespace troupe::broadcast::zab {
+
+TEST_CASE("peer outbox: a step's messages leave together, over existing links", "[zab_parts]") {
+  peer_outbox outbox{1024};
+  outbox.link_up(two, 20);
+  outbox.add(two, {1, entries{{txn(1, 1)}}});
+  outbox.add(three, {1, ping{1}});
+  outbox.add(two, {1, ping{2}});
+  std::vector<role::peer::send> sent;
+  const auto collect = [&](role::peer::send&& batch) { sent.push_back(std::move(batch)); };
+  outbox.flush(collect);
+  outbox.link_up(three, 30);
+  outbox.flush(collect);
+
+  REQUIRE(sent.size() == 1);
+  CHECK(sent[0].to == two);
+  CHECK(sent[0].link == 20);
+  REQUIRE(sent[0].messages.size() == 2);
+  CHECK(name_of(codec::decode(sent[0].messages[0])->body) == "entries");
+  CHECK(name_of(codec::decode(sent[0].messages[1])->body) == "ping");
+}
+
+TEST_CASE("peer outbox: the end of an old link leaves the new one open", "[zab_parts]") {
+  peer_outbox outbox{1024};
+  outbox.link_up(two, 20);
+  outbox.link_up(two, 21);
+  CHECK_FALSE(outbox.is_current(two, 20));
+  CHECK_FALSE(outbox.link_down(two, 20));
+  CHECK(outbox.is_current(two, 21));
+  CHECK(outbox.link_down(two, 21));
+  CHECK(outbox.links().empty());
+}
+
+}  // namespace troupe::broadcast::zab
