@@ -10,7 +10,7 @@ add_subdirectory(plugins "${CMAKE_BINARY_DIR}/test/plugins")
 
 add_subdirectory("${PROJECT_SOURCE_DIR}/configs/embedded"
                  "${CMAKE_BINARY_DIR}/test/embedded/programs")
-troupe_do_not_optimise(smallest crew foremen)
+troupe_do_not_optimise(smallest) # The other two use the precompiled header, which is optimised.
 function(troupe_embedded_test part)
   troupe_process_test(embedded:${part} embedded/test_embedded.py 300
                       ARGUMENTS ${part} "${CMAKE_BINARY_DIR}" "$<TARGET_FILE_DIR:crew>")
