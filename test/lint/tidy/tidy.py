@@ -6,6 +6,7 @@ import sys
 
 from layering import check_layering
 from links import check_links
+from recipe_names import check_recipe_names
 from source_tree import read_tree
 
 MAX_FILE_LINES = 500
@@ -190,6 +191,7 @@ TREE_RULES = {
     "links": check_links,
     "log-events": check_log_events,
     "schema-names": check_schema_names,
+    "recipe-names": check_recipe_names,
 }
 
 

@@ -56,6 +56,7 @@ VIOLATIONS = [
     ("schema-names", "schemas/a.capnp",
      '$Cxx.namespace("x::api");\nstruct A {\n}\nenum A {\n}\n'),
     ("layering", "plugins/lock/b.cpp", '#include "schemas/lock.capnp.h"\n'),
+    ("recipe-names", "actors/tree/a.cpp", 'auto type = "recipe." + plugin;\n'),
 ]
 
 CLEAN = [
@@ -109,6 +110,19 @@ class TidyTest(unittest.TestCase):
                  SourceFile("test/unit/b.cpp", 'TEST_CASE("ZOOKEEPER-7 once") {}\n')]
         self.assertEqual([entry[3] for entry in tidy.check(files)],
                          ["no test is named 'gone'", "its tests do not name ZOOKEEPER-9"])
+
+    def test_learns_recipe_names_from_the_plugins(self):
+        plugin = SourceFile("plugins/mail/CMakeLists.txt",
+                            'DEFAULT_COMPONENT "mails: { type: recipe.mail, mount: /troupe/mails }"')
+        named = ['getenv("TROUPE_MAIL_PATH");', 'hint("run `troupe mail`");', 'f("recipe.mail");',
+                 'auto help = R"(a\n  below /troupe/mails)";', 'if (plugin == "mail") return;']
+        harmless = ['// such as "recipe.mail"', 'error("mail", path);', 'say("troupe mailing");']
+        for code in named + harmless:
+            with self.subTest(code=code):
+                found = tidy.check([plugin, SourceFile("runtime/cli/a.cpp", code),
+                                    SourceFile("plugins/mail/a.cpp", code)])
+                self.assertEqual([entry[:3] for entry in found],
+                                 [("runtime/cli/a.cpp", 1, "recipe-names")] * (code in named))
 
     def test_names_the_line(self):
         content = "/* a\n b */ int x;\ncall(dlclose);\n"
