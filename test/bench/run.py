@@ -24,12 +24,13 @@ from runner.queues import QUEUES
 from runner.security import SECURITY
 from runner.servers import KINDS, BenchError
 from runner.single import SINGLE as ALONE
+from runner.submit_paths import SUBMIT_PATHS
 from runner.workloads import COMPARABLE, ENSEMBLE, PAIRED, disk_folder
 from support.servers import ROOT, ServerError
 
 RESULTS = ROOT / "build" / "bench"
 SINGLE = {**ALONE, **NATIVE, **CATCHING_UP, **HTTP_API, **QUEUES, **DISCOVERY, **SECURITY}
-SINGLE |= MIGRATION | BACKUP | INSTRUCTIONS | EPHEMERALS | ENVELOPE | NEIGHBOURS
+SINGLE |= MIGRATION | BACKUP | INSTRUCTIONS | EPHEMERALS | ENVELOPE | NEIGHBOURS | SUBMIT_PATHS
 MOST_STOLEN = 0.02
 
 
@@ -49,6 +50,7 @@ def arguments():
                "queues with ZooKeeper's queue recipe and Redis Streams; `pick` and "
                "`service-watchers` measure service discovery; `tls` and `encryption` measure "
                "the cost of security; `instructions` counts instructions with callgrind; "
+               "`submit-paths` counts them for each way to decode a native call; "
                "`close-ephemerals` closes a session with 400,000 ephemeral znodes; "
                "`neighbours`: a quiet client beside each heavy load in turn; "
                "`envelope` measures ten million znodes; `shares`: those that --update-docs needs.")

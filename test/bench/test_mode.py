@@ -18,7 +18,7 @@ from xml.etree import ElementTree
 
 from lying_proxy import LyingProxy
 from runner import (catching_up, discovery, envelope, ephemerals, http_api, native, page, paired,
-                    queues, security, single, snapshots, tables)
+                    queues, security, single, snapshots, submit_paths, tables)
 from runner.ensembles import BareEnsemble, TroupeEnsemble
 from runner.neighbours import NEIGHBOURS
 from runner.servers import BareEpoll, BareKj, Troupe, binary
@@ -141,6 +141,10 @@ def test_runner(folder):
     latency, taken = snapshots.measure(folder / "snapshots", {"log.snapshot_transactions": 100},
                                        1000, 0.1)
     expect(taken > 0 and latency["max"] > 0, f"{taken} snapshots, {latency}")
+    for table in submit_paths.CAPABILITY_TABLES.values():
+        port = free_port()
+        with Troupe(folder / "submit", **{"native.listen": f"127.0.0.1:{port}"}):
+            submit_paths.submit(port, submit_paths.WRITE, table, 2)
 
 
 def test_scheduler(folder):
