@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "runtime/cli/parser.hpp"
+#include "runtime/cli/plugin_defaults.hpp"
 #include "runtime/cli/shell/operation_words.hpp"
 #include <troupe/config/diagnostic.hpp>
 
@@ -135,6 +136,9 @@ private:
 }  // namespace
 
 std::string multi_help() {
+  const auto guard_defaults = " (default:\n" + std::string(32, ' ') + '$' + guard_path_variable +
+                              " and $" + guard_token_variable + ", of `troupe " + guard_plugin +
+                              "`)";
   return R"(Operations, with a comma that stands by itself between two of them:
   create [-s] [-e] [-c] [-t MS] PATH [DATA] [ACL]
     -p,--parents                Also the ancestors that are missing
@@ -147,7 +151,7 @@ std::string multi_help() {
   check [-v VERSION] PATH       There is this node
   check --absent PATH           There is none
   guard [PATH [TOKEN]]          The token is that of a holder of the lock)" +
-         guard_defaults('\n' + std::string(32, ' ')) + R"(
+         (*guard_plugin == '\0' ? "" : guard_defaults) + R"(
   if CONDITION , ... , then OPERATION , ... , else OPERATION , ... , end
                                 Conditions are check and guard; shows `then` or `else`
 

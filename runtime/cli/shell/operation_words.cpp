@@ -63,13 +63,17 @@ void add_check(command_spec& app, const take_script_step& take) {
 }
 
 guard_op guard_of(const std::string& path, const std::string& token) {
-  if (path.empty() || token.empty())
-    throw usage_error("it needs the PATH of a lock and a TOKEN" + guard_defaults(" "));
+  const std::string plugin = guard_plugin;
+  if (path.empty() || token.empty()) {
+    const auto hint = "; under `troupe " + plugin + "` they are in " + guard_path_variable +
+                      " and " + guard_token_variable + ", and can be left out";
+    throw usage_error("it needs the PATH of a lock and a TOKEN" + (plugin.empty() ? "" : hint));
+  }
   const auto number = read_zxid(token);
-  if (!number)
-    throw usage_error(config::quoted(token) +
-                      " is not a token; write the number of the lock's holder" +
-                      guard_defaults(" "));
+  if (!number) {
+    const auto hint = std::string{"; write the number that is in "} + guard_token_variable;
+    throw usage_error(config::quoted(token) + " is not a token" + (plugin.empty() ? "" : hint));
+  }
   return {path, *number};
 }
 
@@ -202,12 +206,6 @@ void add_delete(command_spec& app, const take_item& take) {
   command.add_option("PATH", wish->path, "Of the node")->required();
   add_version(command, wish->version);
   command.callback([take, wish] { take(*wish); });
-}
-
-std::string guard_defaults(const std::string& separator) {
-  if (*guard_plugin == '\0') return {};
-  return " (default:" + separator + '$' + guard_path_variable + " and $" + guard_token_variable +
-         ", of `troupe " + guard_plugin + "`)";
 }
 
 void add_steps(command_spec& app, const take_script_step& take) {

@@ -2,7 +2,6 @@
 #pragma once
 
 #include <functional>
-#include <string>
 
 #include <troupe/base/operation.hpp>
 #include <troupe/commands/command_spec.hpp>
@@ -22,9 +21,6 @@ script_step with_parents(create_op node);
 
 /// Declares the PATH of `deleteall`, which refuses a trailing slash.
 void add_subtree_to_delete(command_spec& command, std::string& path);
-
-/// Returns a note on the defaults of `guard`, with `separator` after its label, or an empty string.
-std::string guard_defaults(const std::string& separator);
 
 /// Declares everything that may stand in a multi, but for choices.
 void add_steps(command_spec& app, const take_script_step& take);
