@@ -42,7 +42,7 @@ private:
 
 void zoo_cfg(std::string_view input) {
   namespace zoo = cli::zoo_cfg;
-  const auto parts = zoo::split(input, std::string_view{"\0", 1});
+  const auto parts = troupe::split(input, std::string_view{"\0", 1});
   zookeeper_directory files{parts};
   zoo::diagnostics report;
   const auto root = zoo::translate("/z/zoo.cfg", parts.front(), std::nullopt, files, report);
