@@ -243,6 +243,20 @@ TEST_CASE("zab: assertions notice effects that would corrupt the tree", "[invari
   expect_assertion("ZAB 8: a truncation", emits(effect::truncate{zxid::of(1, 1)}));
 }
 
+TEST_CASE("zab: a successor does not take its last write as a learner for its promise",
+          "[invariants]") {
+  script it{two};
+  it.core.start();
+  it.core.link_up(one);
+  it.core.elected(one, true);
+  it.does();
+  REQUIRE(it.hears(one, new_epoch{2, false}) == "write 2/1");
+  it.hears(one, leave{"server 2 leads instead", two});
+  it.hears(three, join{1, 1, {}, true, false, true});
+  CHECK(it.writes({2, 1, true, true}) == "write 3/1");
+  CHECK(it.writes({3, 1, true, true}) == "new epoch to 3");
+}
+
 TEST_CASE("zab: a learner refuses transactions that it could not continue", "[invariants]") {
   script it{two};
   it.promises(2);

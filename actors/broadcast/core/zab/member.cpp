@@ -282,8 +282,11 @@ void member::epochs_written(epochs written) {
                "ZAB 2: promises and claims never go back");
   --writes_;
   epochs_ = written;
-  with<follower>([](follower& one) { return one.epochs_written(); });
-  with<leader>([](leader& one) { return one.epochs_written(); });
+  // Only one call: it may start a new role, which must not take this write for its own.
+  if (std::holds_alternative<leader>(role_))
+    with<leader>([](leader& one) { return one.epochs_written(); });
+  else
+    with<follower>([](follower& one) { return one.epochs_written(); });
 }
 
 void member::truncated() {
