@@ -122,7 +122,7 @@ def count_run(folder: pathlib.Path, operation: Struct, table: Value, rounds: int
     port = free_port()
     with CountedTroupe(folder, **{"native.listen": f"127.0.0.1:{port}"}) as server:
         submit(port, operation, table, rounds)
-        return server.stop_and_count()
+        return int(server.stop_and_count())
 
 
 def submit_paths(folder: pathlib.Path, _timing: Timing, _kinds: list[str],

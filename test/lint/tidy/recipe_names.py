@@ -1,14 +1,15 @@
 """The code in runtime/ and actors/ knows no recipe. Comments may name one as an example."""
 
 import re
+from collections.abc import Iterator
 
-from source_tree import NOT_CODE
+from source_tree import NOT_CODE, SourceFile
 
 # ZooKeeper has a command or a setting with each of these names.
 AMBIGUOUS = {"config", "sync", "group"}
 
 
-def recipe_pattern(files):
+def recipe_pattern(files: list[SourceFile]) -> re.Pattern[str]:
     """Matches a recipe's component type, command, mount or environment variable."""
     builds = [file for file in files
               if file.parts[0] == "plugins" and file.parts[2:] == ("CMakeLists.txt",)]
@@ -22,7 +23,7 @@ def recipe_pattern(files):
     return re.compile("|".join(forms))
 
 
-def check_recipe_names(files):
+def check_recipe_names(files: list[SourceFile]) -> Iterator[tuple[SourceFile, int, str]]:
     pattern = recipe_pattern(files)
     for file in files:
         if not file.is_cpp or file.parts[0] not in {"runtime", "actors"}:

@@ -7,7 +7,7 @@ from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).parents[3] / "runtime" / "cmake"))
 
-from unity_groups import NOT_CODE, blank  # noqa: E402
+from unity_groups import NOT_CODE as NOT_CODE, blank  # noqa: E402
 
 TEXT_SUFFIXES = {
     ".svg",
