@@ -10,6 +10,7 @@
 #include <troupe/roles/storage.hpp>
 #include <troupe/roles/tree.hpp>
 #include <troupe/sdk/component_context.hpp>
+#include <troupe/sdk/log.hpp>
 
 #include "actors/broadcast/codec/txn_origin.hpp"
 #include "actors/broadcast/local_actor.hpp"
@@ -29,6 +30,13 @@ sdk::option_spec downgrade_option() {
              "Meanwhile a write to the tree takes only a session's growing numbers as its "
              "Idempotency-Key. Setting it on one member is enough.")
       .by_default(false);
+}
+
+void warn_of_downgrade(const sdk::component_context& context) {
+  if (!context.options.boolean("allow_downgrade")) return;
+  sdk::log::warning("downgrade_requested",
+                    {{"effect", "writes to the tree refuse most idempotency keys on all members"},
+                     {"do", "finish the downgrade, or restart without allow_downgrade"}});
 }
 
 }  // namespace
@@ -63,6 +71,7 @@ sdk::component_type local_type() {
       downgrade_option()};
   type.on_failure = sdk::failure_policy::stop_node;
   type.factory = [](sdk::component_context& context) {
+    warn_of_downgrade(context);
     return sdk::component_instance{sdk::spawn_pinned<local_actor>(context.unit, context)};
   };
   return type;
@@ -172,6 +181,7 @@ sdk::component_type zab_type() {
   type.check = check_zab;
   type.on_failure = sdk::failure_policy::stop_node;
   type.factory = [](sdk::component_context& context) {
+    warn_of_downgrade(context);
     return sdk::component_instance{
         sdk::spawn_pinned<zab_actor>(context.unit, context, settings_of(context))};
   };

@@ -16,7 +16,8 @@ namespace {
 constexpr const char* identity_title = "troupe-identity";
 /// Older releases print this text when they refuse the directory, so it says what to do.
 constexpr std::string_view identity_version_2 =
-    "2 (valid data of Troupe 0.3.0 or later; to downgrade, first run that release with "
+    "2 (NOT DAMAGED: this is valid data of Troupe 0.3.0 or later. Ignore the choices below, and do "
+    "not empty or restore the directory. To downgrade, first run the newer release with "
     "--set broadcast.allow_downgrade=true until it logs downgrade_allowed)";
 constexpr const char* epochs_title = "troupe-epochs";
 constexpr const char* member_title = "troupe-member";

@@ -126,6 +126,7 @@ class Downgrade(AccidentCase):
 
         self.restart(ensemble, 1, [self.SHORT_WINDOW, self.ALLOW])
         ensemble.wait()
+        self.wait_for_log(ensemble, 1, "downgrade_requested")
         self.wait_for_downgrade(ensemble, "allowed")
         self.assertIn("allow_downgrade", self.keyed_write(ensemble, 2, "second").body.decode())
         self.restart(ensemble, 1, [self.SHORT_WINDOW])
