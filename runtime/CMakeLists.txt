@@ -75,7 +75,7 @@ troupe_public_library(troupe_testing testing DEVELOPMENT)
 target_include_directories(troupe_testing PRIVATE "${PROJECT_SOURCE_DIR}")
 target_link_libraries(troupe_testing PUBLIC troupe PRIVATE nlohmann_json::nlohmann_json)
 
-# What plugins declare to the program. troupe_add_plugin sets the properties that the template reads.
+# The plugins' declarations. troupe_add_plugin sets the properties that the template reads.
 set(defaults_source "${CMAKE_CURRENT_BINARY_DIR}/generated/plugin_defaults.c++")
 add_library(troupe_plugin_defaults STATIC "${defaults_source}")
 target_include_directories(troupe_plugin_defaults PRIVATE "${PROJECT_SOURCE_DIR}")

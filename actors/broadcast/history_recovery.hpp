@@ -1,4 +1,4 @@
-/// What a member learns from its storage and its tree before ZAB starts.
+/// The history that a member learns from its storage and its tree before ZAB starts.
 #pragma once
 
 #include <cstddef>

@@ -23,7 +23,7 @@ namespace troupe::broadcast {
 class log_feed {
 public:
   using change = std::variant<role::storage::append, role::storage::install_begin>;
-  /// What follows a truncation.
+  /// The work that follows a truncation.
   struct continuation {
     enum class event { none, truncated, space_available };
     std::vector<change> changes;  ///< For storage, in order.

@@ -29,8 +29,7 @@ public:
   [[nodiscard]] bool paused() const noexcept { return serves_until_ && paused_; }
   /// For `serving_changed::valid_until`. Null unless the detector watches.
   [[nodiscard]] const deadline& serves_until() const noexcept { return serves_until_; }
-  /// What a leader allows for: a pause, and then the time that a member takes to notice its
-  /// isolation.
+  /// The time that a leader allows for a member to pause and then notice its isolation.
   [[nodiscard]] nanoseconds max_unnoticed() const noexcept { return 2 * sync_limit_; }
 
 private:

@@ -1,5 +1,5 @@
-/// What the plugins that are built with the program declare to it through `troupe_add_plugin`. The
-/// build generates the definitions from plugin_defaults.cpp.in.
+/// The defaults that plugins declare through `troupe_add_plugin` if they are built with the
+/// program. The build generates the definitions from plugin_defaults.cpp.in.
 #pragma once
 
 namespace troupe::cli {

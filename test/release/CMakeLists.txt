@@ -1,4 +1,4 @@
-# What a release delivers beside the program: the installed SDK, the examples, the manual, the
+# Tests of a release's other parts: the installed SDK, the examples, the manual, the
 # Debian packages, and compatibility with earlier releases, whose samples are in test/frozen.
 
 if(NOT TARGET troupe)

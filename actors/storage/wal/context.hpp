@@ -1,4 +1,4 @@
-/// What the parts of `storage.wal` share.
+/// The state that the parts of `storage.wal` share.
 #pragma once
 
 #include <chrono>

@@ -139,7 +139,7 @@ void synchronizer::range_read(std::uint64_t token, zxid after, std::vector<encod
   to->sent = txns.back().zxid;
   for (auto& part : learners_.in_messages(std::move(txns)))
     learners_.send(*to, std::move(part));
-  // What is in memory now may be gone when the learner has stored this range.
+  // The transactions in memory may be gone when the learner has stored this range.
   send_from_memory(*to);
 }
 
