@@ -101,7 +101,12 @@ private:
   /// Replaces the word by the number that the variable receives, before any check runs.
   argument_spec* convert(const char* placeholder, auto read, auto to_number) {
     const auto rewrite = [this, read, to_number](std::string& word) -> std::string {
-      if (accepts_unlimited_ && word == "-1") return {};
+      if (accepts_unlimited_ && word.starts_with('-')) {
+        if (const auto magnitude = read(word.substr(1))) {
+          word = to_number(*magnitude) > 0 ? "-1" : "0";
+          return {};
+        }
+      }
       const auto value = read(word);
       if (!value) return value.error().message(word);
       typed_quantity_ = std::exchange(word, std::to_string(to_number(*value)));

@@ -135,7 +135,11 @@ class Units(CommandCase):
         self.assertIn("bytes=1536=;byteHardLimit=4096", self.troupe("quota", "/limited").stdout)
         self.troupe("quota-set", "/limited", "-b", "-1")
         self.assertIn("bytes=-1=;byteHardLimit=4096", self.troupe("quota", "/limited").stdout)
-        self.troupe("lock", "unlimited", "--wait", "-1", "--", "true")
+        self.troupe("quota-set", "/limited", "-b", "10", "-B", "-2")
+        self.assertIn("bytes=10", self.troupe("quota", "/limited").stdout)
+        self.assertNotIn("4096", self.troupe("quota", "/limited").stdout)
+        for negative in ("-1", "-2", "-1s"):
+            self.troupe("lock", "unlimited", "--wait", negative, "--", "true")
 
     def test_an_error_names_the_option_the_text_and_the_form(self):
         for line, expected in (
