@@ -34,11 +34,13 @@ compose::load_result load_contents(const deployment_request& request, const std:
                                    const surroundings& around) {
   local_machine host{around.variables};
   diagnostics report;
-  auto root = translate(request.path, contents, id_from_settings(request.settings), host, report);
+  translate_options options;
+  options.id = id_from_settings(request.settings);
+  auto translated = translate(request.path, contents, options, host, report);
   around.err << report.warnings_text();
-  if (!root) return {std::nullopt, report.errors().text()};
-  return compose::load_tree(request.path, std::move(*root), report.errors(), request.settings,
-                            around.variables, around.types, request.plugin_path,
+  if (!translated) return {std::nullopt, report.errors().text()};
+  return compose::load_tree(request.path, std::move(translated->deployment), report.errors(),
+                            request.settings, around.variables, around.types, request.plugin_path,
                             compose::named_files::check);
 }
 
@@ -100,8 +102,8 @@ int convert(const convert_request& request, standalone_workplace& at, const surr
   }
   // The first translation has named files in memory, so that the check could read them.
   diagnostics report;
-  const auto root = translate(path, *contents, std::nullopt, host, report);
-  if (!root) {
+  const auto translated = translate(path, *contents, {}, host, report);
+  if (!translated) {
     at.err << report.errors().text();
     return exit_usage;
   }
@@ -117,7 +119,7 @@ int convert(const convert_request& request, standalone_workplace& at, const surr
   }
   at.show.text("yaml", "# Written by `troupe convert` from " + harmless(host.absolute(path)) +
                            ".\n# `troupe describe TYPE` explains the options.\n\n" +
-                           to_yaml(*root));
+                           to_yaml(translated->deployment));
   return exit_ok;
 }
 

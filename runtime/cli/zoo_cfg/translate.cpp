@@ -187,9 +187,10 @@ located_value components_section(settings& from, const membership& members) {
 
 }  // namespace
 
-std::optional<config::located_value> translate(const std::string& path, std::string_view bytes,
-                                               std::optional<std::int64_t> id, machine& host,
-                                               diagnostics& report) {
+std::optional<translation> translate(const std::string& path, std::string_view bytes,
+                                     const translate_options& options, machine& host,
+                                     diagnostics& report) {
+  auto id = options.id;
   settings from{path, bytes, host, report};
   if (report.has_errors()) return std::nullopt;
   const auto where = from.whole_file();
@@ -216,7 +217,7 @@ std::optional<config::located_value> translate(const std::string& path, std::str
   put(root, "components", std::move(components));
   report_unused_keys(from);
   if (report.has_errors()) return std::nullopt;
-  return root;
+  return translation{std::move(root), {}, {}};
 }
 
 }  // namespace troupe::cli::zoo_cfg

@@ -45,12 +45,12 @@ void zoo_cfg(std::string_view input) {
   const auto parts = troupe::split(input, std::string_view{"\0", 1});
   zookeeper_directory files{parts};
   zoo::diagnostics report;
-  const auto root = zoo::translate("/z/zoo.cfg", parts.front(), std::nullopt, files, report);
+  const auto root = zoo::translate("/z/zoo.cfg", parts.front(), {}, files, report);
   TROUPE_CHECK(root.has_value() != report.has_errors(), "a refusal has a reason");
   const auto messages = report.warnings_text() + report.errors().text();
   TROUPE_CHECK(messages.find('\x1b') == std::string::npos, "a message cannot steer a terminal");
   if (!root) return;
-  const auto yaml = zoo::to_yaml(*root);
+  const auto yaml = zoo::to_yaml(root->deployment);
   if (!zoo::is_ascii(yaml) || input.size() > 4096) return;
   config::report errors;
   const auto reread = config::read_yaml(errors.add_source({"converted", yaml}), errors);
