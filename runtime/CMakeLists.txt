@@ -89,7 +89,7 @@ target_include_directories(troupe_zoo_cfg PUBLIC "${PROJECT_SOURCE_DIR}")
 target_link_libraries(troupe_zoo_cfg PUBLIC troupe PRIVATE troupe_plugin_defaults)
 target_compile_options(troupe_zoo_cfg PRIVATE ${TROUPE_COLD_CODE_OPTIONS})
 
-# The command line and the offline tools. Only the program and its unit tests link them.
+# The command line and the offline tools. Only the program and its tests link them.
 sources_below(sources cli offline)
 set(program_sources "${CMAKE_CURRENT_SOURCE_DIR}/cli/main.cpp"
                     "${CMAKE_CURRENT_SOURCE_DIR}/cli/prompt.cpp")

@@ -1,7 +1,6 @@
 #include "runtime/offline/backup_file.hpp"
 
 #include <algorithm>
-#include <filesystem>
 
 #include <troupe/base/membership.hpp>
 
@@ -9,7 +8,6 @@
 #include "runtime/offline/new_directory.hpp"
 #include "runtime/offline/stored_tree.hpp"
 #include "runtime/reactor/posix_disk.hpp"
-#include "runtime/reactor/system_ports.hpp"
 
 namespace troupe::offline {
 namespace {
@@ -19,12 +17,12 @@ backup_info info_of_backup(const stored_tree& tree) {
           tree.state().sessions().size()};
 }
 
-std::optional<failure> check_restore_target(const std::string& directory) {
-  if (auto bad = check_unused(directory)) return bad;
+std::optional<failure> check_restore_target(const machine_ports& machine,
+                                            const std::string& directory) {
+  if (auto bad = check_unused(machine, directory)) return bad;
   // These files would tie the restored history to the ensemble that used the directory before.
   for (const auto* name : {"ensemble", "voters"}) {
-    std::error_code ignored;
-    if (!std::filesystem::exists(std::filesystem::path{directory} / name, ignored)) continue;
+    if (!has_file(*machine.directory(directory), name)) continue;
     return failure{directory + " holds the file '" + name +
                    "' of a former member. Nothing was changed; name a new or empty directory"};
   }
@@ -49,7 +47,7 @@ result<backup_info> verify_backup(const std::string& file, const std::string& ke
 }
 
 result<restored_backup> restore_backup(const restore_options& options) {
-  if (auto bad = check_restore_target(options.directory)) return *bad;
+  if (auto bad = check_restore_target(options.machine, options.directory)) return *bad;
   const auto keys = read_keys(options.key_file);
   if (!keys) return keys.error();
   auto tree = stored_tree::load_backup(options.file, *keys);
@@ -58,7 +56,7 @@ result<restored_backup> restore_backup(const restore_options& options) {
     return failure{options.file + " has the epoch " + std::to_string(tree->last().epoch()) +
                    ", which cannot be raised; copy its znodes with 'troupe tree-export --from'"};
   }
-  reactor::system_entropy entropy;
+  auto& entropy = *options.machine.entropy;
   tree->state().apply(change::set_secret{entropy.secret(32)});
   tree->state().forget_imported_passwords();
   // The deployment file sets the members of the restored history.
@@ -76,7 +74,8 @@ result<restored_backup> restore_backup(const restore_options& options) {
   plan.keys = *keys;
   tree::codec::snapshot_stream content{tree->state()};
   const auto next_chunk = [&]() -> result<blob> { return content.next_chunk(); };
-  if (auto bad = create_directory(options.directory, plan, next_chunk)) return *bad;
+  if (auto bad = create_directory(options.machine, options.directory, plan, next_chunk))
+    return *bad;
   return restored_backup{info_of_backup(*tree), plan.current_epoch};
 }
 

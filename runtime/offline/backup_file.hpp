@@ -8,6 +8,8 @@
 #include <troupe/base/ids.hpp>
 #include <troupe/base/result.hpp>
 
+#include "runtime/offline/machine_ports.hpp"
+
 namespace troupe::offline {
 
 /// A restore raises the epoch by this much. A deployment uses about one epoch per start or
@@ -36,6 +38,7 @@ struct restore_options {
   std::string key_file;  ///< Decrypts the backup and encrypts the directory. May be empty.
   server_id server{1};
   std::uint32_t min_epoch = 0;
+  machine_ports machine = system_machine();  ///< For `directory`; `file` is a real file.
 };
 
 struct restored_backup {

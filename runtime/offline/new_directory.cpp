@@ -1,8 +1,6 @@
 #include "runtime/offline/new_directory.hpp"
 
 #include <algorithm>
-#include <filesystem>
-#include <system_error>
 
 #include <troupe/base/check.hpp>
 #include <troupe/sdk/replace_file.hpp>
@@ -11,19 +9,12 @@
 #include "actors/storage/files/installation.hpp"
 #include "actors/storage/files/server_files.hpp"
 #include "actors/storage/files/snapshot_writer.hpp"
-#include "runtime/reactor/posix_disk.hpp"
-#include "runtime/reactor/system_ports.hpp"
 
 namespace troupe::offline {
 namespace {
 
 /// Without `identity`, this empty file says that the history beside it was never completed.
 constexpr const char* creating_file = "creating";
-
-bool has_file(sdk::disk& disk, const std::string& name) {
-  std::error_code ignored;
-  return std::filesystem::exists(disk.full_path(name), ignored);
-}
 
 /// The files of a history, without `identity`.
 std::vector<std::string> history_files(sdk::disk& disk) {
@@ -96,9 +87,8 @@ std::optional<failure> write_history(sdk::disk& disk, const directory_plan& plan
   return {};
 }
 
-std::optional<failure> fill_directory(sdk::disk& disk, const directory_plan& plan,
-                                      const chunk_source& next_chunk) {
-  reactor::system_entropy entropy;
+std::optional<failure> fill_directory(sdk::disk& disk, sdk::entropy& entropy,
+                                      const directory_plan& plan, const chunk_source& next_chunk) {
   const auto instance = entropy.number();
   const storage::file_format format{plan.compress, plan.keys,
                                     [&](std::size_t size) { return entropy.secret(size); }};
@@ -117,32 +107,40 @@ std::optional<failure> fill_directory(sdk::disk& disk, const directory_plan& pla
 
 }  // namespace
 
-bool has_identity(const std::string& path) {
-  reactor::posix_disk disk{path};
-  return has_file(disk, storage::identity_file);
+bool has_file(sdk::disk& disk, const std::string& name) {
+  if (disk.open(name, sdk::disk::mode::read)) return true;
+  const auto names = disk.list("");
+  return names && std::ranges::binary_search(*names, name);
 }
 
-std::optional<failure> check_unused(const std::string& path) {
-  reactor::posix_disk disk{path};
-  if (!has_identity(path) && (has_file(disk, creating_file) || history_files(disk).empty()))
+bool has_identity(const machine_ports& machine, const std::string& path) {
+  return has_file(*machine.directory(path), storage::identity_file);
+}
+
+std::optional<failure> check_unused(const machine_ports& machine, const std::string& path) {
+  const auto disk = machine.directory(path);
+  if (!has_file(*disk, storage::identity_file) &&
+      (has_file(*disk, creating_file) || history_files(*disk).empty()))
     return {};
   return failure{path + " already holds the data of a Troupe server. Nothing was changed; name a "
                         "new or empty directory"};
 }
 
-std::optional<failure> create_directory(const std::string& path, const directory_plan& plan,
+std::optional<failure> create_directory(const machine_ports& machine, const std::string& path,
+                                        const directory_plan& plan,
                                         const chunk_source& next_chunk) {
   TROUPE_CHECK(plan.accepted_epoch >= std::max(plan.current_epoch, plan.last.zxid.epoch()),
                "the promised epoch covers the history");
-  if (auto bad = check_unused(path)) return bad;
-  reactor::posix_disk disk{path};
+  if (auto bad = check_unused(machine, path)) return bad;
+  const auto opened = machine.directory(path);
+  auto& disk = *opened;
   if (const auto bad = disk.make_directory("")) return failure{bad->message};
   const auto lock = disk.lock();
   if (!lock) return failure{lock.error().message};
-  if (auto bad = check_unused(path)) return bad;  // Another process may have been faster.
-  auto failed = fill_directory(disk, plan, next_chunk);
+  if (auto bad = check_unused(machine, path)) return bad;  // Another process may have been faster.
+  auto failed = fill_directory(disk, *machine.entropy, plan, next_chunk);
   if (failed) {
-    if (has_identity(path) || remove_partial_history(disk)) return failed;
+    if (has_identity(machine, path) || remove_partial_history(disk)) return failed;
     for (const auto& file : plan.extra_files)
       static_cast<void>(disk.remove(file.first));
   }

@@ -14,6 +14,7 @@
 
 #include "actors/storage/core/history.hpp"
 #include "actors/storage/core/key_ring.hpp"
+#include "runtime/offline/machine_ports.hpp"
 
 namespace troupe::offline {
 
@@ -38,16 +39,19 @@ struct directory_plan {
 /// Returns the next chunk of the snapshot's content, or a null blob after the last.
 using chunk_source = std::function<result<blob>()>;
 
+/// Whether the root of `disk` has the file `name`, readable or not.
+bool has_file(sdk::disk& disk, const std::string& name);
+
 /// Whether a server has used the directory `path`, or `create_directory` has completed it.
-bool has_identity(const std::string& path);
+bool has_identity(const machine_ports& machine, const std::string& path);
 
 /// Fails if `path` holds a server's files. Other files, such as a key, may be there.
-std::optional<failure> check_unused(const std::string& path);
+std::optional<failure> check_unused(const machine_ports& machine, const std::string& path);
 
 /// Fills `path`, which is created if necessary and must pass `check_unused`. The file `identity`
 /// comes last: after a crash a server refuses the directory, and another call begins again. A
 /// failure removes what was written.
-std::optional<failure> create_directory(const std::string& path, const directory_plan& plan,
-                                        const chunk_source& next_chunk);
+std::optional<failure> create_directory(const machine_ports& machine, const std::string& path,
+                                        const directory_plan& plan, const chunk_source& next_chunk);
 
 }  // namespace troupe::offline

@@ -14,7 +14,6 @@
 #include "runtime/offline/zookeeper/byte_source.hpp"
 #include "runtime/offline/zookeeper/converted_snapshot.hpp"
 #include "runtime/offline/zookeeper/recovery.hpp"
-#include "runtime/reactor/posix_disk.hpp"
 
 namespace troupe::offline::zookeeper {
 namespace {
@@ -33,14 +32,15 @@ std::string note_text(const directory_position& position) {
   return storage::encode_facts(note_title, note_facts(position));
 }
 
-std::optional<directory_position> read_note(const std::string& directory, const char* name) {
-  reactor::posix_disk disk{directory};
-  const auto text = storage::read_small_file(disk, name);
+std::optional<directory_position> read_note(const import_options& options,
+                                            const std::string& directory, const char* name) {
+  const auto disk = options.machine.directory(directory);
+  const auto text = storage::read_small_file(*disk, name);
   if (!text) throw read_error{text.error().message};
   if (!*text) return std::nullopt;
   auto facts = note_facts({});
   if (const auto bad = storage::decode_facts(**text, note_title, facts))
-    throw read_error{disk.full_path(name) + " is corrupt: " + *bad +
+    throw read_error{disk->full_path(name) + " is corrupt: " + *bad +
                      ". If the migration is over, move ZooKeeper's version-2 directories away"};
   return directory_position{{facts[0].value}, static_cast<std::uint32_t>(facts[1].value)};
 }
@@ -48,7 +48,7 @@ std::optional<directory_position> read_note(const std::string& directory, const 
 /// Whether an earlier import reached `position` or went further. The files appear older than at
 /// that import if their log directory is no longer named.
 bool was_imported_through(const import_options& options, const directory_position& position) {
-  const auto marker = read_note(options.zookeeper_data_dir, marker_file);
+  const auto marker = read_note(options, options.zookeeper_data_dir, marker_file);
   return marker && position.newest <= marker->newest && position.epoch <= marker->epoch;
 }
 
@@ -67,8 +67,8 @@ directory_plan plan_for(const import_options& options, const data_files& files) 
   plan.shared = files.current_epoch.has_value() && !options.standalone;
   plan.compress = options.compress;
   if (!options.key_file.empty()) {
-    reactor::posix_disk disk{options.data_dir};
-    auto keys = storage::read_key_file(disk, options.key_file);
+    auto keys =
+        storage::read_key_file(*options.machine.directory(options.data_dir), options.key_file);
     if (!keys) throw read_error{keys.error().message};
     plan.keys = std::move(*keys);
   }
@@ -91,7 +91,8 @@ recovered_tree recover_with_advice(const import_options& options, const data_fil
 std::optional<import_summary> run_import(const import_options& options, const data_files& files,
                                          const directory_position& position,
                                          const reporter& report) {
-  if (const auto bad = check_unused(options.data_dir)) throw read_error{bad->message};
+  if (const auto bad = check_unused(options.machine, options.data_dir))
+    throw read_error{bad->message};
   check_log_location(files, !options.zookeeper_log_dir.empty());
   if (files.empty()) return std::nullopt;
   check_stopped(files);
@@ -112,8 +113,8 @@ std::optional<import_summary> run_import(const import_options& options, const da
   plan.current_epoch = std::max({position.epoch, recovered.last.epoch(), 1U});
   plan.accepted_epoch = std::max(files.accepted_epoch, plan.current_epoch);
   plan.extra_files.emplace_back(note_file, note_text(position));
-  if (const auto bad =
-          create_directory(options.data_dir, plan, [&] { return content.next_chunk(); }))
+  if (const auto bad = create_directory(options.machine, options.data_dir, plan,
+                                        [&] { return content.next_chunk(); }))
     throw read_error{bad->message};
   return import_summary{.server = plan.server,
                         .is_member = plan.shared,
@@ -175,7 +176,7 @@ void check_not_a_zookeeper_member(const data_files& files) {
 /// Adding dataLogDir to zoo.cfg changes `data_dir`, and leaves the server's data in dataDir.
 void check_no_data_left_behind(const import_options& options) {
   const auto previous = options.zookeeper_data_dir + "/troupe";
-  if (!has_identity(previous)) return;
+  if (!has_identity(options.machine, previous)) return;
   throw read_error{options.data_dir + " holds no data, but " + previous +
                    " does; dataLogDir or node.data_dir has probably changed. Nothing was changed. "
                    "If this server last ran with that directory, move it to the new place. "
@@ -184,8 +185,8 @@ void check_no_data_left_behind(const import_options& options) {
 
 void leave_marker(const import_options& options, const directory_position& position,
                   const reporter& report) {
-  reactor::posix_disk disk{options.zookeeper_data_dir};
-  if (const auto bad = sdk::replace_file(disk, marker_file, note_text(position))) {
+  const auto disk = options.machine.directory(options.zookeeper_data_dir);
+  if (const auto bad = sdk::replace_file(*disk, marker_file, note_text(position))) {
     report.warning(bad->message + ". Without this file, a server that loses its data directory "
                                   "imports the old data again. Remove node.zookeeper_data_dir, or "
                                   "ZooKeeper's files, when the migration is over");
@@ -209,15 +210,16 @@ result<std::optional<import_summary>> import_at_start(const import_options& opti
   try {
     std::optional<import_summary> summary;
     const auto files = find_data_files(options.zookeeper_data_dir, options.zookeeper_log_dir);
-    const bool is_new = !has_identity(options.data_dir);
+    const bool is_new = !has_identity(options.machine, options.data_dir);
     if (files.empty() && !is_new) return summary;
     if (is_new) check_no_data_left_behind(options);
     const auto position = position_of(files);
     // An empty member gets the data from its leader, but a single server has no such source.
-    if (files.empty() && options.standalone && read_note(options.zookeeper_data_dir, marker_file))
+    if (files.empty() && options.standalone &&
+        read_note(options, options.zookeeper_data_dir, marker_file))
       return failure{lost_import_error(options)};
     const bool is_marked =
-        !files.empty() && read_note(options.zookeeper_data_dir, marker_file) == position;
+        !files.empty() && read_note(options, options.zookeeper_data_dir, marker_file) == position;
     if (is_new) {
       if (!files.empty() && was_imported_through(options, position))
         return failure{stale_import_error(options, files)};
@@ -231,7 +233,7 @@ result<std::optional<import_summary>> import_at_start(const import_options& opti
       }
     } else {
       // A directory without a note was restored from a backup, or has started empty.
-      const auto note = read_note(options.data_dir, note_file);
+      const auto note = read_note(options, options.data_dir, note_file);
       if (position == directory_position{}) return summary;
       if (note ? *note != position : !is_marked)
         return failure{changed_files_error(options, files, position)};

@@ -8,6 +8,7 @@
 #include <troupe/base/ids.hpp>
 #include <troupe/base/result.hpp>
 
+#include "runtime/offline/machine_ports.hpp"
 #include "runtime/offline/zookeeper/reporter.hpp"
 
 namespace troupe::offline::zookeeper {
@@ -22,6 +23,8 @@ struct import_options {
   bool compress = false;
   std::string key_file;  ///< Empty, or a path that starts at `data_dir` unless it is absolute.
   bool ignore_digest = false;
+  /// For every file that Troupe writes. ZooKeeper's own files are real files.
+  machine_ports machine = system_machine();
 };
 
 struct import_summary {
