@@ -13,9 +13,6 @@
 namespace troupe::offline {
 namespace {
 
-/// Without `identity`, this empty file says that the history beside it was never completed.
-constexpr const char* creating_file = "creating";
-
 /// The files of a history, without `identity`.
 std::vector<std::string> history_files(sdk::disk& disk) {
   std::vector<std::string> found;
@@ -45,9 +42,11 @@ sdk::io_status remove_partial_history(sdk::disk& disk) {
 
 sdk::io_status begin_directory(sdk::disk& disk, const directory_plan& plan,
                                std::uint64_t instance) {
-  if (auto bad = sdk::replace_file(disk, creating_file, "")) return bad;
+  // This is the first file, so a server refuses every directory that the command has changed.
+  if (const auto file = disk.open(storage::creating_file, sdk::disk::mode::create); !file)
+    return file.error();
+  if (auto bad = disk.sync_directory("")) return bad;
   if (auto bad = remove_partial_history(disk)) return bad;
-  // A server refuses a directory that has `epochs` but no `identity`.
   const storage::epoch_facts epochs{.accepted = plan.accepted_epoch,
                                     .current = plan.current_epoch,
                                     .start_number = static_cast<std::uint32_t>(instance >> 41U),
@@ -120,7 +119,7 @@ bool has_identity(const machine_ports& machine, const std::string& path) {
 std::optional<failure> check_unused(const machine_ports& machine, const std::string& path) {
   const auto disk = machine.directory(path);
   if (!has_file(*disk, storage::identity_file) &&
-      (has_file(*disk, creating_file) || history_files(*disk).empty()))
+      (has_file(*disk, storage::creating_file) || history_files(*disk).empty()))
     return {};
   return failure{path + " already holds the data of a Troupe server. Nothing was changed; name a "
                         "new or empty directory"};
@@ -144,7 +143,7 @@ std::optional<failure> create_directory(const machine_ports& machine, const std:
     for (const auto& file : plan.extra_files)
       static_cast<void>(disk.remove(file.first));
   }
-  auto bad = disk.remove(creating_file);
+  auto bad = disk.remove(storage::creating_file);
   if (!bad) bad = disk.sync_directory("");
   if (bad && !failed) return failure{bad->message};
   return failed;

@@ -25,6 +25,8 @@ inline constexpr const char* cut_file = "cut";
 inline constexpr const char* damaged_file = "damaged";
 /// Says where the old history goes, while a snapshot from the leader replaces it.
 inline constexpr const char* replacing_file = "replacing";
+/// Without `identity`, its existence says that a restore or an import was interrupted.
+inline constexpr const char* creating_file = "creating";
 inline constexpr const char* log_directory = "log";
 inline constexpr const char* snapshot_directory = "snapshots";
 /// A segment that is being written full of zeros.

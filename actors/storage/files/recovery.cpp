@@ -55,6 +55,14 @@ std::uint32_t starts_before(const directory_identity& identity) {
 
 namespace {
 
+/// For a directory without `identity`.
+problem check_not_interrupted(sdk::disk& disk) {
+  if (!disk.open(creating_file, sdk::disk::mode::read)) return {};
+  return failure{disk.full_path(identity_file) +
+                 " is missing, because a restore or an import into this directory has not "
+                 "finished. Nothing was changed. If that command was interrupted, run it again"};
+}
+
 /// The `tail` file reveals a missing log. Without it, only the missing directory does.
 problem check_log_directory(sdk::disk& disk) {
   const auto names = disk.list("");
@@ -121,7 +129,7 @@ problem recovery::identify(server_id server) {
   const auto found = read_identity(disk_);
   if (!found) return found.error();
   facts_.first_start = !*found;
-  if (facts_.first_start) return {};
+  if (facts_.first_start) return check_not_interrupted(disk_);
   facts_.identity = **found;
   if (facts_.identity.server == server) return {};
   return failure{disk_.full_path(identity_file) + ": this data directory belongs to server " +
