@@ -195,6 +195,23 @@ void leave_marker(const import_options& options, const directory_position& posit
 
 }  // namespace
 
+result<std::optional<rehearsal>> rehearse_import(const import_options& options,
+                                                 const reporter& report) {
+  try {
+    const auto start = std::chrono::steady_clock::now();
+    const auto files = find_data_files(options.zookeeper_data_dir, options.zookeeper_log_dir);
+    if (files.empty()) return std::optional<rehearsal>{};
+    const auto recovered = recover(files, options.ignore_digest, report);
+    rehearsal done;
+    done.summary.last = recovered.last;
+    done.data = statistics_of(*recovered.tree);
+    done.elapsed = std::chrono::ceil<milliseconds>(std::chrono::steady_clock::now() - start);
+    return std::optional{std::move(done)};
+  } catch (const read_error& problem) {
+    return failure{problem.what()};
+  }
+}
+
 result<import_summary> import_directory(const import_options& options, const reporter& report) {
   try {
     const auto files = find_data_files(options.zookeeper_data_dir, options.zookeeper_log_dir);

@@ -7,8 +7,10 @@
 
 #include <troupe/base/ids.hpp>
 #include <troupe/base/result.hpp>
+#include <troupe/base/time.hpp>
 
 #include "runtime/offline/machine_ports.hpp"
+#include "runtime/offline/zookeeper/data_statistics.hpp"
 #include "runtime/offline/zookeeper/reporter.hpp"
 
 namespace troupe::offline::zookeeper {
@@ -35,6 +37,18 @@ struct import_summary {
   std::string snapshot;  ///< ZooKeeper's file; empty if only logs were read.
   bool digest_verified = false;
 };
+
+struct rehearsal {
+  import_summary summary;
+  data_statistics data;
+  /// The time for reading, checking and converting the data. An import also writes a snapshot.
+  milliseconds elapsed{0};
+};
+
+/// Does the work of an import in memory and writes nothing; `data_dir` is ignored. ZooKeeper may be
+/// running. Fails if an import would refuse the files. Returns nothing if they hold no data.
+result<std::optional<rehearsal>> rehearse_import(const import_options& options,
+                                                 const reporter& report);
 
 /// Only reads ZooKeeper's directories. Fails if they hold no data, or if `data_dir` is in use.
 result<import_summary> import_directory(const import_options& options, const reporter& report);
