@@ -38,10 +38,6 @@ troupe::sdk::counter outcomes(troupe::sdk::component_context& context, const cha
                                   {{"outcome", outcome}});
 }
 
-bool names_mount_limit(const std::string& reason) {
-  return reason.find("(max_mount_bytes)") != std::string::npos;
-}
-
 /// A full mount refuses new claims, but they may use the reserve of a full tree.
 void limit_new_claims(troupe::decision_tree& tree, const mount_rules& rules, const desk_ask& ask) {
   const bool claims =
@@ -51,8 +47,7 @@ void limit_new_claims(troupe::decision_tree& tree, const mount_rules& rules, con
 
 /// Unlike a full disk, a full tree or mount lasts until an operator acts.
 bool is_tree_full(const troupe::sdk::decided<desk_outcome>& reply) {
-  return reply.error == error_code::not_read_only &&
-         (reply.why.find("max_bytes") != std::string::npos || names_mount_limit(reply.why));
+  return reply.error == error_code::not_read_only && reply.about.limit != 0;
 }
 
 }  // namespace
@@ -251,7 +246,9 @@ void lock_actor::decide_again(std::uint64_t ticket, const desk_ask& ask) {
             decide_again(ticket, ask);
           });
         } else {
-          desk_.failed(ticket, refusal_of(reply.error, reply.why));
+          auto reason = refusal_of(reply.error, reply.why);
+          reason.mount_is_full = is_tree_full(reply) && !reply.about.path.empty();
+          desk_.failed(ticket, std::move(reason));
         }
         carry_out();
       });
@@ -268,8 +265,7 @@ void lock_actor::answer_call(const desk::answer& one) {
     if (why->kind == refusal_kind::not_leader)
       return refuse(one.call, error_code::not_leader, why->why);
     if (why->kind == refusal_kind::no_auth) return refuse(one.call, error_code::no_auth, why->why);
-    if (why->kind == refusal_kind::failed && names_mount_limit(why->why))
-      return refuse(one.call, error_code::not_read_only, why->why);
+    if (why->mount_is_full) return refuse(one.call, error_code::not_read_only, why->why);
     return answer(one.call, write_refused(call.of, *why));
   }
   granted_.add();

@@ -84,7 +84,8 @@ void serve_backfill(call_context& in, calls::BackfillParams::Reader params,
   if (!in.with.tree().has_room(in.with.paths().folder("runs"), min_run_bytes)) {
     throw troupe::decision_refused{troupe::error_code::not_read_only,
                                    "there is no room for runs below max_mount_bytes, or below "
-                                   "max_bytes of tree.znode; delete runs or other znodes"};
+                                   "max_bytes of tree.znode; delete runs or other znodes",
+                                   {in.with.paths().root()}};
   }
 }
 

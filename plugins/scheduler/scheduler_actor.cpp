@@ -269,8 +269,8 @@ void scheduler_actor::worked(const work& what, const troupe::sdk::decided<work_d
   working_ = false;
   if (outcome.value == nullptr) {
     const auto why = outcome.why.empty() ? std::string{to_string(outcome.error)} : outcome.why;
-    if (what.bulk) return bulk_failed(*what.bulk, outcome.error, why);
-    return failed(what, outcome.error, why);
+    if (what.bulk) return bulk_failed(*what.bulk, outcome.error, why, outcome.about.path);
+    return failed(what, outcome.error, why, outcome.about.path);
   }
   if (careful_ > 0) {
     --careful_;
@@ -308,13 +308,13 @@ void scheduler_actor::worked(const work& what, const troupe::sdk::decided<work_d
 
 /// After a lasting error, the next compaction of the job queues the run again.
 void scheduler_actor::bulk_failed(const run_name& run, troupe::error_code error,
-                                  const std::string& why) {
+                                  const std::string& why, const std::string& path) {
   if (is_transient(error)) {
     bulk_.push(run);
-    return failed({}, error, why);
+    return failed({}, error, why, path);
   }
   // A second quarantine of the run would extend to its job.
-  if (aside_.contains(paths_.run(run.job, run.run)) || !put_aside(error, why))
+  if (aside_.contains(paths_.run(run.job, run.run)) || !put_aside(error, why, path))
     complain("scheduler_work_left", error, why);
   for (const auto& call : bulk_.take_calls(run))
     refuse(call.number, error, "the operation is incomplete, and is retried every minute: " + why);
@@ -324,11 +324,12 @@ void scheduler_actor::bulk_failed(const run_name& run, troupe::error_code error,
 /// Nothing of it happened. Done again one by one, it is found out what cannot be done; that is left
 /// for a while, with a line in the log. What has nothing to do with the work passes, and the work
 /// stays.
-void scheduler_actor::failed(const work& what, troupe::error_code error, const std::string& why) {
+void scheduler_actor::failed(const work& what, troupe::error_code error, const std::string& why,
+                             const std::string& path) {
   const bool passes = is_transient(error);
   if (!what.compact.empty() || what.balance || what.preempt) {  // soon again
     // These look at much: where that was too much, it is not for the run that came last.
-    if (!passes && (error == troupe::error_code::limit_exceeded || !put_aside(error, why))) {
+    if (!passes && (error == troupe::error_code::limit_exceeded || !put_aside(error, why, path))) {
       troupe::sdk::log::warning(what.compact.empty() ? "scheduler_tasks_not_moved"
                                                      : "scheduler_job_not_compacted",
                                 {{"mount", mount()}, {"job", what.compact}, {"reason", why}});
@@ -336,7 +337,7 @@ void scheduler_actor::failed(const work& what, troupe::error_code error, const s
     return pump();
   }
   const auto things = what.gone.size() + what.came.size() + what.reports.size() + what.fire.size();
-  const bool aside = put_aside(error, why);
+  const bool aside = put_aside(error, why, path);
   const bool left = careful_ > 0 && things > 0 && !passes && !aside;
   left_ = left_ || left;
   if (!left) {

@@ -82,7 +82,7 @@ private:
   void look_into_all_inboxes();
   /// What cannot be read, or cannot be done, is passed over from now on. False if that is not the
   /// trouble, or helps no more.
-  bool put_aside(troupe::error_code error, const std::string& why);
+  bool put_aside(troupe::error_code error, const std::string& why, const std::string& path);
   bool put_scope_aside(const std::string& scope, const std::string& why);
   void changed_aside(const std::string& path);
   void take_back(const std::set<std::string>& scopes);
@@ -98,8 +98,10 @@ private:
   [[nodiscard]] bool is_busy() const;
   [[nodiscard]] bool is_something_large() const;
   void worked(const work& what, const troupe::sdk::decided<work_done>& outcome);
-  void failed(const work& what, troupe::error_code error, const std::string& why);
-  void bulk_failed(const run_name& run, troupe::error_code error, const std::string& why);
+  void failed(const work& what, troupe::error_code error, const std::string& why,
+              const std::string& path);
+  void bulk_failed(const run_name& run, troupe::error_code error, const std::string& why,
+                   const std::string& path);
   void look_again(std::uint64_t call, bool last);
   void wait_for_timer(std::optional<duration> wait);
   void compact_later();

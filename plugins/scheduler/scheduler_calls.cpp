@@ -89,7 +89,8 @@ void scheduler_actor::decide(const planned_call& planned) {
            [this, planned](const troupe::sdk::decided<call_reply>& outcome) {
              const auto number = planned.call.number;
              if (outcome.value == nullptr) {
-               if (put_aside(outcome.error, outcome.why)) return decide(planned);
+               if (put_aside(outcome.error, outcome.why, outcome.about.path))
+                 return decide(planned);
                return refuse(number, outcome.error, outcome.why);
              }
              tell(outcome.value->seen);

@@ -160,17 +160,16 @@ void scheduler_actor::look_into_all_inboxes() {
 
 // ------------------------------------------------------------- what cannot be read
 
-bool scheduler_actor::put_aside(troupe::error_code error, const std::string& why) {
-  if (const auto path = blamed_in(why)) {
-    const auto scope = scope_of(paths_, *path);
+bool scheduler_actor::put_aside(troupe::error_code error, const std::string& why,
+                                const std::string& path) {
+  auto scope = scope_of(paths_, path);
+  if (error != troupe::error_code::marshalling_error) {
     // A batch may have been too much as a whole.
     const bool alone = careful_ > 0 || error != troupe::error_code::limit_exceeded;
     if (!scope || !alone || !put_scope_aside(*scope, why)) return false;
     failing_.insert(*scope);
     return true;
   }
-  const auto path = unreadable_in(why);
-  auto scope = path ? scope_of(paths_, *path) : std::nullopt;
   if (scope && aside_.contains(*scope)) {
     // It is in the way of more than itself: of the runs that follow it, for example.
     const auto slash = scope->rfind('/');

@@ -63,6 +63,7 @@ public:
   }
   [[nodiscard]] std::string_view name() const noexcept override { return inner_->name(); }
   [[nodiscard]] call_identity asked_by() const noexcept override { return inner_->asked_by(); }
+  void refused(const refusal_facts& about) const override { inner_->refused(about); }
 
 private:
   const std::shared_ptr<const decision> inner_;

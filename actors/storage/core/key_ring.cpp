@@ -7,6 +7,7 @@
 #include <openssl/evp.h>
 
 #include <troupe/base/check.hpp>
+#include <troupe/base/text.hpp>
 
 #include "actors/storage/core/file_names.hpp"
 #include "actors/storage/core/little_endian.hpp"
@@ -18,10 +19,7 @@ constexpr std::string_view lower_hex_digits = "0123456789abcdef";
 constexpr std::size_t key_id_size = 8;
 
 std::string_view without_comment_and_spaces(std::string_view line) {
-  constexpr std::string_view spaces = " \t\r";
-  line = line.substr(0, line.find('#'));
-  line.remove_prefix(std::min(line.find_first_not_of(spaces), line.size()));
-  return line.substr(0, line.find_last_not_of(spaces) + 1);
+  return trim_blanks(line.substr(0, line.find('#')));
 }
 
 std::string in_lower_case(std::string_view digits) {

@@ -33,6 +33,7 @@ std::string_view to_string(refusal_kind kind) noexcept;
 struct refusal {
   refusal_kind kind = refusal_kind::failed;
   std::string why;
+  bool mount_is_full = false;  ///< The mount has reached `max_mount_bytes`.
 };
 
 template <class T>

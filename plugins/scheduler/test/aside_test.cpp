@@ -32,10 +32,7 @@ struct two_jobs : desk {
       try {
         return decide([&](book& with) { return do_work(with, what); });
       } catch (const troupe::decision_refused& why) {
-        auto path = unreadable_in(why.what());
-        if (!path) path = blamed_in(why.what());
-        REQUIRE(path);
-        const auto scope = scope_of(common.paths, *path);
+        const auto scope = scope_of(common.paths, why.about().path);
         REQUIRE(scope);
         auto scopes = common.aside.scopes();
         REQUIRE(scopes.insert(*scope).second);

@@ -47,9 +47,7 @@ TEST_CASE("a job is named also if only writing its records is too much", "[aside
     f.decide([&](book& with) { return do_work(with, alone); });
     FAIL("done");
   } catch (const troupe::decision_over_budget& why) {
-    const auto path = blamed_in(why.what());
-    REQUIRE(path);
-    CHECK(scope_of(f.common.paths, *path) == "/tasks/eu/jobs/j");
+    CHECK(scope_of(f.common.paths, why.about().path) == "/tasks/eu/jobs/j");
   }
 }
 

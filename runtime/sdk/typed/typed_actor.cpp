@@ -21,13 +21,9 @@ constexpr std::size_t page_of_changes_bytes = std::size_t{32} << 10U;
 constexpr std::size_t page_of_tree_bytes = std::size_t{2} << 20U;
 
 /// Runs a handler, and turns what it throws about its input into refusals.
-blob run_handler(const recipe::served& method, txn& in, const blob& params,
-                 role::recipe::refusal_facts& facts) {
+blob run_handler(const recipe::served& method, txn& in, const blob& params) {
   try {
     return method.run(in, params);
-  } catch (const limit_refusal& over) {
-    facts = {over.path, over.limit, over.size};
-    throw;
   } catch (const bad_call& wrong) {
     txn::refuse(error_code::bad_arguments, wrong.what());
   }
@@ -79,11 +75,10 @@ void typed_actor::begin(const recipe::served& method, const recipe_call& call) {
 }
 
 void typed_actor::run(const running_call& running) {
-  const auto facts = std::make_shared<role::recipe::refusal_facts>();
   transact(
       running.method->method.name,
       [keep = handlers_, method = running.method, call = running.call, may_wait = running.may_wait,
-       top = mount(), remembered = remembered_bytes_, facts](decision_tree& tree) {
+       top = mount(), remembered = remembered_bytes_](decision_tree& tree) {
         txn in{tree, top, call.session, call.who};
         call_record record{tree, top, method->method, call};
         if (auto earlier = record.recall()) return run_result{*earlier};
@@ -91,7 +86,7 @@ void typed_actor::run(const running_call& running) {
           return run_result{*earlier};
         if (call.session && !tree.is_open(call.session))
           txn::refuse(error_code::session_expired, "the caller's session has ended");
-        run_result result{run_handler(*method, in, call.params, *facts)};
+        run_result result{run_handler(*method, in, call.params)};
         if (may_wait) result.waits_for = in.waits();
         result.runs_again = in.runs_again();
         result.changed = in.has_changes();
@@ -102,20 +97,19 @@ void typed_actor::run(const running_call& running) {
         }
         return result;
       },
-      [this, number = running.call.number, facts](const decided<run_result>& outcome) {
-        ran(number, outcome, *facts);
+      [this, number = running.call.number](const decided<run_result>& outcome) {
+        ran(number, outcome);
       });
 }
 
-void typed_actor::ran(std::uint64_t number, const decided<run_result>& outcome,
-                      const role::recipe::refusal_facts& facts) {
+void typed_actor::ran(std::uint64_t number, const decided<run_result>& outcome) {
   woken_->finished(number);
   if (outcome.value != nullptr) run_all(outcome.value->after_commit);
   const auto found = running_.find(number);
   if (found == running_.end()) return;
   auto& running = found->second;
   if (outcome.value == nullptr) {
-    refuse(number, outcome.error, outcome.why, facts);
+    refuse(number, outcome.error, outcome.why);
     return drop(number);
   }
   const auto& result = *outcome.value;

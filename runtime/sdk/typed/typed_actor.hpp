@@ -52,8 +52,7 @@ private:
 
   void begin(const recipe::served& method, const recipe_call& call);
   void run(const running_call& call);
-  void ran(std::uint64_t number, const decided<run_result>& outcome,
-           const role::recipe::refusal_facts& facts);
+  void ran(std::uint64_t number, const decided<run_result>& outcome);
   void stop_waiting(std::uint64_t number);
   void drop(std::uint64_t number);
   void wake_calls(std::string_view path, wake which);

@@ -17,6 +17,8 @@ class Budgets(ApiCase):
                      for _ in range(200))
             refused = next(response for response in calls if response.status != 200)
         self.assertEqual(refused.outcome, (507, "tree_full"))
+        self.assertIn(str(refused.json["limit"]), refused.json["detail"])
+        self.assertIn(refused.json["path"], refused.json["detail"])
         return refused.json["detail"]
 
     def test_a_full_queue_stops_only_puts_and_frees_its_memory(self):

@@ -120,10 +120,10 @@ api_error error_of(const role::api::reply& reply, const std::string& path) {
   }
   auto error = error_of(reply.error, reply.about.path.empty() ? path : reply.about.path);
   if (!reply.reason.empty()) error.detail = reply.reason;
-  // A full disk has the same error code.
+  // A full disk has the same error code, but no path or limit. A 0.2.0 leader sends only a text.
   if (reply.error == error_code::not_read_only &&
-      (reply.reason.find("max_bytes") != std::string::npos ||
-       reply.reason.find("max_mount_bytes") != std::string::npos)) {
+      (reply.about.limit != 0 || !reply.about.path.empty() ||
+       reply.reason.starts_with("the tree has reached"))) {
     error.status = 507;
     error.code = "tree_full";
   }

@@ -50,7 +50,8 @@ preparer::outcome preparer::run(const write_request& request, const decision& wh
       return failed(error_code::limit_exceeded, "it went on after it had exceeded its budget");
     using enum size_budget::writer;
     if (const auto over = find_excess(request, view.spares_reserve() ? client : recipe))
-      throw decision_refused{error_code::not_read_only, over->message()};
+      throw decision_refused{error_code::not_read_only, over->message(),
+                             {over->mount, over->limit}};
     if (auto record = retries_.take_draft()) {
       if (!has_retry_room(record->key, view.spares_reserve())) {
         throw decision_refused{error_code::throttled,
@@ -68,8 +69,10 @@ preparer::outcome preparer::run(const write_request& request, const decision& wh
     const auto error =
         refusal.error() == error_code::ok ? error_code::decision_failed : refusal.error();
     replies_.keep(request.origin, error, blob{std::string_view{refusal.what()}});
+    what.refused(refusal.about());
     return error;
   } catch (const decision_over_budget& e) {
+    what.refused(e.about());
     return failed(error_code::limit_exceeded, e.what());
   } catch (const std::exception& e) {
     return failed(error_code::decision_failed, e.what());

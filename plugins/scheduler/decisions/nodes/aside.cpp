@@ -10,18 +10,8 @@ namespace scheduler {
 
 namespace {
 
-constexpr std::string_view words = ": this is not what the scheduler wrote";
-constexpr std::string_view blame = ": what is to be done here cannot be done: ";
-
-std::optional<std::string> path_before(std::string_view what, std::string_view why) {
-  const auto end = why.find(what);
-  if (end == why.npos || !why.starts_with('/')) return std::nullopt;
-  return std::string{why.substr(0, end)};
-}
-
-/// The innermost one counts.
-std::string blaming(const std::string& path, const std::string& why) {
-  return unreadable_in(why) || blamed_in(why) ? why : path + std::string{blame} + why;
+std::string blaming(const std::string& path, const std::exception& error) {
+  return path + ": the work for this znode failed: " + error.what();
 }
 
 std::vector<std::string_view> parts_of(std::string_view path) {
@@ -39,21 +29,21 @@ std::vector<std::string_view> parts_of(std::string_view path) {
 void refuse_unreadable(const std::string& path) {
   throw troupe::decision_refused(
       troupe::error_code::marshalling_error,
-      path + std::string{words} +
-          ", or it is missing; put back what was there, or delete the job or run that it is of");
+      path + ": this is not what the scheduler wrote, or it is missing; put back what was there, "
+             "or delete the job or run that it is of",
+      {path});
 }
 
-std::optional<std::string> unreadable_in(std::string_view why) { return path_before(words, why); }
-
-std::optional<std::string> blamed_in(std::string_view why) { return path_before(blame, why); }
-
 void on_behalf_of(const std::string& path, const std::function<void()>& what) {
+  // The innermost path counts.
   try {
     what();
   } catch (const troupe::decision_refused& why) {
-    throw troupe::decision_refused(why.error(), blaming(path, why.what()));
+    if (!why.about().path.empty()) throw;
+    throw troupe::decision_refused(why.error(), blaming(path, why), {path});
   } catch (const troupe::decision_over_budget& why) {
-    throw troupe::decision_over_budget(blaming(path, why.what()));
+    if (!why.about().path.empty()) throw;
+    throw troupe::decision_over_budget(blaming(path, why), {path});
   }
 }
 

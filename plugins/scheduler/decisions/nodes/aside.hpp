@@ -12,20 +12,12 @@
 namespace scheduler {
 
 /// Refuses the decision, because the node at `path` is not what the scheduler wrote there, or is
-/// missing.
+/// missing. The error is `marshalling_error`, about that path.
 [[noreturn]] void refuse_unreadable(const std::string& path);
 
-/// The path that `refuse_unreadable` named in the reason of a refused decision; nothing if the
-/// reason is another one.
-std::optional<std::string> unreadable_in(std::string_view why);
-
 /// Does something for what is at `path`: a timer's entry, a job, a class. If that is refused, or
-/// takes too much, the reason names the path, so that the leader can do without it.
+/// takes too much, the error is about the path, so that the leader can do without it.
 void on_behalf_of(const std::string& path, const std::function<void()>& what);
-
-/// The path that `on_behalf_of` named in the reason of a decision that failed; nothing if the
-/// reason is another one.
-std::optional<std::string> blamed_in(std::string_view why);
 
 /// What a node that cannot be read takes with it: a run with all its tasks, a job, a worker, a
 /// class of waiting tasks, a pool; as a path. The entry of a timer stands for its run or job.

@@ -17,7 +17,7 @@ struct tick_reply {
 };
 
 /// Handles at most `most` timers that are due. If that many were handled, there may be more.
-/// One that cannot be handled fails the decision, with a reason that names it (`blamed_in`).
+/// One that cannot be handled fails the decision, with an error about its path.
 /// If `most` is 1, so does one whose records cannot be written.
 tick_reply tick(book& with, std::size_t most);
 

@@ -8,6 +8,7 @@
 #include <stdexcept>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include <troupe/base/operation.hpp>
@@ -15,22 +16,37 @@
 
 namespace troupe {
 
+/// The fields of an error that programs read. Each is empty or 0 if the error has no such value.
+struct refusal_facts {
+  std::string path = {};    ///< The znode or mount that the error is about.
+  std::uint64_t limit = 0;  ///< The limit that was exceeded.
+  std::uint64_t size = 0;   ///< The value that exceeded it.
+};
+
 /// The decision looked at, or did, more than its budget allows. A decision lets it pass; whatever
 /// it did is taken back also if it does not, and its request is answered `limit_exceeded`.
 class decision_over_budget : public std::runtime_error {
-  using std::runtime_error::runtime_error;
+public:
+  explicit decision_over_budget(const std::string& why, refusal_facts about = {})
+      : std::runtime_error(why), about_(std::move(about)) {}
+  [[nodiscard]] const refusal_facts& about() const noexcept { return about_; }
+
+private:
+  refusal_facts about_;
 };
 
 /// Thrown by a decision to take back everything that it did, and to answer with an error. This is
 /// no fault: nothing is logged, and `why` is the reply, for people.
 class decision_refused : public std::runtime_error {
 public:
-  decision_refused(error_code error, const std::string& why)
-      : std::runtime_error(why), error_(error) {}
+  decision_refused(error_code error, const std::string& why, refusal_facts about = {})
+      : std::runtime_error(why), error_(error), about_(std::move(about)) {}
   [[nodiscard]] error_code error() const noexcept { return error_; }
+  [[nodiscard]] const refusal_facts& about() const noexcept { return about_; }
 
 private:
   error_code error_;
+  refusal_facts about_;
 };
 
 /// The tree as it will be when everything in flight is applied, and what this decision has done so
@@ -162,6 +178,8 @@ public:
   /// For whose call this is; nobody's without a session. A decision that hung is refused when it is
   /// made again for the same call.
   [[nodiscard]] virtual call_identity asked_by() const noexcept { return {}; }
+  /// The tree calls this after a run that it refuses, before it sends the outcome.
+  virtual void refused(const refusal_facts& /*about*/) const {}
 };
 
 /// Bounds the memory of the znodes at and below a mount.

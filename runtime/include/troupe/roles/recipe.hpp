@@ -11,6 +11,7 @@
 
 #include <troupe/base/acl.hpp>
 #include <troupe/base/blob.hpp>
+#include <troupe/base/decision.hpp>
 #include <troupe/base/error_code.hpp>
 #include <troupe/base/ids.hpp>
 #include <troupe/base/retry.hpp>
@@ -18,12 +19,7 @@
 
 namespace troupe::role::recipe {
 
-/// What a refusal is about, for programs, as far as it has that.
-struct refusal_facts {
-  std::string path = {};    ///< which znode
-  std::uint64_t limit = 0;  ///< what is allowed
-  std::uint64_t size = 0;   ///< what there is
-};
+using troupe::refusal_facts;
 
 /// The end of a call. With `ok`, `results` is the method's result struct as one flat message of
 /// Cap'n Proto. Its capability pointers are indices into `capabilities`, numbers that the recipe

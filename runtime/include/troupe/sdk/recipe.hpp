@@ -75,6 +75,7 @@ struct decided {
   std::string why;
   troupe::zxid as_of;
   const T* value = nullptr;
+  refusal_facts about = {};
 };
 
 /// The base of a recipe's actor. A recipe serves calls only while its server leads, and only then
@@ -144,7 +145,8 @@ protected:
 
   /// Ends a call. Does nothing if it was forgotten.
   void answer(std::uint64_t call, blob results, std::vector<std::uint64_t> capabilities = {});
-  /// @param about what a program may want to know of it.
+  /// @param about what a program may want to know of it. In the continuation of a decision that
+  ///        failed with the same error, the default is that decision's.
   void refuse(std::uint64_t call, error_code error, std::string why,
               role::recipe::refusal_facts about = {});
 
@@ -243,6 +245,8 @@ private:
   std::deque<role::recipe::call> early_;             ///< until changes are told
   std::map<std::uint64_t, open_decision> deciding_;  ///< by token
   call_identity asked_by_;                           ///< whose call the recipe works on, if on one
+  /// Set while the continuation of a decision runs.
+  std::pair<error_code, refusal_facts> current_outcome_;
   std::uint64_t client_ = 0;
   std::uint64_t next_call_ = 1;
   std::uint64_t next_token_ = 1;
@@ -324,18 +328,22 @@ public:
   [[nodiscard]] blob decide(decision_tree& tree) const override {
     mount_tree inside{tree, mount_};
     value_.reset();
+    about_ = {};
     value_.emplace(f_(static_cast<decision_tree&>(inside)));
     return blob{std::string_view{}};
   }
   [[nodiscard]] std::string_view name() const noexcept override { return what_; }
   [[nodiscard]] call_identity asked_by() const noexcept override { return asked_by_; }
+  void refused(const refusal_facts& about) const override { about_ = about; }
   [[nodiscard]] const T* value() const noexcept { return value_ ? &*value_ : nullptr; }
+  [[nodiscard]] const refusal_facts& about() const noexcept { return about_; }
 
 private:
   const std::string what_, mount_;
   const call_identity asked_by_;
   const F f_;
   mutable std::optional<T> value_;
+  mutable refusal_facts about_;
 };
 
 }  // namespace detail
@@ -346,13 +354,18 @@ void recipe_actor::transact(std::string what, F f, Then then) {
   auto made = std::make_shared<const detail::function_decision<F, T>>(title_ + ": " + what, mount_,
                                                                       asked_by_, std::move(f));
   const auto* const one = made.get();
+  using transacted_message = role::coordinator::transacted;
   // The decision is kept as long as the continuation, so the pointer stays good.
-  submit(made, [made, one, next = std::move(then)](const role::coordinator::transacted& message) {
+  submit(made, [this, made, one, next = std::move(then)](const transacted_message& message) {
     decided<T> outcome{message.error, std::string{message.reply.view()}, message.zxid, nullptr};
     if (outcome.error == error_code::ok) outcome.value = one->value();
     if (outcome.error == error_code::ok && outcome.value == nullptr)
       outcome.error = error_code::operation_timeout;
+    // Without a reply, the tree may still be running the decision.
+    if (message.error != error_code::ok && !outcome.why.empty()) outcome.about = one->about();
+    current_outcome_ = {outcome.error, outcome.about};
     next(std::as_const(outcome));
+    current_outcome_ = {};
   });
 }
 

@@ -48,8 +48,8 @@ private:
 class limit_refusal : public decision_refused {
 public:
   limit_refusal(const std::string& why, std::string at, std::uint64_t allowed, std::uint64_t found)
-      : decision_refused(error_code::limit_exceeded, why), path(std::move(at)), limit(allowed),
-        size(found) {}
+      : decision_refused(error_code::limit_exceeded, why, {at, allowed, found}),
+        path(std::move(at)), limit(allowed), size(found) {}
 
   std::string path;
   std::uint64_t limit, size;
