@@ -7,7 +7,7 @@ troupe: 1
 
 node:
   id: 1
-  data_dir: ./data/secure
+  data_dir: ./data/secure/1
 
 plugins: [ lock, scheduler, queue, topic, trigger, discovery, config, group, sync ]
 

@@ -24,6 +24,22 @@ struct PeerHello {
   ensemble @9 :UInt64;         # The sender's ensemble id, or 0 if it has none.
   empty @10 :Bool;             # The sender has claimed no epoch.
   lineage @11 :UInt64;         # Equal in all copies of one history, or 0 if unknown.
+  # Release 0.3.0 added the following fields.
+  strict @12 :Bool;            # All members of the sender's ensemble have stored its id.
+  founder @13 :Bool;           # No other server has the sender's history yet.
+  origin @14 :PeerOrigin;
+  probe @15 :Bool;             # The handshake only compares histories, and makes no link.
+}
+
+struct PeerOrigin {
+  # The sender's file `origin` (docs/formats.md).
+  kind @0 :UInt8;              # 0 none or unknown, 1 restored, 2 recovered, 3 imported, 4 lost
+  timeMs @1 :Int64;
+  zxid @2 :UInt64;
+  source @3 :UInt64;
+  supersedes @4 :UInt64;
+  importEpoch @5 :UInt32;
+  replacedEpoch @6 :UInt32;
 }
 
 enum PeerRefusalReason {

@@ -4,6 +4,7 @@
 #include <string>
 #include <vector>
 
+#include <troupe/base/history_origin.hpp>
 #include <troupe/roles/broadcast.hpp>
 #include <troupe/roles/election.hpp>
 #include <troupe/roles/peer.hpp>
@@ -61,6 +62,13 @@ sdk::component_type local_type() {
           "Lets the data directory of an ensemble member run alone. It can then found "
           "a new ensemble, but never rejoin the old one. Set it for one start only.")
           .by_default(false),
+      sdk::option_spec::text(
+          "supersede",
+          "The id of the ensemble that this server's data replaces; `troupe run --supersede` sets "
+          "it. Implies leave_ensemble. Members of that ensemble stop when they reach this server "
+          "later, if the peers are authenticated. Set it for one start only.")
+          .not_required()
+          .for_example("5f0c2a9e4b7d1c36"),
       // ZooKeeper clients compare zxids as signed numbers, so epochs must stay below 2^31.
       sdk::option_spec::integer(
           "min_epoch",
@@ -69,6 +77,11 @@ sdk::component_type local_type() {
           .by_default(1)
           .between(1, 2'000'000'000),
       downgrade_option()};
+  type.check = [](const sdk::option_values& options) -> std::vector<sdk::option_problem> {
+    if (!options.has("supersede") || parse_ensemble_id(options.text("supersede"))) return {};
+    return {{"supersede", "an ensemble id has 16 hexadecimal digits",
+             "copy it from the file `ensemble` in a member's data directory"}};
+  };
   type.on_failure = sdk::failure_policy::stop_node;
   type.factory = [](sdk::component_context& context) {
     warn_of_downgrade(context);

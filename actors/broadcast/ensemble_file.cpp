@@ -3,9 +3,7 @@
 #include <array>
 #include <cerrno>
 #include <charconv>
-#include <iomanip>
 #include <span>
-#include <sstream>
 #include <string_view>
 
 #include <troupe/sdk/replace_file.hpp>
@@ -29,12 +27,6 @@ std::optional<zab::ensemble_tag> parse_ensemble_file(std::string_view text) {
 }
 
 }  // namespace
-
-std::string ensemble_id_text(std::uint64_t id) {
-  std::ostringstream text;
-  text << std::hex << std::setfill('0') << std::setw(16) << id;
-  return text.str();
-}
 
 result<std::optional<zab::ensemble_tag>> read_ensemble_file(sdk::disk& disk) {
   const auto file = disk.open(ensemble_file, sdk::disk::mode::read);

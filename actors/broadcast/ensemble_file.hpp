@@ -5,6 +5,7 @@
 #include <optional>
 #include <string>
 
+#include <troupe/base/history_origin.hpp>
 #include <troupe/base/result.hpp>
 #include <troupe/sdk/disk.hpp>
 
@@ -13,9 +14,6 @@
 namespace troupe::broadcast {
 
 inline constexpr const char* ensemble_file = "ensemble";
-
-/// 16 lower-case hexadecimal digits.
-std::string ensemble_id_text(std::uint64_t id);
 
 /// Returns nothing if the data directory has no such file.
 result<std::optional<zab::ensemble_tag>> read_ensemble_file(sdk::disk& disk);

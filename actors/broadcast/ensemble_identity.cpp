@@ -7,6 +7,7 @@
 #include <vector>
 
 #include <troupe/sdk/log.hpp>
+#include <troupe/sdk/origin_file.hpp>
 
 #include "actors/broadcast/ensemble_file.hpp"
 
@@ -17,11 +18,22 @@ ensemble_identity::ensemble_identity(sdk::ports& ports, const role::peer::member
       agreement_(members.self, members.voters.voters(), members.observers) {}
 
 void ensemble_identity::load(const zab::epochs& stored) {
+  const auto origin = sdk::read_origin(disk_);
   if (stored.current == 0) {
-    // An id belongs to a history. A file that has outlived its history means nothing.
+    // These files describe a history. A file that has outlived its history means nothing.
     static_cast<void>(disk_.remove(ensemble_file));
+    static_cast<void>(disk_.remove(superseded_file));
+    if (origin && origin->kind == origin_kind::lost)
+      origin_ = *origin;
+    else
+      static_cast<void>(disk_.remove(origin_file));
     return;
   }
+  if (!origin) {
+    error_ = origin.error().message;
+    return;
+  }
+  origin_ = *origin;
   const auto found = read_ensemble_file(disk_);
   if (!found)
     error_ = found.error().message;
@@ -63,7 +75,8 @@ void ensemble_identity::review(const zab::member& core) {
 
 std::optional<role::peer::affiliation>
 ensemble_identity::take_affiliation(const zab::epochs& stored, std::uint64_t lineage) {
-  const role::peer::affiliation now{false, tag().id, stored.current == 0, tag().strict, lineage};
+  const role::peer::affiliation now{
+      false, tag().id, stored.current == 0, tag().strict, lineage, stored.founds(), origin_};
   if (std::exchange(announced_, now) == now) return std::nullopt;
   return now;
 }

@@ -19,7 +19,7 @@ class ensemble_identity {
 public:
   ensemble_identity(sdk::ports& ports, const role::peer::membership& members);
 
-  /// Reads the id of a recovered history. A server that has run alone creates one.
+  /// Reads the origin and the id of a recovered history. A server that has run alone creates an id.
   void load(const zab::epochs& stored);
 
   /// Call before `core` gets the message. Returns false if `core` must not get it.
@@ -42,6 +42,7 @@ private:
   sdk::disk& disk_;
   sdk::entropy& entropy_;
   ensemble_agreement agreement_;
+  history_origin origin_;
   role::peer::affiliation announced_{.pending = true};
   std::string error_;
 };

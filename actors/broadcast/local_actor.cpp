@@ -7,7 +7,9 @@
 
 #include <caf/system_messages.hpp>
 
+#include <troupe/base/history_verdict.hpp>
 #include <troupe/sdk/log.hpp>
+#include <troupe/sdk/origin_file.hpp>
 
 #include "actors/broadcast/core/empty_write.hpp"
 #include "actors/broadcast/ensemble_file.hpp"
@@ -24,6 +26,10 @@ namespace {
 /// lock comes again much sooner, and who looks at the tree hardly notices.
 constexpr nanoseconds longest_linger = std::chrono::milliseconds{1};
 
+std::uint64_t superseded_ensemble(const sdk::option_values& options) {
+  return options.has("supersede") ? parse_ensemble_id(options.text("supersede")).value_or(0) : 0;
+}
+
 }  // namespace
 
 local_actor::local_actor(caf::actor_config& config, sdk::reactor_unit& home,
@@ -34,6 +40,7 @@ local_actor::local_actor(caf::actor_config& config, sdk::reactor_unit& home,
       clock_(context.ports.clock), timers_(context.ports.timers),
       server_(context.deployment.server), disk_(context.ports.disk),
       leave_ensemble_(context.options.boolean("leave_ensemble")),
+      supersede_(superseded_ensemble(context.options)),
       allow_downgrade_(context.options.boolean("allow_downgrade")),
       min_epoch_(static_cast<std::uint32_t>(context.options.integer("min_epoch"))),
       epoch_limit_(static_cast<std::uint32_t>(context.options.integer("epoch_transactions"))),
@@ -137,13 +144,7 @@ void local_actor::history_complete() {
 }
 
 void local_actor::take_piece(storage::recovery::end& end) {
-  if (end.blank && end.epochs.current != 0) {
-    fail("the history of this server was damaged and put aside while it was a member of an "
-         "ensemble, "
-         "and it cannot go on alone with nothing: start it as a member again, or restore a backup");
-    return;
-  }
-  if (!may_run_alone(end.epochs)) return;
+  if (!may_run_alone(end)) return;
   // The history leaves its ensemble here. An ensemble that it founds later gets a new id.
   if (const auto bad = disk_.remove(ensemble_file); bad && end.epochs.shared)
     return fail(bad->message);
@@ -159,23 +160,42 @@ void local_actor::take_piece(storage::recovery::end& end) {
   }
 }
 
-bool local_actor::may_run_alone(const storage::epochs& stored) {
+bool local_actor::may_run_alone(const storage::recovery::end& end) {
+  const auto& stored = end.epochs;
   // A single server claims every epoch that it promises. Only a member that no leader has
   // synchronised yet has a promise without a claim.
   const bool is_joining = stored.current == 0 && (stored.member || stored.accepted > 0);
-  if (!stored.shared && !is_joining) return true;
-  if (leave_ensemble_) {
-    log::warning(
-        "leaving_ensemble", {{"path", disk_.full_path("")},
-                             {"do", "give the other members empty data directories"}});
-    return true;
+  evidence::single_server found{.path = disk_.full_path(""),
+                                .has_history = stored.current != 0,
+                                .quarantined = end.blank && stored.current != 0,
+                                .is_member = stored.shared || is_joining,
+                                .leave_ensemble = leave_ensemble_,
+                                .supersede = supersede_};
+  const bool records_origin = found.is_member || supersede_ != 0;
+  history_origin origin;
+  if (records_origin) {
+    // An unreadable record is replaced below.
+    if (const auto earlier = sdk::read_origin(disk_)) origin = *earlier;
+    if (origin.kind == origin_kind::recovered) found.ensemble = origin.source;
+    if (const auto tag = read_ensemble_file(disk_); found.is_member && tag && *tag)
+      found.ensemble = (*tag)->id;
   }
-  fail("the data directory " + disk_.full_path("") +
-       " belongs to a member of an ensemble, but this deployment file describes a single server, "
-       "whose writes the ensemble would never accept. Start the member with the ensemble's file. "
-       "Only to restore a backup, or if the other members are lost for good, start it once with "
-       "leave_ensemble: true on broadcast.local (--set broadcast.leave_ensemble=true)");
-  return false;
+  const auto judged = judge_history(found);
+  if (!judged.allows()) {
+    fail(judged.reason);
+    return false;
+  }
+  if (judged.action == history_action::warn)
+    log::warning("leaving_ensemble", {{"path", found.path}, {"do", judged.reason}});
+  if (!records_origin) return true;
+  if (found.is_member || origin.kind != origin_kind::restored) {
+    const auto source = found.ensemble != 0 ? found.ensemble : supersede_;
+    origin = {origin_kind::recovered, clock_.wall(), end.last, source};
+  }
+  origin.supersedes = supersede_;
+  const auto bad = sdk::write_origin(disk_, origin);
+  if (bad) fail(bad->message);
+  return !bad;
 }
 
 void local_actor::take_epoch() {

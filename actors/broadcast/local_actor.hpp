@@ -31,7 +31,7 @@ private:
   void recovered(role::storage::recovered& message);
   void take_piece(role::storage::recovery::end& end);
   /// Fails the component and returns false if the history is an ensemble's and must stay so.
-  [[nodiscard]] bool may_run_alone(const role::storage::epochs& stored);
+  [[nodiscard]] bool may_run_alone(const role::storage::recovery::end& end);
   void tree_loaded(const role::tree::loaded& message);
   void history_complete();
   void take_epoch();
@@ -65,6 +65,7 @@ private:
   const server_id server_;
   sdk::disk& disk_;
   const bool leave_ensemble_;      ///< The operator allows this server to take a member's history.
+  const std::uint64_t supersede_;  ///< The ensemble that this history replaces, or 0.
   const bool allow_downgrade_;     ///< The tree must write what release 0.2.0 can read.
   const std::uint32_t min_epoch_;  ///< No new epoch is lower; at least 1.
   const std::uint32_t epoch_limit_;

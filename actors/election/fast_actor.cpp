@@ -63,16 +63,19 @@ fast_actor::fast_actor(caf::actor_config& config, sdk::reactor_unit& home,
                                           "1 while this server looks for a leader.")) {}
 
 caf::behavior fast_actor::make_behavior() {
-  return handlers<role::component::actor, role::election::actor, role::peer::client>(
+  return handlers<role::component::actor, role::election::actor, role::peer::client,
+                  handle<role::peer::links_withheld>>(
       [this](const role::peer::received& m) { received(m); },
       [this](const role::peer::link_up& m) { link_up(m); },
       [this](const role::peer::link_down& m) { link_down(m); },
       [this](const role::peer::membership& m) { membership(m); },
+      [this](const role::peer::links_withheld& m) { core_.set_links_withheld(m.reason); },
       [this](const role::election::look& m) { look(m); },
       [this](const role::election::settled& m) { settled(m); },
       [this](const role::election::attach& m) { client_ = m.client; },
       [this](const role::component::start&) {
-        peers_.send(role::peer::attach{channel, self<role::peer::client>()});
+        peers_.send(role::peer::attach{channel, self<role::peer::client>(), {}, {},
+                                       self<handle<role::peer::links_withheld>>()});
         report_ready();
       },
       [this](const role::component::stop&) {

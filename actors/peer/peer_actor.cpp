@@ -6,7 +6,6 @@
 
 #include <troupe/sdk/log.hpp>
 
-#include "actors/peer/link/affiliation.hpp"
 #include "actors/peer/secret_file.hpp"
 #include "actors/peer/settings.hpp"
 
@@ -68,7 +67,7 @@ peer_actor::peer_actor(caf::actor_config& config, sdk::reactor_unit& home,
       // Links are slower than one a nanosecond, so a component that is made anew in the same
       // process never gives a number that its predecessor gave.
       last_number_(static_cast<std::uint64_t>(ports_.clock.now().since_start.count()) + 1),
-      metrics_(context.metrics),
+      metrics_(context.metrics), guard_(ports_, *context.metrics),
       listener_(context, {.protocol = "peer",
                           .where = listen_,
                           .handshake_timeout = limits_.periods.silence,
@@ -85,15 +84,21 @@ void peer_actor::set_routes(const member_list& members) {
     if (server == identity_.self) continue;
     const auto& file = file_members_.list.members;
     const auto& in_file = file.contains(server) ? file.at(server) : entry;
-    for (const auto on : role::peer::all_channels) {
-      auto& made = routes_.emplace(std::pair{server, on}, dial_retry_).first->second;
+    const auto aim = [&, server = server, &entry = entry](route& made, channel on) {
       made.server = server;
       made.on = on;
       made.address = {entry.host, entry.port};
       made.other_address = {in_file.host, in_file.port};
-    }
+    };
+    for (const auto on : role::peer::all_channels)
+      aim(routes_.emplace(std::pair{server, on}, dial_retry_).first->second, on);
+    const auto [probe, is_new] = probes_.emplace(server, dial_retry_);
+    aim(probe->second, channel::broadcast);
+    probe->second.is_probe = true;
+    if (is_new) probe->second.probed_at = now();
     all_local_ = all_local_ && is_loopback(entry.host);
   }
+  guard_.survey().set_members(identity_.self, identity_.members);
 }
 
 void peer_actor::change_members(const role::peer::membership& members) {
@@ -101,6 +106,7 @@ void peer_actor::change_members(const role::peer::membership& members) {
   set_routes(members.list);
   for (const auto& [number, stream] : streams_) {
     const auto server = stream->state().server();
+    if (stream->state().is_probe()) continue;
     if (server != server_id{} && !identity_.members.contains(server))
       end_link(*stream, "it is not a member");
   }
@@ -109,6 +115,7 @@ void peer_actor::change_members(const role::peer::membership& members) {
     if (client && on != channel::broadcast) client.send(membership_);
     dial_all(on);
   }
+  review_history();
 }
 
 caf::behavior peer_actor::make_behavior() {
@@ -125,6 +132,8 @@ caf::behavior peer_actor::make_behavior() {
 void peer_actor::on_exit() {
   timer_.reset();
   routes_.clear();
+  probes_.clear();
+  on_withheld_.reset();
   streams_.clear();
   listener_.stop();
   clients_ = {};
@@ -171,10 +180,14 @@ void peer_actor::read_secret() {
 void peer_actor::stop() {
   if (std::exchange(stopping_, true)) return;
   stopped_at_ = now();
-  for (auto& [key, one] : routes_) {
-    one.timer.reset();
-    if (!one.resolving) one.dialing = nullptr;
-  }
+  const auto cancel_dials = [](auto& routes) {
+    for (auto& [key, one] : routes) {
+      one.timer.reset();
+      if (!one.resolving) one.dialing = nullptr;
+    }
+  };
+  cancel_dials(routes_);
+  cancel_dials(probes_);
   listener_.stop();
   for (const auto& [number, stream] : streams_)
     end_link(*stream, "this server stops");
@@ -184,8 +197,9 @@ void peer_actor::stop() {
 bool peer_actor::may_finish() const {
   if (!stopping_ || !streams_.empty()) return false;
   // Whoever resolves a name complains when there is nobody left to be told.
-  const bool resolving = std::any_of(routes_.begin(), routes_.end(),
-                                     [](const auto& one) { return one.second.resolving; });
+  const auto resolves = [](const auto& one) { return one.second.resolving; };
+  const bool resolving =
+      std::ranges::any_of(routes_, resolves) || std::ranges::any_of(probes_, resolves);
   return !resolving || now() - stopped_at_ >= longest_farewell;
 }
 
@@ -193,19 +207,58 @@ bool peer_actor::may_finish() const {
 
 void peer_actor::affiliate(const role::peer::affiliation& own) {
   identity_.affiliation = own;
+  const bool knew_history = std::exchange(identity_.knows_history, !own.pending);
   for (const auto& [number, stream] : streams_) {
-    const auto& other = stream->state().other();
-    // A linked server without an id is not foreign: it may have stored the id since its hello.
     if (own.pending) end_link(*stream, "this server is still reading its history");
-    if (ids_differ(own, other)) end_link(*stream, describe_foreign(own.ensemble, other.ensemble));
+    if (stream->state().is_probe()) continue;
+    auto verdict =
+        judge_history(evidence::link{own.history(), stream->state().other().history, true});
+    if (!verdict.allows()) end_link(*stream, std::move(verdict.reason));
+  }
+  review_history();
+  if (!knew_history) {
+    // A superseded member should learn of that before it wins an election. Other servers first
+    // leave the members time to make links.
+    for (auto& [server, probe] : probes_)
+      probe.probed_at = authenticates() ? now() - limits_.periods.silence : now();
+    probe_members();
   }
   for (const auto on : role::peer::all_channels)
     dial_all(on);
 }
 
+void peer_actor::review_history_soon() {
+  review_due_ = true;
+  schedule_turn();
+}
+
+void peer_actor::review_history() {
+  if (!identity_.knows_history || stopping_) return;
+  const bool was_allowed = guard_.verdict().allows();
+  if (!guard_.review(identity_.self, identity_.affiliation.history())) return;
+  const auto verdict = guard_.verdict();
+  on_withheld_.send(role::peer::links_withheld{verdict.allows() ? "" : verdict.reason});
+  if (verdict.allows()) {
+    if (was_allowed) return;
+    for (const auto on : role::peer::all_channels)
+      dial_all(on);
+    return;
+  }
+  for (const auto& [number, stream] : streams_) {
+    if (stream->state().was_up()) end_link(*stream, "this server compares the members' histories");
+  }
+  if (verdict.action == history_action::refuse) return fail(verdict.reason);
+  if (was_allowed) probe_members();
+}
+
 void peer_actor::attach(const role::peer::attach& m) {
   if (m.members) change_members(*m.members);
   if (m.affiliation) affiliate(*m.affiliation);
+  if (m.on_withheld) {
+    on_withheld_ = m.on_withheld;
+    if (!guard_.verdict().allows())
+      on_withheld_.send(role::peer::links_withheld{guard_.verdict().reason});
+  }
   auto& client = clients_[static_cast<std::size_t>(m.channel)];
   if (stopping_ || (client && client.pointer() == m.client.pointer())) return;
   for (const auto& [number, stream] : streams_) {
@@ -235,6 +288,7 @@ void peer_actor::schedule_turn() {
 
 void peer_actor::take_turn() {
   turn_scheduled_ = false;
+  if (std::exchange(review_due_, false)) review_history();
   for (const auto number : std::exchange(marked_, {})) {
     const auto found = streams_.find(number);
     if (found == streams_.end()) continue;
@@ -256,6 +310,9 @@ void peer_actor::tick() {
   timer_.reset();
   for (const auto& [number, stream] : streams_)
     stream->tick(now());
+  if (guard_.survey().forget_visitors(now() - 3 * limits_.periods.silence)) review_history();
+  guard_.log_alarm();
+  probe_members();
   if (stopping_) schedule_turn();
   start_ticking();
 }
@@ -279,7 +336,7 @@ void peer_actor::report_status(std::uint64_t token) {
     if (!one.link) continue;
     links += (links.empty() ? "" : ", ") + std::to_string(one.server.value) + " " + name_of(one.on);
   }
-  supervisor_.send(role::component::status_report{
+  role::component::status_report report{
       token,
       number_,
       {{"listen", sdk::to_string({listener_.bound().host, listen_.port})},
@@ -298,7 +355,9 @@ void peer_actor::report_status(std::uint64_t token) {
        {"untaken_bytes", std::to_string(untaken)},
        {"refusals", std::to_string(counted_.refusals)},
        {"dials_failed", std::to_string(counted_.dials_failed)},
-       {"accepts_failed", std::to_string(counted_.accepts_failed)}}});
+       {"accepts_failed", std::to_string(counted_.accepts_failed)}}};
+  if (guard_.has_alarm()) report.facts.emplace_back("alarm", guard_.verdict().reason);
+  supervisor_.send(std::move(report));
 }
 
 }  // namespace troupe::peer

@@ -21,6 +21,7 @@
 #include <troupe/sdk/log_budget.hpp>
 
 #include "actors/peer/core/starts.hpp"
+#include "actors/peer/history_guard.hpp"
 #include "actors/peer/link_stream.hpp"
 #include "actors/peer/peer_metrics.hpp"
 
@@ -54,6 +55,8 @@ private:
   struct route {
     server_id server;
     peer::channel on = peer::channel::election;
+    bool is_probe = false;        ///< Its connections only ask for the server's history.
+    monotonic_time probed_at;     ///< When its last probe or the server's last link ended.
     link_stream* link = nullptr;  ///< that is up
     monotonic_time up_since;
     // Of a server that is dialed from here:
@@ -77,6 +80,9 @@ private:
   [[nodiscard]] bool authenticates() const;
   void attach(const role::peer::attach& m);
   void affiliate(const role::peer::affiliation& own);
+  void review_history();
+  /// For callers inside a dial or a link's start, which the verdict's effects could destroy.
+  void review_history_soon();
   void set_routes(const member_list& members);
   void change_members(const role::peer::membership& members);
   void send(const role::peer::send& m);
@@ -103,6 +109,8 @@ private:
   kj::Promise<void> connect(route& to, std::uint64_t attempt);
   void dialed(route& to, std::uint64_t attempt, kj::Own<kj::AsyncIoStream> socket);
   void dial_failed(route& to, std::uint64_t attempt, const std::string& why);
+  void probe_members();
+  void probe_ended(route& to, const member_survey::sighting& seen);
 
   // peer_links.cpp: the links
   link_stream& add_stream(kj::Own<kj::AsyncIoStream> socket, side end, hello first,
@@ -111,6 +119,8 @@ private:
   [[nodiscard]] route* find(server_id server, peer::channel on);
   void link_is_up(link_stream& stream);
   void link_has_ended(link_stream& stream);
+  void probe_has_ended(link_stream& stream);
+  void note_lost_link(server_id server);
   void deliver(link_stream& stream);
   void end_link(link_stream& stream, std::string why);
   void log_link_failure(const link_stream& stream);
@@ -136,16 +146,20 @@ private:
   identity identity_;
   std::map<server_id, starts> starts_;
   std::map<std::pair<server_id, peer::channel>, route> routes_;
+  std::map<server_id, route> probes_;
   std::array<role::peer::client, role::peer::channels> clients_;
+  handle<role::peer::links_withheld> on_withheld_;
 
   bool all_local_ = true;  ///< the other members are on this machine
   bool started_ = false;
   bool stopping_ = false;
   monotonic_time stopped_at_;
   bool turn_scheduled_ = false;
+  bool review_due_ = false;
   std::uint64_t last_number_;  ///< of links and attempts
   link_counters counted_;
   peer_metrics metrics_;
+  history_guard guard_;
   // What strangers can cause at will is logged with measure, apart from what members cause.
   sdk::log_budget strangers_{1, std::chrono::seconds{10}};
   sdk::log_budget refusals_{5, std::chrono::seconds{10}};

@@ -1,4 +1,4 @@
-// How `peer.tcp` reaches servers with smaller ids.
+// How `peer.tcp` reaches servers with smaller ids, and probes members that have no link.
 #include <utility>
 
 #include <kj/debug.h>
@@ -69,6 +69,7 @@ void peer_actor::dialed(route& to, std::uint64_t attempt, kj::Own<kj::AsyncIoStr
   auto first = own_hello();
   first.to = to.server;
   first.channel = to.on;
+  first.probe = to.is_probe;
   add_stream(kj::mv(socket), side::dialed, std::move(first), attempt, sdk::to_string(to.address));
 }
 
@@ -76,6 +77,7 @@ void peer_actor::dial_failed(route& to, std::uint64_t attempt, const std::string
   if (to.dial != attempt) return;
   to.dial = 0;
   if (stopping_) return;
+  if (to.is_probe) return probe_ended(to, {{to.server, evidence::contact::unreachable, {}}});
   ++counted_.dials_failed;
   if (const auto left_out = failed_dials_.take(now())) {
     log::info("peer_not_reached", {{"component", component_},
@@ -85,6 +87,28 @@ void peer_actor::dial_failed(route& to, std::uint64_t attempt, const std::string
                                    {"left_out", *left_out}});
   }
   dial_later(to);
+}
+
+void peer_actor::probe_members() {
+  if (!started_ || stopping_ || !identity_.knows_history) return;
+  auto interval = limits_.periods.silence;
+  if (identity_.affiliation.founder || !guard_.verdict().allows()) interval = dial_retry_;
+  if (guard_.verdict().action == history_action::delay) interval = nanoseconds{0};
+  for (auto& [server, probe] : probes_) {
+    if (probe.dial == 0 && now() - probe.probed_at >= interval &&
+        identity_.members.contains(server) && !guard_.survey().is_linked(server))
+      dial(probe);
+  }
+}
+
+void peer_actor::probe_ended(route& to, const member_survey::sighting& seen) {
+  to.dial = 0;
+  to.probed_at = now();
+  to.timer.reset();
+  if (seen.member.contact == evidence::contact::unreachable)
+    std::swap(to.address, to.other_address);
+  guard_.survey().record(seen);
+  review_history_soon();
 }
 
 }  // namespace troupe::peer

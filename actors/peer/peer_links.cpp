@@ -53,7 +53,8 @@ peer_actor::route* peer_actor::find(server_id server, channel on) {
 }
 
 bool peer_actor::is_used(channel on) const {
-  return !stopping_ && !identity_.affiliation.pending && clients_[static_cast<std::size_t>(on)];
+  return !stopping_ && !identity_.affiliation.pending && guard_.verdict().allows() &&
+         clients_[static_cast<std::size_t>(on)];
 }
 
 bool peer_actor::is_superseded(server_id server, std::uint64_t instance) const {
@@ -123,10 +124,39 @@ void peer_actor::link_is_up(link_stream& stream) {
     auto& beside = *find(server, on);
     if (may_dial(beside) && beside.dial == 0) dial(beside);
   }
+  // Until its broadcast starts, a server calls itself empty on the other channels.
+  const auto& history = state.other().history;
+  if (state.on() == channel::broadcast || !history.empty) {
+    guard_.survey().record({{server, evidence::contact::linked, history}, state.instance()});
+    review_history();
+  }
+  // The verdict may have changed during the handshake.
+  if (!guard_.verdict().allows()) end_link(stream, "this server compares the members' histories");
+}
+
+void peer_actor::probe_has_ended(link_stream& stream) {
+  const auto& state = stream.state();
+  member_survey::sighting seen{state.finding(), state.instance()};
+  seen.member.authenticated = seen.member.authenticated && authenticates();
+  if (state.end() == side::dialed) return probe_ended(probes_.at(state.server()), seen);
+  if (!seen.member.history) return;
+  guard_.survey().record_visit(seen, now());
+  review_history_soon();
+}
+
+void peer_actor::note_lost_link(server_id server) {
+  for (const auto on : role::peer::all_channels) {
+    if (find(server, on)->link != nullptr) return;
+  }
+  // A verdict that ends the links must not lose its evidence with them.
+  guard_.survey().unlink(server, !guard_.verdict().allows());
+  probes_.at(server).probed_at = now();
+  review_history_soon();
 }
 
 void peer_actor::link_has_ended(link_stream& stream) {
   const auto& state = stream.state();
+  if (state.is_probe()) return probe_has_ended(stream);
   auto* const to = find(state.server(), state.on());
   if (state.refused()) log_refusal(stream, *state.refused());
   if (!state.refused() && !stream.told_up && !stopping_) log_link_failure(stream);
@@ -142,6 +172,7 @@ void peer_actor::link_has_ended(link_stream& stream) {
     if (to->link == &stream) to->link = nullptr;
     // A link that ends as soon as it is up is not dialed again at once.
     if (now() - to->up_since >= dial_retry_) to->pause.succeeded();
+    note_lost_link(state.server());
   }
   if (to && stream.dial != 0 && to->dial == stream.dial) {
     to->dial = 0;

@@ -38,6 +38,13 @@ groups:
           summary: "A voter of {{ $labels.job }} does not follow the leader."
           description: Repair it before you restart another member.
 
+      - alert: TroupeHistoryConflict
+        expr: troupe_peer_history_conflict == 1
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.instance }} sees a second ensemble, or a member with other data."
+          description: GET /health says what to do. Change no data directory before you read it.
+
       - alert: TroupeFrequentElections
         expr: changes(troupe_broadcast_epoch[15m]) > 5
         labels: { severity: warning }

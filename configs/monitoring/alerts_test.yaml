@@ -125,6 +125,8 @@ tests:
         values: 86400x20
       - series: 'troupe_tls_reload_failing{job="troupe", instance="a"}'
         values: 1x20
+      - series: 'troupe_peer_history_conflict{job="troupe", instance="a"}'
+        values: 1x20
       - series: 'troupe_audit_lines_lost_total{job="troupe", instance="a"}'
         values: 0+1x20
       - series: 'troupe_storage_sync_seconds_bucket{job="troupe", instance="a", le="0.05"}'
@@ -146,6 +148,7 @@ tests:
           - { labels: '{alertname="TroupeDown"}', value: 1 }
           - { labels: '{alertname="TroupeMemberNotServing"}', value: 1 }
           - { labels: '{alertname="TroupeVoterMissing"}', value: 1 }
+          - { labels: '{alertname="TroupeHistoryConflict"}', value: 1 }
           - { labels: '{alertname="TroupeFrequentElections"}', value: 1 }
           - { labels: '{alertname="TroupeMemberLagging"}', value: 1 }
           - { labels: '{alertname="TroupeNotWritable"}', value: 1 }

@@ -41,6 +41,7 @@ struct deployment_request {
   std::string path;
   std::vector<std::string> settings;     ///< The values of `--set`, in order.
   std::vector<std::string> plugin_path;  ///< Directories of `--plugin-path`, in order.
+  std::string supersede = {};            ///< The ensemble id of `run --supersede`, or empty.
 };
 
 /// Plugins named on the command line.

@@ -1,3 +1,4 @@
+#include <algorithm>
 #include <fstream>
 #include <ostream>
 
@@ -80,8 +81,21 @@ int check(const deployment_request& request, const std::optional<compose::plan>&
 }  // namespace
 
 int run(const deployment_request& request, const surroundings& around) {
-  const auto deployment = load(request, around);
-  return deployment ? run_deployment(*deployment) : exit_usage;
+  auto deployment = load(request, around);
+  if (!deployment) return exit_usage;
+  if (!request.supersede.empty()) {
+    const auto single = std::ranges::find_if(deployment->components, [](const auto& component) {
+      return component.type->name == "broadcast.local";
+    });
+    if (single == deployment->components.end()) {
+      around.err << "troupe: --supersede needs the deployment file of a single server, such as "
+                    "configs/single.yaml; see docs/ensembles.md, \"Recover from the loss of a "
+                    "majority\"\n";
+      return exit_usage;
+    }
+    single->options.set("supersede", request.supersede);
+  }
+  return run_deployment(*deployment);
 }
 
 int check_file(const deployment_request& request, const std::vector<file_checker>& checkers,

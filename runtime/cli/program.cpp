@@ -11,6 +11,7 @@
 #include "runtime/cli/parser.hpp"
 #include "runtime/cli/security/init_security.hpp"
 #include "runtime/cli/shell/top_verb.hpp"
+#include "runtime/cli/supersede_option.hpp"
 #include "runtime/cli/zoo_cfg/commands.hpp"
 
 namespace troupe::cli {
@@ -164,6 +165,7 @@ int parse_and_do(int argc, const char* const* argv, const surroundings& around) 
 
   auto& run_command = *app.add_subcommand("run", "Start a server from a deployment file");
   add_deployment(run_command, deployment);
+  add_supersede(run_command, deployment.supersede);
   run_command.callback([&] {
     refuse_tree_options(app, "run");
     code = run(deployment, around);

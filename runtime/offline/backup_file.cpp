@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include <troupe/base/history_origin.hpp>
 #include <troupe/base/membership.hpp>
 
 #include "actors/tree/codec/snapshot_stream.hpp"
@@ -21,7 +22,7 @@ std::optional<failure> check_restore_target(const machine_ports& machine,
                                             const std::string& directory) {
   if (auto bad = check_unused(machine, directory)) return bad;
   // These files would tie the restored history to the ensemble that used the directory before.
-  for (const auto* name : {"ensemble", "voters"}) {
+  for (const auto* name : {"ensemble", "voters", superseded_file}) {
     if (!has_file(*machine.directory(directory), name)) continue;
     return failure{directory + " holds the file '" + name +
                    "' of a former member. Nothing was changed; name a new or empty directory"};
@@ -72,6 +73,10 @@ result<restored_backup> restore_backup(const restore_options& options) {
   plan.current_epoch = std::max(tree->last().epoch() + restore_epoch_gap, options.min_epoch);
   plan.accepted_epoch = plan.current_epoch;
   plan.keys = *keys;
+  plan.extra_files.emplace_back(origin_file, encode_origin({.kind = origin_kind::restored,
+                                                            .time = options.now,
+                                                            .last = tree->last(),
+                                                            .supersedes = options.supersedes}));
   tree::codec::snapshot_stream content{tree->state()};
   const auto next_chunk = [&]() -> result<blob> { return content.next_chunk(); };
   if (auto bad = create_directory(options.machine, options.directory, plan, next_chunk))

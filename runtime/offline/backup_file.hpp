@@ -7,6 +7,7 @@
 
 #include <troupe/base/ids.hpp>
 #include <troupe/base/result.hpp>
+#include <troupe/base/time.hpp>
 
 #include "runtime/offline/machine_ports.hpp"
 
@@ -38,6 +39,8 @@ struct restore_options {
   std::string key_file;  ///< Decrypts the backup and encrypts the directory. May be empty.
   server_id server{1};
   std::uint32_t min_epoch = 0;
+  std::uint64_t supersedes = 0;  ///< The ensemble that the restored history replaces, or 0.
+  wall_time now = {};            ///< For the directory's record of the restore.
   machine_ports machine = system_machine();  ///< For `directory`; `file` is a real file.
 };
 

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include <troupe/base/check.hpp>
+#include <troupe/base/history_verdict.hpp>
 
 namespace troupe::broadcast {
 
@@ -20,7 +21,12 @@ void ensemble_agreement::stored(const tag& next) {
 
 bool ensemble_agreement::received(server_id from, const std::optional<tag>& theirs) {
   others_[from] = theirs;
-  return !theirs || theirs->id == 0 || own_.id == 0 || theirs->id == own_.id;
+  if (!theirs || theirs->id == own_.id) return true;
+  evidence::link found;
+  found.own.ensemble = own_.id;
+  found.other.ensemble = theirs->id;
+  found.is_open = true;
+  return judge_history(found).allows();
 }
 
 std::optional<zab::ensemble_tag> ensemble_agreement::tag_of(server_id server) const {

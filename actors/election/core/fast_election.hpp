@@ -92,6 +92,9 @@ public:
   /// They do not any more: what the peer said counts no longer.
   void link_down(server_id peer, monotonic_time now);
 
+  /// The reason why this server makes no links, or empty. Only `obstacle` uses it.
+  void set_links_withheld(std::string reason) { withheld_ = std::move(reason); }
+
   /// This server has no leader (any more): begins a round of its own.
   void look(const candidacy& own, monotonic_time now);
   /// This server follows or leads: those who look are told.
@@ -194,6 +197,7 @@ private:
   std::map<server_id, verdict> verdicts_;      ///< of voters that have decided, since `look`
   std::map<server_id, statement> statements_;  ///< of settled voters, since `look`
   std::set<server_id> links_;
+  std::string withheld_;
   std::set<server_id> lookers_;  ///< who was last heard to look
 
   std::optional<monotonic_time> finalize_at_, repeat_at_;

@@ -72,11 +72,13 @@ document component_document(const role::overview::component& one) {
   return shown;
 }
 
-/// Names each component that has failed and is not ready again, with the reason; empty if none.
+/// Names each component that has failed and is not ready again, with the reason, and adds the
+/// components' alarms; empty if there are none.
 std::string failures_in(const role::overview::report& all) {
   std::string text;
   for (const auto& one : all.components) {
     for (const auto& [key, reason] : one.facts) {
+      if (key == "alarm") text += (text.empty() ? "" : "; ") + reason;
       if (one.ready || key != "last_failure") continue;
       if (!text.empty()) text += "; ";
       text += "component '" + one.name + "' (" + one.type + ") is down: " + reason;

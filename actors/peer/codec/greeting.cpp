@@ -38,6 +38,36 @@ auto decoded(std::string_view bytes, Translate translate)
   return result;
 }
 
+void write_history(const history_info& history, wire::PeerHello::Builder root) {
+  root.setEnsemble(history.ensemble);
+  root.setEmpty(history.empty);
+  root.setLineage(history.lineage);
+  root.setStrict(history.strict);
+  root.setFounder(history.founder);
+  if (history.origin == history_origin{}) return;
+  auto origin = root.initOrigin();
+  origin.setKind(static_cast<std::uint8_t>(history.origin.kind));
+  origin.setTimeMs(history.origin.time.ms);
+  origin.setZxid(history.origin.last.value);
+  origin.setSource(history.origin.source);
+  origin.setSupersedes(history.origin.supersedes);
+  origin.setImportEpoch(history.origin.import_epoch);
+  origin.setReplacedEpoch(history.origin.replaced_epoch);
+}
+
+history_info read_history(wire::PeerHello::Reader root) {
+  const auto origin = root.getOrigin();
+  const auto kind = static_cast<origin_kind>(origin.getKind());
+  return {root.getEnsemble(),
+          root.getEmpty(),
+          root.getStrict(),
+          root.getLineage(),
+          root.getFounder(),
+          {kind <= origin_kind::lost ? kind : origin_kind::ordinary, wall_time{origin.getTimeMs()},
+           zxid{origin.getZxid()}, origin.getSource(), origin.getSupersedes(),
+           origin.getImportEpoch(), origin.getReplacedEpoch()}};
+}
+
 }  // namespace
 
 std::string encode(const hello& what) {
@@ -52,9 +82,8 @@ std::string encode(const hello& what) {
     root.setInstance(what.instance);
     root.setNonce({reinterpret_cast<const kj::byte*>(what.nonce.data()), what.nonce.size()});
     root.setHasEnsembleIds(what.has_ensemble_ids);
-    root.setEnsemble(what.ensemble);
-    root.setEmpty(what.empty);
-    root.setLineage(what.lineage);
+    write_history(what.history, root);
+    root.setProbe(what.probe);
   });
 }
 
@@ -79,8 +108,8 @@ std::optional<hello> decode_hello(std::string_view bytes) {
         server_id{root.getFrom()},    server_id{root.getTo()},
         static_cast<channel>(number), root.getHasSecret(),
         root.getInstance(),           {reinterpret_cast<const char*>(nonce.begin()), nonce.size()},
-        root.getHasEnsembleIds(),     root.getEnsemble(),
-        root.getEmpty(),              root.getLineage()};
+        root.getHasEnsembleIds(),     read_history(root),
+        root.getProbe()};
   });
 }
 

@@ -31,9 +31,8 @@ struct hello {
   std::uint64_t instance = 0;  ///< of the process: random, another one after every start
   std::string nonce;           ///< `nonce_bytes` random bytes
   bool has_ensemble_ids = false;  ///< False from release 0.1.0, which lacks the following fields.
-  std::uint64_t ensemble = 0;     ///< As in `role::peer::affiliation`.
-  bool empty = false;             ///< As in `role::peer::affiliation`.
-  std::uint64_t lineage = 0;      ///< As in `role::peer::affiliation`.
+  history_info history = {};
+  bool probe = false;  ///< The handshake makes no link. Releases before 0.3.0 ignore this field.
   bool operator==(const hello&) const = default;
 };
 

@@ -50,6 +50,8 @@ public:
   [[nodiscard]] channel on() const noexcept { return handshake_.on(); }
   [[nodiscard]] std::uint64_t instance() const noexcept { return handshake_.other().instance; }
   [[nodiscard]] const hello& other() const noexcept { return handshake_.other(); }
+  [[nodiscard]] bool is_probe() const noexcept { return handshake_.is_probe(); }
+  [[nodiscard]] const evidence::member& finding() const noexcept { return handshake_.finding(); }
   [[nodiscard]] side end() const noexcept { return side_; }
 
   // ------------------------------------------------------------ from the socket

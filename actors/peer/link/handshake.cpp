@@ -3,8 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "actors/peer/link/affiliation.hpp"
-
 namespace troupe::peer {
 namespace {
 
@@ -31,6 +29,19 @@ std::string frame_of(frame_kind kind, std::string_view payload) {
   return frame;
 }
 
+/// A refusal reveals only the ensemble id. Without one, the history counts as having data.
+history_info history_in(const refusal& what) {
+  history_info history;
+  history.ensemble = what.ensemble;
+  return history;
+}
+
+std::string describe_other_ensemble(const refusal& what, const identity& own) {
+  auto verdict = judge_history(evidence::link{own.affiliation.history(), history_in(what)});
+  if (!verdict.allows()) return std::move(verdict.reason);
+  return "the two servers' histories have different origins; see history_conflict in the log";
+}
+
 /// What a refusal by the other end means for whoever reads this server's log.
 std::string told(const refusal& what, const identity& own) {
   const auto self = text_of(own.self);
@@ -54,7 +65,7 @@ std::string told(const refusal& what, const identity& own) {
   case refusal_reason::not_ready:
     return "it is not ready yet";
   case refusal_reason::other_ensemble:
-    return describe_foreign(own.affiliation.ensemble, what.ensemble);
+    return describe_other_ensemble(what, own);
   case refusal_reason::wrong_certificate:
     return "this server's certificate is not valid for the host of server " + self +
            " in its members";
@@ -73,9 +84,7 @@ server_id handshake::server() const noexcept {
 
 /// The affiliation can change between the connection and the hello.
 void handshake::add_affiliation() {
-  own_.ensemble = identity_.affiliation.ensemble;
-  own_.empty = identity_.affiliation.empty;
-  own_.lineage = identity_.affiliation.lineage;
+  own_.history = identity_.affiliation.history();
 }
 
 std::string handshake::begin() {
@@ -105,8 +114,17 @@ std::string handshake::on_hello(std::string_view payload) {
     return {};
   }
   other_ = *greeting;
-  if (side_ == side::accepted) own_.channel = other_.channel;
-  if (auto found = objection_to(other_)) return refuse(found->reason, std::move(found->why));
+  if (side_ == side::accepted) {
+    own_.channel = other_.channel;
+    own_.probe = other_.probe;
+  }
+  if (auto found = is_probe() ? objection_to_probe(other_) : objection_to(other_))
+    return refuse(found->reason, std::move(found->why));
+  if (is_probe() && !other_.probe) {
+    // An older release would turn the connection into a link once it has the proof.
+    end_probe(false);
+    return refuse(refusal_reason::not_ready, "the connection was a probe");
+  }
   if (side_ == side::dialed) {
     acceptors_hello_ = payload;
     expects_ = expects::welcome;
@@ -124,6 +142,10 @@ std::string handshake::on_proof(std::string_view payload) {
   if (!same_proof(payload, own_proof(side::dialed))) {
     return refuse(refusal_reason::wrong_secret, "its secret differs from this server's");
   }
+  if (is_probe()) {
+    end_probe(true);
+    return frame_of(frame_kind::welcome, own_proof(side::accepted));
+  }
   if (auto found = last_objection()) return refuse(found->reason, std::move(found->why));
   state_ = state::done;
   return frame_of(frame_kind::welcome, own_proof(side::accepted));
@@ -133,6 +155,8 @@ void handshake::on_welcome(std::string_view payload) {
   // Nobody who could be told why is there if the proof does not hold.
   if (!same_proof(payload, own_proof(side::accepted))) {
     refuse(refusal_reason::wrong_secret, "its secret differs from this server's");
+  } else if (is_probe()) {
+    end_probe(true);
   } else if (auto found = last_objection()) {
     refuse(found->reason, std::move(found->why));
   } else {
@@ -145,6 +169,24 @@ void handshake::on_refusal(std::string_view payload) {
   if (!what) return malformed("the refusal cannot be understood");
   state_ = state::refused;
   failure_ = {told(*what, identity_), what->reason != refusal_reason::not_ready, true};
+  if (is_probe() && side_ == side::dialed) note_refused_probe(*what);
+}
+
+void handshake::end_probe(bool proven) {
+  state_ = state::refused;
+  failure_ = {"the connection was a probe", false, false};
+  const bool is_certified = !certified_ || certified_->contains(other_.from);
+  finding_ = {other_.from, evidence::contact::answered, other_.history,
+              proven && (!identity_.secret.empty() || is_certified)};
+}
+
+/// An older release refuses a probe from a smaller id, and any release one with another secret.
+void handshake::note_refused_probe(const refusal& what) {
+  if (what.server != own_.to) return;
+  const bool is_loading = what.reason == refusal_reason::not_ready;
+  finding_.contact = is_loading ? evidence::contact::loading : evidence::contact::answered;
+  if (what.ensemble != 0 || what.reason == refusal_reason::other_ensemble)
+    finding_.history = history_in(what);
 }
 
 std::string handshake::own_proof(side who) const {
@@ -165,10 +207,11 @@ std::optional<handshake::objection> handshake::objection_to(const hello& greetin
   if (identity_.affiliation.pending) {
     return objection{reason::not_ready, "this server is still reading its history"};
   }
-  if (is_foreign(identity_.affiliation, greeting)) {
+  auto verdict = judge_history(evidence::link{identity_.affiliation.history(), greeting.history});
+  if (!verdict.allows()) {
     // Release 0.1.0 cannot decode the newer reason.
     return objection{greeting.has_ensemble_ids ? reason::other_ensemble : reason::not_a_member,
-                     describe_foreign(identity_.affiliation.ensemble, greeting.ensemble)};
+                     std::move(verdict.reason)};
   }
   const auto self = identity_.self;
   if (greeting.from == self) {
@@ -206,6 +249,16 @@ std::optional<handshake::objection> handshake::objection_to(const hello& greetin
   if (!gate_.is_used(greeting.channel)) {
     return objection{reason::not_ready, "the channel is not in use here yet"};
   }
+  return std::nullopt;
+}
+
+/// A server answers probes from former members too, so that they learn of a new ensemble.
+std::optional<handshake::objection> handshake::objection_to_probe(const hello& greeting) const {
+  if (!identity_.knows_history)
+    return objection{refusal_reason::not_ready, "this server is still reading its history"};
+  if (greeting.to != identity_.self || greeting.from == identity_.self ||
+      (side_ == side::dialed && greeting.from != own_.to))
+    return objection{refusal_reason::wrong_server, "the probe has reached another server"};
   return std::nullopt;
 }
 

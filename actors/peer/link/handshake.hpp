@@ -23,6 +23,7 @@ struct identity {
   std::uint64_t instance = 0;
   /// Until the broadcast says otherwise, the server has nothing that could be foreign.
   role::peer::affiliation affiliation = {.empty = true};
+  bool knows_history = false;  ///< The broadcast has set `affiliation`, and it is not pending.
 };
 
 /// What decides about a link beside identities.
@@ -47,7 +48,8 @@ protected:
 ///     proof  -------------------->
 ///            <--------------------  welcome (its proof)
 ///
-/// Either may send a refusal instead of its next frame.
+/// Either may send a refusal instead of its next frame. A *probe* takes the same steps, between any
+/// two servers, but ends as `refused`: it only tells each end the other's history.
 class handshake {
 public:
   /// `own` and `rules` outlive it. `first` is this end's greeting; the one who was dialed fills in
@@ -75,6 +77,10 @@ public:
   [[nodiscard]] server_id server() const noexcept;
   [[nodiscard]] channel on() const noexcept { return own_.channel; }
 
+  [[nodiscard]] bool is_probe() const noexcept { return own_.probe; }
+  /// What a probe has found out so far.
+  [[nodiscard]] const evidence::member& finding() const noexcept { return finding_; }
+
   /// Of one that was refused.
   struct failure {
     std::string why;           ///< with both values, for people
@@ -91,6 +97,8 @@ private:
   std::string on_proof(std::string_view payload);
   void on_welcome(std::string_view payload);
   void on_refusal(std::string_view payload);
+  void end_probe(bool proven);
+  void note_refused_probe(const refusal& what);
   [[nodiscard]] std::string own_proof(side who) const;
   /// Ends it. Returns the frame that says why.
   std::string refuse(refusal_reason reason, std::string why);
@@ -101,6 +109,7 @@ private:
     std::string why;
   };
   [[nodiscard]] std::optional<objection> objection_to(const hello& greeting) const;
+  [[nodiscard]] std::optional<objection> objection_to_probe(const hello& greeting) const;
   [[nodiscard]] std::optional<objection> last_objection() const;
 
   const identity& identity_;
@@ -113,6 +122,7 @@ private:
   expects expects_ = expects::hello;
   state state_ = state::going_on;
   failure failure_;
+  evidence::member finding_{own_.to, evidence::contact::unreachable, {}};
 };
 
 }  // namespace troupe::peer

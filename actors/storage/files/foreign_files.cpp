@@ -2,11 +2,14 @@
 
 #include <algorithm>
 #include <cstddef>
+#include <filesystem>
 #include <iterator>
 #include <utility>
 #include <vector>
 
 #include "actors/storage/core/file_names.hpp"
+#include "actors/storage/files/server_files.hpp"
+#include "actors/storage/files/small_file.hpp"
 
 namespace troupe::storage {
 namespace {
@@ -35,6 +38,47 @@ std::vector<std::string> readable_names(sdk::disk& disk, const std::string& dire
   return names ? std::move(*names) : std::vector<std::string>{};
 }
 
+void find_zookeeper_files(sdk::disk& disk, evidence::directory& found) {
+  std::size_t count = 0;
+  const auto add = [&](const std::string& path, bool is_data) {
+    found.has_zookeeper_data = found.has_zookeeper_data || is_data;
+    if (++count <= max_names_listed) found.zookeeper_files += (count == 1 ? "" : ", ") + path;
+    if (count == max_names_listed + 1) found.zookeeper_files += ", ...";
+  };
+  const bool inside = disk.full_path("").find(zookeeper_directory) != std::string::npos;
+  for (const auto& name : readable_names(disk, "")) {
+    if (name == "myid") add(name, false);
+    if (is_zookeeper_data(name, inside)) add(name, true);
+    // Packages and container images put `dataDir` and `dataLogDir` below one directory.
+    if (name != "data" && name != "datalog" && name != "log") continue;
+    for (const auto& child : readable_names(disk, name)) {
+      if (child == zookeeper_directory) add(name + "/" + child, true);
+    }
+  }
+}
+
+/// A server that has only waited for its first leader has no data.
+bool holds_server_data(sdk::disk& disk, const std::string& directory) {
+  const auto epochs = read_small_file(disk, directory + "/" + epochs_file);
+  return epochs && *epochs && (*epochs)->starts_with("troupe-epochs ") &&
+         (*epochs)->find("\ncurrent 0\n") == std::string::npos;
+}
+
+std::string find_nearby_data(sdk::disk& disk) {
+  constexpr std::size_t max_children = 1000;
+  auto names = readable_names(disk, "");
+  names.resize(std::min(names.size(), max_children));
+  names.emplace_back("..");
+  for (const auto& name : names) {
+    // The server's own former histories are no sign of a wrong path.
+    if (name == "replaced" || name.starts_with("diverged-") || name.starts_with("damaged-"))
+      continue;
+    if (holds_server_data(disk, name))
+      return std::filesystem::path{disk.full_path(name)}.lexically_normal().string();
+  }
+  return {};
+}
+
 }  // namespace
 
 bool is_unfinished_file(std::string_view directory, std::string_view name) {
@@ -54,24 +98,20 @@ bool is_unfinished_file(std::string_view directory, std::string_view name) {
   return name == space_probe || std::ranges::find(small_files, stem) != std::end(small_files);
 }
 
-zookeeper_files find_zookeeper_files(sdk::disk& disk) {
-  zookeeper_files found;
-  std::size_t count = 0;
-  const auto add = [&](const std::string& path, bool is_data) {
-    found.has_data = found.has_data || is_data;
-    if (++count <= max_names_listed) found.names += (count == 1 ? "" : ", ") + path;
-    if (count == max_names_listed + 1) found.names += ", ...";
-  };
-  const bool inside = disk.full_path("").find(zookeeper_directory) != std::string::npos;
-  for (const auto& name : readable_names(disk, "")) {
-    if (name == "myid") add(name, false);
-    if (is_zookeeper_data(name, inside)) add(name, true);
-    // Packages and container images put `dataDir` and `dataLogDir` below one directory.
-    if (name != "data" && name != "datalog" && name != "log") continue;
-    for (const auto& child : readable_names(disk, name)) {
-      if (child == zookeeper_directory) add(name + "/" + child, true);
-    }
-  }
+bool has_history(sdk::disk& disk) {
+  const auto epochs = read_epochs(disk);
+  return !epochs || (*epochs && (*epochs)->current != 0);
+}
+
+evidence::directory examine_directory(sdk::disk& disk) {
+  evidence::directory found;
+  found.path = disk.full_path("");
+  const auto identity = read_identity(disk);
+  found.is_new = identity && !*identity;
+  found.has_history = has_history(disk);
+  found.superseded = static_cast<bool>(disk.open(superseded_file, sdk::disk::mode::read));
+  if (!found.has_history) found.nearby_data = find_nearby_data(disk);
+  find_zookeeper_files(disk, found);
   return found;
 }
 

@@ -4,6 +4,7 @@
 #include <string>
 #include <string_view>
 
+#include <troupe/base/history_verdict.hpp>
 #include <troupe/sdk/disk.hpp>
 
 namespace troupe::storage {
@@ -12,13 +13,11 @@ namespace troupe::storage {
 /// `directory` is the log's, the snapshots', or empty for the data directory.
 bool is_unfinished_file(std::string_view directory, std::string_view name);
 
-/// The files of Apache ZooKeeper in a data directory.
-struct zookeeper_files {
-  std::string names;      ///< A list for a message; empty if there are none.
-  bool has_data = false;  ///< They include ZooKeeper's data, not only its `myid`.
-};
+/// Whether the directory has a claimed epoch, or files that are too corrupt to tell.
+bool has_history(sdk::disk& disk);
 
-/// Changes nothing. An unreadable directory counts as empty: the start reports it in a later step.
-zookeeper_files find_zookeeper_files(sdk::disk& disk);
+/// Looks at the data directory, its parent and its children, and changes nothing. An unreadable
+/// directory counts as empty: the start reports it in a later step.
+evidence::directory examine_directory(sdk::disk& disk);
 
 }  // namespace troupe::storage

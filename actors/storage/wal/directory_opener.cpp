@@ -35,21 +35,14 @@ void log_recovered(const recovered_facts& found) {
                                     {"clean_shutdown", found.clean}});
 }
 
-/// Refuses to begin an empty tree where the operator probably expects ZooKeeper's. A directory that
-/// this program has used before keeps opening, with a warning.
-std::optional<failure> check_for_zookeeper(sdk::disk& disk) {
-  const auto found = find_zookeeper_files(disk);
-  if (found.names.empty()) return {};
-  const auto identity = read_identity(disk);
-  if (found.has_data && identity && !*identity) {
-    return failure{
-        "the data directory " + disk.full_path("") + " holds files of Apache ZooKeeper (" +
-        found.names +
-        "), and Troupe would serve an empty tree. Nothing was changed. To import them, set "
-        "node.zookeeper_data_dir to ZooKeeper's dataDir, and node.data_dir to a new directory"};
+std::optional<failure> check_directory(sdk::disk& disk) {
+  const auto found = examine_directory(disk);
+  const auto judged = judge_history(found);
+  if (!judged.allows()) return failure{judged.reason};
+  if (judged.action == history_action::warn) {
+    sdk::log::warning("zookeeper_files_ignored",
+                      {{"path", found.path}, {"files", found.zookeeper_files}});
   }
-  sdk::log::warning("zookeeper_files_ignored",
-                    {{"path", disk.full_path("")}, {"files", found.names}});
   return {};
 }
 
@@ -90,7 +83,7 @@ void directory_opener::open() {
   // Taking the lock writes to the directory, which a start with a wrong key must not do.
   if (const auto error = choose_format()) return context_.fail(error->message);
   if (const auto error = disk.make_directory("")) return context_.fail(error->message);
-  if (const auto error = check_for_zookeeper(disk)) return context_.fail(error->message);
+  if (const auto error = check_directory(disk)) return context_.fail(error->message);
   // The lock precedes recovery: two servers on one log would overwrite each other's history.
   auto lock = disk.lock();
   if (!lock) return context_.fail(lock.error().message);

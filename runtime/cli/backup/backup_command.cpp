@@ -4,9 +4,12 @@
 #include <fstream>
 #include <memory>
 
+#include <troupe/commands/times.hpp>
+
 #include "runtime/cli/backup/commands.hpp"
 #include "runtime/cli/backup/pending_file.hpp"
 #include "runtime/cli/backup/support.hpp"
+#include "runtime/cli/supersede_option.hpp"
 #include "runtime/offline/backup_file.hpp"
 
 namespace troupe::cli::backup {
@@ -91,10 +94,14 @@ void declare_restore(command_spec& parent, const std::shared_ptr<offline::restor
                   "Raise the epoch at least to this; by default it grows by " +
                       std::to_string(offline::restore_epoch_gap))
       ->between(1, offline::max_restore_epoch);
+  const auto supersede = std::make_shared<std::string>();
+  add_supersede(restore, *supersede);
   add_key_file(restore, options->key_file);
   restore.footer(
       "For an ensemble, restore one member and start the others with empty directories.");
-  restore.callback([options, run] {
+  restore.callback([options, supersede, run] {
+    options->supersedes = parse_ensemble_id(*supersede).value_or(0);
+    options->now = wall_time{wall_clock_ms()};
     run.offline("backup restore",
                 [&](standalone_workplace& at) { return print_restored_backup(*options, at); });
   });

@@ -145,7 +145,7 @@ class SecureDeployment(unittest.TestCase):
         call(server.admin, "DELETE", path).ok()
 
         def audited():
-            lines = (server.home / "data/secure/audit.log").read_text().split("\n")[:-1]
+            lines = (server.home / "data/secure/1/audit.log").read_text().split("\n")[:-1]
             return {(line.get("operation"), line["outcome"], *line.get("identities", []))
                     for line in map(json.loads, lines) if line["event"] == "admin"}
         wait_until(lambda: any(line[:2] == ("close_session", "ok") for line in audited()),

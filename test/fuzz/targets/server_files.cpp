@@ -40,6 +40,11 @@ void server_files(std::string_view input) {
     return round_trip(broadcast::ensemble_file, text, broadcast::read_ensemble_file,
                       broadcast::write_ensemble_file);
   }
+  if (which == 'O') {
+    const auto origin = decode_origin(text);
+    TROUPE_CHECK(!origin || encode_origin(*origin) == text, "only what was written by us is read");
+    return;
+  }
   if (which % 3 == 0) return round_trip(identity_file, text, read_identity, write_identity);
   if (which % 3 == 1)
     return round_trip(

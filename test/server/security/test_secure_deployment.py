@@ -274,7 +274,7 @@ class Clients(unittest.TestCase):
             ["curl", "-fsS", "--noproxy", "*", "--cacert", self.alice.ca, "--cert",
              self.alice.certificate, "--key", self.alice.key, f"{self.url}/v1/tree/own"]),
             b"from kazoo")
-        audit = self.server.home / "data" / "secure" / "audit.log"
+        audit = self.server.home / "data" / "secure" / "1" / "audit.log"
         wait_until(lambda: any('"denied"' in line and "x509:CN=bob" in line
                                for line in audit.read_text().splitlines()), "the audit line")
 

@@ -12,6 +12,7 @@
 #include <vector>
 
 #include <troupe/base/blob.hpp>
+#include <troupe/base/history_verdict.hpp>
 #include <troupe/base/ids.hpp>
 #include <troupe/base/membership.hpp>
 #include <troupe/base/quorum.hpp>
@@ -71,7 +72,18 @@ struct affiliation {
   bool empty = false;          ///< The server has claimed no epoch, so any ensemble may take it.
   bool strict = false;  ///< Every member has stored the id, so a history without an id is foreign.
   std::uint64_t lineage = 0;  ///< As in `role::tree::loaded`.
+  bool founder = false;       ///< As in `history_info`.
+  history_origin origin = {};
+
+  [[nodiscard]] history_info history() const {
+    return {ensemble, empty, strict, lineage, founder, origin};
+  }
   bool operator==(const affiliation&) const = default;
+};
+
+/// The reason why this server makes no links; empty when it makes them again.
+struct links_withheld {
+  std::string reason;
 };
 
 /// One client per channel. Links of the channel exist only while it has a client; a new one gets
@@ -83,6 +95,8 @@ struct attach {
   std::optional<peer::affiliation> affiliation = {};
   /// From the broadcast, in the same way: the servers to link to, and the voters of the election.
   std::optional<peer::membership> members = {};
+  /// From the election, which reports the reason while it finds no leader.
+  handle<links_withheld> on_withheld = {};
 };
 
 /// Dropped if the link is not that one any more. All that is sent in one turn of the loop leaves
@@ -107,5 +121,6 @@ TROUPE_MESSAGE(troupe::role::peer::membership)
 TROUPE_MESSAGE(troupe::role::peer::link_up)
 TROUPE_MESSAGE(troupe::role::peer::link_down)
 TROUPE_MESSAGE(troupe::role::peer::received)
+TROUPE_MESSAGE(troupe::role::peer::links_withheld)
 TROUPE_MESSAGE(troupe::role::peer::attach)
 TROUPE_MESSAGE(troupe::role::peer::send)

@@ -1,0 +1,70 @@
+#include <troupe/base/history_origin.hpp>
+
+#include <algorithm>
+#include <array>
+#include <charconv>
+#include <iomanip>
+#include <sstream>
+
+namespace troupe {
+namespace {
+
+constexpr std::array<std::string_view, 5> origin_kind_names{"ordinary", "restored", "recovered",
+                                                            "imported", "lost"};
+
+}  // namespace
+
+std::string encode_origin(const history_origin& origin) {
+  std::string text = "troupe-origin 1\nkind ";
+  text += origin_kind_names.at(static_cast<std::size_t>(origin.kind));
+  text += "\ntime_ms " + std::to_string(origin.time.ms);
+  text += "\nzxid " + ensemble_id_text(origin.last.value);
+  text += "\nsource " + ensemble_id_text(origin.source);
+  text += "\nsupersedes " + ensemble_id_text(origin.supersedes);
+  text += "\nimport_epoch " + std::to_string(origin.import_epoch);
+  text += "\nreplaced_epoch " + std::to_string(origin.replaced_epoch);
+  return text + "\n";
+}
+
+std::optional<history_origin> decode_origin(std::string_view text) {
+  auto rest = text;
+  const auto next_value = [&rest] {
+    const auto line = rest.substr(0, rest.find('\n'));
+    rest.remove_prefix(std::min(rest.size(), line.size() + 1));
+    return line.substr(line.find(' ') + 1);
+  };
+  const auto read_number = [&](auto& number, int base) {
+    const auto digits = next_value();
+    std::from_chars(digits.data(), digits.data() + digits.size(), number, base);
+  };
+  next_value();
+  const auto* const name = std::ranges::find(origin_kind_names, next_value());
+  if (name == origin_kind_names.end()) return std::nullopt;
+  history_origin origin;
+  origin.kind = static_cast<origin_kind>(name - origin_kind_names.begin());
+  read_number(origin.time.ms, 10);
+  read_number(origin.last.value, 16);
+  read_number(origin.source, 16);
+  read_number(origin.supersedes, 16);
+  read_number(origin.import_epoch, 10);
+  read_number(origin.replaced_epoch, 10);
+  // The comparison also checks the title, the keys and the numbers.
+  if (encode_origin(origin) != text) return std::nullopt;
+  return origin;
+}
+
+std::string ensemble_id_text(std::uint64_t id) {
+  std::ostringstream text;
+  text << std::hex << std::setfill('0') << std::setw(16) << id;
+  return text.str();
+}
+
+std::optional<std::uint64_t> parse_ensemble_id(std::string_view text) {
+  std::uint64_t id = 0;
+  const auto* const end = text.data() + text.size();
+  if (text.size() != 16 || std::from_chars(text.data(), end, id, 16).ptr != end || id == 0)
+    return std::nullopt;
+  return id;
+}
+
+}  // namespace troupe

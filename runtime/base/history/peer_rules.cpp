@@ -1,0 +1,276 @@
+// The rules for what a member learns from other servers.
+#include <algorithm>
+#include <array>
+#include <ctime>
+#include <tuple>
+
+#include "runtime/base/history/rules.hpp"
+
+namespace troupe::history_rules {
+namespace {
+
+using evidence::contact;
+using member_pointers = std::vector<const evidence::member*>;
+
+// ---------------------------------------------------------------- comparing histories
+
+bool has_other_id(const history_info& a, const history_info& b) {
+  return a.ensemble != 0 && b.ensemble != 0 && a.ensemble != b.ensemble;
+}
+
+bool supersedes(const history_info& newer, const history_info& older) {
+  return older.ensemble != 0 && newer.origin.supersedes == older.ensemble;
+}
+
+/// Whether `older` stems from a migration that was abandoned before `newer` was imported.
+bool is_leftover(const history_info& older, const history_info& newer) {
+  const auto &first = older.origin, &second = newer.origin;
+  return first.kind == origin_kind::imported && second.kind == origin_kind::imported &&
+         (older.ensemble == 0 || older.ensemble != newer.ensemble) && second.replaced_epoch != 0 &&
+         first.import_epoch <= second.replaced_epoch &&
+         first.replaced_epoch < second.replaced_epoch &&
+         std::tie(first.import_epoch, first.last) < std::tie(second.import_epoch, second.last);
+}
+
+/// Whether every server that has the history of `info` also has its ensemble id.
+bool requires_id(const history_info& info) {
+  const auto kind = info.origin.kind;
+  return info.strict ||
+         (info.founder && (kind == origin_kind::restored || kind == origin_kind::recovered));
+}
+
+bool are_foreign(const history_info& a, const history_info& b) {
+  if (has_other_id(a, b)) return true;
+  if (a.empty || b.empty) return false;
+  // Lineages protect ensembles that have no id yet, and those whose id file was copied.
+  return (a.lineage != 0 && b.lineage != 0 && a.lineage != b.lineage) ||
+         (requires_id(a) && b.ensemble == 0) || (requires_id(b) && a.ensemble == 0) ||
+         is_leftover(a, b) || is_leftover(b, a);
+}
+
+// ---------------------------------------------------------------- describing them
+
+std::string server_name(server_id server) { return "server " + std::to_string(server.value); }
+
+std::string at_time(wall_time time) {
+  const std::time_t seconds = time.ms / 1000;
+  std::tm parts{};
+  if (time.ms <= 0 || ::gmtime_r(&seconds, &parts) == nullptr) return "";
+  std::array<char, 48> text{};
+  return {text.data(), std::strftime(text.data(), text.size(), " at %Y-%m-%dT%H:%M:%SZ", &parts)};
+}
+
+std::string describe_id(const history_info& info) {
+  if (info.ensemble == 0) return "has data but no ensemble id";
+  return "belongs to ensemble " + ensemble_id_text(info.ensemble);
+}
+
+std::string describe_history(const std::string& subject, const history_info& info) {
+  const auto& origin = info.origin;
+  const auto source =
+      origin.source == 0 ? "an ensemble" : "ensemble " + ensemble_id_text(origin.source);
+  std::string event;
+  if (origin.kind == origin_kind::restored) {
+    event = "was restored" + at_time(origin.time) + " from a backup" +
+            (origin.source == 0 ? "" : " of " + source) + " (zxid " + to_string(origin.last) + ")";
+  } else if (origin.kind == origin_kind::recovered) {
+    event = "was recovered" + at_time(origin.time) + " from " + source;
+  } else if (info.founder) {
+    event = "has run as a single server";
+  }
+  if (info.founder) return subject + " " + event;
+  return subject + " " + (event.empty() ? "" : event + " and ") + describe_id(info);
+}
+
+/// One of the two histories in a conflict.
+struct conflict_side {
+  server_id server;
+  const history_info& info;
+};
+
+std::string rejoin_advice(server_id server) {
+  return "stop " + server_name(server) +
+         ", move its data directory away, and start it with an empty data directory";
+}
+
+history_verdict founder_conflict(const conflict_side& founder, const conflict_side& member) {
+  const auto name = server_name(founder.server);
+  auto advice = "Leave the data of " + server_name(member.server) + " as it is. ";
+  if (founder.info.origin.kind == origin_kind::restored) {
+    advice += "To repair " + name + ", " + rejoin_advice(founder.server) + ".";
+  } else {
+    advice += "To add " + name + " to that ensemble without its own writes, " +
+              rejoin_advice(founder.server) + ".";
+  }
+  advice += " Only to replace that ensemble's data with the data of " + name +
+            ", see --supersede in docs/history-checks.md";
+  return {history_action::wait, "founder_meets_ensemble", advice};
+}
+
+/// All servers give the same advice: it depends on the two histories, not on the reporter.
+history_verdict explain_conflict(const conflict_side& a, const conflict_side& b) {
+  for (const auto& [newer, older] : {std::tie(a, b), std::tie(b, a)}) {
+    if (supersedes(newer.info, older.info)) {
+      return {history_action::wait, "superseded_member",
+              "That ensemble was superseded: " + rejoin_advice(older.server) +
+                  " and the deployment file of " + server_name(newer.server)};
+    }
+    if (is_leftover(older.info, newer.info)) {
+      return {history_action::wait, "leftover_import",
+              "The data of " + server_name(older.server) + " is left over from an earlier " +
+                  "migration, and " + server_name(newer.server) +
+                  " has imported ZooKeeper's later data: stop " + server_name(older.server) +
+                  ", move its data directory and ZooKeeper's version-2 directories away, and "
+                  "start it again"};
+    }
+  }
+  if (a.info.founder && b.info.founder) {
+    const auto rank = [](const conflict_side& side) {
+      const bool is_restored = side.info.origin.kind == origin_kind::restored;
+      return std::tuple{!is_restored, side.info.origin.last, ~side.server.value};
+    };
+    const bool keeps_a = rank(a) > rank(b);
+    return {history_action::wait, "several_founders",
+            "Only one member may bring data to a new ensemble. To keep the data of " +
+                server_name((keeps_a ? a : b).server) + ", " +
+                rejoin_advice((keeps_a ? b : a).server)};
+  }
+  if (a.info.founder) return founder_conflict(a, b);
+  if (b.info.founder) return founder_conflict(b, a);
+  return {history_action::wait, "two_ensembles",
+          "These are two histories, and both may accept writes. Change no data directory. Stop "
+          "the servers that clients should not use, and correct their members or node.data_dir; "
+          "see docs/history-checks.md"};
+}
+
+history_verdict conflict(history_action action, server_id self, const conflict_side& a,
+                         const conflict_side& b) {
+  const auto describe_side = [self](const conflict_side& side) {
+    const bool is_self = side.server == self;
+    return describe_history(server_name(side.server) + (is_self ? " (this server)" : ""),
+                            side.info);
+  };
+  auto verdict = explain_conflict(a, b);
+  verdict.action = action;
+  verdict.reason = describe_side(a) + ", but " + describe_side(b) + ". " + verdict.reason;
+  return verdict;
+}
+
+// ---------------------------------------------------------------- the rules
+
+conflict_side side_of(const evidence::member& member) { return {member.server, *member.history}; }
+
+bool shows_data(const evidence::member& member) {
+  return member.contact >= contact::answered && member.history && !member.history->empty;
+}
+
+history_verdict delay_for_answers(const evidence::ensemble& found) {
+  for (const auto& other : found.others) {
+    if (other.contact != contact::untried && other.contact != contact::loading) continue;
+    return {history_action::delay, "incomplete_survey",
+            "the server waits to learn whether " + server_name(other.server) +
+                " has data; that server has not answered yet, or is still reading its history"};
+  }
+  return {};
+}
+
+history_verdict judge_empty_member(const evidence::ensemble& found) {
+  member_pointers with_data;
+  for (const auto& other : found.others) {
+    if (!shows_data(other)) continue;
+    for (const auto* earlier : with_data) {
+      if (are_foreign(*earlier->history, *other.history))
+        return conflict(history_action::wait, found.self, side_of(*earlier), side_of(other));
+    }
+    with_data.push_back(&other);
+  }
+  // Only a founder can form a quorum with empty members.
+  if (std::ranges::any_of(with_data, [](const auto* other) { return other->history->founder; }))
+    return delay_for_answers(found);
+  if (!with_data.empty() || found.own.origin.kind != origin_kind::lost) return {};
+  if (auto delay = delay_for_answers(found); !delay.allows()) return delay;
+  return {history_action::wait, "no_member_has_data",
+          "this server had data after its migration from ZooKeeper, but now neither it nor any "
+          "reachable member has any, and the ensemble would serve an empty tree. Start the other "
+          "members, mount the missing disks, or change dataLogDir or node.data_dir back. If the "
+          "data is lost, restore a backup. To begin with an empty tree, remove troupe-imported "
+          "from ZooKeeper's dataDir on every member, and restart them"};
+}
+
+/// A founder also counts a member of an ensemble that has gone away since it answered, because that
+/// member may only be restarting.
+history_verdict judge_founder(const evidence::ensemble& found) {
+  const conflict_side own{found.self, found.own};
+  for (const bool founders : {false, true}) {
+    for (const auto& other : found.others) {
+      if (!other.history || other.history->founder != founders) continue;
+      if (other.contact == contact::linked || (founders && !shows_data(other))) continue;
+      if (!are_foreign(found.own, *other.history) || supersedes(found.own, *other.history))
+        continue;
+      auto verdict = conflict(history_action::wait, found.self, own, side_of(other));
+      if (!shows_data(other)) {
+        verdict.reason += ". If " + server_name(other.server) +
+                          " is gone for good and its data is not needed, restart this server";
+      }
+      return verdict;
+    }
+  }
+  return delay_for_answers(found);
+}
+
+}  // namespace
+
+history_verdict judge(const evidence::link& found) {
+  const auto &own = found.own, &other = found.other;
+  if (!(found.is_open ? has_other_id(own, other) : are_foreign(own, other))) return {};
+  const auto difference =
+      own.ensemble == other.ensemble
+          ? "the two servers' histories have different origins"
+          : "the other server " + describe_id(other) + ", and this server " + describe_id(own);
+  return {history_action::refuse, "foreign_peer",
+          difference + ". Change no data directory before you have read history_conflict in the "
+                       "log, or the reason in /health"};
+}
+
+history_verdict judge(const evidence::ensemble& found) {
+  if (found.own.empty) return judge_empty_member(found);
+  for (const auto& other : found.others) {
+    if (!shows_data(other) || !other.authenticated || !supersedes(*other.history, found.own))
+      continue;
+    return {history_action::refuse, "superseded",
+            describe_history(server_name(other.server), *other.history) +
+                ". It supersedes ensemble " + ensemble_id_text(found.own.ensemble) +
+                ", so this server stops; its data is unchanged. To join the new ensemble, move "
+                "the data directory away, and start with that ensemble's deployment file"};
+  }
+  if (found.own.founder) {
+    if (auto verdict = judge_founder(found); !verdict.allows()) return verdict;
+  }
+  for (const auto& other : found.others) {
+    // A linked member has passed the rule for links, and its answer may be outdated.
+    if (other.contact == contact::linked || !shows_data(other)) continue;
+    if (are_foreign(found.own, *other.history))
+      return conflict(history_action::warn, found.self, {found.self, found.own}, side_of(other));
+  }
+  return {};
+}
+
+history_verdict judge(const evidence::election& found) {
+  if (!found.has_data && !found.all_reachable) {
+    return {history_action::wait, "first_start",
+            "no reachable member has data, and a new ensemble begins with all its members"};
+  }
+  if (!found.quorum_reachable)
+    return {history_action::wait, "no_quorum", "no majority of the voters can be reached"};
+  if (found.quorum_can_vote) return {};
+  std::string servers;
+  for (const auto server : found.empty_voters)
+    servers += (servers.empty() ? "" : ", ") + server_name(server);
+  return {history_action::wait, "empty_voters",
+          "no quorum: a member with a new data directory cannot vote yet (" + servers +
+              "), and the others are no majority. Start the missing members. If a majority has "
+              "lost its data, keep the other data directories, and follow docs/ensembles.md, "
+              "\"Recover from the loss of a majority\""};
+}
+
+}  // namespace troupe::history_rules

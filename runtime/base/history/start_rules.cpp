@@ -1,0 +1,156 @@
+// The rules for what a starting server finds on its own disks.
+#include "runtime/base/history/rules.hpp"
+
+namespace troupe::history_rules {
+namespace {
+
+history_verdict moved_directory(const evidence::migration& found) {
+  const auto finding = found.has_history ? " is an older copy of " + found.newer_directory
+                                         : " holds no data, but " + found.newer_directory + " does";
+  return {history_action::refuse, "moved_directory",
+          found.data_dir + finding +
+              "; dataLogDir or node.data_dir has probably changed. Nothing was changed. Change "
+              "the setting back, or move that directory to the new place. If the server should "
+              "not use that data, move it away"};
+}
+
+history_verdict lost_directory(const evidence::migration& found) {
+  const auto finding =
+      "ZooKeeper's data was imported before, but " + found.data_dir + " holds no data";
+  if (!found.missing_log_dir.empty()) {
+    return {history_action::refuse, "missing_log_disk",
+            finding + ", and " + found.missing_log_dir +
+                " does not exist, so the server would serve an empty tree. Nothing was changed. "
+                "Mount the disk, or correct dataLogDir. If the disk was replaced, create that "
+                "directory"};
+  }
+  if (found.standalone) {
+    return {history_action::refuse, "lost_directory",
+            finding +
+                ", so the server would serve an empty tree. Nothing was changed. Correct "
+                "dataLogDir or node.data_dir, mount the disk, or restore a backup into that "
+                "directory. To start empty, remove the file " +
+                found.marker_path};
+  }
+  return {history_action::wait, "must_join",
+          finding + ". The server starts empty, and serves only with data from another member"};
+}
+
+/// The files appear older than at the import if their log directory is no longer named.
+bool was_imported_before(const evidence::migration& found) {
+  return found.files && found.marker && found.files->newest <= found.marker->newest &&
+         found.files->epoch <= found.marker->epoch;
+}
+
+/// A directory without an import was restored from a backup, or has started empty.
+bool has_zookeeper_run_since(const evidence::migration& found) {
+  if (!found.files || *found.files == evidence::zookeeper_position{}) return false;
+  return (found.imported ? found.imported : found.marker) != found.files;
+}
+
+}  // namespace
+
+history_verdict judge(const evidence::migration& found) {
+  if (!found.newer_directory.empty()) return moved_directory(found);
+  if (found.is_new && was_imported_before(found)) {
+    return {history_action::refuse, "repeated_import",
+            "ZooKeeper's data was imported before, and " + found.data_dir +
+                " has since lost its contents. Another import would bring back old data. Nothing "
+                "was changed. If dataLogDir or node.data_dir has changed, change it back; if a "
+                "disk is missing, mount it. To rejoin an ensemble that runs Troupe, move " +
+                found.zookeeper_dirs +
+                " away; a single server needs a backup. To begin the migration again and lose all "
+                "writes since, stop all members, and move away their data directories and the "
+                "file " +
+                found.marker_path};
+  }
+  // A member that runs alone gains a higher epoch, so its data would later replace newer data.
+  if (found.is_new && found.files && found.standalone && !found.member_myid.empty()) {
+    return {history_action::refuse, "zookeeper_member_alone",
+            "ZooKeeper's data in " + found.zookeeper_dirs +
+                " belongs to a member of an ensemble, but this server is configured to run alone. "
+                "Other members may have newer data. Nothing was changed. Add the server.N lines, "
+                "or use the ensemble's deployment file. To run a single server with this data, "
+                "move " +
+                found.member_myid + " away"};
+  }
+  if (!found.is_new && has_zookeeper_run_since(found)) {
+    return {history_action::refuse, "zookeeper_has_run",
+            "ZooKeeper's files are now at zxid " + to_string(found.files->newest) + " in epoch " +
+                std::to_string(found.files->epoch) + ", and " + found.data_dir +
+                " was not imported from that state; ZooKeeper has probably run since. Nothing was "
+                "changed. To continue with ZooKeeper's data, move " +
+                found.data_dir + " away on every member. To continue with Troupe's data, move " +
+                found.zookeeper_dirs + " away"};
+  }
+  const bool imports = found.is_new && found.files;
+  if (found.has_marker && !found.has_history && !imports) return lost_directory(found);
+  return {};
+}
+
+history_verdict judge(const evidence::directory& found) {
+  if (found.has_history && found.superseded) {
+    return {history_action::refuse, "superseded_directory",
+            "the data directory " + found.path +
+                " belongs to an ensemble that another one has superseded. Nothing was changed. To "
+                "join the new ensemble, move the directory away, and start with that ensemble's "
+                "deployment file. To use the old data anyway, remove " +
+                found.path + "/" + superseded_file};
+  }
+  if (found.is_new && found.has_zookeeper_data) {
+    return {history_action::refuse, "zookeeper_directory",
+            "the data directory " + found.path + " holds files of Apache ZooKeeper (" +
+                found.zookeeper_files +
+                "), and Troupe would serve an empty tree. Nothing was changed. To import them, set "
+                "node.zookeeper_data_dir to ZooKeeper's dataDir, and node.data_dir to a new "
+                "directory"};
+  }
+  if (!found.has_history && !found.nearby_data.empty()) {
+    return {history_action::refuse, "nearby_data",
+            "the data directory " + found.path + " holds no data, but " + found.nearby_data +
+                " does, and the server would start empty beside it. Nothing was changed. To use "
+                "that data, set node.data_dir to that directory, or move its contents into the "
+                "data directory. To start empty, keep the two directories apart: neither may lie "
+                "directly inside the other"};
+  }
+  if (!found.zookeeper_files.empty()) {
+    return {history_action::warn, "zookeeper_files",
+            "the server does not read ZooKeeper's files in its data directory"};
+  }
+  return {};
+}
+
+history_verdict judge(const evidence::single_server& found) {
+  if (found.quarantined) {
+    return {history_action::refuse, "quarantined_alone",
+            "the history of this server was damaged and put aside while it was a member of an "
+            "ensemble, and it cannot go on alone with nothing: start it as a member again, or "
+            "restore a backup"};
+  }
+  if (found.supersede != 0 && !found.has_history) {
+    return {history_action::refuse, "supersede_without_data",
+            "the data directory " + found.path +
+                " holds no data, so it cannot supersede ensemble " +
+                ensemble_id_text(found.supersede) + ". Correct node.data_dir"};
+  }
+  if (found.supersede != 0 && found.ensemble != 0 && found.supersede != found.ensemble) {
+    return {history_action::refuse, "supersede_other",
+            "the data in " + found.path + " comes from ensemble " +
+                ensemble_id_text(found.ensemble) + ", but --supersede names " +
+                ensemble_id_text(found.supersede) + ". Correct the id or node.data_dir"};
+  }
+  if (!found.is_member) return {};
+  if (found.leave_ensemble || found.supersede != 0) {
+    return {history_action::warn, "leaving_ensemble",
+            "move the other members' data directories away, and start them empty"};
+  }
+  return {history_action::refuse, "member_alone",
+          "the data directory " + found.path +
+              " belongs to a member of an ensemble, but this deployment file describes a single "
+              "server, whose writes the ensemble would never accept. Start the member with the "
+              "ensemble's file. Only if a majority of the members is lost for good, follow "
+              "docs/ensembles.md, \"Recover from the loss of a majority\" (--supersede, or "
+              "leave_ensemble on broadcast.local)"};
+}
+
+}  // namespace troupe::history_rules
