@@ -53,6 +53,7 @@ troupe_process_test(server:ensemble_plugins ensemble/test_ensemble_plugins.py 12
                     ENVIRONMENT "${hanging_plugin}")
 troupe_process_test(server:foreign_member ensemble/test_foreign_member.py 240)
 troupe_process_test(server:leaderless ensemble/test_leaderless.py 120)
+troupe_process_test(server:older_history ensemble/test_older_history.py 240)
 troupe_process_test(server:read_only ensemble/test_read_only.py 180)
 troupe_process_test(server:reconfig ensemble/test_reconfig.py 240)
 troupe_process_test(server:run_ensemble ensemble/test_run_ensemble.py 120)
