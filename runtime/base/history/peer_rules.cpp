@@ -99,11 +99,14 @@ history_verdict founder_conflict(const conflict_side& founder, const conflict_si
   if (founder.info.origin.kind == origin_kind::restored) {
     advice += "To repair " + name + ", " + rejoin_advice(founder.server) + ".";
   } else {
-    advice += "To add " + name + " to that ensemble without its own writes, " +
+    advice += "If that ensemble still serves, and the own writes of " + name + " are not needed, " +
               rejoin_advice(founder.server) + ".";
   }
-  advice += " Only to replace that ensemble's data with the data of " + name +
-            ", see --supersede in docs/history-checks.md";
+  const auto id = member.info.ensemble;
+  advice += " Only to replace that ensemble's data with the data of " + name + ", ";
+  advice += id == 0 ? "move the other members' data directories away"
+                    : "run it alone once with --supersede " + ensemble_id_text(id);
+  advice += "; see docs/history-checks.md";
   return {history_action::wait, "founder_meets_ensemble", advice};
 }
 

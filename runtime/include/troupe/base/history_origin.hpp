@@ -26,8 +26,8 @@ enum class origin_kind : std::uint8_t {
 
 struct history_origin {
   origin_kind kind = origin_kind::ordinary;
-  wall_time time = {};           ///< Of the restore or the recovery; 0 if unknown.
-  zxid last = {};                ///< The newest transaction at the restore, recovery or import.
+  wall_time time = {};             ///< Of the restore or the recovery; 0 if unknown.
+  zxid last = {};                  ///< The newest transaction at the restore, recovery or import.
   std::uint64_t source = 0;        ///< The ensemble that the data came from; 0 if unknown.
   std::uint64_t supersedes = 0;    ///< The ensemble whose members must stop; 0 for none.
   std::uint32_t import_epoch = 0;  ///< ZooKeeper's epoch at the import.
