@@ -30,6 +30,11 @@ std::vector<sdk::option_spec> options() {
       sdk::option_spec::boolean("enforce_quota",
                                 "Refuse writes that would exceed the hard limits of a quota.")
           .by_default(false),
+      sdk::option_spec::boolean("skip_acl",
+                                "Store ACLs, but do not enforce them, as ZooKeeper's skipACL does: "
+                                "every client can read and change every znode. Set it equally on "
+                                "all members.")
+          .by_default(false),
       sdk::option_spec::list("acl_schemes",
                              "Schemes that access control lists may use beside world and auth: "
                              "digest, ip, x509, sasl.")

@@ -177,7 +177,9 @@ void tree_actor::open_backup(role::backup::open& message) {
   if (!ready_ || loader_)
     return refuse(error_code::not_leader, "this member is loading its tree; try again");
   const auto& state = tree_.committed();
-  if (const auto* denial = backup_denial(*state.acl_of(state.nodes().root()).list, message))
+  // An empty list is open.
+  const auto root = tree_.options().skip_acl ? acl{} : *state.acl_of(state.nodes().root()).list;
+  if (const auto* denial = backup_denial(root, message))
     return refuse(error_code::no_auth, denial);
   const auto files = role::backup::receiver<role::backup::open>(storage_.pointer());
   if (!files) return refuse(error_code::unimplemented, "a backup needs the component storage.wal");

@@ -11,6 +11,13 @@ namespace troupe::cli {
 
 namespace {
 
+void warn_about_skipped_acls(const compose::plan& deployment, std::ostream& err) {
+  for (const auto& component : deployment.components)
+    if (component.type->name == "tree.znode" && component.options.boolean("skip_acl"))
+      err << "troupe: warning: " << component.name
+          << ".skip_acl is true, so every client can read and change every znode\n";
+}
+
 /// The plan, or nothing after its errors are printed.
 /// @param contents of the file, which only `check` has read already: a pipe can be read only once.
 std::optional<compose::plan> load(const deployment_request& request, const surroundings& around,
@@ -29,6 +36,7 @@ std::optional<compose::plan> load(const deployment_request& request, const surro
     around.err << "troupe: warning: node.data_dir is the existing directory ./"
                << result.value->data_dir
                << ", not one in the home directory; move it there, or write ./ in front\n";
+  if (result.value) warn_about_skipped_acls(*result.value, around.err);
   return std::move(result.value);
 }
 

@@ -21,6 +21,7 @@
 #include <troupe/sdk/log.hpp>
 
 #include "runtime/cli/migration.hpp"
+#include "runtime/cli/port_conflict.hpp"
 #include "runtime/cli/readiness.hpp"
 #include "runtime/cli/service_status.hpp"
 #include "runtime/compose/open_ports.hpp"
@@ -146,6 +147,12 @@ void shrink_new_stacks() {
 }  // namespace
 
 int run_deployment(const compose::plan& plan) {
+  if (const auto conflict = check_port_conflict(plan)) {
+    compose::outcome refused;
+    refused.reason = conflict->message;
+    report(plan, refused);
+    return exit_port_conflict;
+  }
   // Before signals are captured, so that SIGTERM ends a long import. The next start repeats it.
   if (const auto bad = import_from_zookeeper(plan)) {
     compose::outcome refused;

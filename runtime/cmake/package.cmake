@@ -7,8 +7,8 @@ set(package_files "${CMAKE_CURRENT_LIST_DIR}/package")
 # Only in packages: `cmake --install` stays below its prefix.
 install(FILES "${package_files}/troupe.yaml" DESTINATION /etc/troupe
         COMPONENT service EXCLUDE_FROM_ALL)
-install(FILES "${package_files}/troupe.service" DESTINATION /lib/systemd/system
-        COMPONENT service EXCLUDE_FROM_ALL)
+install(FILES "${package_files}/troupe.service" "${package_files}/troupe-zookeeper.service"
+        DESTINATION /lib/systemd/system COMPONENT service EXCLUDE_FROM_ALL)
 file(GLOB documents CONFIGURE_DEPENDS "${PROJECT_SOURCE_DIR}/docs/*.md"
      "${PROJECT_SOURCE_DIR}/docs/*.svg")
 install(FILES ${documents} "${PROJECT_SOURCE_DIR}/CHANGELOG.md" # docs/README.md is the index

@@ -2,6 +2,8 @@
 
 #include <utility>
 
+#include "runtime/base/tls/cipher_suites.hpp"
+
 namespace troupe::sdk {
 
 void tls_options::declare(std::vector<option_spec>& specs) {
@@ -29,6 +31,11 @@ void tls_options::declare(std::vector<option_spec>& specs) {
                                       "out: required with tls_ca, and none without.")
                       .not_required()
                       .for_example("required"));
+  specs.push_back(option_spec::list("tls_cipher_suites",
+                                    "The only cipher suites to offer, by their IANA names. If "
+                                    "empty: those of TLS 1.3, and those of TLS 1.2 with ECDHE and "
+                                    "AES-GCM or ChaCha20.")
+                      .by_default(std::vector<std::string>{}));
 }
 
 tls_options tls_options::of(const option_values& values) {
@@ -38,6 +45,8 @@ tls_options tls_options::of(const option_values& values) {
   if (values.text("tls") == "required") options.mode = tls_mode::required;
   for (const auto& [name, member] : tls_file_options)
     if (values.has(name)) options.files.*member = values.text(name);
+  if (values.has("tls_cipher_suites"))
+    options.files.cipher_suites = values.list("tls_cipher_suites");
   std::string policy = values.has("tls_ca") ? "required" : "none";
   if (values.has("tls_client_certificates")) policy = values.text("tls_client_certificates");
   if (policy == "optional") options.client_certificates = tls::client_certificates::optional;
@@ -57,6 +66,12 @@ void tls_options::check(const option_values& values, std::vector<option_problem>
   for (const auto& [name, member] : tls_file_options) {
     if (values.has(name) && values.text(name).empty())
       problems.push_back({name, std::string{name} + " is empty", "name a file, or remove it"});
+  }
+  for (const auto& suite : options.files.cipher_suites) {
+    if (tls::cipher_suites().contains(suite)) continue;
+    problems.push_back({"tls_cipher_suites", "unknown or weak cipher suite '" + suite + "'",
+                        "write a name from the first column of `openssl ciphers -stdname HIGH`, "
+                        "such as TLS_AES_256_GCM_SHA384"});
   }
   if (!values.has("tls_certificate")) {
     problems.push_back({"tls", "TLS needs a certificate",

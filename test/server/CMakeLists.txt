@@ -9,6 +9,7 @@ troupe_small_test_program(tls_tests tls security/tls/engine_test.cpp security/tl
 
 # The parsers of ZooKeeper's configuration. server:zoo_cfg tests the translation as a whole.
 troupe_small_test_program(zoo_cfg_tests zoo_cfg deployment/parsers_test.cpp
+                          deployment/translation_test.cpp
                           "${PROJECT_SOURCE_DIR}/test/fuzz/targets/zoo_cfg.cpp")
 target_link_libraries(zoo_cfg_tests PRIVATE troupe_zoo_cfg)
 target_compile_definitions(
@@ -28,7 +29,9 @@ troupe_process_test(server:service_status deployment/test_service_status.py 120)
 troupe_process_test(server:typed_deployment deployment/test_typed_deployment.py 60)
 if(TARGET plugin_scheduler)
   troupe_process_test(server:kubernetes deployment/test_kubernetes.py 180)
+  troupe_process_test(server:port_conflict deployment/test_port_conflict.py 60)
   troupe_process_test(server:zoo_cfg deployment/test_zoo_cfg.py 180)
+  troupe_process_test(server:zoo_cfg_security deployment/test_zoo_cfg_security.py 120)
 endif()
 
 troupe_process_test(server:directory_in_use storage/test_directory_in_use.py 120)

@@ -177,7 +177,7 @@ applier::fault applier::apply_one(const change::set_secret& c) {
 void applier::fire(event_kind kind, std::string_view path, std::vector<watcher_id> watchers,
                    const acl& list) {
   if (watchers.empty()) return;
-  if ((allowed_to_anyone(list) & permission_read) == 0) {
+  if ((allowed_to_anyone(list) & permission_read) == 0 && state_.acls().is_enforced()) {
     std::erase_if(watchers, [&](watcher_id one) {
       return !is_allowed(list, permission_read, watches_.identities_of(one));
     });

@@ -26,6 +26,7 @@ struct listing_limits {
 struct tree_options {
   bool extended_types = false;  ///< TTL nodes
   bool enforce_quota = false;
+  bool skip_acl = false;  ///< Every ACL grants every permission to every client.
   scheme_set schemes;
   /// A container that never had a child goes after this time; zero: never.
   milliseconds container_never_used{0};

@@ -34,6 +34,7 @@ class tree {
 public:
   explicit tree(const tree_options& options) : options_(options) {
     state_.retries().set_max_bytes(options.max_retry_bytes);
+    if (options.skip_acl) state_.stop_enforcing_acls();
   }
   tree(const tree&) = delete;
   tree& operator=(const tree&) = delete;

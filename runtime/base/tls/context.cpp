@@ -6,6 +6,7 @@
 #include <openssl/err.h>
 #include <openssl/x509v3.h>
 
+#include "runtime/base/tls/cipher_suites.hpp"
 #include "runtime/base/tls/decode.hpp"
 
 namespace troupe::tls {
@@ -64,6 +65,7 @@ public:
   }
 
   result<shared_context> load(bool is_client) && {
+    if (auto error = select_cipher_suites()) return *error;
     if (auto error = load_identity()) return *error;
     if (auto* own = SSL_CTX_get0_certificate(ssl());
         own && !is_client && X509_check_purpose(own, X509_PURPOSE_SSL_SERVER, 0) != 1)
@@ -81,6 +83,24 @@ private:
 
   void expires_at(wall_time time) {
     state_->expiry = std::min(state_->expiry.value_or(time), time);
+  }
+
+  std::optional<failure> select_cipher_suites() {
+    if (names_.cipher_suites.empty()) return std::nullopt;
+    std::string tls12, tls13;
+    for (const auto& name : names_.cipher_suites) {
+      const auto found = cipher_suites().find(name);
+      if (found == cipher_suites().end()) return failure{"unknown cipher suite '" + name + "'"};
+      auto& list = found->second.is_tls13 ? tls13 : tls12;
+      list += (list.empty() ? "" : ":") + found->second.openssl_name;
+    }
+    if (tls12.empty()) SSL_CTX_set_min_proto_version(ssl(), TLS1_3_VERSION);
+    if (tls13.empty()) SSL_CTX_set_max_proto_version(ssl(), TLS1_2_VERSION);
+    SSL_CTX_set_dh_auto(ssl(), 1);  // The DHE suites need parameters.
+    if (SSL_CTX_set_ciphersuites(ssl(), tls13.c_str()) != 1 ||
+        (!tls12.empty() && SSL_CTX_set_cipher_list(ssl(), tls12.c_str()) != 1))
+      return failure{"OpenSSL rejects the cipher suites: " + take_openssl_error()};
+    return std::nullopt;
   }
 
   std::optional<failure> load_identity() {

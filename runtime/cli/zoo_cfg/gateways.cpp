@@ -29,8 +29,8 @@ bool is_loopback_name(const std::string& host) {
 class gateway_builder {
 public:
   gateway_builder(settings& from, const membership& members, const logins& access,
-                  located_value& components)
-      : from_(from), members_(members), access_(access), components_(components) {}
+                  std::vector<store_conversion>& stores, located_value& components)
+      : from_(from), members_(members), access_(access), stores_(stores), components_(components) {}
 
   void build() {
     const auto* own = members_.own_line();
@@ -38,7 +38,8 @@ public:
     const auto secure = client_endpoint("secureClientPort", own, &server_line::secure_client);
     const auto* unified = from_.enabled("client.portUnification");
     if (secure || unified != nullptr)
-      client_tls_ = tls_file_options(from_, "ssl.", secure ? secure->where : unified->where);
+      client_tls_ =
+          tls_file_options(from_, "ssl.", secure ? secure->where : unified->where, stores_);
     check_required_schemes(access_, client_certificate_policy() != "none", from_.report());
 
     const auto shared = client_options();
@@ -136,13 +137,14 @@ private:
   /// The options of every `gateway.zookeeper`.
   located_value client_options() {
     auto options = mapping(from_.whole_file());
-    const auto per_address = from_.number("maxClientCnxns", 0, max_java_int)
+    const auto per_address = from_.number("maxClientCnxns", -max_java_int - 1, max_java_int)
                                  .value_or(located<std::int64_t>{60, from_.whole_file()});
+    // As in ZooKeeper, a negative limit is no limit.
     const auto connections = [](const located<std::int64_t>& limit) {
-      return scalar(std::min<std::int64_t>(limit.value, 1'000'000), limit.where);
+      return scalar(std::clamp<std::int64_t>(limit.value, 0, 1'000'000), limit.where);
     };
     put(options, "max_connections_per_address", connections(per_address));
-    if (const auto total = from_.number("maxCnxns", 0, max_java_int))
+    if (const auto total = from_.number("maxCnxns", -max_java_int - 1, max_java_int))
       put(options, "max_connections", connections(*total));
     add_packet_limit(options);
     if (const auto timeout = from_.number("nio.sessionlessCnxnTimeout", 1, max_java_int))
@@ -235,7 +237,7 @@ private:
     const auto* peers = components_.find("peers");
     auto options = peers != nullptr && peers->value.find("tls") != nullptr
                        ? peers->value
-                       : tls_file_options(from_, "ssl.quorum.", where);
+                       : tls_file_options(from_, "ssl.quorum.", where, stores_);
     std::erase_if(options.entries, [](const auto& entry) {
       return !entry.key.text.starts_with("tls_") || entry.key.text == "tls_client_certificates";
     });
@@ -299,7 +301,9 @@ private:
     put(native, "listen", loopback_value(native_port));
     if (needs_login && client_tls_) {
       put(native, "tls", scalar("optional", where));
-      put_all(native, *client_tls_);
+      // Troupe's own clients may have none of the cipher suites of ZooKeeper's clients.
+      for (const auto& entry : client_tls_->entries)
+        if (entry.key.text != "tls_cipher_suites") put(native, entry.key.text, entry.value);
     }
     put_all(native, access_.policy);
     if (needs_login && !access_.required_schemes)
@@ -313,6 +317,7 @@ private:
   settings& from_;
   const membership& members_;
   const logins& access_;
+  std::vector<store_conversion>& stores_;
   located_value& components_;
   std::optional<located_value> client_tls_;  ///< Set if a client port has TLS.
   std::set<int> used_ports_;                 ///< The ports of the gateways added so far.
@@ -323,8 +328,8 @@ private:
 }  // namespace
 
 void add_gateways(settings& from, const membership& members, const logins& access,
-                  located_value& components) {
-  gateway_builder{from, members, access, components}.build();
+                  std::vector<store_conversion>& stores, located_value& components) {
+  gateway_builder{from, members, access, stores, components}.build();
 }
 
 }  // namespace troupe::cli::zoo_cfg

@@ -9,7 +9,8 @@
 namespace troupe::cli::zoo_cfg {
 
 /// Adds a gateway for each port that ZooKeeper opens, and Troupe's own gateways on loopback.
+/// @param stores receives the Java key stores that the gateways need.
 void add_gateways(settings& from, const membership& members, const logins& access,
-                  located_value& components);
+                  std::vector<store_conversion>& stores, located_value& components);
 
 }  // namespace troupe::cli::zoo_cfg

@@ -6,14 +6,19 @@
 #include <optional>
 #include <utility>
 
+#include "runtime/cli/zoo_cfg/text.hpp"
+
 namespace troupe::cli::zoo_cfg {
 namespace {
 
 using certainty = shell_character::certainty;
 
-/// In the order in which the JVM receives them. JAVA_OPTS is Debian's, and KAFKA_OPTS is Kafka's.
-constexpr std::array<const char*, 5> flag_variables{"JAVA_TOOL_OPTIONS", "JAVA_OPTS", "KAFKA_OPTS",
-                                                    "SERVER_JVMFLAGS", "JVMFLAGS"};
+/// The variables that Java or a known start script passes to the JVM, in the order in which the JVM
+/// receives them. JAVA_OPTS is Debian's, and KAFKA_OPTS and EXTRA_ARGS are Kafka's.
+constexpr std::array<const char*, 8> flag_variables{
+    "JAVA_TOOL_OPTIONS", "JDK_JAVA_OPTIONS", "JAVA_OPTS", "KAFKA_OPTS",
+    "EXTRA_ARGS",        "SERVER_JVMFLAGS",  "JVMFLAGS",  "_JAVA_OPTIONS"};
+constexpr std::size_t max_options_files = 16;
 /// Limits the characters that the variable references of one file may produce.
 constexpr std::size_t max_expanded_characters = 1 << 20;
 constexpr const char* evaluation_hint =
@@ -29,20 +34,26 @@ bool is_name_character(char c) {
 
 bool is_one_of(char c, std::string_view set) { return set.find(c) != std::string_view::npos; }
 
-std::string text_of(const shell_value& value) {
-  std::string text;
-  for (const auto& character : value)
-    text += character.value;
-  return text;
+/// The size of the part before the path if the option names a file of options, and otherwise 0.
+std::size_t file_prefix_size(std::string_view option) {
+  for (const std::string_view prefix : {"@", "-XX:VMOptionsFile="})
+    if (option.starts_with(prefix)) return prefix.size();
+  return 0;
 }
 
-shell_value shell_value_of(std::string_view text, place where) {
-  shell_value value;
-  for (const char c : text) {
-    value.push_back({c, where});
-    ++where.column;
-  }
-  return value;
+bool is_certain_text(const shell_value& text) {
+  return std::ranges::all_of(text, [](const auto& c) { return c.state == certainty::certain; });
+}
+
+/// @param option starts with `-D`.
+jvm_flag flag_of(const shell_value& option, std::string stray_in) {
+  const auto word = text_of(option);
+  const auto equals = std::min(word.find('='), word.size());
+  auto where = option.front().where;
+  where.length = static_cast<std::uint32_t>(equals);
+  return {{word.substr(2, equals - 2), word.substr(std::min(equals + 1, word.size())), where},
+          is_certain_text(option),
+          std::move(stray_in)};
 }
 
 void append_value(shell_value& to, const shell_value& more) {
@@ -113,13 +124,14 @@ private:
       return;
     }
     const auto start = at_;
-    const auto word = text_of(read_word());
-    if (!in_arguments_) {
-      start_command(word, start);
-    } else if (word.find("-Dzookeeper.") != std::string::npos ||
-               word.find("-Djava.security.") != std::string::npos) {
-      owner_.report_.error(start, "this JVM flag is the argument of a command", evaluation_hint);
-    }
+    const auto word = read_word();
+    refuse_flags(word, "this JVM flag is part of a command; put quotes around a list of flags");
+    if (!in_arguments_) start_command(text_of(word), start);
+  }
+
+  void refuse_flags(const shell_value& text, const char* problem) {
+    const auto flags = find_zookeeper_flags(text);
+    if (!flags.empty()) owner_.report_.error(flags.front().front().where, problem, evaluation_hint);
   }
 
   void start_command(const std::string& word, place where) {
@@ -142,6 +154,7 @@ private:
     const auto start = at_;
     // The elements of an array are not read.
     auto value = rest_.starts_with('(') ? unknown_until(')') : read_word();
+    if (!is_flag_variable(name)) owner_.other_values_.emplace_back(name, value);
     auto& variable = owner_.variables_[name];
     if (is_conditional() && is_flag_variable(name)) {
       // The earlier flags stay in force if the condition is false.
@@ -203,11 +216,13 @@ private:
   shell_value unknown_until(char end) {
     const auto start = at_;
     skip(rest_.starts_with('$') ? 2 : 1);
+    shell_value skipped;
     for (int open = 1; open > 0 && !rest_.empty();) {
-      const char c = take().value;
+      const char c = skipped.emplace_back(take()).value;
       if (c == end) --open;
       if ((end == ')' && c == '(') || (end == '}' && c == '{')) ++open;
     }
+    refuse_flags(skipped, "this JVM flag is in an array, a command or a substitution");
     return {{'?', start, certainty::unknown}};
   }
 
@@ -242,8 +257,8 @@ private:
     shell_value value;
     if (const auto found = owner_.variables_.find(name); found != owner_.variables_.end()) {
       value = found->second;
-    } else if (const auto inherited = owner_.environment_(name)) {
-      value = shell_value_of(*inherited, reference);
+    } else if (owner_.environment_.contains(name)) {
+      value = shell_value_of(owner_.environment_.at(name), reference);
     } else {
       return std::nullopt;
     }
@@ -267,15 +282,23 @@ private:
   std::size_t expanded_ = 0;     ///< The characters that references have produced.
 };
 
-jvm_flags::jvm_flags(config::environment variables, diagnostics& report)
-    : environment_(std::move(variables)), report_(report) {
-  for (const std::string name : flag_variables) {
-    auto text = environment_(name);
-    if (!text) continue;
-    std::ranges::replace(*text, '\n', ' ');
-    variables_[name] = shell_value_of(*text, {report_.add_source('$' + name, *text), 1, 1});
-    append_value(inherited_, variables_[name]);
-    inherited_.push_back({' ', {}});
+bool is_read_by_java(std::string_view variable) {
+  return variable == "JAVA_TOOL_OPTIONS" || variable == "JDK_JAVA_OPTIONS" ||
+         variable == "_JAVA_OPTIONS";
+}
+
+jvm_flags::jvm_flags(std::map<std::string, std::string> environment, file_reader read_file,
+                     diagnostics& report)
+    : environment_(std::move(environment)), read_file_(std::move(read_file)), report_(report) {
+  for (const auto& [name, original] : environment_) {
+    auto text = original;
+    std::ranges::replace(text, '\n', ' ');
+    auto value = shell_value_of(text, {report_.add_source('$' + name, text), 1, 1});
+    if (is_flag_variable(name)) {
+      variables_[name] = inherited_[name] = std::move(value);
+    } else {
+      other_values_.emplace_back(name, std::move(value));
+    }
   }
 }
 
@@ -287,37 +310,105 @@ void jvm_flags::read_script(std::string_view text, std::uint32_t source) {
   script{*this, text, source}.run();
 }
 
-std::vector<jvm_flag> jvm_flags::collect() {
-  std::vector<jvm_flag> flags;
-  append_flags(inherited_, flags);
-  for (const auto* name : flag_variables)
-    append_flags(variables_[name], flags);
-  return flags;
+void jvm_flags::set_arguments(const std::vector<std::string>& arguments) {
+  // Each argument has a line of its own, so that a message quotes no other argument.
+  std::string lines;
+  for (auto argument : arguments) {
+    std::ranges::replace(argument, '\n', ' ');
+    lines += argument + '\n';
+  }
+  place where{report_.add_source("ZooKeeper's command line", lines), 0, 1};
+  for (const auto& argument : arguments) {
+    ++where.line;
+    if (!argument.empty()) arguments_.push_back(shell_value_of(argument, where));
+  }
 }
 
-void jvm_flags::append_flags(const shell_value& value, std::vector<jvm_flag>& flags) {
-  const auto is_space = [](const shell_character& c) { return is_one_of(c.value, " \t\n"); };
-  auto end = value.begin();
-  for (auto start = std::find_if_not(end, value.end(), is_space); start != value.end();
-       start = std::find_if_not(end, value.end(), is_space)) {
-    end = std::find_if(start, value.end(), is_space);
-    const auto word = text_of({start, end});
-    const auto equals = std::min(word.find('='), word.size());
-    const auto is_unknown = [](const auto& c) { return c.state == certainty::unknown; };
-    const auto known = static_cast<std::size_t>(std::find_if(start, end, is_unknown) - start);
-    auto where = start->where;
-    where.length = static_cast<std::uint32_t>(equals);
-    if (known == 0 || word.starts_with('@') || (word.starts_with("-D") && known < equals)) {
-      report_.error(where,
-                    "these JVM flags come from a command, a file or an unset variable, "
-                    "and may hold security settings",
-                    evaluation_hint);
-    } else if (word.starts_with("-D")) {
-      flags.push_back(
-          {{word.substr(2, equals - 2), word.substr(std::min(equals + 1, word.size())), where},
-           std::all_of(start, end, [](const auto& c) { return c.state == certainty::certain; })});
+std::vector<jvm_flag> jvm_flags::collect() {
+  for (const std::string name : flag_variables)
+    if (text_of(inherited_[name]) != text_of(variables_[name]))
+      add_variable(name, inherited_[name]);
+  for (const std::string name : flag_variables) {
+    // Only the last variable overrides the command line.
+    if (name == flag_variables.back())
+      for (const auto& argument : arguments_)
+        add_option(argument, "the command line");
+    add_variable(name, variables_[name]);
+  }
+  for (const auto& [name, value] : other_values_) {
+    add_stray_flags(value, name);
+    for (const auto& word : split_options(value, option_syntax::jvm_variable)) {
+      const auto prefix_size = file_prefix_size(text_of(word));
+      if (prefix_size == 0) continue;
+      // In an unknown variable, a word that names no readable file is no argument file.
+      if (const auto options = read_options_file(word, prefix_size))
+        for (const auto& option : *options)
+          add_stray_flags(option, name);
     }
   }
+  return std::exchange(flags_, {});
+}
+
+void jvm_flags::add_variable(const std::string& name, const shell_value& value) {
+  const auto syntax =
+      is_read_by_java(name) ? option_syntax::jvm_variable : option_syntax::shell_words;
+  for (const auto& option : split_options(value, syntax))
+    add_option(option, name);
+}
+
+void jvm_flags::add_option(const shell_value& option, const std::string& variable) {
+  const auto word = text_of(option);
+  const auto prefix_size = file_prefix_size(word);
+  const auto name_size = prefix_size > 0 ? word.size() : std::min(word.find('='), word.size());
+  const auto known = static_cast<std::size_t>(
+      std::ranges::find(option, certainty::unknown, &shell_character::state) - option.begin());
+  auto where = option.front().where;
+  where.length = static_cast<std::uint32_t>(name_size);
+  if (known == 0 || ((prefix_size > 0 || word.starts_with("-D")) && known < name_size)) {
+    report_.error(where,
+                  "these JVM flags come from a command or an unset variable, and may hold "
+                  "security settings",
+                  evaluation_hint);
+  } else if (prefix_size > 0) {
+    const auto options = read_options_file(option, prefix_size);
+    if (!options) {
+      report_.error(where, options.error().message,
+                    "this file of JVM flags may hold security settings, so Troupe must read it");
+      return;
+    }
+    for (const auto& inner : *options)
+      add_option(inner, variable);
+  } else if (word.starts_with("-D")) {
+    flags_.push_back(flag_of(option, {}));
+  } else {
+    add_stray_flags(option, variable);
+  }
+}
+
+void jvm_flags::add_stray_flags(const shell_value& text, const std::string& variable) {
+  for (const auto& option : find_zookeeper_flags(text))
+    flags_.push_back(flag_of(option, variable));
+}
+
+result<std::vector<shell_value>> jvm_flags::read_options_file(const shell_value& option,
+                                                              std::size_t prefix_size) {
+  if (files_read_ == max_options_files) return failure{"the JVM flags name more than 16 files"};
+  const auto path = text_of(option).substr(prefix_size);
+  const auto bytes = read_file_(path);
+  if (!bytes) return bytes.error();
+  ++files_read_;
+  const auto text = normalise_text(*bytes);
+  if (!text) return text.error();
+  const auto state = is_certain_text(option) ? certainty::certain : certainty::conditional;
+  shell_value contents;
+  place at{report_.add_source(path, *text), 1, 1};
+  for (const char c : *text) {
+    contents.push_back({c, at, state});
+    at.line += c == '\n' ? 1U : 0U;
+    at.column = c == '\n' ? 1 : at.column + 1;
+  }
+  return split_options(contents, option.front().value == '@' ? option_syntax::argument_file
+                                                             : option_syntax::jvm_variable);
 }
 
 }  // namespace troupe::cli::zoo_cfg

@@ -16,8 +16,14 @@ namespace troupe::cli::zoo_cfg {
 local_machine::local_machine(config::environment variables, std::optional<std::string> secrets_dir)
     : variables_(std::move(variables)), secrets_dir_(std::move(secrets_dir)) {}
 
-std::optional<std::string> local_machine::variable(const std::string& name) const {
-  return variables_(name);
+std::map<std::string, std::string> local_machine::variables() const {
+  std::map<std::string, std::string> found;
+  for (char** entry = environ; *entry != nullptr; ++entry) {
+    const std::string_view assignment = *entry;
+    const std::string name{assignment.substr(0, assignment.find('='))};
+    if (auto value = variables_(name)) found[name] = std::move(*value);
+  }
+  return found;
 }
 
 std::string local_machine::absolute(const std::string& path) const {

@@ -17,7 +17,7 @@ public:
   explicit local_machine(config::environment variables,
                          std::optional<std::string> secrets_dir = std::nullopt);
 
-  [[nodiscard]] std::optional<std::string> variable(const std::string& name) const override;
+  [[nodiscard]] std::map<std::string, std::string> variables() const override;
   [[nodiscard]] std::string absolute(const std::string& path) const override;
   [[nodiscard]] bool exists(const std::string& path) const override;
   [[nodiscard]] result<std::string> read(const std::string& path) const override;

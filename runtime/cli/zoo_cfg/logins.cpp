@@ -25,7 +25,7 @@ std::optional<jaas_file> read_jaas_file(settings& from) {
   std::string_view path = setting->value;
   for (const std::string_view prefix : {"=", "file://", "file:"})
     if (path.starts_with(prefix)) path.remove_prefix(prefix.size());
-  const auto file = from.read_file(from.host().absolute(std::string{path}), setting->where);
+  const auto file = from.read_file(from.absolute(std::string{path}), setting->where);
   if (!file) return jaas_file{{}, setting->where};
   return jaas_file{parse_jaas(file->text, file->source, from.report()), setting->where};
 }
@@ -87,8 +87,7 @@ void add_kerberos(settings& from, const login_module& login, located_value& opti
     return;
   }
   refuse_expansion(keytab->second, report);
-  put(options, "sasl_keytab",
-      scalar(from.host().absolute(keytab->second.text), keytab->second.where));
+  put(options, "sasl_keytab", scalar(from.absolute(keytab->second.text), keytab->second.where));
   if (const auto principal = login.options.find("principal");
       principal != login.options.end() && principal->second.text != "*") {
     refuse_expansion(principal->second, report);
@@ -101,7 +100,9 @@ void add_kerberos(settings& from, const login_module& login, located_value& opti
   if (const auto* realm = from.enabled("kerberos.removeRealmFromPrincipal"))
     put(options, "sasl_remove_realm", scalar("true", realm->where));
   const auto krb5 = from.path("java.security.krb5.conf");
-  if (krb5 && krb5->value != from.host().variable("KRB5_CONFIG").value_or("/etc/krb5.conf")) {
+  auto variables = from.host().variables();
+  variables.try_emplace("KRB5_CONFIG", "/etc/krb5.conf");
+  if (krb5 && krb5->value != variables.at("KRB5_CONFIG")) {
     report.error(krb5->where, "Troupe's Kerberos library would not read this file",
                  "start Troupe with KRB5_CONFIG=" + krb5->value);
   }
@@ -222,7 +223,7 @@ std::optional<located<std::set<std::string>>> read_required_schemes(settings& fr
 }
 
 /// Refuses the settings that change how ZooKeeper authenticates clients or applies ACLs.
-void check_providers(settings& from) {
+void check_providers(settings& from, bool has_jaas_file) {
   const auto allow_only = [&](const std::string& key, std::initializer_list<std::string> values,
                               const char* problem) {
     const auto* setting = from.find(key);
@@ -230,7 +231,7 @@ void check_providers(settings& from) {
     from.report().error(setting->where, problem,
                         "remove this setting if the clients do not depend on it");
   };
-  allow_only("skipACL", {"no", "false"}, "Troupe always enforces ACLs");
+  allow_only("fips-mode", {"false"}, "Troupe has no FIPS mode");
   allow_only("DigestAuthenticationProvider.enabled", {"true"},
              "Troupe always accepts digest identities");
   allow_only("DigestAuthenticationProvider.digestAlg", {"sha1", "sha-1"},
@@ -241,6 +242,12 @@ void check_providers(settings& from) {
     bool is_built_in = false;
     for (const auto* scheme : {"SASL", "X509", "Digest", "IP"})
       is_built_in = is_built_in || provider->value == package + scheme + "AuthenticationProvider";
+    if (provider->value == package + "SASLAuthenticationProvider" && !has_jaas_file) {
+      from.report().warning(provider->where,
+                            "no client can log in with SASL, because no JAAS file is named. If "
+                            "ZooKeeper has -Djava.security.auth.login.config, Troupe does not see "
+                            "its flags: pass all of them in SERVER_JVMFLAGS");
+    }
     if (is_built_in) continue;
     from.report().error(provider->where, "Troupe cannot load this authentication provider",
                         "it has the schemes digest, ip, sasl and x509 built in");
@@ -250,8 +257,8 @@ void check_providers(settings& from) {
 }  // namespace
 
 logins read_logins(settings& from, bool is_ensemble) {
-  check_providers(from);
   const auto jaas = read_jaas_file(from);
+  check_providers(from, jaas.has_value());
   logins access{sasl_options(from, jaas), mapping(from.whole_file()),
                 is_ensemble ? peer_secret_options(from, jaas) : mapping(from.whole_file()),
                 read_required_schemes(from)};

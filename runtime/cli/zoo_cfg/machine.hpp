@@ -1,7 +1,7 @@
 /// The interface through which the translation of a zoo.cfg reads the machine.
 #pragma once
 
-#include <optional>
+#include <map>
 #include <string>
 
 #include <troupe/base/result.hpp>
@@ -12,7 +12,8 @@ class machine {
 public:
   virtual ~machine() = default;
 
-  [[nodiscard]] virtual std::optional<std::string> variable(const std::string& name) const = 0;
+  /// The environment of the process.
+  [[nodiscard]] virtual std::map<std::string, std::string> variables() const = 0;
   /// Resolves a path against the working directory.
   [[nodiscard]] virtual std::string absolute(const std::string& path) const = 0;
   /// False only if the file is known to be missing.

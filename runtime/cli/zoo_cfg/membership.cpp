@@ -44,23 +44,53 @@ result<server_line> parse_quorum_address(std::string_view text) {
   return line;
 }
 
-std::optional<std::int64_t> server_id_of(std::string_view text, place where, diagnostics& report) {
+bool is_valid_server_id(std::int64_t id) { return id >= 1 && id <= max_server_id; }
+
+/// Returns 0 for an id without a server line that the renumbering has given to another member.
+std::int64_t troupe_id_of(std::int64_t id, const membership& members) {
+  for (const auto& [old_id, new_id] : members.renumbered_ids) {
+    if (id == old_id) return new_id;
+    if (id == new_id && members.is_ensemble) return 0;
+  }
+  return id;
+}
+
+std::optional<std::int64_t> server_id_of(std::string_view text, place where,
+                                         const membership& members, settings& from) {
   const auto id = to_integer(text);
-  if (id && *id >= 1 && *id <= max_server_id) return id;
-  report.error(where, quoted(text) + " is not a server id that Troupe can use",
-               "ids go from 1 to 254; change the id in myid and in every member's zoo.cfg");
+  if (id && is_valid_server_id(troupe_id_of(*id, members))) return troupe_id_of(*id, members);
+  if (!id) {
+    from.report().error(where, quoted(text) + " is not a server id", "write a decimal number");
+  } else if (from.options().migration_dir) {
+    from.report().error(where, "server " + std::to_string(*id) + " cannot be renumbered",
+                        "it needs a server line, and an ensemble has at most 254 of them");
+  } else {
+    from.report().error(where, "Troupe's server ids go from 1 to 254, and this is " + quoted(text),
+                        "run `troupe migrate ZOO_CFG --out DIR` on every member; it renumbers "
+                        "the servers");
+  }
   return std::nullopt;
 }
 
 /// The N of a key such as `server.N`.
-std::optional<std::int64_t> id_in_key(const property& setting, diagnostics& report) {
-  return server_id_of(setting.key.substr(setting.key.find('.') + 1), setting.where, report);
+std::string_view id_in_key(const property& setting) {
+  return std::string_view{setting.key}.substr(setting.key.find('.') + 1);
 }
 
 void read_servers(settings& from, membership& members) {
   auto& report = from.report();
-  for (const auto* setting : from.with_prefix("server.")) {
-    const auto id = id_in_key(*setting, report);
+  const auto lines = from.with_prefix("server.");
+  const auto standalone = from.boolean("standaloneEnabled");
+  members.is_ensemble = lines.size() > (!standalone || standalone->value ? 1U : 0U);
+  // No other server knows the id of a standalone server.
+  if (from.options().migration_dir || !members.is_ensemble) {
+    std::set<std::int64_t> ids;
+    for (const auto* setting : lines)
+      if (const auto id = to_integer(id_in_key(*setting))) ids.insert(*id);
+    members.renumbered_ids = renumber_servers(ids);
+  }
+  for (const auto* setting : lines) {
+    const auto id = server_id_of(id_in_key(*setting), setting->where, members, from);
     const auto line = parse_server_line(setting->value);
     if (!line) {
       report.error(setting->where, "invalid server line: " + line.error().message,
@@ -89,13 +119,12 @@ void read_own_id(settings& from, const located<std::string>& data_dir, membershi
   if (!file) return;
   const auto text = trim(split(trim(file->text), "\n").front());
   // Debian installs a myid with placeholder text, which a standalone server does not need.
-  const auto number = to_integer(text).value_or(0);
-  if (!members.is_ensemble && (number < 1 || number > max_server_id)) return;
+  if (!members.is_ensemble && !is_valid_server_id(to_integer(text).value_or(0))) return;
   const place where{file->source, 1, 1, static_cast<std::uint32_t>(text.size())};
   if (!to_integer(text)) {
     from.report().error(where, "myid does not hold a number",
                         "write only this server's N of server.N into it");
-  } else if (const auto id = server_id_of(text, where, from.report())) {
+  } else if (const auto id = server_id_of(text, where, members, from)) {
     members.own_id = {*id, where};
   }
 }
@@ -106,7 +135,7 @@ std::set<std::int64_t> add_weights(settings& from, const membership& members,
   std::set<std::int64_t> weightless;
   auto weights = mapping(from.whole_file());
   for (const auto* setting : from.with_prefix("weight.")) {
-    const auto id = id_in_key(*setting, from.report());
+    const auto id = server_id_of(id_in_key(*setting), setting->where, members, from);
     const auto weight = id ? from.number(setting->key, 0, 1000) : std::nullopt;
     if (!id || !weight) continue;
     const auto server = members.servers.find(*id);
@@ -124,12 +153,13 @@ std::set<std::int64_t> add_weights(settings& from, const membership& members,
   return weightless;
 }
 
-void add_groups(settings& from, const std::set<std::int64_t>& observers, located_value& options) {
+void add_groups(settings& from, const membership& members, const std::set<std::int64_t>& observers,
+                located_value& options) {
   auto groups = list_of({}, from.whole_file());
   for (const auto* setting : from.with_prefix("group.")) {
     std::vector<std::string> voters;
     for (const auto text : split(setting->value, ":")) {
-      const auto id = server_id_of(trim(text), setting->where, from.report());
+      const auto id = server_id_of(trim(text), setting->where, members, from);
       if (id && !observers.contains(*id)) voters.push_back(std::to_string(*id));
     }
     groups.where = setting->where;
@@ -191,6 +221,19 @@ result<server_line> parse_server_line(std::string_view text) {
   return line;
 }
 
+std::map<std::int64_t, std::int64_t> renumber_servers(const std::set<std::int64_t>& ids) {
+  std::map<std::int64_t, std::int64_t> renumbered;
+  std::int64_t next = 1;
+  for (const auto id : ids) {
+    if (is_valid_server_id(id)) continue;
+    while (next <= max_server_id && ids.contains(next))
+      ++next;
+    if (next > max_server_id) break;
+    renumbered[id] = next++;
+  }
+  return renumbered;
+}
+
 const located<server_line>* membership::own_line() const {
   const auto found = servers.find(own_id.value);
   return found == servers.end() ? nullptr : &found->second;
@@ -202,18 +245,16 @@ membership read_membership(settings& from, const located<std::string>& data_dir,
   members.own_id.where = from.whole_file();
   const auto errors_before = from.report().errors().size();
   read_servers(from, members);
-  const auto standalone = from.boolean("standaloneEnabled");
-  members.is_ensemble = members.servers.size() > (!standalone || standalone->value ? 1U : 0U);
   if (!members.is_ensemble && !members.servers.empty())
     members.own_id.value = members.servers.begin()->first;
   if (id) {
-    members.own_id.value = *id;
+    members.own_id.value = troupe_id_of(*id, members);
   } else {
     read_own_id(from, data_dir, members);
   }
   if (members.is_ensemble && members.own_line() == nullptr &&
       from.report().errors().size() == errors_before) {
-    const auto number = std::to_string(members.own_id.value);
+    const auto number = std::to_string(id.value_or(members.own_id.value));
     from.report().error(members.own_id.where,
                         "this is server " + number + ", but there is no server." + number,
                         "correct the id, or add the server line");
@@ -240,7 +281,7 @@ located_value member_options(settings& from, const membership& members) {
   for (const auto id : observers)
     list.items.push_back(scalar(id, members.servers.at(id).where));
   if (!observers.empty()) put(options, "observers", std::move(list));
-  add_groups(from, observers, options);
+  add_groups(from, members, observers, options);
 
   const auto* own = members.own_line();
   if (from.enabled("quorumListenOnAllIPs") == nullptr && own != nullptr)

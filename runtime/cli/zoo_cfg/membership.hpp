@@ -3,6 +3,7 @@
 
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -27,15 +28,22 @@ struct server_line {
 /// Parses `HOST:PORT:PORT[:ROLE][|...][;[HOST:]PORT[;[HOST:]PORT]]`.
 result<server_line> parse_server_line(std::string_view text);
 
+/// Gives the ids outside 1 to 254, in ascending order, the lowest ids that are not in `ids`. An id
+/// for which none is left is missing from the result.
+std::map<std::int64_t, std::int64_t> renumber_servers(const std::set<std::int64_t>& ids);
+
 struct membership {
   std::map<std::int64_t, located<server_line>> servers;
   located<std::int64_t> own_id{1, {}};  ///< In an ensemble without errors, a key of `servers`.
   bool is_ensemble = false;
+  /// Maps each id of a server line that is outside 1 to 254 to its key in `servers`.
+  std::map<std::int64_t, std::int64_t> renumbered_ids;
 
   /// This server's line, or null.
   [[nodiscard]] const located<server_line>* own_line() const;
 };
 
+/// Renumbers servers only for a migration, or if the server is standalone.
 /// @param id replaces the file `myid` in `data_dir`.
 membership read_membership(settings& from, const located<std::string>& data_dir,
                            std::optional<std::int64_t> id);

@@ -15,19 +15,20 @@ bool is_membership_key(std::string_view key) {
   return dot != std::string_view::npos && (kind == "server" || kind == "group" || kind == "weight");
 }
 
-/// The key of a system property in the table, or nothing if ZooKeeper's server does not read it.
-std::optional<std::string> key_of_system_property(const std::string& name) {
-  constexpr std::string_view prefix = "zookeeper.";
-  if (name.starts_with(prefix)) {
-    auto key = name.substr(prefix.size());
-    // These are a client's Kerberos settings.
-    if (is_membership_key(key)) return std::nullopt;
-    return key;
-  }
-  for (const auto* start : {"jute.maxbuffer", "readonlymode.", "znode.container.", "javax.net.ssl.",
-                            "java.security.auth.login.", "java.security.krb5.", "jdk.tls.server.",
-                            "java.net.preferIPv4Stack"})
-    if (name.starts_with(start)) return name;
+std::optional<source_file> add_file(const std::string& name, std::string_view bytes,
+                                    diagnostics& report) {
+  auto text = normalise_text(bytes);
+  const auto source = report.add_source(name, text ? *text : std::string{});
+  if (text) return source_file{std::move(*text), source};
+  report.error(whole_source(source), text.error().message);
+  return std::nullopt;
+}
+
+std::optional<source_file> read_source(const machine& host, const std::string& path, place named_at,
+                                       diagnostics& report) {
+  const auto bytes = host.read(path);
+  if (bytes) return add_file(path, *bytes, report);
+  report.error(named_at, bytes.error().message, "Troupe needs read access to ZooKeeper's files");
   return std::nullopt;
 }
 
@@ -39,37 +40,39 @@ std::string value_hint(const property& setting, std::string otherwise) {
 
 }  // namespace
 
-settings::settings(const std::string& path, std::string_view bytes, machine& host,
-                   diagnostics& report)
-    : host_(host), report_(report) {
-  const auto file = add_file(path, bytes);
+settings::settings(const std::string& path, std::string_view bytes,
+                   const translate_options& options, machine& host, diagnostics& report)
+    : options_(options), host_(host), report_(report) {
+  const auto file = add_file(path, bytes, report_);
   if (!file) return;
   source_ = file->source;
-  const auto absolute = host_.absolute(path);
-  add_jvm_flags(absolute.substr(0, absolute.rfind('/')));
+  const auto full_path = host_.absolute(path);
+  add_jvm_flags(full_path.substr(0, full_path.rfind('/')));
   // As in ZooKeeper, the file overrides the flags.
   for (auto& definition : parse_properties(file->text, source_, report_))
     add(std::move(definition));
   add_dynamic_file();
 }
 
-std::optional<source_file> settings::add_file(const std::string& name, std::string_view bytes) {
-  auto text = normalise_text(bytes);
-  const auto source = report_.add_source(name, text ? *text : std::string{});
-  if (text) return source_file{std::move(*text), source};
-  report_.error(whole_source(source), text.error().message);
-  return std::nullopt;
+bool settings::knows_working_directory() const {
+  return options_.process && !options_.process->working_directory.empty();
+}
+
+std::string settings::absolute(const std::string& path) const {
+  if (path.starts_with('/') || !knows_working_directory()) return host_.absolute(path);
+  return host_.absolute(options_.process->working_directory + '/' + path);
 }
 
 std::optional<source_file> settings::read_file(const std::string& path, place named_at) {
-  const auto bytes = host_.read(path);
-  if (bytes) return add_file(path, *bytes);
-  report_.error(named_at, bytes.error().message, "Troupe needs read access to ZooKeeper's files");
-  return std::nullopt;
+  return read_source(host_, path, named_at, report_);
 }
 
-void settings::add_jvm_flags(const std::string& directory) {
-  jvm_flags flags{[this](const std::string& name) { return host_.variable(name); }, report_};
+jvm_flags::file_reader settings::options_file_reader() const {
+  return [this](const std::string& path) { return host_.read(absolute(path)); };
+}
+
+jvm_flags settings::configured_flags(const std::string& directory, diagnostics& report) const {
+  jvm_flags flags{host_.variables(), options_file_reader(), report};
   flags.define("ZOOCFGDIR", directory);
   std::vector<std::string> scripts{directory + "/environment"};
   // Debian's service also reads /etc/default/zookeeper.
@@ -79,14 +82,69 @@ void settings::add_jvm_flags(const std::string& directory) {
   for (const auto& script : scripts) {
     // The system's /etc/environment is not ZooKeeper's.
     if (script == "/etc/environment" || !host_.exists(script)) continue;
-    if (const auto file = read_file(script, whole_file()))
+    if (const auto file = read_source(host_, script, whole_file(), report))
       flags.read_script(file->text, file->source);
   }
-  for (auto& [definition, is_certain] : flags.collect()) {
+  return flags;
+}
+
+void settings::add_jvm_flags(const std::string& directory) {
+  const auto& process = options_.process;
+  if (!process || !process->environment) {
+    auto flags = configured_flags(directory, report_);
+    if (process) {
+      flags.set_arguments(process->arguments);
+      report_.warning(whole_file(), "Troupe cannot read the running ZooKeeper's environment, where "
+                                    "JDK_JAVA_OPTIONS may hold security settings; run this "
+                                    "command as ZooKeeper's user or as root");
+    }
+    add_flags(std::move(flags));
+    return;
+  }
+  // The start script has already put its own variables on the command line.
+  auto variables = *process->environment;
+  std::erase_if(variables, [](const auto& variable) { return !is_read_by_java(variable.first); });
+  jvm_flags flags{std::move(variables), options_file_reader(), report_};
+  flags.set_arguments(process->arguments);
+  add_flags(std::move(flags));
+  warn_about_inactive_flags(directory);
+}
+
+void settings::add_flags(jvm_flags flags) {
+  for (auto& flag : flags.collect()) {
+    auto& definition = flag.definition;
     const auto key = key_of_system_property(definition.key);
-    if (!key) continue;
-    definition.key = *key;
-    entries_[*key] = {std::move(definition), is_certain};
+    if (key.empty()) continue;
+    if (is_membership_key(key)) {
+      report_.warning(definition.where, quoted(definition.key) + " has no effect on a server");
+      continue;
+    }
+    definition.key = key;
+    if (flag.stray_in.empty()) {
+      entries_[key] = {std::move(definition), flag.is_certain};
+    } else {
+      stray_flags_.push_back(std::move(flag));
+    }
+  }
+}
+
+/// A file may have been edited since ZooKeeper's start, or belong to a start script that is unused.
+void settings::warn_about_inactive_flags(const std::string& directory) {
+  diagnostics of_files;  // The files need not be valid, because the running JVM decides.
+  of_files.add_source("zoo.cfg", {});
+  std::map<std::string, jvm_flag> configured;
+  for (auto& flag : configured_flags(directory, of_files).collect())
+    if (auto key = key_of_system_property(flag.definition.key); !key.empty())
+      configured[std::move(key)] = std::move(flag);
+  for (const auto& [key, flag] : configured) {
+    const auto running = entries_.find(key);
+    if (running != entries_.end() &&
+        (!flag.is_certain || running->second.definition.value == flag.definition.value))
+      continue;
+    report_.warning(whole_file(),
+                    quoted(flag.definition.key) + " in " +
+                        of_files.errors().source_at(flag.definition.where.source).name +
+                        " is not applied, because the running ZooKeeper was started without it");
   }
 }
 
@@ -185,16 +243,26 @@ std::optional<located<std::string>> settings::path(const std::string& key) {
     report_.error(setting->where, key + " is empty", "write a path, or remove the line");
     return std::nullopt;
   }
-  const auto absolute = host_.absolute(value);
-  if (!value.starts_with('/')) {
-    report_.warning(setting->where, key + " is a relative path and means " + quoted(absolute) +
+  const auto full_path = absolute(value);
+  if (!value.starts_with('/') && !knows_working_directory()) {
+    report_.warning(setting->where, key + " is a relative path and means " + quoted(full_path) +
                                         "; start Troupe in ZooKeeper's working directory");
   }
   if (value.find_first_of("#\"$") != std::string::npos) {
     report_.warning(setting->where, key + " is taken literally, as in ZooKeeper: a value has no "
                                           "comments, quotes or variables");
   }
-  return {{absolute, setting->where}};
+  return {{full_path, setting->where}};
+}
+
+std::vector<const jvm_flag*> settings::stray_flags() const {
+  std::vector<const jvm_flag*> found;
+  for (const auto& flag : stray_flags_) {
+    const auto applied = entries_.find(flag.definition.key);
+    if (applied == entries_.end() || applied->second.definition.value != flag.definition.value)
+      found.push_back(&flag);
+  }
+  return found;
 }
 
 std::vector<const property*> settings::unused() const {

@@ -5,6 +5,7 @@
 
 #include <openssl/pem.h>
 
+#include "runtime/base/tls/cipher_suites.hpp"
 #include "runtime/base/tls/decode.hpp"
 #include "runtime/cli/zoo_cfg/text.hpp"
 
@@ -19,28 +20,32 @@ struct store {
   std::string password_file;  ///< From `passwordPath`; empty if the password is in a setting.
 };
 
-std::string shell_word(const std::string& text) {
-  std::string word = "'";
-  for (const char c : text)
-    word += c == '\'' ? std::string{"'\\''"} : std::string{c};
-  return word + '\'';
+/// Java ignores the file's name here, and so does this function: a `.jks` file is often PKCS#12.
+std::string java_store_type(const store& file) {
+  if (file.bytes.starts_with("\xFE\xED\xFE\xED")) return "JKS";
+  return file.bytes.starts_with("\xCE\xCE\xCE\xCE") ? "JCEKS" : "";
 }
 
-/// Java ignores the file's name here, and so does this function: a `.jks` file is often PKCS#12.
-bool refuse_java_store(const store& file, const std::string& key, diagnostics& report) {
-  const bool is_jks = file.bytes.starts_with("\xFE\xED\xFE\xED");
-  if (!is_jks && !file.bytes.starts_with("\xCE\xCE\xCE\xCE")) return false;
-  const std::string type = is_jks ? "JKS" : "JCEKS";
-  const auto& path = file.path.value;
-  const auto target = (path.ends_with(".jks") ? path.substr(0, path.size() - 4) : path) + ".p12";
-  report.error(file.path.where,
-               "Troupe cannot read a " + type +
-                   " store; convert it to PKCS#12 with the same "
-                   "password, and set " +
-                   key + ".location to the new file",
-               "keytool -importkeystore -srckeystore " + shell_word(path) + " -srcstoretype " +
-                   type + " -destkeystore " + shell_word(target) + " -deststoretype PKCS12");
-  return true;
+/// In a migration, replaces a Java store by the PKCS#12 file that it will be converted to.
+/// @param key such as `ssl.keyStore`.
+void convert_java_store(settings& from, const std::string& key, store& file,
+                        const std::string& target_password, std::vector<store_conversion>& stores) {
+  const auto type = java_store_type(file);
+  if (type.empty()) return;
+  file.bytes.clear();
+  const auto& directory = from.options().migration_dir;
+  if (!directory) {
+    from.report().error(file.path.where, "Troupe cannot read a " + type + " store",
+                        "run `troupe migrate ZOO_CFG --out DIR`, which converts it with keytool");
+  } else if (target_password.empty()) {
+    from.report().error(file.path.where, "a " + type + " key store needs a password",
+                        "set " + key + ".password");
+  } else {
+    const auto target = from.host().absolute(*directory + '/' + key + ".p12");
+    stores.push_back({file.path.value, type, file.password ? file.password->value : "", target,
+                      target_password});
+    file.path.value = target;
+  }
 }
 
 /// @param key such as `ssl.keyStore`.
@@ -56,7 +61,6 @@ std::optional<store> read_store(settings& from, const std::string& key) {
     return bytes ? *bytes : std::string{};
   };
   store file{*path, read(*path), {}, {}};
-  if (refuse_java_store(file, key, from.report())) file.bytes.clear();
   if (password_path) {
     file.password = {tls::decode_password(read(*password_path)), password_path->where};
     file.password_file = password_path->value;
@@ -101,19 +105,6 @@ void check_tls_policy(settings& from, const std::string& prefix) {
                    "COMPONENT.tls_crl=FILE");
     }
   }
-  if (const auto* setting = from.find(prefix + "ciphersuites")) {
-    report.error(setting->where, "Troupe cannot restrict its cipher suites",
-                 "it offers TLS 1.3, and TLS 1.2 with ECDHE and AES-GCM or ChaCha20; remove this "
-                 "setting if those are acceptable");
-  }
-  const auto* protocol = from.find(prefix + "protocol");
-  const auto* enabled = from.find(prefix + "enabledProtocols");
-  const auto* versions = enabled != nullptr ? enabled : protocol;
-  if (versions != nullptr && versions->value.find("TLSv1.3") != std::string::npos &&
-      versions->value.find("TLSv1.2") == std::string::npos) {
-    report.error(versions->where, "Troupe cannot switch TLS 1.2 off",
-                 "remove this setting if TLS 1.2 with forward secrecy is acceptable");
-  }
   const auto host_names = from.boolean(prefix + "hostnameVerification");
   const auto* client_names = from.enabled(prefix + "clientHostnameVerification");
   if (prefix == "ssl." && client_names != nullptr) {
@@ -124,6 +115,58 @@ void check_tls_policy(settings& from, const std::string& prefix) {
     report.warning(host_names->where, "Troupe always verifies the host names of members, so each "
                                       "certificate must be valid for the host in its server line");
   }
+}
+
+/// The setting that allows only TLS 1.3, or null.
+const property* tls13_restriction(settings& from, const std::string& prefix) {
+  const auto* protocol = from.find(prefix + "protocol");
+  const auto* enabled = from.find(prefix + "enabledProtocols");
+  const auto* versions = enabled != nullptr ? enabled : protocol;
+  const bool restricts = versions != nullptr &&
+                         versions->value.find("TLSv1.3") != std::string::npos &&
+                         versions->value.find("TLSv1.2") == std::string::npos;
+  return restricts ? versions : nullptr;
+}
+
+/// Troupe offers only the versions of TLS for which it has a suite.
+void add_cipher_suites(settings& from, const std::string& prefix, located_value& options) {
+  const auto* only_tls13 = tls13_restriction(from, prefix);
+  const auto* listed = from.find(prefix + "ciphersuites");
+  if (listed == nullptr && only_tls13 == nullptr) return;
+  const auto where = (listed != nullptr ? listed : only_tls13)->where;
+  const auto& known = tls::cipher_suites();
+  std::vector<std::string> suites;
+  if (listed == nullptr) {
+    for (const auto& [name, suite] : known)
+      if (suite.is_tls13) suites.push_back(name);
+  } else {
+    for (const auto part : split(listed->value, ",")) {
+      const std::string name{trim(part)};
+      if (const auto found = known.find(name); found != known.end()) {
+        if (only_tls13 == nullptr || found->second.is_tls13) suites.push_back(name);
+      } else if (!name.empty()) {
+        from.report().warning(where, "Troupe does not offer the unknown or weak cipher suite " +
+                                         config::quoted(name));
+      }
+    }
+  }
+  if (suites.empty()) {
+    from.report().error(where, "Troupe has none of these cipher suites for the enabled protocols",
+                        "add TLS_AES_256_GCM_SHA384 for TLS 1.3, or "
+                        "TLS_ECDHE_RSA_WITH_AES_256_GCM_SHA384 for TLS 1.2");
+  }
+  put(options, "tls_cipher_suites", list_of(suites, where));
+}
+
+/// Gives both stores the key store's password, because Troupe has one password for both.
+void convert_java_stores(settings& from, const std::string& prefix, store& keys,
+                         std::optional<store>& trusted, std::vector<store_conversion>& stores) {
+  convert_java_store(from, prefix + "keyStore", keys, keys.password ? keys.password->value : "",
+                     stores);
+  if (!trusted || java_store_type(*trusted).empty()) return;
+  // keytool needs a password, although a trust store holds no secret.
+  if (!keys.password) keys.password = {"changeit", trusted->path.where};
+  convert_java_store(from, prefix + "trustStore", *trusted, keys.password->value, stores);
 }
 
 located<std::string> client_certificate_policy(settings& from, const std::string& prefix,
@@ -142,17 +185,20 @@ located<std::string> client_certificate_policy(settings& from, const std::string
 
 }  // namespace
 
-located_value tls_file_options(settings& from, const std::string& prefix, place needed_by) {
+located_value tls_file_options(settings& from, const std::string& prefix, place needed_by,
+                               std::vector<store_conversion>& stores) {
   auto options = mapping(needed_by);
   check_tls_policy(from, prefix);
-  const auto keys = read_store(from, prefix + "keyStore");
-  const auto trusted = read_store(from, prefix + "trustStore");
+  add_cipher_suites(from, prefix, options);
+  auto keys = read_store(from, prefix + "keyStore");
+  auto trusted = read_store(from, prefix + "trustStore");
   const auto policy = client_certificate_policy(from, prefix, needed_by);
   if (!keys) {
     from.report().error(needed_by, "TLS needs " + prefix + "keyStore.location",
                         "set it in zoo.cfg, or pass ZooKeeper's -D flags in SERVER_JVMFLAGS");
     return options;
   }
+  convert_java_stores(from, prefix, *keys, trusted, stores);
   put(options, "tls_certificate", scalar(keys->path.value, keys->path.where));
   if (const auto& password = keys->password) {
     const auto file = keys->password_file.empty()

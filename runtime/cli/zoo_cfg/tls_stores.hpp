@@ -2,6 +2,7 @@
 #pragma once
 
 #include <string>
+#include <vector>
 
 #include "runtime/cli/zoo_cfg/document.hpp"
 #include "runtime/cli/zoo_cfg/settings.hpp"
@@ -11,6 +12,8 @@ namespace troupe::cli::zoo_cfg {
 /// Returns the `tls_*` options, without `tls` itself.
 /// @param prefix `ssl.` or `ssl.quorum.`
 /// @param needed_by the setting that switches TLS on.
-located_value tls_file_options(settings& from, const std::string& prefix, place needed_by);
+/// @param stores receives the Java key stores that a migration must convert.
+located_value tls_file_options(settings& from, const std::string& prefix, place needed_by,
+                               std::vector<store_conversion>& stores);
 
 }  // namespace troupe::cli::zoo_cfg

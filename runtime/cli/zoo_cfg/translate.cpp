@@ -9,6 +9,7 @@
 
 #include "runtime/cli/plugin_defaults.hpp"
 #include "runtime/cli/zoo_cfg/gateways.hpp"
+#include "runtime/cli/zoo_cfg/text.hpp"
 #include "runtime/cli/zoo_cfg/tls_stores.hpp"
 #include "runtime/cli/zoo_cfg/unused_keys.hpp"
 
@@ -58,10 +59,26 @@ located_value log_component(settings& from) {
   return log;
 }
 
+/// ZooKeeper takes only the exact value `yes`.
+void add_skip_acl(settings& from, located_value& tree) {
+  const auto* setting = from.find("skipACL");
+  if (setting == nullptr) return;
+  if (setting->value == "yes") {
+    put(tree, "skip_acl", scalar("true", setting->where));
+    from.report().warning(setting->where,
+                          "skipACL is yes, so every client can read and change every znode");
+  } else if (const auto value = lower_case(setting->value); value != "no" && value != "false") {
+    from.report().warning(setting->where,
+                          "ACLs are enforced, as in ZooKeeper, because skipACL is " +
+                              config::quoted(setting->value) + " and not yes");
+  }
+}
+
 located_value tree_component(settings& from) {
   auto tree = component("tree.znode", from.whole_file());
   add_switch(from, "extendedTypesEnabled", tree, "extended_types");
   add_switch(from, "enforceQuota", tree, "enforce_quota");
+  add_skip_acl(from, tree);
   add_duration(from, "znode.container.checkIntervalMs", tree, "reap_interval");
   if (const auto rate = from.number("znode.container.maxPerMinute", 1, max_setting))
     put(tree, "reap_max_per_minute", scalar(rate->value, rate->where));
@@ -80,7 +97,8 @@ located_number tick_limit(settings& from, const std::string& key, const located_
 }
 
 void add_replication(settings& from, const membership& members, const logins& access,
-                     const located_number& tick, located_value& components) {
+                     const located_number& tick, std::vector<store_conversion>& stores,
+                     located_value& components) {
   const auto init_limit = tick_limit(from, "initLimit", tick);
   const auto sync_limit = tick_limit(from, "syncLimit", tick);
 
@@ -96,7 +114,7 @@ void add_replication(settings& from, const membership& members, const logins& ac
   const auto* unified = from.enabled("portUnification");
   if (const auto* tls = unified != nullptr ? unified : required) {
     put(peers, "tls", scalar(unified != nullptr ? "optional" : "required", tls->where));
-    put_all(peers, tls_file_options(from, "ssl.quorum.", tls->where));
+    put_all(peers, tls_file_options(from, "ssl.quorum.", tls->where, stores));
   }
   put(components, "peers", std::move(peers));
   put(components, "election", component("election.fast", from.whole_file()));
@@ -161,7 +179,8 @@ void add_local_gateway(const located_number& min_timeout, place where, located_v
   put(components, "local", std::move(local));
 }
 
-located_value components_section(settings& from, const membership& members) {
+located_value components_section(settings& from, const membership& members,
+                                 std::vector<store_conversion>& stores) {
   const auto where = from.whole_file();
   const auto tick = from.number("tickTime", 1, hour_ms).value_or(located_number{3000, where});
   const auto min_timeout = session_limit(from, "minSessionTimeout", tick, 2);
@@ -169,8 +188,8 @@ located_value components_section(settings& from, const membership& members) {
   auto components = mapping(where);
   put(components, "log", log_component(from));
   put(components, "tree", tree_component(from));
-  if (members.is_ensemble) {
-    add_replication(from, members, access, tick, components);
+  if (members.is_ensemble && !members.servers.empty()) {
+    add_replication(from, members, access, tick, stores, components);
   } else {
     put(components, "broadcast", component("broadcast.local", where));
   }
@@ -180,7 +199,7 @@ located_value components_section(settings& from, const membership& members) {
     put(audit, "writes", scalar("true", setting->where));
     put(components, "audit", std::move(audit));
   }
-  add_gateways(from, members, access, components);
+  add_gateways(from, members, access, stores, components);
   add_local_gateway(min_timeout, where, components);
   return components;
 }
@@ -191,7 +210,7 @@ std::optional<translation> translate(const std::string& path, std::string_view b
                                      const translate_options& options, machine& host,
                                      diagnostics& report) {
   auto id = options.id;
-  settings from{path, bytes, host, report};
+  settings from{path, bytes, options, host, report};
   if (report.has_errors()) return std::nullopt;
   const auto where = from.whole_file();
   const auto configured_dir = from.path("dataDir");
@@ -206,7 +225,8 @@ std::optional<translation> translate(const std::string& path, std::string_view b
   auto root = mapping(where);
   put(root, "troupe", scalar("1", where));
   put(root, "node", node_section(from, data_dir, members.own_id));
-  auto components = components_section(from, members);
+  std::vector<store_conversion> stores;
+  auto components = components_section(from, members, stores);
   const auto defaults = default_components(where);
   std::vector<std::string> plugins;
   for (const auto& plugin : defaults.entries) {
@@ -217,7 +237,9 @@ std::optional<translation> translate(const std::string& path, std::string_view b
   put(root, "components", std::move(components));
   report_unused_keys(from);
   if (report.has_errors()) return std::nullopt;
-  return translation{std::move(root), {}, {}};
+  translation translated{std::move(root), {}, std::move(stores)};
+  if (options.migration_dir) translated.renumbered_ids = members.renumbered_ids;
+  return translated;
 }
 
 }  // namespace troupe::cli::zoo_cfg

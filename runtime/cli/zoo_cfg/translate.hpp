@@ -19,7 +19,7 @@ namespace troupe::cli::zoo_cfg {
 struct jvm_process {
   /// The whole command line, starting with the program. `@FILE` arguments are not expanded.
   std::vector<std::string> arguments;
-  /// Nothing if it cannot be read. The translation then warns that it may miss flags.
+  /// Nothing if it cannot be read. The arguments then add to the flags of the shell files.
   std::optional<std::map<std::string, std::string>> environment;
   /// The base of relative paths. If it is empty, the machine's working directory applies.
   std::string working_directory;

@@ -19,6 +19,9 @@ struct ignorable_keys {
   const char* reason;
 };
 
+constexpr const char* client_keys = "client.secure clientCnxnSocket sasl.client sasl.client.* "
+                                    "sasl.clientconfig request.timeout disableAutoWatchReset";
+
 constexpr ignorable_keys ignorable[] = {
     {"forceSync syncEnabled observer.syncEnabled", "Troupe syncs every write to disk"},
     {"autopurge.purgeInterval", "Troupe always removes its old snapshots and logs"},
@@ -31,9 +34,10 @@ constexpr ignorable_keys ignorable[] = {
     {"sslQuorumReloadCertFiles client.certReload", "Troupe always reloads the TLS files"},
     {"log.* root.logger console.threshold tracelog.* jmx.* audit.impl.class",
      "Troupe logs to standard error and has no JMX"},
-    {"client.secure clientCnxnSocket sasl.client sasl.client.* sasl.clientconfig request.timeout "
-     "disableAutoWatchReset",
-     "it is a setting for clients"},
+    {client_keys, "it is a setting for clients"},
+    {"requireClientAuthScheme",
+     "ZooKeeper ignores it too; to require a login, write sessionRequireClientSASLAuth=true"},
+    {"java.security.properties", "Troupe reads neither a JAAS file's name nor TLS limits there"},
     {"initLimit syncLimit quorumListenOnAllIPs sslQuorum portUnification reconfigEnabled "
      "quorum.auth.enableSasl quorum.auth.serverRequireSasl quorum.auth.learnerRequireSasl "
      "group.* weight.*",
@@ -75,6 +79,10 @@ bool matches_any(std::string_view key, std::string_view patterns) {
 }
 
 const char* reason_to_ignore(std::string_view key) {
+  // A client's system property is often copied into zoo.cfg with its prefix.
+  if (constexpr std::string_view prefix = "zookeeper.";
+      key.starts_with(prefix) && matches_any(key.substr(prefix.size()), client_keys))
+    key.remove_prefix(prefix.size());
   for (const auto& [keys, reason] : ignorable)
     if (matches_any(key, keys)) return reason;
   for (const std::string_view prefix : {"ssl.", "ssl.quorum."})
@@ -122,11 +130,6 @@ bool is_essential(const std::string& key) {
 void report_unknown_key(const property& setting, const std::vector<std::string>& known,
                         diagnostics& report) {
   const auto name = quoted(setting.key);
-  if (setting.key == "requireClientAuthScheme") {
-    report.error(setting.where, name + " has no effect, in ZooKeeper too: any client is served",
-                 "write sessionRequireClientSASLAuth=true to require a login, or remove the line");
-    return;
-  }
   if (setting.key == "oraclePath") {
     report.error(setting.where, "Troupe has no oracle quorum", "add a third voting member");
     return;
@@ -144,16 +147,36 @@ void report_unknown_key(const property& setting, const std::vector<std::string>&
   }
 }
 
+/// Applying such a flag could open the server, and ignoring it could too.
+void report_stray_flag(const jvm_flag& flag, diagnostics& report) {
+  const auto& key = flag.definition.key;
+  const auto where = flag.definition.where;
+  const auto subject = quoted(key) + " in " + flag.stray_in;
+  if (flag.stray_in == "CLIENT_JVMFLAGS" || matches_any(key, client_keys)) {
+    report.warning(where, subject + " has no effect: it is a setting for clients");
+  } else if (concerns_security(key) || is_essential(key)) {
+    report.error(where, "Troupe cannot tell whether ZooKeeper receives the setting " + subject,
+                 "if ZooKeeper does, add the flag to SERVER_JVMFLAGS, without inner quotes; if "
+                 "not, remove it from " +
+                     flag.stray_in + ". `troupe migrate` reads the flags of the running ZooKeeper");
+  } else {
+    report.warning(where, subject + " has no effect; to apply it, add it to SERVER_JVMFLAGS");
+  }
+}
+
 }  // namespace
 
 void report_unused_keys(const settings& from) {
   constexpr std::size_t max_unused_keys = 1000;
   const auto unused = from.unused();
-  if (unused.size() > max_unused_keys) {
+  const auto stray = from.stray_flags();
+  if (unused.size() + stray.size() > max_unused_keys) {
     from.report().error(from.whole_file(), "the file has more than 1,000 unknown keys",
                         "check that this is ZooKeeper's zoo.cfg");
     return;
   }
+  for (const auto* flag : stray)
+    report_stray_flag(*flag, from.report());
   const auto known = known_keys(from);
   for (const auto* setting : unused) {
     // Sample files have these two lines even for a standalone server.

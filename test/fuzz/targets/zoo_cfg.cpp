@@ -16,11 +16,12 @@ class zookeeper_directory final : public cli::zoo_cfg::machine {
 public:
   explicit zookeeper_directory(const std::vector<std::string_view>& parts) {
     std::size_t index = 1;
-    for (const std::string name : {"myid", "java.env", "jaas", "dynamic"})
+    for (const std::string name : {"myid", "java.env", "jaas", "dynamic", "flags"})
       if (index < parts.size()) files_["/z/" + name] = parts[index++];
+    files_.try_emplace("/z/flags");
   }
 
-  std::optional<std::string> variable(const std::string&) const override { return std::nullopt; }
+  std::map<std::string, std::string> variables() const override { return {}; }
   std::string absolute(const std::string& path) const override {
     return path.starts_with('/') ? path : "/z/" + path;
   }
@@ -38,14 +39,12 @@ private:
   std::map<std::string, std::string> files_;
 };
 
-}  // namespace
-
-void zoo_cfg(std::string_view input) {
+void check_translation(std::string_view input, const cli::zoo_cfg::translate_options& options) {
   namespace zoo = cli::zoo_cfg;
   const auto parts = troupe::split(input, std::string_view{"\0", 1});
   zookeeper_directory files{parts};
   zoo::diagnostics report;
-  const auto root = zoo::translate("/z/zoo.cfg", parts.front(), {}, files, report);
+  const auto root = zoo::translate("/z/zoo.cfg", parts.front(), options, files, report);
   TROUPE_CHECK(root.has_value() != report.has_errors(), "a refusal has a reason");
   const auto messages = report.warnings_text() + report.errors().text();
   TROUPE_CHECK(messages.find('\x1b') == std::string::npos, "a message cannot steer a terminal");
@@ -55,6 +54,16 @@ void zoo_cfg(std::string_view input) {
   config::report errors;
   const auto reread = config::read_yaml(errors.add_source({"converted", yaml}), errors);
   TROUPE_CHECK(reread && zoo::to_yaml(*reread) == yaml, "the YAML reads back as it was written");
+}
+
+}  // namespace
+
+void zoo_cfg(std::string_view input) {
+  check_translation(input, {});
+  cli::zoo_cfg::translate_options migration;
+  migration.process = {{"java", "@flags"}, std::map<std::string, std::string>{}, "/z"};
+  migration.migration_dir = "/out";
+  check_translation(input, migration);
 }
 
 }  // namespace troupe::fuzz

@@ -123,6 +123,27 @@ def install(development, server):
     if shutil.which("systemd-analyze"):
         said = run("systemd-analyze", "verify", "--man=no", UNIT)
         check("troupe.service" not in said, "systemd-analyze finds nothing wrong with the unit")
+        said = run("systemd-analyze", "verify", "--man=no", UNIT.with_stem("troupe-zookeeper"))
+        check("troupe-zookeeper" not in said, "nor with the unit for zoo.cfg")
+
+
+def install_beside_zookeeper(server):
+    """The service must not take the port when the other server stops, or after a reboot."""
+    def check_refusal(said, other):
+        check("will not start" in said, f"installing beside {other} says so")
+        run("runuser", "-u", "troupe", "--", "timeout", "20", "troupe", "run", CONFIG, expect=5)
+        run("dpkg", "--purge", "troupe")
+        check(not DATA.exists(), "the server refuses the free port, and creates no data")
+
+    with socket.create_server(("127.0.0.1", 2181)):
+        said = run("dpkg", "--install", server)
+    check_refusal(said, "a running server")
+    zoo_cfg = pathlib.Path("/etc/zookeeper/conf/zoo.cfg")
+    zoo_cfg.parent.mkdir(parents=True, exist_ok=True)
+    zoo_cfg.write_text("dataDir = /var/lib/stopped zookeeper \n")
+    pathlib.Path("/var/lib/stopped zookeeper/version-2").mkdir(parents=True)
+    check_refusal(run("dpkg", "--install", server), "a stopped ZooKeeper")
+    zoo_cfg.unlink()
 
 
 def build_with_it():
@@ -192,6 +213,7 @@ def main():
     # What the developer's system may have of an earlier installation is not in the way.
     run("dpkg", "--purge", "libtroupe-dev", "troupe")
     shutil.rmtree(DATA, ignore_errors=True)
+    install_beside_zookeeper(server)
     install(development, server)
     check(try_server() == b"1", "with nothing before")
     try_recipes()

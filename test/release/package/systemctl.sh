@@ -3,6 +3,9 @@
 # exists, which has one line for each start since the last stop.
 starts=/run/troupe-test-starts
 
+case "$*" in
+  *try-restart*troupe-zookeeper*) exit ;;  # That service never runs here.
+esac
 for word in "$@"; do
   case $word in
     start) [ -e $starts ] || echo start >$starts ;;

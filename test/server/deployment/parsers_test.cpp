@@ -70,10 +70,13 @@ string_map properties_of(const std::string& bytes) {
 /// An uncertain flag has the value `?`.
 string_map flags_of(const std::string& script) {
   diagnostics report;
-  jvm_flags flags{[](const std::string&) { return std::optional<std::string>{}; }, report};
+  const auto no_file = [](const std::string&) -> troupe::result<std::string> {
+    return troupe::failure{"no such file"};
+  };
+  jvm_flags flags{{}, no_file, report};
   flags.read_script(script, report.add_source("java.env", script));
   string_map found;
-  for (auto& [flag, is_certain] : flags.collect())
+  for (auto& [flag, is_certain, stray_in] : flags.collect())
     found[flag.key] = is_certain ? flag.value : "?";
   if (report.has_errors()) found["error"] = report.errors().text();
   return found;
@@ -178,6 +181,40 @@ TEST_CASE("a JVM flag that only a shell can evaluate is never taken as certain")
     CAPTURE(script);
     CHECK(flags_of(script).contains("error"));
   }
+}
+
+TEST_CASE("the options of an argument file read back in every spelling") {
+  for (unsigned seed = 0; seed < seed_count; ++seed) {
+    text_generator random{seed};
+    std::vector<std::string> expected;
+    std::string text;
+    for (int i = 0; i < 4; ++i) {
+      const auto value = random.awkward_text();
+      expected.push_back("-Da\\=" + value);
+      const auto quote = random.one_of({"\"", "'"});
+      text += "-Da\\=" + quote + random.one_of({"", "\\\n \t"});
+      for (const char c : value)
+        text += c == '\n'                    ? "\\n"
+                : c == quote[0] || c == '\\' ? std::string{'\\', c}
+                                             : std::string{c};
+      text += random.one_of({quote + ' ', quote + " # -Db='\n", "\n"});
+    }
+    CAPTURE(seed, text);
+    std::vector<std::string> found;
+    for (const auto& option : split_options(shell_value_of(text, {}), option_syntax::argument_file))
+      found.push_back(text_of(option));
+    REQUIRE(found == expected);
+  }
+}
+
+TEST_CASE("renumbering keeps the valid ids and gives the others the lowest free ones") {
+  using id_map = std::map<std::int64_t, std::int64_t>;
+  CHECK(renumber_servers({0, 1, 2}) == id_map{{0, 3}});
+  CHECK(renumber_servers({2, 254, 255, 1001}) == id_map{{255, 1}, {1001, 3}});
+  std::set<std::int64_t> too_many{1000};
+  for (std::int64_t id = 0; id < 254; ++id)
+    too_many.insert(id);
+  CHECK(renumber_servers(too_many) == id_map{{0, 254}});
 }
 
 TEST_CASE("server lines read back in every form") {

@@ -2,107 +2,28 @@
 """ZooKeeper's zoo.cfg in place of a deployment file: run, check, graph and convert."""
 
 import json
-import os
 import pathlib
-import shutil
 import socket
-import subprocess
-import tempfile
-import unittest
+import ssl
+import threading
 import urllib.error
 import urllib.request
 
 import yaml
-from kazoo.client import KazooClient
 from kazoo.exceptions import NoAuthError
-from kazoo.security import CREATOR_ALL_ACL
+from kazoo.security import CREATOR_ALL_ACL, make_digest_acl
 
-from support import pki, servers, wire
+from support import servers, wire
 from support.case import main, together
 from support.ports import free_port
+from support.zoo_cfg import AUTH, ENSEMBLE, JAAS, STANDALONE, THREE, Member, ZooCfgCase, troupe
 
-AUTH = "org.apache.zookeeper.server.auth."
 AUTH_REQUIRED = -124
-STANDALONE = "clientPort=2181\nadmin.enableServer=false\n"
-ENSEMBLE = STANDALONE + "tickTime=2000\ninitLimit=10\nsyncLimit=5\n"
-THREE = "".join(f"server.{n}=zk{n}:2888:3888\n" for n in (1, 2, 3))
-JAAS = f'Server {{\n  {AUTH}DigestLoginModule required user_ann="a:b \\"c" user_root="pw-9";\n}};\n'
-FLAG_VARIABLES = ("JAVA_TOOL_OPTIONS", "JAVA_OPTS", "KAFKA_OPTS", "SERVER_JVMFLAGS", "JVMFLAGS")
-ENVIRONMENT = {name: value for name, value in os.environ.items() if name not in FLAG_VARIABLES}
-
-
-def troupe(*words, **variables):
-    return subprocess.run([servers.troupe_program(), *map(str, words)], capture_output=True,
-                          text=True, timeout=30, check=False, env={**ENVIRONMENT, **variables})
 
 
 def get(port, path):
     with urllib.request.urlopen(f"http://127.0.0.1:{port}{path}", timeout=10) as answer:
         return answer.read().decode()
-
-
-class Member(servers.Deployment):
-    """`troupe run FILE`, with nothing else on the command line than `words`."""
-
-    def __init__(self, file, port, *words):
-        super().__init__(file, port=port)
-        self.arguments = list(words)
-        self.variables = dict.fromkeys(FLAG_VARIABLES)
-
-
-class ZooCfgCase(unittest.TestCase):
-    def setUp(self):
-        self.home = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
-
-    def write(self, text, myid=None, folder="conf", **files):
-        """Writes a zoo.cfg whose first line is dataDir. In `files`, `java_env` is java.env."""
-        conf = self.home / folder
-        shutil.rmtree(conf, ignore_errors=True)
-        (conf / "data").mkdir(parents=True)
-        if myid is not None:
-            (conf / "data/myid").write_text(f"{myid}\n")
-        for name, contents in files.items():
-            (conf / name.replace("_", ".")).write_text(contents)
-        (conf / "zoo.cfg").write_text(f"dataDir={conf}/data\n{text}")
-        return conf / "zoo.cfg"
-
-    def convert(self, file, **variables):
-        """Returns the components; `self.deployment` and `self.warnings` have the rest."""
-        done = troupe("convert", file, **variables)
-        self.assertEqual(done.returncode, 0, done.stderr)
-        self.warnings = done.stderr
-        self.deployment = yaml.safe_load(done.stdout)
-        return self.deployment["components"]
-
-    def assert_refused(self, file, *expected, **variables):
-        done = troupe("check", file, **variables)
-        self.assertEqual((done.returncode, done.stdout), (2, ""), done.stderr)
-        for text in expected:
-            self.assertIn(text, done.stderr)
-        return done.stderr
-
-    def client(self, port, **options):
-        client = KazooClient(f"127.0.0.1:{port}", **options)
-        self.addCleanup(client.close)
-        self.addCleanup(client.stop)
-        client.start(timeout=20)
-        return client
-
-    def stores(self, prefix):
-        """The lines for a PKCS#12 key store and a PEM trust store."""
-        self.authority = pki.Authority(self.home, "ca")
-        return (f"{prefix}.keyStore.location={self.authority.issue('server').pkcs12(b'key-pw')}\n"
-                f"{prefix}.keyStore.password=key-pw\n"
-                f"{prefix}.trustStore.location={self.authority.pem}\n")
-
-    def keytool_store(self, name, kind):
-        """A trust store as Java writes it, with another password than the key store's."""
-        if not shutil.which("keytool"):
-            self.skipTest("keytool is not installed")
-        subprocess.run(["keytool", "-importcert", "-noprompt", "-file", self.authority.pem,
-                        "-keystore", self.home / name, "-storetype", kind,
-                        "-storepass", "trust-pw"], check=True, capture_output=True)
-        return self.home / name
 
 
 class Running(ZooCfgCase):
@@ -228,6 +149,62 @@ class Running(ZooCfgCase):
         self.assertEqual(troupe("convert", file, "--secrets-dir", secrets).returncode, 2)
         self.assertEqual((secrets / "sasl-users").read_text(), "edited:password\n")
 
+    def test_skip_acl_stores_acls_and_enforces_none(self):
+        port = free_port()
+        file = self.write(f"clientPort={port}\nclientPortAddress=127.0.0.1\nskipACL=yes\n")
+        converted = self.home / "converted.yaml"
+        converted.write_text(troupe("convert", file).stdout)
+        for deployment in (file, converted):
+            self.assertIn("every client can read and change", troupe("check", deployment).stderr)
+        private = [make_digest_acl("ann", "secret", all=True)]
+        with Member(file, port) as server:
+            client, changed = self.client(port), threading.Event()
+            client.create("/private", b"1", acl=private)
+            self.assertEqual(client.get("/private", watch=lambda _: changed.set())[0], b"1")
+            client.set("/private", b"2")
+            self.assertTrue(changed.wait(20))
+            client.delete(client.create("/private/child"))
+            client.set_acls("/private", private)
+            self.assertEqual(client.get_acls("/private")[0], private)
+            client.get("/zookeeper/config")
+            self.assertIn("acls_not_enforced", server.log_path.read_text())
+            client.stop()
+        with Member(file, port, "--set", "tree.skip_acl=false"):
+            client = self.client(port)
+            with self.assertRaises(NoAuthError):
+                client.get("/private")
+            client.stop()
+
+    def test_a_secure_port_offers_only_the_listed_cipher_suites(self):
+        port, secure = free_port(), free_port()
+        text = (f"clientPort={port}\nsecureClientPort={secure}\n{self.stores('ssl')}"
+                "clientPortAddress=127.0.0.1\nsecureClientPortAddress=127.0.0.1\n"
+                "ssl.clientAuth=none\n")
+
+        def negotiate(version, ciphers="ALL"):
+            context = self.authority.client_context()
+            context.minimum_version = context.maximum_version = version
+            context.set_ciphers(ciphers)
+            with socket.create_connection(("127.0.0.1", secure), timeout=20) as raw, \
+                    context.wrap_socket(raw, server_hostname="127.0.0.1") as link:
+                return link.cipher()[0]
+
+        old, new = ssl.TLSVersion.TLSv1_2, ssl.TLSVersion.TLSv1_3
+        cbc = ",".join(f"TLS_ECDHE_{key}_WITH_AES_128_CBC_SHA256" for key in ("RSA", "ECDSA"))
+        with Member(self.write(f"{text}ssl.ciphersuites={cbc}\n"), port):
+            self.assertRegex(negotiate(old), "^ECDHE-.*-AES128-SHA256$")
+            self.assertRaises(ssl.SSLError, negotiate, old, "AESGCM")
+            self.assertRaises(ssl.SSLError, negotiate, new)
+        with Member(self.write(f"{text}ssl.ciphersuites={cbc}, TLS_AES_128_GCM_SHA256\n"
+                               "ssl.enabledProtocols=TLSv1.3\n"), port):
+            self.assertEqual(negotiate(new), "TLS_AES_128_GCM_SHA256")
+            self.assertRaises(ssl.SSLError, negotiate, old)
+        components = self.convert(self.write(f"{text}ssl.protocol=TLSv1.3\n"))
+        self.assertIn("TLS_AES_256_GCM_SHA384", components["secure_clients"]["tls_cipher_suites"])
+        misspelt = troupe("check", self.write(text),
+                          "--set", "secure_clients.tls_cipher_suites=[AES256-SHA]")
+        self.assertIn("unknown or weak cipher suite 'AES256-SHA'", misspelt.stderr)
+
 
 class Translation(ZooCfgCase):
     def test_defaults_are_zookeepers_and_the_recipes_those_of_single_yaml(self):
@@ -302,9 +279,9 @@ class Translation(ZooCfgCase):
         (example / "environment").write_text('JAVA_OPTS="-Dzookeeper.enforceQuota=true"\n')
         self.assertTrue(self.convert(file)["tree"]["enforce_quota"])
         (self.home / "etc/default").mkdir()
-        (self.home / "etc/default/zookeeper").write_text("\nJAVA_OPTS=-Dzookeeper.skipACL=yes\n")
+        (self.home / "etc/default/zookeeper").write_text("\nJAVA_OPTS=-Dzookeeper.fips-mode=true\n")
         file.write_text(file.read_text() + THREE)
-        self.assert_refused(file, "default/zookeeper:2:11: error: Troupe always enforces ACLs",
+        self.assert_refused(file, "default/zookeeper:2:11: error: Troupe has no FIPS mode",
                             "myid:1:1: error: myid does not hold a number")
 
     def test_the_environment_and_kerberos(self):
@@ -353,10 +330,25 @@ class Translation(ZooCfgCase):
             ':5: warning: the unknown key "tickTme" has no effect; did you mean "tickTime"?',
             f':6: warning: "snapCount" has no effect here, because line 7 of {self.home}/conf/'])
 
+    def test_settings_that_restrict_nothing_in_zookeeper(self):
+        components = self.convert(self.write(
+            STANDALONE + "requireClientAuthScheme=sasl\nzookeeper.sasl.client=false\n"
+            "fips-mode=false\nmaxClientCnxns=-1\nmaxCnxns=-1\nskipACL=true\nserver.0=a:1:2\n", 0))
+        clients = components["clients"]
+        self.assertEqual((clients["max_connections_per_address"], clients["max_connections"]),
+                         (0, 0))
+        self.assertNotIn("require_authentication", clients)
+        self.assertNotIn("skip_acl", components["tree"])
+        self.assertEqual(self.deployment["node"]["id"], 1)
+        for text in ('4: warning: "requireClientAuthScheme" has no effect', "for clients",
+                     "9: warning: ACLs are enforced"):
+            self.assertIn(text, self.warnings)
+
     def test_errors_name_the_line(self):
         for line, expected in (
                 ("tickTime=2000 # ms", "a comment needs a line of its own"),
-                ("server.0=a:1:2", "ids go from 1 to 254"),
+                ("server.0=a:1:2", "run `troupe migrate"),
+                ("server.255=a:1:2", "ids go from 1 to 254"),
                 ("server.4=a:2888", "the election port is missing"),
                 ("sever.4=a:2888:3888", 'did you mean "server.1"'),
                 ("datalogdir=/srv", 'did you mean "dataLogDir"'),
@@ -368,61 +360,6 @@ class Translation(ZooCfgCase):
                                     expected)
         self.assert_refused(self.write(ENSEMBLE + THREE, 4), "there is no server.4")
         self.assert_refused(self.write(ENSEMBLE + THREE + "server.1=a:1:2;2182", 1), "differs from")
-
-
-class Security(ZooCfgCase):
-    def test_no_security_setting_is_ignored(self):
-        for line in ("skipACL=yes", "sslQuorom=true", "sslQuorum=yes", "sslQuorum=true",
-                     "secureClientPort=2281", "authProvider.1=com.example.Ldap",
-                     "requireClientAuthScheme=sasl", "sessionRequireClientSASLAuth=true",
-                     "zookeeper.sessionRequireClientSASLAuth=true", "enforce.auth.enabled=true",
-                     "quorum.auth.enableSasl=true", "quorum.auth.serverRequireSasl=true",
-                     "DigestAuthenticationProvider.digestAlg=SHA3-256", "ensembleAuthName=a",
-                     "letAnySaslUserDoX=a", "metricsProvider.ssl.keyStore.location=/a",
-                     "sasl.serverconfig=Other", "java.security.auth.login.config=/none"):
-            with self.subTest(line):
-                self.assert_refused(self.write(f"{ENSEMBLE}{THREE}{line}\n", 1), "zoo.cfg:10:1: ")
-
-    def test_tls_restrictions_that_troupe_lacks(self):
-        text = f"secureClientPort=2281\n{self.stores('ssl')}"
-        native = self.convert(self.write(text))["native"]
-        self.assertEqual((native["require_authentication"], native["tls"]), (True, "optional"))
-        for line in ("ssl.ocsp=true", "ssl.crl=true", "ssl.enabledProtocols=TLSv1.3",
-                     "ssl.ciphersuites=TLS_AES_256_GCM_SHA384", "ssl.clientAuth=yes",
-                     "ssl.clientHostnameVerification=true", "sessionRequireClientSASLAuth=true"):
-            with self.subTest(line):
-                self.assert_refused(self.write(f"{text}{line}\n"), "zoo.cfg:6:1: ")
-
-    def test_the_printed_command_converts_a_jks_store(self):
-        text = f"secureClientPort=2281\n{self.stores('ssl')}ssl.trustStore.password=trust-pw\n"
-        store = self.keytool_store("it's $x.jks", "JKS")
-        errors = self.assert_refused(self.write(f"{text}ssl.trustStore.location={store}\n"), "JKS")
-        command = next(line.split("hint: ")[1] for line in errors.splitlines() if "keytool" in line)
-        subprocess.run(command + " -srcstorepass trust-pw -deststorepass trust-pw", shell=True,
-                       check=True, capture_output=True)
-        self.convert(self.write(f"{text}ssl.trustStore.location={store.with_suffix('.p12')}\n"))
-
-    def test_messages_show_no_password(self):
-        text = f"secureClientPort=2281\n{self.stores('ssl')}"
-        flags = "-Djava.security.auth.login.config=$ZOOCFGDIR/jaas"
-        for file, variables in (
-                (lambda: self.write(text + "ssl.keyStore.password=hunter2\n"), {}),
-                (lambda: self.write(text + "ssl.keyStore.pasword = hunter2\n"), {}),
-                (lambda: self.write(text),
-                 {"JVMFLAGS": "-Djavax.net.ssl.keyStorePassword=hunter2"}),
-                (lambda: self.write(text, java_env=f"JVMFLAGS={flags}",
-                                    jaas='Server { a.B required user_a="hunter2" };'), {})):
-            self.assertNotIn("hunter2", self.assert_refused(file(), **variables))
-
-    def test_a_shell_file_is_never_run(self):
-        marker = self.home / "marker"
-        file = self.write(STANDALONE,
-                          java_env=f"touch {marker}\nJVMFLAGS=-Xloggc:$(touch {marker})")
-        self.convert(file)
-        (file.parent / "zookeeper-env.sh").write_text(
-            f"[ -f {marker} ] && SERVER_JVMFLAGS=-Dzookeeper.superUser=root\n")
-        self.assert_refused(file, "zookeeper-env.sh:1:", "depends on a condition")
-        self.assertFalse(marker.exists())
 
 
 if __name__ == "__main__":

@@ -20,7 +20,7 @@ error_code check_session(const check_context& in) {
 }
 
 bool may(const check_context& in, const node_view& at, std::int32_t wanted) {
-  return in.pending.permissions().allow(*at.acl, wanted, in.who);
+  return in.pending.permissions().allow(*at.acl, wanted, in.who) || in.options.skip_acl;
 }
 
 void give_acl(const check_context& in, node_view& to, const acl& list) {

@@ -82,7 +82,7 @@ bool decision_run::is_open(session_id session) {
 bool decision_run::allows(std::string_view path, std::int32_t wanted, const identities& who) {
   spend(1);
   const auto view = pending_.look(path);
-  return view.exists && pending_.permissions().allow(*view.acl, wanted, who);
+  return view.exists && (pending_.permissions().allow(*view.acl, wanted, who) || options_.skip_acl);
 }
 
 template <class Op>

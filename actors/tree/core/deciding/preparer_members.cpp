@@ -21,8 +21,8 @@ std::variant<txn, verdict> preparer::prepare_members(const write_request& reques
 
   auto decided = begin(request, txn_kind::set_data, now);
   auto config = overlay_.look(config_path);
-  const bool allowed =
-      ruling.needs == 0 || overlay_.permissions().allow(*config.acl, ruling.needs, request.who);
+  const bool allowed = ruling.needs == 0 || options_.skip_acl ||
+                       overlay_.permissions().allow(*config.acl, ruling.needs, request.who);
   if (!allowed || ruling.what == member_ruling::action::answer) {
     overlay_.drop();
     if (allowed) return answer(ruling.error, ruling.text);

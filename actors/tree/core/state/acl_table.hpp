@@ -42,6 +42,9 @@ public:
   /// What `bytes` would grow by if a node used `list`.
   [[nodiscard]] std::uint64_t bytes_to_add(const acl& list) const;
   void clear();
+  /// Makes `anyone_may` grant every permission, for the present lists and all later ones.
+  void stop_enforcing();
+  [[nodiscard]] bool is_enforced() const noexcept { return is_enforced_; }
 
 private:
   absl::flat_hash_map<std::uint32_t, entry> by_number_;
@@ -54,6 +57,7 @@ private:
   absl::flat_hash_map<acl_pointer, std::uint32_t, content_hash, same_content> by_content_;
   std::uint32_t next_ = 0;
   std::uint64_t bytes_ = 0;
+  bool is_enforced_ = true;
 };
 
 }  // namespace troupe::tree

@@ -9,19 +9,22 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include <troupe/base/result.hpp>
 #include <troupe/base/time.hpp>
 
 namespace troupe::tls {
 
-/// File names. An empty name means that there is no such file.
+/// File names, and the cipher suites. An empty name means that there is no such file.
 struct settings {
   std::string certificate{};    ///< A PEM chain, own certificate first, or a PKCS#12 file.
   std::string key{};            ///< A PEM key. Without it, `certificate` must contain the key.
   std::string password_file{};  ///< Its first line decrypts the key and the PKCS#12 files.
   std::string ca{};             ///< The trusted certificates, as PEM or PKCS#12.
   std::string crl{};            ///< Revocation lists, as PEM or DER.
+  /// IANA names. If there are any, only these suites and their versions of TLS are offered.
+  std::vector<std::string> cipher_suites{};
   bool operator==(const settings&) const = default;
 };
 

@@ -1,0 +1,18 @@
+/// Keeps a new server from taking over the client port of another server, such as ZooKeeper. That
+/// server's clients would find an empty tree.
+#pragma once
+
+#include <optional>
+
+#include <troupe/base/result.hpp>
+
+#include "runtime/compose/plan.hpp"
+
+namespace troupe::cli {
+
+/// Refuses a first start if a ZooKeeper port of the deployment is in use. Unless the start would
+/// import ZooKeeper's data, it records the port in the data directory, and also refuses each later
+/// first start on that port until the operator has removed the record.
+std::optional<failure> check_port_conflict(const compose::plan& deployment);
+
+}  // namespace troupe::cli
