@@ -104,6 +104,30 @@ interface Session {
   backup @7 () -> (refused :Error, file :BackupFile, zxid :UInt64, size :UInt64);
   # Returns the busiest clients and mounts of this server, as `GET /v1/top` does (docs/monitoring.md).
   top @8 () -> (refused :Error, json :Data);
+  # Begins a transfer of retained history, with the permission and the limits of `backup`. `file`
+  # has the bytes of the manifest's files, one after another. `timeMs` counts if it is not 0.
+  history @9 (zxid :UInt64, timeMs :Int64, withSnapshot :Bool)
+      -> (refused :Error, file :BackupFile, manifest :HistoryManifest);
+}
+
+# The fields are those of `history_manifest` in troupe/base/history_transfer.hpp.
+struct HistoryManifest {
+  outcome @0 :Outcome;
+  point @1 :UInt64;
+  pointTimeMs @2 :Int64;
+  newest @3 :UInt64;
+  files @4 :List(File);
+
+  enum Outcome {
+    found @0;
+    tooOld @1;
+    inFuture @2;
+    noSuchZxid @3;
+  }
+  struct File {
+    path @0 :Text;
+    size @1 :UInt64;
+  }
 }
 
 # Dropping it ends the backup. So does a pause of 20 seconds between two calls.

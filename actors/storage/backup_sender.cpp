@@ -22,43 +22,72 @@ constexpr std::chrono::seconds max_backup_pause{20};
 
 struct backup_sender::held_file {
   std::shared_ptr<housekeeper> keeper;
-  zxid at_least;
-  std::optional<zxid> held = {};  ///< The snapshot that `keeper` holds for this backup.
+  std::optional<history_request> history;  ///< Empty for a backup.
+  /// The files to send. For a backup, the manifest lists one snapshot.
+  selected_history selected = {};
+  std::size_t index = 0;  ///< The file of the next chunk.
   std::unique_ptr<sdk::file> file = {};
-  std::uint64_t size = 0;
-  std::uint64_t offset = 0;  ///< The end of `chunk` in the file.
+  std::uint64_t offset = 0;  ///< The start of the next chunk in its file.
+  std::uint64_t size = 0;    ///< Of all files.
+  std::uint64_t sent = 0;
   blob chunk = {};
   std::string error = {};
   bool has_reader = false;  ///< The client has asked for a chunk. Jobs do not use this.
 
-  /// Leaves `held` empty if no snapshot is new enough.
-  void open(sdk::disk& disk) {
+  /// Selects no file if no snapshot is new enough.
+  void select_snapshot(sdk::disk& disk, zxid at_least) {
     const auto newest = keeper->hold_newest();
     if (!newest) return fail(newest.error());
     if (!*newest) return;
     const auto at = (*newest)->header().zxid;
-    held = at;
+    selected.held = at;
     if (at < at_least) return release();
-    auto opened = disk.open(snapshot_path(at), sdk::disk::mode::read);
-    if (!opened) return fail(opened.error());
-    file = std::move(*opened);
-    const auto bytes = file->size();
+    const auto opened = disk.open(snapshot_path(at), sdk::disk::mode::read);
+    const auto bytes = opened ? (*opened)->size() : opened.error();
     if (!bytes) return fail(bytes.error());
+    selected.manifest.newest = at;
+    selected.manifest.files = {{snapshot_path(at), *bytes}};
     size = *bytes;
   }
 
-  void read() {
-    std::string bytes(std::min(backup_chunk_bytes, size - offset), '\0');
+  void select_files(sdk::disk& disk, const history_query& query) {
+    auto found = select_history(disk, *keeper, query);
+    if (!found) return fail(found.error());
+    selected = std::move(*found);
+    for (const auto& listed : selected.manifest.files)
+      size += listed.size;
+  }
+
+  void read(sdk::disk& disk) {
+    const auto stored = size - selected.tail.size();
+    if (sent >= stored) {
+      chunk = blob{std::string_view{selected.tail}.substr(sent - stored, backup_chunk_bytes)};
+      sent += chunk.size();
+      return;
+    }
+    const auto& listed = selected.manifest.files.at(index);
+    if (!file) {
+      auto opened = disk.open(listed.path, sdk::disk::mode::read);
+      if (!opened) return fail(opened.error());
+      file = std::move(*opened);
+    }
+    std::string bytes(std::min({backup_chunk_bytes, listed.size - offset, stored - sent}), '\0');
     const auto got = file->read_at(offset, std::as_writable_bytes(std::span{bytes}));
     if (!got) return fail(got.error());
-    if (*got == 0 || *got != bytes.size()) error = "the snapshot file has become shorter";
+    if (*got == 0 || *got != bytes.size()) error = listed.path + " has become shorter";
     offset += *got;
+    sent += *got;
     chunk = blob{std::string_view{bytes}};
+    if (offset < listed.size) return;
+    file.reset();
+    offset = 0;
+    ++index;
   }
 
   void release() {
     file.reset();
-    if (const auto at = std::exchange(held, std::nullopt)) keeper->release(*at, error.empty());
+    if (const auto at = std::exchange(selected.held, std::nullopt))
+      keeper->release(*at, error.empty());
   }
 
   void fail(const sdk::io_error& problem) { error = problem.message; }
@@ -68,35 +97,51 @@ void backup_sender::open(role::backup::open& message, std::shared_ptr<housekeepe
   if (stage_ != stage::idle) {
     return message.from.send(role::backup::reply{
         message.token, error_code::throttled,
-        "another backup of this server is in progress; try again when it has ended"});
+        "another backup of this server, or a transfer of its history, is in progress; try again when it has ended"});
   }
   ++transfer_;
   abort_reason_.clear();
   client_ = std::move(message.from);
   token_ = message.token;
-  file_ = std::make_shared<held_file>(held_file{std::move(keeper), message.at_least});
-  search();
+  file_ = std::make_shared<held_file>(held_file{std::move(keeper), message.history});
+  at_least_ = message.at_least;
+  if (!message.history || host_.durable() >= at_least_) return search();
+  // A quorum of other members has committed the transaction before this disk has it.
+  stage_ = stage::awaiting_log;
+  restart_timer();
 }
 
 void backup_sender::search() {
   stage_ = stage::searching;
   restart_timer();
-  run([file = file_, &disk = ports_.disk] { file->open(disk); }, &backup_sender::use_search);
+  auto& disk = ports_.disk;
+  if (const auto& request = file_->history) {
+    auto query = host_.query();
+    query.request = *request;
+    query.newest = at_least_;
+    run([file = file_, &disk, query] { file->select_files(disk, query); },
+        &backup_sender::use_search);
+  } else {
+    run([file = file_, &disk, at_least = at_least_] { file->select_snapshot(disk, at_least); },
+        &backup_sender::use_search);
+  }
 }
 
 void backup_sender::use_search() {
   TROUPE_CHECK(stage_ == stage::searching, "one search runs at a time");
   if (!file_->error.empty()) return abort(file_->error);
   restart_timer();
-  if (!file_->held) {
+  const auto& manifest = file_->selected.manifest;
+  if (!file_->history && manifest.files.empty()) {
     stage_ = stage::awaiting_snapshot;
     // A snapshot in progress may be new enough. If it is not, the next search requests one.
     if (!host_.is_writing_snapshot()) host_.request_snapshot();
     return;
   }
   stage_ = stage::sending;
-  answer({.file = std::make_shared<const role::backup::file>(host_.self(), transfer_, *file_->held,
-                                                             file_->size)});
+  answer({.file = std::make_shared<const role::backup::file>(host_.self(), transfer_, manifest.newest, file_->size,
+ file_->history ? std::optional{manifest} : std::nullopt)});
+  if (file_->size == 0) end();
 }
 
 void backup_sender::snapshot_finished() {
@@ -122,16 +167,19 @@ void backup_sender::read(role::backup::read& message) {
   token_ = message.token;
   restart_timer();
   file_->has_reader = true;
-  run([file = file_] { file->read(); }, &backup_sender::use_chunk);
+  run([file = file_, &disk = ports_.disk] { file->read(disk); }, &backup_sender::use_chunk);
 }
 
 void backup_sender::use_chunk() {
   TROUPE_CHECK(stage_ == stage::sending && client_, "a chunk is read only for a waiting client");
   if (!file_->error.empty()) return abort(file_->error);
   answer({.chunk = std::move(file_->chunk)});
-  if (file_->offset < file_->size) return restart_timer();
-  sdk::log::info("backup_sent",
-                 {{"zxid", to_text(file_->held.value_or(zxid{}))}, {"bytes", file_->size}});
+  if (file_->sent < file_->size) return restart_timer();
+  const auto newest = to_text(file_->selected.manifest.newest);
+  if (file_->history)
+    sdk::log::info("history_sent", {{"zxid", newest}, {"bytes", file_->size}});
+  else
+    sdk::log::info("backup_sent", {{"zxid", newest}, {"bytes", file_->size}});
   end();
 }
 
@@ -168,6 +216,8 @@ void backup_sender::restart_timer() {
     if (stage_ == stage::sending && !client_) return abort("the client has read nothing" + pause);
     if (stage_ == stage::awaiting_snapshot && !host_.is_writing_snapshot())
       return abort("no snapshot has begun" + pause + "; write to a znode and try again");
+    if (stage_ == stage::awaiting_log)
+      return abort("this member's log has not caught up" + pause + "; use another member");
     restart_timer();  // The disk is at work.
   });
 }

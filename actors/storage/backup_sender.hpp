@@ -1,4 +1,4 @@
-/// Serves a snapshot file to the client of an online backup.
+/// Serves a snapshot file, or the files of the retained history, to an administrator.
 #pragma once
 
 #include <cstdint>
@@ -9,13 +9,13 @@
 #include <troupe/roles/backup.hpp>
 #include <troupe/sdk/ports.hpp>
 
-#include "actors/storage/files/housekeeper.hpp"
+#include "actors/storage/files/history_selection.hpp"
 
 namespace troupe::storage {
 
-/// Owns the one backup in progress: waits for a snapshot that is new enough, keeps that snapshot
-/// from removal, and reads one chunk at a time. The bytes are the file's, so an encrypted snapshot
-/// stays encrypted.
+/// Owns the one transfer in progress: waits for a snapshot or a log that is new enough, keeps the
+/// files from removal, and reads one chunk at a time. The bytes are those of the files, so
+/// encrypted files stay encrypted.
 class backup_sender {
 public:
   /// The sender's interface to its actor.
@@ -25,6 +25,9 @@ public:
     std::function<bool()> is_writing_snapshot;
     std::function<void()> request_snapshot;
     std::function<handle<role::backup::read, role::backup::close>()> self;
+    std::function<zxid()> durable;
+    /// Describes the log. The sender adds the request and the newest transaction.
+    std::function<history_query()> query;
   };
 
   backup_sender(sdk::ports& ports, host actor) : ports_(ports), host_(std::move(actor)) {}
@@ -32,6 +35,9 @@ public:
   void open(role::backup::open& message, std::shared_ptr<housekeeper> keeper);
   void read(role::backup::read& message);
   void close(const role::backup::close& message);
+  void log_advanced(zxid durable) {
+    if (stage_ == stage::awaiting_log && durable >= at_least_) search();
+  }
   /// The actor has completed a snapshot.
   void snapshot_finished();
   /// The actor could not complete a snapshot.
@@ -44,7 +50,7 @@ public:
 private:
   /// Jobs own this state. The actor reads it only between jobs.
   struct held_file;
-  enum class stage { idle, searching, awaiting_snapshot, sending };
+  enum class stage { idle, searching, awaiting_snapshot, awaiting_log, sending };
 
   void search();
   void use_search();
@@ -59,6 +65,7 @@ private:
   sdk::ports& ports_;
   const host host_;
   stage stage_ = stage::idle;
+  zxid at_least_;  ///< The newest transfer contains this transaction.
   std::uint64_t transfer_ = 0;       ///< The number of the newest backup.
   std::shared_ptr<held_file> file_;  ///< Null exactly while idle.
   role::backup::client client_;      ///< Set while an `open` or a `read` is unanswered.

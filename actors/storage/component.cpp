@@ -44,6 +44,14 @@ std::vector<sdk::option_spec> wal_options() {
           .by_default(3)
           .between(1, 1000)
           .counted_in("snapshots"),
+      spec::duration("retain", "The history of this long is kept for troupe undo, changes and "
+                               "backup save --at; 0s: only what snapshots_kept keeps.")
+          .by_default(24h)
+          .between(0s, 10 * 365 * 24h),
+      spec::bytes("retain_bytes",
+                  "The most space that retain adds. It also takes at most half of the free space.")
+          .by_default(1 * gibibyte)
+          .between(0, 1024 * gibibyte),
       spec::duration("slow_sync", "A write to the log that takes longer is reported.")
           .by_default(1s)
           .between(1ms, 1h),
@@ -104,6 +112,8 @@ wal_settings settings_of(const sdk::option_values& options) {
   settings.journal.snapshot_transactions =
       static_cast<std::uint64_t>(options.integer("snapshot_transactions"));
   settings.snapshots_kept = static_cast<std::size_t>(options.integer("snapshots_kept"));
+  settings.retention = {options.duration("retain"), options.bytes("retain_bytes"),
+                        settings.journal.snapshot_log_bytes + 2 * settings.journal.segment_bytes};
   settings.slow_sync = options.duration("slow_sync");
   settings.reactor_sync = options.duration("reactor_sync");
   settings.direct_writes = options.boolean("direct_writes");

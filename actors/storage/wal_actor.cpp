@@ -108,6 +108,7 @@ void wal_actor::on_open(std::shared_ptr<recovery> source) {
   replay_.begin(std::move(source));
   monitor_.refresh_usage();
   drive(false);
+  parts_->trimmer.start();
 }
 
 messages::recovery::end wal_actor::recovery_end() const {
@@ -142,6 +143,7 @@ void wal_actor::drive(bool may_block) {
   if (!context_.stopping || !log.drained()) parts_->segments.prepare_if_needed();
   parts_->segments.report_space();
   parts_->ranges.send_due_descriptions();
+  backups_.log_advanced(log.durable());
   if (context_.stopping) {
     if (log.drained()) parts_->appender.close();
     return;
@@ -157,7 +159,21 @@ backup_sender::host wal_actor::backup_host() {
               },
           .is_writing_snapshot = [this] { return parts_->snapshots.is_writing(); },
           .request_snapshot = [this] { context_.request_snapshot(); },
-          .self = [this] { return self<handle<role::backup::read, role::backup::close>>(); }};
+          .self = [this] { return self<handle<role::backup::read, role::backup::close>>(); },
+          .durable = [this] { return parts_->directory.log.durable(); },
+          .query = [this] { return log_query(); }};
+}
+
+history_query wal_actor::log_query() const {
+  const auto& directory = parts_->directory;
+  const auto& format = directory.format;
+  history_query query;
+  query.durable_end = directory.log.durable_end();
+  query.now = context_.ports.clock.wall();
+  query.instance = directory.instance;
+  query.keys = format.keys;
+  if (format.keys) query.nonce = random_nonce(format.random(nonce_size));
+  return query;
 }
 
 void wal_actor::open_backup(role::backup::open& message) {

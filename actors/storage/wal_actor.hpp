@@ -29,6 +29,7 @@ private:
   void append(messages::append& message);
   void drive(bool may_block);
   backup_sender::host backup_host();
+  [[nodiscard]] history_query log_query() const;
   void open_backup(role::backup::open& message);
   void report(std::uint64_t token);
   void stop();

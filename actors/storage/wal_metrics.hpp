@@ -37,13 +37,15 @@ struct wal_metrics {
                           "Transactions that are not durable yet.")),
         outdated_files(
             all.gauge("troupe_storage_outdated_files",
-                      "Files that are plain or use an older key, if encryption is on.")) {}
+                      "Files that are plain or use an older key, if encryption is on.")),
+        history_start(all.gauge("troupe_storage_history_start_seconds",
+                                "Unix time from which every state of the tree is retained.")) {}
 
   sdk::counter transactions, appended_bytes;
   sdk::histogram sync_seconds, batch_transactions;
   sdk::counter snapshots, snapshots_failed, snapshot_bytes;
   sdk::histogram snapshot_seconds;
-  sdk::gauge log_bytes, segments, snapshot_files, free_bytes, waiting, outdated_files;
+  sdk::gauge log_bytes, segments, snapshot_files, free_bytes, waiting, outdated_files, history_start;
 };
 
 }  // namespace troupe::storage

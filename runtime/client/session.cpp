@@ -41,6 +41,11 @@ kj::Promise<answer> session::backup(backup_writer write) {
   return machine_->backup(std::move(write));
 }
 
+kj::Promise<answer> session::history(history_request wanted, manifest_reader begin,
+                                     backup_writer write) {
+  return machine_->history(wanted, std::move(begin), std::move(write));
+}
+
 kj::Promise<answer> session::top() { return machine_->top(); }
 
 session_state session::state() const noexcept { return machine_->state(); }

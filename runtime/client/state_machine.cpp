@@ -282,6 +282,18 @@ kj::Promise<answer> session::state_machine::backup(backup_writer write) {
       .catch_([](kj::Exception&& error) { return failed_feature(error, "online backup"); });
 }
 
+kj::Promise<answer> session::state_machine::history(history_request wanted, manifest_reader begin,
+                                                    backup_writer write) {
+  return when_connected()
+      .then([this, wanted, begin = std::move(begin), write = std::move(write)] {
+        return state_ == session_state::connected ? connection_->history(wanted, begin, write)
+                                                  : history(wanted, begin, write);
+      })
+      .catch_([](kj::Exception&& error) {
+        return failed_feature(error, "history transfer; upgrade it, or use another member");
+      });
+}
+
 kj::Promise<answer> session::state_machine::top() {
   return when_connected()
       .then([this] { return state_ == session_state::connected ? connection_->top() : top(); })

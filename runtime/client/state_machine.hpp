@@ -43,6 +43,7 @@ public:
   kj::Promise<problem> close();
   kj::Promise<void> when_connected();
   kj::Promise<answer> backup(backup_writer write);
+  kj::Promise<answer> history(history_request wanted, manifest_reader begin, backup_writer write);
   kj::Promise<answer> top();
   capnp::Capability::Client recipe(std::string mount, capnp::InterfaceSchema interface) {
     return recipes_->mounted(std::move(mount), interface);

@@ -16,6 +16,7 @@ if(TROUPE_FUZZ)
     "${PROJECT_SOURCE_DIR}/actors/broadcast/codec/*.cpp"
     "${PROJECT_SOURCE_DIR}/actors/election/codec/*.cpp"
     "${PROJECT_SOURCE_DIR}/actors/peer/codec/*.cpp" "${PROJECT_SOURCE_DIR}/actors/peer/link/*.cpp"
+    "${PROJECT_SOURCE_DIR}/actors/storage/codec/*.cpp"
     "${PROJECT_SOURCE_DIR}/actors/storage/core/*.cpp"
     "${PROJECT_SOURCE_DIR}/actors/storage/files/*.cpp"
     "${PROJECT_SOURCE_DIR}/actors/tree/core/*.cpp" "${PROJECT_SOURCE_DIR}/actors/tree/codec/*.cpp"

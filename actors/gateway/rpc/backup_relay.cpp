@@ -53,8 +53,9 @@ void backup_relay::stop() {
   tree_.reset();
 }
 
-void backup_relay::open(identities caller, session_id session, callback done) {
-  admit(caller, true, audited(audit_protocol::native, caller, session, std::move(done)));
+void backup_relay::open(identities caller, session_id session, std::optional<history_request> history, callback done) {
+  const auto* command = history ? "history" : "backup";
+  admit(caller, true, history, audited(audit_protocol::native, command, caller, session, std::move(done)));
 }
 
 void backup_relay::on(role::backup::request& message) {
@@ -63,17 +64,17 @@ void backup_relay::on(role::backup::request& message) {
     caller.add(subject);
   if (message.digest) caller.authenticate("digest", message.digest, limits_.super_digest);
   limits_.logins.grant_super(caller);
-  auto done = audited(audit_protocol::http, caller.current(), {},
+  auto done = audited(audit_protocol::http, "backup", caller.current(), {},
                       [from = message.from, token = message.token](role::backup::reply&& reply) {
                         reply.token = token;
                         from.send(std::move(reply));
                       });
   if (!limits_.logins.admits(caller))
     return done({0, error_code::auth_failed, authentication_required});
-  admit(caller.current(), message.trusts_loopback, std::move(done));
+  admit(caller.current(), message.trusts_loopback, {}, std::move(done));
 }
 
-void backup_relay::admit(identities caller, bool trusts_loopback, callback done) {
+void backup_relay::admit(identities caller, bool trusts_loopback, std::optional<history_request> history, callback done) {
   using gateways::admin_access;
   using role::backup::requirement;
   const auto access =
@@ -97,7 +98,7 @@ void backup_relay::admit(identities caller, bool trusts_loopback, callback done)
   batch.front().what = write_op{sync_op{"/"}};
   desk_.submit(member, std::move(batch),
                std::make_unique<backup_sync>(
-                   tree_, role::backup::open{self_, token, std::move(caller), required}));
+                   tree_, role::backup::open{self_, token, std::move(caller), required, {}, history}));
   desk_.release(member);  // The desk keeps the member until it has answered.
 }
 
@@ -112,12 +113,12 @@ void backup_relay::on(role::backup::reply& message) {
   if (!entry.empty()) entry.mapped()(std::move(message));
 }
 
-backup_service::callback backup_relay::audited(audit_protocol protocol, identities caller,
+backup_service::callback backup_relay::audited(audit_protocol protocol, const char* command, identities caller,
                                                session_id session, callback done) const {
   if (!limits_.audit) return done;
-  return [audit = limits_.audit, protocol, caller = std::move(caller), session,
+  return [audit = limits_.audit, protocol, command, caller = std::move(caller), session,
           done = std::move(done)](role::backup::reply&& reply) {
-    audit->record({audit_event::admin, protocol, caller, session, "backup", "/", reply.error});
+    audit->record({audit_event::admin, protocol, caller, session, command, "/", reply.error});
     done(std::move(reply));
   };
 }

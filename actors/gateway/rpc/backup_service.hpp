@@ -2,6 +2,7 @@
 #pragma once
 
 #include <functional>
+#include <optional>
 
 #include <troupe/roles/backup.hpp>
 
@@ -12,7 +13,9 @@ public:
   /// Called once, possibly before the call that takes it returns.
   using callback = std::function<void(role::backup::reply&&)>;
 
-  virtual void open(identities caller, session_id session, callback done) = 0;
+  /// Opens a new snapshot, or else the files of `history`.
+  virtual void open(identities caller, session_id session, std::optional<history_request> history,
+ callback done) = 0;
   virtual void read(const role::backup::file& file, callback done) = 0;
 
 protected:

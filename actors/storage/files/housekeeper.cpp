@@ -24,12 +24,22 @@ sdk::io_status fill_with_zeros(sdk::file& file, std::uint64_t begin, std::uint64
 }  // namespace
 
 housekeeper::housekeeper(sdk::disk& disk, std::uint64_t instance, std::size_t snapshots_kept,
-                         shared_keys keys)
-    : disk_(disk), instance_(instance), snapshots_kept_(snapshots_kept), keys_(std::move(keys)) {
+                         shared_keys keys, retention_settings retention)
+    : disk_(disk), instance_(instance), snapshots_kept_(snapshots_kept), keys_(std::move(keys)),
+      retention_(retention), index_(disk, instance, keys_) {
   TROUPE_CHECK(snapshots_kept > 0, "retention keeps a snapshot for the recovery");
 }
 
 sdk::io_result<prepared_segment> housekeeper::prepare(const preparation& wanted) {
+  auto made = try_prepare(wanted);
+  if (made || !made.error().no_space()) return made;
+  // The free space does not show a quota, so retention may not have seen this coming.
+  const auto has_yielded = yield_history();
+  if (!has_yielded) return has_yielded.error();
+  return *has_yielded ? try_prepare(wanted) : made;
+}
+
+sdk::io_result<prepared_segment> housekeeper::try_prepare(const preparation& wanted) {
   if (wanted.grow) return grow(wanted);
   for (auto spare = spare_.begin(); spare != spare_.end(); ++spare) {
     const auto reader = segment_reader::open(disk_, instance_, *spare);
@@ -37,6 +47,7 @@ sdk::io_result<prepared_segment> housekeeper::prepare(const preparation& wanted)
     if (reader->size() < wanted.bytes) continue;
     const auto old = *spare;
     spare_.erase(spare);
+    extra_spare_bytes_ -= std::min(extra_spare_bytes_, reader->size());
     return recycle(old, wanted.number);
   }
   auto made = create(wanted);
@@ -51,11 +62,12 @@ sdk::io_status housekeeper::make_room() {
   for (; !spare_.empty(); spare_.pop_back()) {
     if (auto bad = disk_.remove(segment_path(spare_.back()))) return bad;
   }
+  extra_spare_bytes_ = 0;
   return disk_.sync_directory(log_directory);
 }
 
 sdk::io_result<prepared_segment> housekeeper::recycle(std::uint64_t old, std::uint64_t number) {
-  TROUPE_CHECK(old < oldest_needed_ && oldest_needed_ < number,
+  TROUPE_CHECK(old < oldest_retained_ && oldest_needed_ < number,
                "recycling neither takes nor overwrites a segment that recovery needs");
   if (auto bad = disk_.rename(segment_path(old), segment_path(number))) return *bad;
   return settle(number);
@@ -88,72 +100,132 @@ sdk::io_result<prepared_segment> housekeeper::grow(const preparation& wanted) {
   return grown;
 }
 
-sdk::io_status housekeeper::tidy(std::uint64_t durable_segment) {
-  const auto covered = tidy_snapshots();
-  if (!covered) return covered.error();
-  if (!*covered) return {};
-  return tidy_segments(**covered, durable_segment);
+sdk::io_result<history_survey> housekeeper::survey(std::uint64_t durable_segment, wall_time now) {
+  durable_segment_ = durable_segment;
+  now_ = now;
+  auto found = index_.survey(oldest_retained_, durable_segment, now);
+  if (found) oldest_ = found->bases.empty() ? std::nullopt : std::optional{found->bases.front()};
+  return found;
 }
 
-sdk::io_result<std::optional<zxid>> housekeeper::tidy_snapshots() {
-  auto all = list_snapshots(disk_);
-  if (!all) return all.error();
-  std::optional<zxid> oldest_kept, covered;
-  std::vector<std::string> superfluous;
-  std::size_t kept = 0;
-  for (auto at = all->rbegin(); at != all->rend(); ++at) {
-    if (oldest_kept && held_.contains(*at)) {
-      covered = *at;
-      continue;
-    }
-    if (oldest_kept) {
-      superfluous.push_back(snapshot_path(*at));
-      sound_.erase(*at);
-      continue;
-    }
-    if (!sound_.contains(*at)) {
-      const auto reader = snapshot_reader::open(disk_, instance_, *at, keys_);
-      if (!reader || (*reader)->verify()) continue;
-      sound_.insert(*at);
-    }
-    if (++kept == snapshots_kept_) covered = oldest_kept = *at;
+sdk::io_status housekeeper::tidy(std::uint64_t durable_segment, wall_time now) {
+  durable_segment_ = durable_segment;
+  now_ = now;
+  return tidy_with(retention_);
+}
+
+sdk::io_result<retention_review> housekeeper::review(std::uint64_t durable_segment, wall_time now,
+                                                     bool may_remove) {
+  const auto before = oldest_;
+  const auto found = survey(durable_segment, now);
+  if (!found) return found.error();
+  if (may_remove && is_due(*found, retention_)) {
+    if (auto bad = tidy_with(retention_)) return *bad;
+    return retention_review{oldest_needed_, true};
   }
-  TROUPE_CHECK(superfluous.empty() || kept == snapshots_kept_,
+  retention_review done{0, oldest_ != before};
+  const auto& snapshots = found->snapshots;
+  // A learner may receive the newest valid snapshot, and then needs the log after it.
+  if (snapshots.size() >= snapshots_kept_ && !sound_.empty()) {
+    const auto floor = std::min(snapshots[snapshots.size() - snapshots_kept_], *sound_.rbegin());
+    done.oldest_needed = found->segment_after(or_older_hold(floor));
+  }
+  return done;
+}
+
+sdk::io_result<bool> housekeeper::yield_history() {
+  if (retention_.age == nanoseconds{0}) return false;
+  const auto found = survey(durable_segment_, now_);
+  if (!found) return found.error();
+  if (!is_due(*found, {})) return false;
+  if (auto bad = tidy_with({})) return *bad;
+  return true;
+}
+
+bool housekeeper::is_valid(zxid snapshot) {
+  if (sound_.contains(snapshot)) return true;
+  const auto reader = snapshot_reader::open(disk_, instance_, snapshot, keys_);
+  if (!reader || (*reader)->verify()) return false;
+  sound_.insert(snapshot);
+  return true;
+}
+
+zxid housekeeper::or_older_hold(zxid at) const {
+  return held_.empty() ? at : std::min(at, *held_.begin());
+}
+
+retention_plan housekeeper::plan(const history_survey& found, zxid floor,
+                                 const retention_settings& retention) {
+  const auto last = std::ranges::find(found.bases, floor, &history_base::at);
+  if (last == found.bases.end()) return {{floor}, 0};
+  return plan_retention({found.bases.begin(), last + 1}, retention, now_,
+                        disk_.free_bytes() + extra_spare_bytes_);
+}
+
+bool housekeeper::is_due(const history_survey& found, const retention_settings& retention) {
+  if (found.snapshots.size() < snapshots_kept_ || found.log.empty()) return false;
+  const auto floor = found.snapshots[found.snapshots.size() - snapshots_kept_];
+  const auto planned = plan(found, floor, retention);
+  const auto is_dropped = [&](zxid at) {
+    return at < floor && !held_.contains(at) && !std::ranges::binary_search(planned.kept, at);
+  };
+  return std::ranges::any_of(found.snapshots, is_dropped) ||
+         found.segment_after(or_older_hold(planned.kept.front())) > found.log.front().number ||
+         extra_spare_bytes_ > planned.spare_bytes;
+}
+
+sdk::io_status housekeeper::tidy_with(const retention_settings& retention) {
+  const auto found = survey(durable_segment_, now_);
+  if (!found) return found.error();
+  std::size_t valid = 0;
+  for (auto floor = found->snapshots.rbegin(); floor != found->snapshots.rend(); ++floor) {
+    if (!is_valid(*floor) || ++valid < snapshots_kept_) continue;
+    const auto planned = plan(*found, *floor, retention);
+    if (auto bad = tidy_snapshots(*found, *floor, planned)) return bad;
+    if (auto bad = tidy_segments(*found, *floor, planned)) return bad;
+    const auto left = survey(durable_segment_, now_);
+    return left ? sdk::io_status{} : left.error();
+  }
+  return {};
+}
+
+sdk::io_status housekeeper::tidy_snapshots(const history_survey& found, zxid floor,
+                                           const retention_plan& kept) {
+  std::vector<std::string> superfluous;
+  for (const auto at : found.snapshots) {
+    if (at >= floor || held_.contains(at) || std::ranges::binary_search(kept.kept, at)) continue;
+    superfluous.push_back(snapshot_path(at));
+    sound_.erase(at);
+  }
+  TROUPE_CHECK(sound_.size() >= snapshots_kept_,
                "a snapshot is removed only if enough valid ones stay");
   const auto is_held = [&](const std::string& path) {
     return std::ranges::any_of(held_, [&](zxid at) { return snapshot_path(at) == path; });
   };
   TROUPE_AUDIT(std::ranges::none_of(superfluous, is_held), "retention removes no held snapshot");
-  if (auto bad = retire(disk_, snapshot_directory, superfluous)) return *bad;
-  return covered;
+  return retire(disk_, snapshot_directory, superfluous);
 }
 
-sdk::io_status housekeeper::tidy_segments(zxid covered, std::uint64_t durable_segment) {
-  const auto names = disk_.list(log_directory);
-  if (!names) return names.error();
-  std::vector<std::uint64_t> numbers;
-  std::uint64_t first_needed = 0;
-  for (const auto& name : *names) {
-    const auto number = number_in(name, ".log");
-    if (!number || *number > durable_segment) continue;
-    auto reader = segment_reader::open(disk_, instance_, *number);
-    if (!reader) return reader.error();
-    const auto found = reader->header();
-    if (!found) return found.error();
-    if (found->header && found->header->previous <= covered) first_needed = *number;
-    numbers.push_back(*number);
-  }
-  std::erase_if(numbers, [&](std::uint64_t number) { return number >= first_needed; });
-  TROUPE_CHECK(first_needed <= durable_segment, "retention keeps the segment where the log ends");
-  oldest_needed_ = first_needed;
+sdk::io_status housekeeper::tidy_segments(const history_survey& found, zxid floor,
+                                          const retention_plan& kept) {
+  oldest_needed_ = found.segment_after(or_older_hold(floor));
+  oldest_retained_ = found.segment_after(or_older_hold(kept.kept.front()));
+  TROUPE_CHECK(oldest_retained_ <= oldest_needed_ && oldest_needed_ <= durable_segment_,
+               "retention keeps the segment where the log ends");
   spare_.clear();
-  while (!numbers.empty() && spare_.size() < spares) {
-    spare_.push_back(numbers.back());
-    numbers.pop_back();
-  }
+  extra_spare_bytes_ = 0;
   std::vector<std::string> superfluous;
-  for (const auto number : numbers)
-    superfluous.push_back(segment_path(number));
+  for (auto old = found.segments.rbegin(); old != found.segments.rend(); ++old) {
+    if (old->number >= oldest_retained_) continue;
+    const bool is_extra = spare_.size() >= spares;
+    if (is_extra && (!superfluous.empty() || extra_spare_bytes_ + old->bytes > kept.spare_bytes)) {
+      superfluous.push_back(segment_path(old->number));
+      continue;
+    }
+    spare_.push_back(old->number);
+    if (is_extra) extra_spare_bytes_ += old->bytes;
+  }
+  std::ranges::reverse(superfluous);
   return retire(disk_, log_directory, superfluous);
 }
 
@@ -161,11 +233,7 @@ sdk::io_result<std::unique_ptr<snapshot_reader>> housekeeper::hold_newest() {
   const auto all = list_snapshots(disk_);
   if (!all) return all.error();
   for (auto at = all->rbegin(); at != all->rend(); ++at) {
-    if (!sound_.contains(*at)) {
-      const auto checked = snapshot_reader::open(disk_, instance_, *at, keys_);
-      if (!checked || (*checked)->verify()) continue;
-      sound_.insert(*at);
-    }
+    if (!is_valid(*at)) continue;
     auto reader = snapshot_reader::open(disk_, instance_, *at, keys_);
     if (!reader) continue;
     held_.insert(*at);
@@ -183,10 +251,13 @@ void housekeeper::begin_anew(zxid snapshot) {
   spare_.clear();
   held_.clear();
   sound_ = {snapshot};
+  oldest_.reset();
+  oldest_retained_ = extra_spare_bytes_ = 0;
 }
 
 sdk::io_result<disk_usage> housekeeper::usage() {
   disk_usage found;
+  found.oldest = oldest_;
   const auto names = disk_.list(log_directory);
   if (!names) return names.error();
   for (const auto& name : *names) {
@@ -201,16 +272,6 @@ sdk::io_result<disk_usage> housekeeper::usage() {
   if (!snapshots) return snapshots.error();
   found.snapshots = snapshots->size();
   if (!snapshots->empty()) found.newest_snapshot = snapshots->back();
-  return found;
-}
-
-sdk::io_result<std::vector<zxid>> list_snapshots(sdk::disk& disk) {
-  const auto names = disk.list(snapshot_directory);
-  if (!names) return names.error();
-  std::vector<zxid> found;
-  for (const auto& name : *names) {
-    if (const auto at = number_in(name, ".snapshot")) found.push_back({*at});
-  }
   return found;
 }
 

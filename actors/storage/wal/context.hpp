@@ -31,6 +31,7 @@ struct wal_settings {
   bool direct_writes = true;
   bool compress = false;
   std::optional<std::string> key_file = {};
+  retention_settings retention = {};
 };
 
 /// A part's view of its actor. Only the actor changes these fields.
@@ -62,7 +63,7 @@ struct data_directory {
   data_directory(const wal_context& context, file_format chosen, const recovered_facts& found)
       : instance(found.identity.instance), format(std::move(chosen)),
         keeper(std::make_shared<housekeeper>(context.ports.disk, instance,
-                                             context.settings.snapshots_kept, format.keys)),
+                                             context.settings.snapshots_kept, format.keys, context.settings.retention)),
         log(context.settings.journal,
             {.committed = found.log.committed,
              .end = found.log.end,
@@ -79,6 +80,16 @@ struct data_directory {
   /// The durable part of the log that follows `after`.
   [[nodiscard]] log_extent extent_after(zxid after) const {
     return {log.history().segments_after(after), log.durable_end(), log.durable()};
+  }
+
+  /// Removes the retained history after a write has run out of space.
+  void yield_history(wal_context& context) const {
+    context.jobs.run(
+        lane::files, [files = keeper] { return files->yield_history(); },
+        [&context](const sdk::io_result<bool>& done) {
+          if (!done && !done.error().may_pass())
+            context.fail_on_disk_error("old history cannot be removed", done.error());
+        });
   }
 
   const std::uint64_t instance;

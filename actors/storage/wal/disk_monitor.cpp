@@ -40,6 +40,8 @@ void disk_monitor::publish() {
   metrics.log_bytes.set(usage_.log_bytes);
   metrics.segments.set(usage_.segments);
   metrics.snapshot_files.set(usage_.snapshots);
+  const auto oldest = usage_.oldest ? usage_.oldest->time : context_.ports.clock.wall();
+  metrics.history_start.set(static_cast<double>(oldest.ms) / 1000);
   if (context_.stopping) return;
   refresh_encryption();
   if (std::exchange(measuring_free_space_, true)) return;
@@ -56,6 +58,7 @@ void disk_monitor::report_usage(status_fields& fields) const {
   fields.emplace_back("log_bytes", std::to_string(usage_.log_bytes));
   fields.emplace_back("snapshots", std::to_string(usage_.snapshots));
   fields.emplace_back("snapshot_zxid", to_text(usage_.newest_snapshot));
+  if (usage_.oldest) fields.emplace_back("history_start_zxid", to_text(usage_.oldest->at));
 }
 
 void disk_monitor::report_encryption(status_fields& fields) const {

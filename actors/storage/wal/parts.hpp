@@ -2,6 +2,7 @@
 #pragma once
 
 #include "actors/storage/wal/epoch_store.hpp"
+#include "actors/storage/wal/history_trimmer.hpp"
 #include "actors/storage/wal/range_reader.hpp"
 #include "actors/storage/wal/segment_supplier.hpp"
 #include "actors/storage/wal/snapshot_installer.hpp"
@@ -23,7 +24,8 @@ struct wal_parts {
                  }),
         changes(context, directory, appender, monitor), ranges(context, directory, changes),
         transfers(context, directory, changes),
-        installer(context, directory, changes, snapshots, transfers, backups) {
+        installer(context, directory, changes, snapshots, transfers, backups),
+        trimmer(context, directory, changes, monitor) {
     monitor.open(directory, found.outdated);
   }
 
@@ -37,6 +39,7 @@ struct wal_parts {
   range_reader ranges;
   snapshot_transfers transfers;
   snapshot_installer installer;
+  history_trimmer trimmer;
 };
 
 }  // namespace troupe::storage

@@ -52,6 +52,7 @@ void snapshot_installer::on_step(const std::shared_ptr<snapshot_writer>& file,
   sdk::log::warning("installation_given_up",
                     {{"zxid", to_text(base_.zxid)}, {"reason", error->message}});
   abandon();
+  if (error->no_space()) directory_.yield_history(context_);
   context_.history_client.send(messages::install_progress{.failed = true});
 }
 
@@ -75,6 +76,8 @@ void snapshot_installer::complete_file() {
   backups_.abort("this member is loading a snapshot from the leader");
   snapshots_.abort("the leader's snapshot replaces this server's history");
   transfers_.invalidate();
+  // The old files move to a directory where they would no longer yield to a filling disk.
+  if (old_history_.diverged == 0) directory_.yield_history(context_);
   context_.jobs.run(
       lane::files, [file = file_, hash = base_.hash] { return file->complete(hash); },
       [this](const sdk::io_status& error) {

@@ -40,6 +40,7 @@ void snapshot_taker::add(const blob& chunk) {
 void snapshot_taker::on_step(const sdk::io_status& error) {
   if (!file_) return;
   if (!error) return context_.snapshot_client.send(messages::snapshot_progress{});
+  if (error->no_space()) directory_.yield_history(context_);
   if (error->may_pass()) return abort(error->message);
   context_.fail_on_disk_error("a snapshot cannot be written", *error);
 }
@@ -61,10 +62,10 @@ void snapshot_taker::finish() {
   context_.jobs.run(
       lane::files,
       [file = file_, keeper = directory_.keeper, hash = *hash,
-       durable_segment = directory_.log.durable_end().segment] {
+       durable_segment = directory_.log.durable_end().segment, now = context_.ports.clock.wall()] {
         if (auto error = file->finish(hash)) return outcome{std::move(error)};
         keeper->trust(file->at());
-        auto error = keeper->tidy(durable_segment);
+        auto error = keeper->tidy(durable_segment, now);
         return outcome{std::move(error), keeper->oldest_needed()};
       },
       [this](const outcome& done) {

@@ -1,7 +1,9 @@
 #include "runtime/client/codec/backup.hpp"
 
+#include <algorithm>
 #include <cstdint>
 #include <utility>
+#include <variant>
 
 #include "runtime/client/codec/answers.hpp"
 
@@ -36,6 +38,17 @@ kj::Promise<void> download_chunks(backup_download& state) {
       });
 }
 
+history_manifest decode_manifest(api::HistoryManifest::Reader from) {
+  history_manifest manifest{static_cast<history_outcome>(from.getOutcome()),
+                            {from.getPoint()},
+                            {from.getPointTimeMs()},
+                            {from.getNewest()},
+                            {}};
+  for (const auto file : from.getFiles())
+    manifest.files.push_back({file.getPath().cStr(), file.getSize()});
+  return manifest;
+}
+
 }  // namespace
 
 kj::Promise<answer> download_backup(api::Session::Client from, backup_writer write) {
@@ -51,6 +64,36 @@ kj::Promise<answer> download_backup(api::Session::Client from, backup_writer wri
           state.file = response.getFile();
           state.missing_bytes = response.getSize();
           state.result.zxid = {response.getZxid()};
+        }
+        return download_chunks(state);
+      })
+      .then([&state] { return std::move(state.result); })
+      .attach(kj::mv(owned));
+}
+
+kj::Promise<answer> download_history(api::Session::Client from, const history_request& wanted,
+                                     manifest_reader begin, backup_writer write) {
+  auto owned = kj::heap<backup_download>();
+  auto& state = *owned;
+  state.write = std::move(write);
+  auto request = from.historyRequest();
+  if (const auto* id = std::get_if<zxid>(&wanted.point))
+    request.setZxid(id->value);
+  else
+    request.setTimeMs(std::max<std::int64_t>(std::get<wall_time>(wanted.point).ms, 1));
+  request.setWithSnapshot(wanted.with_snapshot);
+  return request.send()
+      .then([&state, begin = std::move(begin)](
+                capnp::Response<api::Session::HistoryResults>&& response) {
+        if (response.hasRefused()) {
+          state.result.why = decode(response.getRefused());
+        } else {
+          const auto manifest = decode_manifest(response.getManifest());
+          state.file = response.getFile();
+          for (const auto& file : manifest.files)
+            state.missing_bytes += file.size;
+          state.result.zxid = manifest.newest;
+          begin(manifest);
         }
         return download_chunks(state);
       })

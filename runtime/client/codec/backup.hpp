@@ -9,5 +9,8 @@ namespace troupe::client::codec {
 
 /// As `session::backup`, but the promise fails if the connection is lost.
 kj::Promise<answer> download_backup(api::Session::Client from, backup_writer write);
+/// The same for `session::history`.
+kj::Promise<answer> download_history(api::Session::Client from, const history_request& wanted,
+                                     manifest_reader begin, backup_writer write);
 
 }  // namespace troupe::client::codec

@@ -160,6 +160,11 @@ public:
     return download_backup(session_, std::move(write));
   }
 
+  kj::Promise<answer> history(const history_request& wanted, manifest_reader begin,
+                              backup_writer write) override {
+    return download_history(session_, wanted, std::move(begin), std::move(write));
+  }
+
   kj::Promise<answer> top() override {
     return session_.topRequest().send().then([](auto&& response) {
       answer result;

@@ -85,6 +85,8 @@ public:
   virtual kj::Promise<stream_opening> stream(const stream_wish& what,
                                              std::weak_ptr<stream_host> told) = 0;
   virtual kj::Promise<answer> backup(backup_writer write) = 0;
+  virtual kj::Promise<answer> history(const history_request& wanted, manifest_reader begin,
+                                      backup_writer write) = 0;
   virtual kj::Promise<answer> top() = 0;
   virtual kj::Promise<problem> close() = 0;
   /// When the connection is lost.

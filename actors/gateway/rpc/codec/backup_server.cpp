@@ -44,11 +44,23 @@ private:
   const std::shared_ptr<const role::backup::file> file_;
 };
 
-}  // namespace
+void put_manifest(api::HistoryManifest::Builder into, const history_manifest& manifest) {
+  into.setOutcome(static_cast<api::HistoryManifest::Outcome>(manifest.outcome));
+  into.setPoint(manifest.point.value);
+  into.setPointTimeMs(manifest.point_time.ms);
+  into.setNewest(manifest.newest.value);
+  auto files = into.initFiles(static_cast<unsigned>(manifest.files.size()));
+  for (unsigned i = 0; i < files.size(); ++i) {
+    files[i].setPath(manifest.files[i].path);
+    files[i].setSize(manifest.files[i].size);
+  }
+}
 
-kj::Promise<void>
-open_backup(const std::shared_ptr<link_context>& link, std::uint64_t session,
-            capnp::CallContext<api::Session::BackupParams, api::Session::BackupResults> context) {
+/// `describe` fills in the results that the two calls do not share.
+template <class Context, class Describe>
+kj::Promise<void> open_transfer(const std::shared_ptr<link_context>& link, std::uint64_t session,
+                                const std::optional<history_request>& history, Context context,
+                                Describe describe) {
   const auto client = link->live().client(session);
   if (!client || link->backups == nullptr) {
     const auto error = client ? error_code::unimplemented : error_code::session_expired;
@@ -56,15 +68,38 @@ open_backup(const std::shared_ptr<link_context>& link, std::uint64_t session,
     return kj::READY_NOW;
   }
   return await_backup_reply([&](auto done) {
-           link->backups->open(client->second, client->first, std::move(done));
+           link->backups->open(client->second, client->first, history, std::move(done));
          })
-      .then([link, context](role::backup::reply&& reply) mutable {
+      .then([link, context, describe](role::backup::reply&& reply) mutable {
         auto results = context.getResults();
         if (reply.error != error_code::ok) return put_backup_error(results.initRefused(), reply);
-        results.setZxid(reply.file->at.value);
-        results.setSize(reply.file->size);
+        describe(results, *reply.file);
         results.setFile(kj::heap<backup_file_server>(link, std::move(reply.file)));
       });
+}
+
+}  // namespace
+
+kj::Promise<void>
+open_backup(const std::shared_ptr<link_context>& link, std::uint64_t session,
+            capnp::CallContext<api::Session::BackupParams, api::Session::BackupResults> context) {
+  return open_transfer(link, session, {}, context, [](auto results, const auto& file) {
+    results.setZxid(file.at.value);
+    results.setSize(file.size);
+  });
+}
+
+kj::Promise<void>
+open_history(const std::shared_ptr<link_context>& link, std::uint64_t session,
+             capnp::CallContext<api::Session::HistoryParams, api::Session::HistoryResults> context) {
+  const auto params = context.getParams();
+  history_request wanted{zxid{params.getZxid()}, params.getWithSnapshot()};
+  if (params.getTimeMs() != 0) wanted.point = wall_time{params.getTimeMs()};
+  return open_transfer(link, session, wanted, context, [](auto results, const auto& file) {
+    if (file.history) return put_manifest(results.initManifest(), *file.history);
+    put_backup_error(results.initRefused(),
+                     {0, error_code::unimplemented, "this server's storage retains no history"});
+  });
 }
 
 }  // namespace troupe::rpc::codec

@@ -1,4 +1,4 @@
-/// The call `Session.backup`, and the capability that it returns.
+/// The calls `Session.backup` and `Session.history`, and the capability that they return.
 #pragma once
 
 #include <cstdint>
@@ -14,5 +14,8 @@ namespace troupe::rpc::codec {
 kj::Promise<void>
 open_backup(const std::shared_ptr<link_context>& link, std::uint64_t session,
             capnp::CallContext<api::Session::BackupParams, api::Session::BackupResults> context);
+kj::Promise<void>
+open_history(const std::shared_ptr<link_context>& link, std::uint64_t session,
+             capnp::CallContext<api::Session::HistoryParams, api::Session::HistoryResults> context);
 
 }  // namespace troupe::rpc::codec

@@ -38,6 +38,9 @@ public:
   kj::Promise<void> backup(BackupContext context) override {
     return open_backup(link_, number_, context);
   }
+  kj::Promise<void> history(HistoryContext context) override {
+    return open_history(link_, number_, context);
+  }
 
   /// Does what was not called through the RPC system. The list stays with the caller.
   void run(std::vector<operation>&& operations, std::unique_ptr<link_context::batch> to);

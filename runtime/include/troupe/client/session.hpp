@@ -11,6 +11,7 @@
 
 #include <kj/async.h>
 
+#include <troupe/base/history_transfer.hpp>
 #include <troupe/base/tls.hpp>
 #include <troupe/client/operations.hpp>
 
@@ -80,6 +81,8 @@ struct listener {
 
 /// Takes the next bytes of a backup file. Returns false to cancel the backup.
 using backup_writer = std::function<bool(std::string_view)>;
+/// Takes the list of files of a history transfer, before their bytes.
+using manifest_reader = std::function<void(const history_manifest&)>;
 
 /// A session with a deployment. It connects by itself, goes on with the same session when the
 /// connection is lost, also at another server, and tells by itself that the session is lost when no
@@ -115,6 +118,8 @@ public:
   /// Passes an online backup (docs/backup.md) to `write`. The file is complete only if the answer
   /// is ok, and contains everything up to the answer's zxid. A lost connection ends the backup.
   kj::Promise<answer> backup(backup_writer write);
+  /// As `backup`, but passes files of the server's retained history, one after another.
+  kj::Promise<answer> history(history_request wanted, manifest_reader begin, backup_writer write);
   /// Returns the server's busiest clients and mounts (docs/monitoring.md) as JSON in `read.data`.
   kj::Promise<answer> top();
 

@@ -1,5 +1,6 @@
 /// Online backups. A request passes the native gateway, which syncs with the leader, and the tree,
-/// which checks the permission. Storage then serves a snapshot file, one chunk per `read`.
+/// which checks the permission. Storage then serves a snapshot file, or the files of its retained
+/// history, one chunk per `read`.
 #pragma once
 
 #include <cstdint>
@@ -12,6 +13,7 @@
 #include <troupe/base/acl.hpp>
 #include <troupe/base/blob.hpp>
 #include <troupe/base/error_code.hpp>
+#include <troupe/base/history_transfer.hpp>
 #include <troupe/base/ids.hpp>
 #include <troupe/roles/handle.hpp>
 
@@ -41,11 +43,12 @@ struct close {
   std::uint64_t transfer = 0;
 };
 
-/// A snapshot that storage keeps for one client, until this object is destroyed.
+/// The files that storage keeps for one client, until this object is destroyed.
 class file {
 public:
-  file(handle<read, close> storage, std::uint64_t transfer, zxid last, std::uint64_t bytes)
-      : at(last), size(bytes), storage_(std::move(storage)), transfer_(transfer) {}
+  file(handle<read, close> storage, std::uint64_t transfer, zxid last, std::uint64_t bytes,
+       std::optional<history_manifest> files = {})
+      : at(last), size(bytes), history(std::move(files)), storage_(std::move(storage)), transfer_(transfer) {}
   ~file() { storage_.send(close{transfer_}); }
   file(const file&) = delete;
   file& operator=(const file&) = delete;
@@ -54,8 +57,9 @@ public:
     storage_.send(read{std::move(from), token, transfer_});
   }
 
-  const zxid at;             ///< The last transaction that the snapshot contains.
+  const zxid at;             ///< The last transaction that the files contain.
   const std::uint64_t size;  ///< The sum of all chunks.
+  const std::optional<history_manifest> history;  ///< Set if `open::history` was.
 
 private:
   const handle<read, close> storage_;
@@ -76,6 +80,7 @@ struct open {
   identities caller;
   requirement required = requirement::exclusive_grant;
   zxid at_least = {};  ///< Set by the tree.
+  std::optional<history_request> history = {};  ///< Asks for this instead of a new snapshot.
 };
 
 /// From the HTTP gateway to the native gateway. The identities are as in `api::request`.
