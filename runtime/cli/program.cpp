@@ -7,6 +7,7 @@
 
 #include "runtime/cli/backup/commands.hpp"
 #include "runtime/cli/commands.hpp"
+#include "runtime/cli/history/changes_command.hpp"
 #include "runtime/cli/migration.hpp"
 #include "runtime/cli/parser.hpp"
 #include "runtime/cli/security/init_security.hpp"
@@ -235,6 +236,7 @@ int parse_and_do(int argc, const char* const* argv, const surroundings& around) 
     for (const auto& declare : modules)
       declare(host);
     add_top_verb(app, host.take);
+    history::add_changes_verb(app, host.take);
     const auto result = commands.parse(words);
     return result.what == parse_result::kind::parsed ? code : report(result, commands, around);
   } catch (const std::exception& problem) {

@@ -14,7 +14,6 @@
 #include "actors/storage/core/file_names.hpp"
 #include "actors/storage/files/clean_mark.hpp"
 #include "actors/storage/files/housekeeper.hpp"
-#include "actors/storage/files/log_walk.hpp"
 #include "actors/storage/files/tail_note.hpp"
 #include "actors/tree/codec/txn_codec.hpp"
 #include "runtime/reactor/posix_disk.hpp"
@@ -188,16 +187,24 @@ std::optional<failure> stored_history::read_log(zxid after, const visitor& visit
   if (segments.empty()) return {};
   storage::log_walk walk{
       *disk_, identity_.instance, {std::move(segments), log_.end, log_.last.zxid}, keys_};
+  return decode_log(*disk_, walk, after,
+                    [&](const txn& decided, std::uint64_t) { return visit(decided); });
+}
+
+std::optional<failure>
+decode_log(const sdk::disk& disk, storage::log_walk& walk, zxid after,
+           const std::function<result<bool>(const txn&, std::uint64_t history_hash)>& visit) {
   while (true) {
     const auto record = walk.next();
     if (!record) return failure{record.error().message};
     if (!*record) return {};
     if ((*record)->zxid <= after) continue;
     const auto decoded = tree::codec::decode(blob{(*record)->body});
-    const auto more = decoded ? visit(*decoded) : result<bool>{decoded.error()};
+    const auto more =
+        decoded ? visit(*decoded, walk.place().point.hash) : result<bool>{decoded.error()};
     if (!more) {
       const auto end = walk.place().at;
-      return failure{disk_->full_path(storage::segment_path(end.segment)) + ": transaction " +
+      return failure{disk.full_path(storage::segment_path(end.segment)) + ": transaction " +
                      storage::to_text((*record)->zxid) + " near offset " +
                      std::to_string(end.offset) + " is invalid: " + more.error().message};
     }

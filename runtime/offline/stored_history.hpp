@@ -12,6 +12,7 @@
 #include <troupe/base/txn.hpp>
 
 #include "actors/storage/files/log_scan.hpp"
+#include "actors/storage/files/log_walk.hpp"
 #include "actors/storage/files/server_files.hpp"
 #include "actors/storage/files/snapshot_reader.hpp"
 
@@ -72,6 +73,12 @@ private:
   storage::scanned_log log_;
   bool clean_ = false;
 };
+
+/// Decodes the transactions of `walk` after `after`, and passes each with the history hash after
+/// it. An error gets the file and the offset.
+std::optional<failure>
+decode_log(const sdk::disk& disk, storage::log_walk& walk, zxid after,
+           const std::function<result<bool>(const txn&, std::uint64_t history_hash)>& visit);
 
 /// Fails, with advice, if `file` is encrypted with a key that `keys` lacks.
 std::optional<failure> check_key(sdk::disk& disk, const std::string& file,

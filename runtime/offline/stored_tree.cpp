@@ -29,6 +29,26 @@ result<storage::snapshot_header> read_backup_header(sdk::disk& disk, const std::
 
 }  // namespace
 
+/// An offline tree has no watches and no readers, so these stay empty.
+struct stored_tree::apply_context {
+  tree::watch_table watches;
+  tree::change_feed changes{0};
+  std::vector<tree::effect::any> effects;
+};
+
+stored_tree::stored_tree() : context_(std::make_unique<apply_context>()) {}
+stored_tree::stored_tree(stored_tree&&) noexcept = default;
+stored_tree& stored_tree::operator=(stored_tree&&) noexcept = default;
+stored_tree::~stored_tree() = default;
+
+std::optional<failure> stored_tree::apply(const txn& decided, std::uint64_t history_hash) {
+  tree::applier applier{*state_, context_->watches, context_->changes, context_->effects};
+  const auto problem = applier.apply(decided);
+  if (!problem.empty()) return failure{std::string{problem}};
+  history_hash_ = history_hash;
+  return {};
+}
+
 result<stored_tree> stored_tree::load(const std::string& path, const std::string& key_file) {
   const auto keys = read_keys(key_file);
   if (!keys) return keys.error();
@@ -51,13 +71,8 @@ result<stored_tree> stored_tree::load(const stored_history& history) {
     const auto path = history.disk().full_path(storage::snapshot_path(history.base()));
     if (auto bad = loaded.read_snapshot(**reader, path)) return *bad;
   }
-  tree::watch_table no_watches;
-  tree::change_feed no_changes{0};
-  std::vector<tree::effect::any> no_effects;
   const auto apply = [&](const txn& decided) -> result<bool> {
-    tree::applier applier{*loaded.state_, no_watches, no_changes, no_effects};
-    const auto problem = applier.apply(decided);
-    if (!problem.empty()) return failure{std::string{problem}};
+    if (auto bad = loaded.apply(decided, 0)) return *bad;
     return true;
   };
   if (auto bad = history.read_log(history.base(), apply)) return *bad;
@@ -73,6 +88,11 @@ result<stored_tree> stored_tree::load_backup(const std::string& file,
   if (std::filesystem::is_directory(file, ignored))
     return failure{file + " is a directory, not a backup file; 'troupe inspect' reads directories"};
   reactor::posix_disk disk{"."};
+  return load_snapshot(disk, file, keys);
+}
+
+result<stored_tree> stored_tree::load_snapshot(sdk::disk& disk, const std::string& file,
+                                               const storage::shared_keys& keys) {
   const auto header = read_backup_header(disk, file);
   if (!header) return header.error();
   if (auto bad = check_key(disk, file, keys)) return *bad;

@@ -1,14 +1,11 @@
 // `troupe inspect`: verifies and describes a data directory.
-#include <array>
 #include <filesystem>
 #include <memory>
 #include <ostream>
-#include <variant>
-
-#include <troupe/commands/times.hpp>
 
 #include "runtime/cli/backup/commands.hpp"
 #include "runtime/cli/backup/support.hpp"
+#include "runtime/cli/history/transaction_text.hpp"
 #include "runtime/cli/shell/words.hpp"
 #include "runtime/offline/inspection.hpp"
 
@@ -24,72 +21,18 @@ struct inspect_options {
   std::uint32_t depth = 3;
 };
 
-/// Describes one change of a transaction. The session secret is never shown.
-struct change_describer {
-  json operator()(const change::create_node& change) const {
-    static constexpr std::array kinds{"persistent", "ephemeral", "container", "ttl"};
-    json object{{"op", "create"},
-                {"path", change.path},
-                {"kind", kinds.at(static_cast<std::size_t>(change.kind))},
-                {"bytes", change.data.size()}};
-    if (change.kind == node_kind::ttl) object["ttl_ms"] = change.ttl_ms;
-    set_data_member(object, change.data);
-    object["acl"] = acl_json(change.acl);
-    return object;
-  }
-  json operator()(const change::delete_node& change) const {
-    return {{"op", "delete"}, {"path", change.path}};
-  }
-  json operator()(const change::set_data& change) const {
-    json object{{"op", "set"},
-                {"path", change.path},
-                {"version", change.version},
-                {"bytes", change.data.size()}};
-    set_data_member(object, change.data);
-    return object;
-  }
-  json operator()(const change::set_acl& change) const {
-    return {{"op", "set_acl"}, {"path", change.path}, {"acl", acl_json(change.acl)}};
-  }
-  json operator()(const change::checked& change) const {
-    return {{"op", "check"}, {"path", change.path}};
-  }
-  json operator()(const change::create_session& change) const {
-    return {{"op", "create_session"}, {"timeout_ms", change.timeout.count()}};
-  }
-  json operator()(const change::close_session& change) const {
-    return {{"op", "close_session"}, {"cause", to_string(change.cause)}};
-  }
-  json operator()(const change::set_secret&) const { return {{"op", "set_secret"}}; }
-  json operator()(const change::answered&) const { return {{"op", "record_reply"}}; }
-};
-
-/// Data and ACLs can be long, so only JSON has them.
-std::string change_text(const json& change) {
-  auto text = change.at("op").get<std::string>();
-  for (const auto& member : change.items()) {
-    const auto& key = member.key();
-    if (key == "op" || key == "acl" || key.starts_with("data")) continue;
-    text += (key == "path" ? " " : " " + key + "=") + value_text(member.value());
-  }
-  return text;
-}
-
 void print_transaction(printer& show, const txn& decided, bool is_committed) {
-  const auto prefix = to_string(decided.zxid) + (is_committed ? " " : "? ") +
-                      utc_text(decided.time.ms) + " " + to_string(decided.session) + " ";
+  const auto prefix = history::transaction_prefix(decided, is_committed);
   auto changes = json::array();
   std::string text;
   for (const auto& change : decided.changes) {
-    changes.push_back(std::visit(change_describer{}, change));
-    text += prefix + change_text(changes.back()) + '\n';
+    changes.push_back(history::change_json(change));
+    text += prefix + history::change_text(changes.back()) + '\n';
   }
-  show.record(json_line({{"zxid", to_string(decided.zxid)},
-                         {"time_ms", decided.time.ms},
-                         {"session", to_string(decided.session)},
-                         {"committed", is_committed},
-                         {"changes", std::move(changes)}}),
-              text.empty() ? prefix + "no change\n" : text);
+  auto object = history::transaction_json(decided);
+  object["committed"] = is_committed;
+  object["changes"] = std::move(changes);
+  show.record(json_line(object), text.empty() ? prefix + "no change\n" : text);
 }
 
 /// A single server commits its whole log at the next start.

@@ -36,7 +36,7 @@ public:
 
   /// The last transaction at or before the point; 0 for the empty history.
   [[nodiscard]] zxid point() const noexcept;
-  /// The time of that transaction. Empty if only a snapshot contains it.
+  /// The time of that transaction; that of the next one if only a snapshot contains it.
   [[nodiscard]] std::optional<wall_time> point_time() const noexcept;
   /// The last downloaded transaction; not less than `point()`.
   [[nodiscard]] zxid newest() const noexcept;

@@ -8,6 +8,7 @@
 #include "runtime/cli/commands.hpp"
 #include "runtime/cli/interrupt.hpp"
 #include "runtime/cli/shell/multi_words.hpp"
+#include "runtime/cli/history/changes_command.hpp"
 #include "runtime/cli/shell/top_verb.hpp"
 #include "runtime/cli/shell/verbs.hpp"
 #include "runtime/cli/shell/words.hpp"
@@ -127,6 +128,7 @@ std::unique_ptr<parser> shell::new_parser(step& chosen) {
   for (const auto& declare : modules_)
     declare(host);
   add_top_verb(made->root(), take);
+  history::add_changes_verb(made->root(), take);
   add_own_verbs(this, made->root(), [&chosen](step wanted) { chosen = std::move(wanted); });
   return made;
 }

@@ -1,0 +1,166 @@
+#include "runtime/cli/history/changes_command.hpp"
+
+#include <memory>
+#include <optional>
+#include <ostream>
+#include <utility>
+#include <variant>
+
+#include <troupe/base/znode_path.hpp>
+#include <troupe/commands/times.hpp>
+
+#include "runtime/cli/history/delete_runs.hpp"
+#include "runtime/cli/history/download.hpp"
+#include "runtime/cli/history/history_point.hpp"
+#include "runtime/cli/history/transaction_text.hpp"
+#include "runtime/cli/shell/json_printer.hpp"
+
+namespace troupe::cli::history {
+namespace {
+
+struct changes_options {
+  std::string path;
+  std::optional<std::string> since;
+  std::string key_file;
+  bool all = false;
+};
+
+/// The text shows so many deletes of a run.
+constexpr std::uint64_t max_listed_deletes = 5;
+
+/// Returns null unless the change modifies a znode.
+const std::string* modified_path(const txn_change& any) {
+  if (const auto* created = std::get_if<change::create_node>(&any)) return &created->path;
+  if (const auto* deleted = std::get_if<change::delete_node>(&any)) return &deleted->path;
+  if (const auto* data = std::get_if<change::set_data>(&any)) return &data->path;
+  if (const auto* access = std::get_if<change::set_acl>(&any)) return &access->path;
+  return nullptr;
+}
+
+class change_lister {
+public:
+  change_lister(const changes_options& options, workplace& at, progress_reporter& progress,
+                zxid start)
+      : options_(options), at_(at), progress_(progress), before_(start),
+        is_json_(dynamic_cast<json_printer*>(&at.show) != nullptr) {}
+
+  void add(const txn& decided) {
+    auto changes = backup::json::array();
+    std::string text;
+    for (const auto& any : decided.changes) {
+      const auto* path = modified_path(any);
+      if (path == nullptr || !is_at_or_below(*path, options_.path)) continue;
+      if (is_json_)
+        changes.push_back(change_json(any));
+      else
+        text += line_of(decided, any, *path);
+    }
+    if (!changes.empty()) {
+      auto object = transaction_json(decided);
+      object["before"] = to_string(before_);
+      object["changes"] = std::move(changes);
+      print(backup::json_line(object), "");
+    }
+    if (!text.empty()) print("", text);
+    before_ = decided.zxid;
+  }
+
+  /// The last lines stay on the screen, so they have the runs of deletes.
+  void finish() {
+    auto rows = backup::json::array();
+    for (const auto& run : runs_.finish()) {
+      rows.push_back({{"time", utc_text(run.begin.ms)},
+                      {"session", to_string(run.session)},
+                      {"znodes", run.znodes},
+                      {"before", to_string(run.before)},
+                      {"path", run.path}});
+    }
+    if (!rows.empty()) {
+      print("", backup::table_text("Largest deletes", rows) +
+                    "\nTo see what an undo would restore: troupe undo PATH --to BEFORE\n");
+    }
+  }
+
+  [[nodiscard]] bool has_printed() const noexcept { return has_printed_; }
+
+private:
+  std::string line_of(const txn& decided, const txn_change& any, const std::string& path) {
+    std::uint64_t deletes = 0;
+    if (std::holds_alternative<change::delete_node>(any))
+      deletes = runs_.add_delete(decided, before_, path);
+    else
+      runs_.end_run(decided.session);
+    if (options_.all || deletes <= max_listed_deletes) {
+      return transaction_prefix(decided, true) + change_text(change_json(any)) +
+             " before=" + to_string(before_) + '\n';
+    }
+    if (deletes > max_listed_deletes + 1) return {};
+    return transaction_prefix(decided, true) + "... more deletes; --all lists them\n";
+  }
+
+  void print(const std::string& json, const std::string& text) {
+    progress_.clear();
+    at_.show.record(json, text);
+    has_printed_ = true;
+  }
+
+  const changes_options& options_;
+  workplace& at_;
+  progress_reporter& progress_;
+  zxid before_;  ///< The last transaction that `add` has seen.
+  const bool is_json_;
+  delete_runs runs_;
+  bool has_printed_ = false;
+};
+
+int list_changes(const changes_options& options, workplace& at) {
+  progress_reporter progress{at.err};
+  const auto keys = offline::read_keys(options.key_file);
+  if (!keys) return report_failure(at, progress, keys.error());
+  const history_request request{backup::value_or_throw(parse_point(options.since.value_or("1h"))),
+                                false};
+  const auto files = download_history(at, request, *keys, progress);
+  if (!files) return files.error();
+  const auto& manifest = files->manifest();
+  change_lister lister{options, at, progress, manifest.point};
+  progress.begin("reading the changes", files->total_bytes());
+  const auto error = files->read_log(manifest.point, [&](const txn& decided, std::uint64_t) {
+    lister.add(decided);
+    return result<bool>{!at.show.failed()};
+  });
+  lister.finish();
+  if (error) return report_failure(at, progress, *error);
+  progress.clear();
+  const bool is_complete = manifest.outcome == history_outcome::found;
+  if (!is_complete) {
+    at.err << "troupe: earlier changes may be missing: " << outcome_text(request, manifest) << '\n';
+  } else if (!lister.has_printed()) {
+    at.err << "troupe: no change at or below " << harmless(options.path) << " since "
+           << point_text(request.point) << '\n';
+  }
+  return is_complete || !options.since ? exit_ok : exit_refused;
+}
+
+}  // namespace
+
+void add_changes_verb(command_spec& app, const take_job& take) {
+  if (app.find_subcommand("changes") != nullptr) return;
+  const auto options = std::make_shared<changes_options>();
+  auto& command = *app.add_subcommand("changes", "List the past changes at and below a path");
+  command.add_option("PATH", options->path, "The top of the subtree; it need not exist any more")
+      ->required()
+      ->check(backup::znode_path_problem);
+  command
+      .add_option("--since", options->since,
+                  "A zxid, a time, or a duration such as 10m for ten minutes ago (default: 1h)")
+      ->type_name("POINT")
+      ->check(point_problem);
+  command.add_flag("--all", options->all, "List every znode of a recursive delete, as --json does");
+  backup::add_key_file(command, options->key_file);
+  command.footer("Each line has the zxid, the time, the session and the change. To go back to the "
+                 "state before a change, pass its `before` to `troupe undo PATH --to`.");
+  command.callback(
+      [take, options] { take([options](workplace& at) { return list_changes(*options, at); }); });
+}
+
+}  // namespace troupe::cli::history

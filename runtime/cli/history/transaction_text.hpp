@@ -1,0 +1,21 @@
+/// How `troupe changes` and `troupe inspect` print transactions.
+#pragma once
+
+#include <string>
+
+#include <troupe/base/txn.hpp>
+
+#include "runtime/cli/backup/support.hpp"
+
+namespace troupe::cli::history {
+
+/// The zxid, the time and the session, as JSON and as the start of a line.
+backup::json transaction_json(const txn& decided);
+std::string transaction_prefix(const txn& decided, bool is_committed);
+
+/// The session secret is never shown.
+backup::json change_json(const txn_change& any);
+/// Takes a result of `change_json`. Data and ACLs can be long, so only JSON has them.
+std::string change_text(const backup::json& change);
+
+}  // namespace troupe::cli::history
