@@ -117,6 +117,8 @@ struct HistoryManifest {
   pointTimeMs @2 :Int64;
   newest @3 :UInt64;
   files @4 :List(File);
+  instance @5 :UInt64;
+  ensemble @6 :UInt64;
 
   enum Outcome {
     found @0;

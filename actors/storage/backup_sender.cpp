@@ -95,9 +95,10 @@ struct backup_sender::held_file {
 
 void backup_sender::open(role::backup::open& message, std::shared_ptr<housekeeper> keeper) {
   if (stage_ != stage::idle) {
-    return message.from.send(role::backup::reply{
-        message.token, error_code::throttled,
-        "another backup of this server, or a transfer of its history, is in progress; try again when it has ended"});
+    return message.from.send(
+        role::backup::reply{message.token, error_code::throttled,
+                            "another backup of this server, or a transfer of its history, is in "
+                            "progress; try again when it has ended"});
   }
   ++transfer_;
   abort_reason_.clear();
@@ -139,8 +140,9 @@ void backup_sender::use_search() {
     return;
   }
   stage_ = stage::sending;
-  answer({.file = std::make_shared<const role::backup::file>(host_.self(), transfer_, manifest.newest, file_->size,
- file_->history ? std::optional{manifest} : std::nullopt)});
+  answer({.file = std::make_shared<const role::backup::file>(
+              host_.self(), transfer_, manifest.newest, file_->size,
+              file_->history ? std::optional{manifest} : std::nullopt)});
   if (file_->size == 0) end();
 }
 

@@ -65,7 +65,7 @@ private:
   sdk::ports& ports_;
   const host host_;
   stage stage_ = stage::idle;
-  zxid at_least_;  ///< The newest transfer contains this transaction.
+  zxid at_least_;                    ///< The newest transfer contains this transaction.
   std::uint64_t transfer_ = 0;       ///< The number of the newest backup.
   std::shared_ptr<held_file> file_;  ///< Null exactly while idle.
   role::backup::client client_;      ///< Set while an `open` or a `read` is unanswered.

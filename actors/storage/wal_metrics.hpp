@@ -45,7 +45,8 @@ struct wal_metrics {
   sdk::histogram sync_seconds, batch_transactions;
   sdk::counter snapshots, snapshots_failed, snapshot_bytes;
   sdk::histogram snapshot_seconds;
-  sdk::gauge log_bytes, segments, snapshot_files, free_bytes, waiting, outdated_files, history_start;
+  sdk::gauge log_bytes, segments, snapshot_files, free_bytes, waiting, outdated_files;
+  sdk::gauge history_start;
 };
 
 }  // namespace troupe::storage

@@ -183,7 +183,6 @@ result<stored_tree> downloaded_history::load_tree() {
 std::optional<failure> downloaded_history::read_log(zxid after, const visitor& visit) const {
   if (after >= manifest().newest) return {};
   storage::log_extent extent{{}, {}, manifest().newest};
-  std::uint64_t instance = 0;
   for (const auto& file : manifest().files) {
     const auto name = std::string_view{file.path}.substr(file.path.find('/') + 1);
     const auto number = storage::number_in(name, ".log");
@@ -198,11 +197,10 @@ std::optional<failure> downloaded_history::read_log(zxid after, const visitor& v
     if (header->previous <= after) extent.segments.clear();
     extent.segments.push_back({*number, {header->previous, header->history_hash}});
     extent.end = {*number, file.size};
-    instance = header->instance;
   }
   if (extent.segments.empty() || extent.segments.front().before.zxid > after)
     return failure{"the server has not sent the log after " + storage::to_text(after)};
-  storage::log_walk walk{*files_, instance, std::move(extent), keys_};
+  storage::log_walk walk{*files_, manifest().instance, std::move(extent), keys_};
   return decode_log(*files_, walk, after, visit);
 }
 

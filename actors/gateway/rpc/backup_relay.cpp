@@ -53,9 +53,11 @@ void backup_relay::stop() {
   tree_.reset();
 }
 
-void backup_relay::open(identities caller, session_id session, std::optional<history_request> history, callback done) {
+void backup_relay::open(identities caller, session_id session,
+                        std::optional<history_request> history, callback done) {
   const auto* command = history ? "history" : "backup";
-  admit(caller, true, history, audited(audit_protocol::native, command, caller, session, std::move(done)));
+  admit(caller, true, history,
+        audited(audit_protocol::native, command, caller, session, std::move(done)));
 }
 
 void backup_relay::on(role::backup::request& message) {
@@ -74,7 +76,8 @@ void backup_relay::on(role::backup::request& message) {
   admit(caller.current(), message.trusts_loopback, {}, std::move(done));
 }
 
-void backup_relay::admit(identities caller, bool trusts_loopback, std::optional<history_request> history, callback done) {
+void backup_relay::admit(identities caller, bool trusts_loopback,
+                         std::optional<history_request> history, callback done) {
   using gateways::admin_access;
   using role::backup::requirement;
   const auto access =
@@ -96,9 +99,10 @@ void backup_relay::admit(identities caller, bool trusts_loopback, std::optional<
   const auto member = desk_.join(api_link, caller, {});
   std::vector<operation> batch(1);
   batch.front().what = write_op{sync_op{"/"}};
-  desk_.submit(member, std::move(batch),
-               std::make_unique<backup_sync>(
-                   tree_, role::backup::open{self_, token, std::move(caller), required, {}, history}));
+  desk_.submit(
+      member, std::move(batch),
+      std::make_unique<backup_sync>(
+          tree_, role::backup::open{self_, token, std::move(caller), required, {}, history}));
   desk_.release(member);  // The desk keeps the member until it has answered.
 }
 
@@ -113,8 +117,9 @@ void backup_relay::on(role::backup::reply& message) {
   if (!entry.empty()) entry.mapped()(std::move(message));
 }
 
-backup_service::callback backup_relay::audited(audit_protocol protocol, const char* command, identities caller,
-                                               session_id session, callback done) const {
+backup_service::callback backup_relay::audited(audit_protocol protocol, const char* command,
+                                               identities caller, session_id session,
+                                               callback done) const {
   if (!limits_.audit) return done;
   return [audit = limits_.audit, protocol, command, caller = std::move(caller), session,
           done = std::move(done)](role::backup::reply&& reply) {

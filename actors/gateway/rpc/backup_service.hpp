@@ -15,7 +15,7 @@ public:
 
   /// Opens a new snapshot, or else the files of `history`.
   virtual void open(identities caller, session_id session, std::optional<history_request> history,
- callback done) = 0;
+                    callback done) = 0;
   virtual void read(const role::backup::file& file, callback done) = 0;
 
 protected:

@@ -34,6 +34,7 @@ public:
   sdk::io_result<selected_history> select() {
     auto& manifest = selected_.manifest;
     manifest.newest = newest_;
+    manifest.instance = query_.instance;
     if (auto bad = resolve_point()) return *bad;
     const bool clamps =
         manifest.outcome == history_outcome::too_old && !query_.request.with_snapshot;

@@ -86,7 +86,8 @@ private:
   retention_plan plan(const history_survey& found, zxid floor, const retention_settings& retention);
   /// Whether `tidy` would remove retained history, if all snapshots are valid.
   bool is_due(const history_survey& found, const retention_settings& retention);
-  sdk::io_status tidy_snapshots(const history_survey& found, zxid floor, const retention_plan& kept);
+  sdk::io_status tidy_snapshots(const history_survey& found, zxid floor,
+                                const retention_plan& kept);
   sdk::io_status tidy_segments(const history_survey& found, zxid floor, const retention_plan& kept);
   [[nodiscard]] zxid or_older_hold(zxid at) const;
 

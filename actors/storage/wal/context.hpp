@@ -63,7 +63,8 @@ struct data_directory {
   data_directory(const wal_context& context, file_format chosen, const recovered_facts& found)
       : instance(found.identity.instance), format(std::move(chosen)),
         keeper(std::make_shared<housekeeper>(context.ports.disk, instance,
-                                             context.settings.snapshots_kept, format.keys, context.settings.retention)),
+                                             context.settings.snapshots_kept, format.keys,
+                                             context.settings.retention)),
         log(context.settings.journal,
             {.committed = found.log.committed,
              .end = found.log.end,

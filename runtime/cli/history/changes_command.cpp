@@ -13,7 +13,7 @@
 #include "runtime/cli/history/download.hpp"
 #include "runtime/cli/history/history_point.hpp"
 #include "runtime/cli/history/transaction_text.hpp"
-#include "runtime/cli/shell/json_printer.hpp"
+#include "runtime/cli/shell/printer.hpp"
 
 namespace troupe::cli::history {
 namespace {

@@ -50,6 +50,12 @@ std::optional<wall_time> remote_history::point_time() const noexcept {
 }
 
 zxid remote_history::newest() const noexcept { return content_->files.manifest().newest; }
+std::uint64_t remote_history::instance() const noexcept {
+  return content_->files.manifest().instance;
+}
+std::uint64_t remote_history::ensemble() const noexcept {
+  return content_->files.manifest().ensemble;
+}
 const storage::shared_keys& remote_history::keys() const noexcept { return content_->keys; }
 offline::stored_tree& remote_history::tree() noexcept { return content_->tree; }
 

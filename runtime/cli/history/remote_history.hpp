@@ -40,6 +40,9 @@ public:
   [[nodiscard]] std::optional<wall_time> point_time() const noexcept;
   /// The last downloaded transaction; not less than `point()`.
   [[nodiscard]] zxid newest() const noexcept;
+  /// The source's data directory, and its ensemble id or 0.
+  [[nodiscard]] std::uint64_t instance() const noexcept;
+  [[nodiscard]] std::uint64_t ensemble() const noexcept;
   /// The server's keys; null without `key_file`.
   [[nodiscard]] const storage::shared_keys& keys() const noexcept;
 

@@ -6,9 +6,9 @@
 #include <sstream>
 
 #include "runtime/cli/commands.hpp"
+#include "runtime/cli/history/changes_command.hpp"
 #include "runtime/cli/interrupt.hpp"
 #include "runtime/cli/shell/multi_words.hpp"
-#include "runtime/cli/history/changes_command.hpp"
 #include "runtime/cli/shell/top_verb.hpp"
 #include "runtime/cli/shell/verbs.hpp"
 #include "runtime/cli/shell/words.hpp"

@@ -43,7 +43,9 @@ history_manifest decode_manifest(api::HistoryManifest::Reader from) {
                             {from.getPoint()},
                             {from.getPointTimeMs()},
                             {from.getNewest()},
-                            {}};
+                            {},
+                            from.getInstance(),
+                            from.getEnsemble()};
   for (const auto file : from.getFiles())
     manifest.files.push_back({file.getPath().cStr(), file.getSize()});
   return manifest;
@@ -83,8 +85,8 @@ kj::Promise<answer> download_history(api::Session::Client from, const history_re
     request.setTimeMs(std::max<std::int64_t>(std::get<wall_time>(wanted.point).ms, 1));
   request.setWithSnapshot(wanted.with_snapshot);
   return request.send()
-      .then([&state, begin = std::move(begin)](
-                capnp::Response<api::Session::HistoryResults>&& response) {
+      .then([&state,
+             begin = std::move(begin)](capnp::Response<api::Session::HistoryResults>&& response) {
         if (response.hasRefused()) {
           state.result.why = decode(response.getRefused());
         } else {

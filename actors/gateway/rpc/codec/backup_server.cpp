@@ -49,6 +49,8 @@ void put_manifest(api::HistoryManifest::Builder into, const history_manifest& ma
   into.setPoint(manifest.point.value);
   into.setPointTimeMs(manifest.point_time.ms);
   into.setNewest(manifest.newest.value);
+  into.setInstance(manifest.instance);
+  into.setEnsemble(manifest.ensemble);
   auto files = into.initFiles(static_cast<unsigned>(manifest.files.size()));
   for (unsigned i = 0; i < files.size(); ++i) {
     files[i].setPath(manifest.files[i].path);
@@ -89,9 +91,9 @@ open_backup(const std::shared_ptr<link_context>& link, std::uint64_t session,
   });
 }
 
-kj::Promise<void>
-open_history(const std::shared_ptr<link_context>& link, std::uint64_t session,
-             capnp::CallContext<api::Session::HistoryParams, api::Session::HistoryResults> context) {
+kj::Promise<void> open_history(
+    const std::shared_ptr<link_context>& link, std::uint64_t session,
+    capnp::CallContext<api::Session::HistoryParams, api::Session::HistoryResults> context) {
   const auto params = context.getParams();
   history_request wanted{zxid{params.getZxid()}, params.getWithSnapshot()};
   if (params.getTimeMs() != 0) wanted.point = wall_time{params.getTimeMs()};

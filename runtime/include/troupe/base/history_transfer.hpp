@@ -39,6 +39,8 @@ struct history_manifest {
   /// In the order of the transfer: at most one snapshot, then segments. Empty unless the point was
   /// found; but without `with_snapshot`, a point that is too old gets all of the retained log.
   std::vector<history_file> files;
+  std::uint64_t instance = 0;  ///< Identifies the data directory, as in the headers of its files.
+  std::uint64_t ensemble = 0;  ///< The ensemble id, or 0 if the server has none.
 };
 
 }  // namespace troupe

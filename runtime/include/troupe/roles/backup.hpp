@@ -48,7 +48,8 @@ class file {
 public:
   file(handle<read, close> storage, std::uint64_t transfer, zxid last, std::uint64_t bytes,
        std::optional<history_manifest> files = {})
-      : at(last), size(bytes), history(std::move(files)), storage_(std::move(storage)), transfer_(transfer) {}
+      : at(last), size(bytes), history(std::move(files)), storage_(std::move(storage)),
+        transfer_(transfer) {}
   ~file() { storage_.send(close{transfer_}); }
   file(const file&) = delete;
   file& operator=(const file&) = delete;
@@ -57,8 +58,8 @@ public:
     storage_.send(read{std::move(from), token, transfer_});
   }
 
-  const zxid at;             ///< The last transaction that the files contain.
-  const std::uint64_t size;  ///< The sum of all chunks.
+  const zxid at;                                  ///< The last transaction that the files contain.
+  const std::uint64_t size;                       ///< The sum of all chunks.
   const std::optional<history_manifest> history;  ///< Set if `open::history` was.
 
 private:
@@ -79,7 +80,7 @@ struct open {
   std::uint64_t token = 0;
   identities caller;
   requirement required = requirement::exclusive_grant;
-  zxid at_least = {};  ///< Set by the tree.
+  zxid at_least = {};                           ///< Set by the tree.
   std::optional<history_request> history = {};  ///< Asks for this instead of a new snapshot.
 };
 
