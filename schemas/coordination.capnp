@@ -24,6 +24,7 @@ struct ServerFacts {
   writable @6 :Bool;           # false while there is no space for writes
   limits @7 :Limits;
   mounts @8 :List(Mount);      # the recipes that this server has mounted
+  waitingFor @9 :Text;         # in the mode `starting`: why the server does not serve; for people
 }
 
 struct Mount {

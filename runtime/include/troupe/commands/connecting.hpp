@@ -1,6 +1,7 @@
 /// Waits for a command's first connection, and explains TLS errors in terms of the command line.
 #pragma once
 
+#include <functional>
 #include <string>
 
 #include <troupe/client/blocking_session.hpp>
@@ -8,8 +9,9 @@
 namespace troupe::cli {
 
 /// Waits for up to the session timeout. Returns false, with the `reason`, if there is no session.
+/// The wait also ends when `is_pointless`, if given, returns true.
 /// @throws not_connected if the reason is a TLS error. With one server, it throws at once.
 bool wait_for_connection(client::blocking_session& session, const client::settings& connection,
-                         std::string& reason);
+                         std::string& reason, const std::function<bool()>& is_pointless = {});
 
 }  // namespace troupe::cli

@@ -144,6 +144,9 @@ struct inspection {
   std::vector<broadcast::learner> learners;  ///< of the leader, by id
   /// All servers of the ensemble with the addresses where they expect each other.
   std::vector<std::pair<server_id, std::string>> voters, observers;
+  /// No write can commit until more members are back, even if this server still serves reads.
+  bool lacks_quorum = false;
+  std::string waiting_for = {};  ///< Why the server does not serve, for operators. Else empty.
 };
 using asker = handle<inspection>;
 

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <string>
 
 #include <troupe/base/ids.hpp>
 #include <troupe/roles/handle.hpp>
@@ -23,9 +24,16 @@ struct elected {
 };
 using client = handle<elected>;
 
+/// Why this server has no leader yet, for operators. Sent at each change between `look` and
+/// `settled`. An election component need not send it.
+struct obstacle {
+  std::string reason;
+};
+
 /// Once, before everything else.
 struct attach {
   election::client client;
+  handle<obstacle> obstacles = {};  ///< May be null.
 };
 
 /// This server has no leader, or no longer: begin an election. Again after every `elected` that led
@@ -66,6 +74,7 @@ using actor = handle<attach, look, settled>;
 }  // namespace troupe::role::election
 
 TROUPE_MESSAGE(troupe::role::election::elected)
+TROUPE_MESSAGE(troupe::role::election::obstacle)
 TROUPE_MESSAGE(troupe::role::election::attach)
 TROUPE_MESSAGE(troupe::role::election::look)
 TROUPE_MESSAGE(troupe::role::election::settled)

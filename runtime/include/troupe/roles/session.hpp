@@ -60,6 +60,9 @@ struct resume {
   session_id session;
   std::string password;
   milliseconds timeout{0};
+  /// Answer at once, from this server's own state, and leave the session's owner and deadline as
+  /// they are. `ok` then only means that the session was alive when the server last had a leader.
+  bool verify_only = false;
 };
 /// Those who asked for these resumes are gone: no answer is wanted, and none of them is asked for
 /// again at a later leader, where it would take the session from wherever its client is by then.
