@@ -34,6 +34,8 @@ struct plan {
   /// ZooKeeper's `dataDir`, which the first `troupe run` imports; empty if there is none.
   std::string zookeeper_data_dir;
   std::string zookeeper_log_dir;  ///< ZooKeeper's `dataLogDir`; empty if it has none.
+  /// The import accepts data whose transaction log seems to be missing.
+  bool zookeeper_allow_missing_log = false;
   std::size_t reactors = 1;
   config::scheduling_mode scheduling = config::scheduling_mode::automatic;
   bool io_uring = true;  ///< Reactors may use it, where the kernel lets them.

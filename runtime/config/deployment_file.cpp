@@ -68,7 +68,9 @@ private:
       return;
     }
     if (!expect_shape(node->value, shape::mapping, "node", errors_)) return;
-    refuse_unknown_keys(node->value, {"id", "data_dir", "zookeeper_data_dir", "zookeeper_log_dir"},
+    refuse_unknown_keys(node->value,
+                        {"id", "data_dir", "zookeeper_data_dir", "zookeeper_log_dir",
+                         "zookeeper_allow_missing_log"},
                         "node", errors_);
     read_zookeeper_dirs(node->value);
     const auto* id = node->value.find("id");
@@ -104,6 +106,10 @@ private:
       errors_.error(log_dir->key.where, "node.zookeeper_log_dir needs node.zookeeper_data_dir",
                     "add zookeeper_data_dir with the dataDir of zoo.cfg");
     }
+    if (const auto* allow = node.find("zookeeper_allow_missing_log")) {
+      read_boolean(allow->value, "node.zookeeper_allow_missing_log",
+                   file_.zookeeper_allow_missing_log);
+    }
   }
 
   void read_runtime() {
@@ -117,7 +123,8 @@ private:
           read_integer(reactors->value, "runtime.reactors", 1, max_reactors, max_reactors, errors_);
     if (const auto* scheduling = runtime->value.find("scheduling"))
       read_scheduling(scheduling->value);
-    if (const auto* io_uring = runtime->value.find("io_uring")) read_io_uring(io_uring->value);
+    if (const auto* io_uring = runtime->value.find("io_uring"))
+      read_boolean(io_uring->value, "runtime.io_uring", file_.io_uring);
     if (const auto* window = runtime->value.find("busy_poll")) read_busy_poll(window->value);
   }
 
@@ -133,13 +140,13 @@ private:
       file_.busy_poll = *read.value;
   }
 
-  void read_io_uring(const located_value& wanted) {
-    if (!expect_shape(wanted, shape::scalar, "runtime.io_uring", errors_)) return;
+  void read_boolean(const located_value& wanted, const std::string& name, bool& into) {
+    if (!expect_shape(wanted, shape::scalar, name, errors_)) return;
     const auto read = parse_boolean(wanted.text);
     if (read.value)
-      file_.io_uring = *read.value;
+      into = *read.value;
     else
-      errors_.error(wanted.where, "runtime.io_uring: " + read.problem.message, read.problem.hint);
+      errors_.error(wanted.where, name + ": " + read.problem.message, read.problem.hint);
   }
 
   void read_scheduling(const located_value& how) {
