@@ -217,10 +217,9 @@ void peer_actor::affiliate(const role::peer::affiliation& own) {
   }
   review_history();
   if (!knew_history) {
-    // A superseded member should learn of that before it wins an election. Other servers first
-    // leave the members time to make links.
+    // A server with an outdated history should learn of that before it wins an election.
     for (auto& [server, probe] : probes_)
-      probe.probed_at = authenticates() ? now() - limits_.periods.silence : now();
+      probe.probed_at = now() - limits_.periods.silence;
     probe_members();
   }
   for (const auto on : role::peer::all_channels)

@@ -103,6 +103,7 @@ private:
 
   // peer_dial.cpp: reaching others
   void dial_all(peer::channel on);
+  void dial_now(server_id server);
   [[nodiscard]] bool may_dial(const route& to) const;
   void dial_later(route& to);
   void dial(route& to);

@@ -22,6 +22,14 @@ void peer_actor::dial_all(channel on) {
   }
 }
 
+/// Ends the pauses between the attempts to reach a server that has just shown that it runs.
+void peer_actor::dial_now(server_id server) {
+  for (const auto on : role::peer::all_channels) {
+    auto* const to = find(server, on);
+    if (to != nullptr && may_dial(*to) && to->dial == 0) dial(*to);
+  }
+}
+
 void peer_actor::dial_later(route& to) {
   to.timer.reset();
   if (!may_dial(to)) return;

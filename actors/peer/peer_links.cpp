@@ -120,10 +120,7 @@ void peer_actor::link_is_up(link_stream& stream) {
                              {"address", stream.address}});
   clients_[static_cast<std::size_t>(state.on())].send(role::peer::link_up{server, state.number()});
   // Where one channel gets through, the others do as well.
-  for (const auto on : role::peer::all_channels) {
-    auto& beside = *find(server, on);
-    if (may_dial(beside) && beside.dial == 0) dial(beside);
-  }
+  dial_now(server);
   // Until its broadcast starts, a server calls itself empty on the other channels.
   const auto& history = state.other().history;
   if (state.on() == channel::broadcast || !history.empty) {
@@ -142,6 +139,7 @@ void peer_actor::probe_has_ended(link_stream& stream) {
   if (!seen.member.history) return;
   guard_.survey().record_visit(seen, now());
   review_history_soon();
+  dial_now(seen.member.server);
 }
 
 void peer_actor::note_lost_link(server_id server) {

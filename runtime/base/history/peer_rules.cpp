@@ -246,6 +246,11 @@ history_verdict judge(const evidence::ensemble& found) {
                 ", so this server stops; its data is unchanged. To join the new ensemble, move "
                 "the data directory away, and start with that ensemble's deployment file"};
   }
+  for (const auto& other : found.others) {
+    // Without an id, a leftover could still win an election among members that never migrated.
+    if (found.own.ensemble == 0 && shows_data(other) && is_leftover(found.own, *other.history))
+      return conflict(history_action::wait, found.self, {found.self, found.own}, side_of(other));
+  }
   if (found.own.founder) {
     if (auto verdict = judge_founder(found); !verdict.allows()) return verdict;
   }

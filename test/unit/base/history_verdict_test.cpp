@@ -161,6 +161,8 @@ std::vector<row> peer_rows() {
       {"two_ensembles", wait, members(empty(), {peer(old), peer(established(new_id))})},
       {"leftover_import", warn, members(imported(later, 5), {peer(imported(earlier))}),
        "stop server 2"},
+      {"leftover_import", wait, members(imported(earlier), {peer(imported(later, 5))}),
+       "stop server 1"},
       {"leftover_import", wait,
        members(empty(), {peer(imported(later, 5)), peer(imported(earlier))}), "stop server 3"},
       {"superseded", refuse, members(old, {gone, proven(replacing)})},
