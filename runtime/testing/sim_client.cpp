@@ -82,7 +82,9 @@ public:
           report_ready();
         },
         [this](const role::component::stop&) { finish(); },
-        [](const role::component::report_status&) { /* tests ask the client itself */ });
+        [this](const role::component::report_status& m) {
+          supervisor_.send(role::component::status_report{m.token, number_, {}});
+        });
   }
 
   void on_exit() override { state_->lost(); }
