@@ -33,9 +33,12 @@ TEST_CASE("simulation: the power goes at every single write to the disk") {
 }
 
 TEST_CASE("simulation: a server whose disk is full answers reads, and stops when it is told to") {
-  test::for_each_seed(20, [](std::uint64_t seed) {
+  const auto run = [](std::uint64_t seed) {
     crash_world world{seed};
-    world.round(fault::none, 0);
+    // A round can end before the first start does, and that start rightly fails on a full disk.
+    for (int i = 0; i < 100 && !world.server().ready(); ++i)
+      world.round(fault::none, 0);
+    REQUIRE(world.server().ready());
     auto& disk = world.server().disk();
     disk.set_capacity(disk.used_bytes() + 1000 * (seed % 40));
     for (int i = 0; i < 4; ++i)
@@ -43,7 +46,9 @@ TEST_CASE("simulation: a server whose disk is full answers reads, and stops when
     world.round(fault::clean_restart, 0);
     disk.set_capacity(~std::uint64_t{0});
     return world.finish();
-  });
+  };
+  constexpr std::uint64_t kept_seeds[] = {7920};
+  test::for_each_seed(20, run, kept_seeds);
 }
 
 TEST_CASE("simulation: the same seed does the same") {
