@@ -64,14 +64,11 @@ class Members(unittest.TestCase):
         with socket.create_server(("127.0.0.1", int(port))) as listener:
             listener.settimeout(30)
             self.ensemble.start(2)
-            # A member that is still reading its history drops the connection without a hello.
-            hello = b""
-            while not hello:
+            log = self.ensemble.log_path(2)
+            # A member that is still reading its history sends no hello, and a probe logs nothing.
+            while not (event := re.search(r"peer_(refused|link_failed) .*", log.read_text())):
                 with listener.accept()[0] as connection:  # Closes like a killed process.
-                    hello = connection.recv(1)
-        log = self.ensemble.log_path(2)
-        event = wait_until(lambda: re.search(r"peer_(refused|link_failed) .*", log.read_text()),
-                           "a log line about the handshake")
+                    connection.recv(1)
         self.assertRegex(event[0], r"^peer_link_failed .*server=1 ")
         http = self.ensemble.http(2)
         wait_until(http.answers, "the HTTP gateway")
