@@ -1,0 +1,19 @@
+/// Operators' accidents. In each, evidence of the newest history stays visible to the members.
+#pragma once
+
+#include <span>
+#include <string_view>
+
+#include "test/simulation/accidents/site.hpp"
+
+namespace troupe::test::accidents {
+
+struct scenario {
+  std::string_view name;
+  /// Begins with all members down and empty. Afterwards all members must be able to serve.
+  void (*play)(site&);
+};
+
+std::span<const scenario> scenarios();
+
+}  // namespace troupe::test::accidents
