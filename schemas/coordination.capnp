@@ -306,6 +306,7 @@ struct Operation {
     guard @28 :Guard;                  # the holder of a lock is still the same; else `fenced`
     choose @29 :Choose;                # if, then, else
     sessions @31 :ListSessions;        # a page of those of the whole deployment
+    revert @32 :Revert;                # Only alone, and only for administrators.
   }
   # Of a write: a higher number for each in its session, so that asking again, with the same
   # operation, gives the first answer instead of doing it twice. A session remembers its last 128
@@ -428,6 +429,36 @@ struct Choose {
   when @0 :List(Operation);
   then @1 :List(Operation);
   otherwise @2 :List(Operation);
+}
+
+# One atomic batch of `troupe undo` (docs/undo.md), which ignores ACLs. Without steps, it makes the
+# leader track the subtree for this session. A batch fails with `fenced` if another session has
+# changed the subtree after `since`, or if this leader has not tracked it since then.
+struct Revert {
+  path @0 :Text;
+  since @1 :UInt64;            # zxid
+  steps @2 :List(Step);
+  untracked @3 :List(Text);    # Without steps: subtrees whose changes do not count.
+
+  struct Step {
+    action @0 :Action;
+    node @1 :Create;           # The path, and the fields that the action writes.
+    version @2 :Int32 = -1;    # The znode must have it; for setAcl it is the aversion.
+    # The highest values that any znode at this path has had. What the step writes gets higher ones.
+    lastVersion @3 :Int32;
+    lastAversion @4 :Int32;
+    # For a creation: the counters of sequential names go on above these.
+    lastSequence @5 :Int32;
+    parentLastSequence @6 :Int32;
+  }
+
+  enum Action {
+    create @0;
+    createAncestor @1;         # Creates an ancestor of `path`, unless it exists.
+    setData @2;
+    setAcl @3;
+    remove @4;                 # Also succeeds if the znode is gone.
+  }
 }
 
 # Sets watches again in a new connection. What changed after `seen` fires at once.

@@ -173,6 +173,26 @@ struct WriteRequest {
   # without the retry store refuses the request instead of ignoring the key. With the key 0, only
   # the fingerprint counts, and `op` is the script.
   keyed @6 :KeyedScript;
+  revert @7 :RevertOp;         # As with a key, `op` is then a script that an older leader refuses.
+}
+
+# The fields mean what those of `revert_op` in operation.hpp do, and the enumerants have its numbers.
+struct RevertOp {
+  path @0 :Data;
+  since @1 :UInt64;
+  required @2 :UInt16;
+  steps @3 :List(Step);
+  untracked @4 :List(Data);
+
+  struct Step {
+    action @0 :UInt16;
+    node @1 :CreateOp;
+    version @2 :Int32;
+    lastVersion @3 :Int32;
+    lastAversion @4 :Int32;
+    lastSequence @5 :Int32;
+    parentLastSequence @6 :Int32;
+  }
 }
 
 struct KeyedScript {

@@ -13,6 +13,7 @@
 #include "runtime/cli/security/init_security.hpp"
 #include "runtime/cli/shell/top_verb.hpp"
 #include "runtime/cli/supersede_option.hpp"
+#include "runtime/cli/undo/undo_command.hpp"
 #include "runtime/cli/zoo_cfg/commands.hpp"
 
 namespace troupe::cli {
@@ -237,6 +238,7 @@ int parse_and_do(int argc, const char* const* argv, const surroundings& around) 
       declare(host);
     add_top_verb(app, host.take);
     history::add_changes_verb(app, host.take);
+    undo::declare_undo(app, host.take);
     const auto result = commands.parse(words);
     return result.what == parse_result::kind::parsed ? code : report(result, commands, around);
   } catch (const std::exception& problem) {

@@ -66,6 +66,9 @@ public:
   [[nodiscard]] const std::string& server() const noexcept { return server_; }
   [[nodiscard]] const auto& server_facts() const noexcept { return facts_.all; }
   [[nodiscard]] const auto& mounts() const noexcept { return facts_.mounts; }
+  [[nodiscard]] request_limits limits() const noexcept {
+    return {facts_.most_operations, facts_.most_bytes};
+  }
 
 private:
   using fulfiller = kj::Own<kj::PromiseFulfiller<answer>>;

@@ -116,6 +116,7 @@ struct body_writer {
   // No request of a client of this protocol becomes one of these.
   void operator()(const script_op&) { std::abort(); }
   void operator()(const decide_op&) { std::abort(); }
+  void operator()(const revert_op&) { std::abort(); }
   void operator()(const list_sessions_op&) { std::abort(); }
   void operator()(const sync_op& one) { to.text(one.path); }
   void operator()(const exists_op& one) { to.text(one.path).boolean(one.watch); }

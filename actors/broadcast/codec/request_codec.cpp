@@ -119,6 +119,30 @@ void put_steps(capnp::List<wire::WriteOp>::Builder into, const std::vector<scrip
 void put(wire::WriteOp::Builder into, const script_op& op) {
   put_steps(into.initScript(static_cast<unsigned>(op.steps.size())), op.steps);
 }
+/// A leader of an older release sees only this script, and refuses it.
+void put(wire::WriteOp::Builder into, const revert_op&) {
+  put(into.initScript(1)[0], check_op{"undo needs release 0.3.0"});
+}
+void put_revert(wire::RevertOp::Builder into, const revert_op& op) {
+  into.setPath(bytes_of(op.path));
+  into.setSince(op.since.value);
+  into.setRequired(static_cast<std::uint16_t>(op.required));
+  auto untracked = into.initUntracked(static_cast<unsigned>(op.untracked.size()));
+  for (unsigned i = 0; i < op.untracked.size(); ++i)
+    untracked.set(i, bytes_of(op.untracked[i]));
+  auto steps = into.initSteps(static_cast<unsigned>(op.steps.size()));
+  for (unsigned i = 0; i < op.steps.size(); ++i) {
+    const auto& step = op.steps[i];
+    auto encoded = steps[i];
+    encoded.setAction(static_cast<std::uint16_t>(step.what));
+    put_create(encoded.initNode(), step.node);
+    encoded.setVersion(step.version);
+    encoded.setLastVersion(step.last_version);
+    encoded.setLastAversion(step.last_aversion);
+    encoded.setLastSequence(step.last_sequence);
+    encoded.setParentLastSequence(step.parent_last_sequence);
+  }
+}
 void put(wire::WriteOp::Builder, const decide_op&) {
   TROUPE_CHECK(false, "a decision never leaves its process");
 }
@@ -138,6 +162,21 @@ create_op get(wire::CreateOp::Reader from) {
 }
 set_data_op get(wire::SetDataOp::Reader from) {
   return {text_of(from.getPath()), get_data(from), from.getVersion()};
+}
+
+revert_op get(wire::RevertOp::Reader from) {
+  revert_op op{text_of(from.getPath()), zxid{from.getSince()}};
+  op.required = enumerant(from.getRequired(), root_requirement::exclusive_grant, "requirement");
+  for (const auto path : from.getUntracked())
+    op.untracked.push_back(text_of(path));
+  op.steps.reserve(from.getSteps().size());
+  for (const auto step : from.getSteps()) {
+    op.steps.push_back({enumerant(step.getAction(), revert_step::action::remove, "revert action"),
+                        get(step.getNode()), step.getVersion(), step.getLastVersion(),
+                        step.getLastAversion(), step.getLastSequence(),
+                        step.getParentLastSequence()});
+  }
+  return op;
 }
 
 multi_item get_item(wire::WriteOp::Reader from) {
@@ -278,6 +317,7 @@ void put(wire::WriteRequest::Builder into, const write_request& from) {
     put_steps(keyed.initSteps(static_cast<unsigned>(script->steps.size())), script->steps);
     return put(op.initScript(1)[0], check_op{"this Idempotency-Key needs release 0.3.0"});
   }
+  if (const auto* revert = std::get_if<revert_op>(&from.op)) put_revert(into.initRevert(), *revert);
   std::visit([&](const auto& one) { put(op, one); }, from.op);
 }
 
@@ -292,7 +332,7 @@ write_request get(wire::WriteRequest::Reader from, const write_request* previous
   }
   request.request_id = from.getRequestId();
   request.since = {from.getSince()};
-  request.op = get(from.getOp());
+  request.op = from.hasRevert() ? write_op{get(from.getRevert())} : get(from.getOp());
   if (auto* const script = std::get_if<script_op>(&request.op); script && from.hasKeyed()) {
     const auto keyed = from.getKeyed();
     script->key = keyed.getKey();

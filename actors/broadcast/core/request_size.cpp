@@ -9,6 +9,7 @@ namespace {
 constexpr std::size_t around = 32;
 
 std::size_t bytes_in(const identity& one) { return around + one.scheme.size() + one.id.size(); }
+std::size_t bytes_in(const std::string& path) { return around + path.size(); }
 std::size_t bytes_in(const acl_entry& one) { return bytes_in(one.who); }
 template <class... Ops>
 std::size_t bytes_in(const std::variant<Ops...>& one);
@@ -42,6 +43,7 @@ std::size_t bytes_in(const Op& op) {
   if constexpr (requires { op.ancestors; }) bytes += bytes_in(op.ancestors);
   if constexpr (requires { op.items; }) bytes += bytes_in(op.items);
   if constexpr (requires { op.steps; }) bytes += bytes_in(op.steps);
+  if constexpr (requires { op.untracked; }) bytes += bytes_in(op.untracked);
   if constexpr (requires { op.when; })
     bytes += bytes_in(op.when) + bytes_in(op.then) + bytes_in(op.otherwise);
   return bytes;

@@ -107,8 +107,14 @@ void desk::start(member& from, slot&& expected, const plain_operation& op) {
 void desk::start(member& from, slot&& expected, operation& op) {
   if (auto* const known = std::get_if<problem>(&op.what))
     return settle(from, expected, {told(), std::move(*known)});
-  if (auto* const writes = std::get_if<write_op>(&op.what))
+  if (auto* const writes = std::get_if<write_op>(&op.what)) {
+    if (auto* const revert = std::get_if<revert_op>(writes); revert && !admit(from, *revert)) {
+      constexpr auto reason = static_cast<std::int64_t>(revert_op::refusal::not_admin);
+      return settle(from, expected,
+                    {told(), std::vector<write_result>{{error_code::no_auth, {}, {}, reason}}});
+    }
     return write(from, std::move(expected), std::move(*writes), op.request_id);
+  }
   if (const auto* const listing = std::get_if<read_op>(&op.what);
       listing && std::holds_alternative<list_sessions_op>(*listing) && !may_list_sessions(from)) {
     return settle(
@@ -134,6 +140,18 @@ bool desk::may_list_sessions(const member& caller) const {
     audit->admin(audit_protocol::native, caller.who, caller.session, "list_sessions", "",
                  permitted);
   return permitted;
+}
+
+bool desk::admit(const member& caller, revert_op& revert) const {
+  const auto access = policy_.decide(gateways::admin_action::undo, caller.who);
+  if (access != gateways::admin_access::denied) {
+    revert.required = gateways::requirement_of(access);
+    return true;
+  }
+  // An admitted request is audited with its outcome, as every write is.
+  if (auto* const audit = settings_.audit)
+    audit->admin(audit_protocol::native, caller.who, caller.session, "undo", revert.path, false);
+  return false;
 }
 
 std::optional<std::uint64_t> desk::link_of(std::uint64_t number) const {

@@ -228,6 +228,8 @@ private:
   std::uint64_t barrier_for(const freshness& how_new);
   /// Also records the attempt in the audit log.
   [[nodiscard]] bool may_list_sessions(const member& caller) const;
+  /// Asks the admin policy, and sets `revert.required`. Records a denial in the audit log.
+  [[nodiscard]] bool admit(const member& caller, revert_op& revert) const;
   // desk_listings.cpp
   /// Asks the tree for what the page of `expected.listed` needs.
   void start_page(member& from, slot&& expected);

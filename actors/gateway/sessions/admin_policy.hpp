@@ -7,6 +7,7 @@
 #include <vector>
 
 #include <troupe/base/acl.hpp>
+#include <troupe/base/operation.hpp>
 
 namespace troupe::gateways {
 
@@ -14,6 +15,7 @@ enum class admin_action : std::uint8_t {
   inspect,          ///< Use an administrative HTTP route, or list sessions or the busiest clients.
   control_session,  ///< Describe or close another client's session. This bypasses ACLs.
   backup,           ///< Read a snapshot. This bypasses ACLs.
+  undo,             ///< Revert a subtree. This bypasses ACLs, and has the rule of `backup`.
 };
 
 /// A decision, or a condition on the ACL of `/`, which only the tree has. That ACL is *open* if it
@@ -25,6 +27,13 @@ enum class admin_access : std::uint8_t {
   if_root_grants_all,             ///< The ACL gives the caller all permissions.
   if_restricted_root_grants_all,  ///< The ACL gives the caller all permissions, and is not open.
 };
+
+/// What the tree must check after a decision about `backup` or `undo` that is not `denied`.
+constexpr root_requirement requirement_of(admin_access access) noexcept {
+  if (access == admin_access::granted) return root_requirement::none;
+  return access == admin_access::if_root_grants_all ? root_requirement::all
+                                                    : root_requirement::exclusive_grant;
+}
 
 class admin_policy {
 public:

@@ -109,6 +109,24 @@ struct encoder {
     put_steps(choice.initThen(static_cast<unsigned>(op.then.size())), op.then);
     put_steps(choice.initOtherwise(static_cast<unsigned>(op.otherwise.size())), op.otherwise);
   }
+  void operator()(const revert_op& op) {
+    auto revert = into.initRevert();
+    revert.setPath(text_of(op.path));
+    revert.setSince(op.since.value);
+    put_paths(revert.initUntracked(static_cast<unsigned>(op.untracked.size())), op.untracked);
+    auto steps = revert.initSteps(static_cast<unsigned>(op.steps.size()));
+    for (unsigned i = 0; i < op.steps.size(); ++i) {
+      const auto& step = op.steps[i];
+      auto encoded = steps[i];
+      encoded.setAction(static_cast<api::Revert::Action>(step.what));
+      put_create(encoded.initNode(), step.node);
+      encoded.setVersion(step.version);
+      encoded.setLastVersion(step.last_version);
+      encoded.setLastAversion(step.last_aversion);
+      encoded.setLastSequence(step.last_sequence);
+      encoded.setParentLastSequence(step.parent_last_sequence);
+    }
+  }
   void operator()(const decide_op&) { /* refused before */
   }
   void operator()(const create_session_op&) { /* refused before */
@@ -213,6 +231,14 @@ struct measure {
     return bytes;
   }
   std::size_t operator()(const script_op& op) const { return all(op.steps); }
+  std::size_t operator()(const revert_op& op) const {
+    std::size_t bytes = operation_bytes + op.path.size();
+    for (const auto& step : op.steps)
+      bytes += (*this)(step.node);
+    for (const auto& path : op.untracked)
+      bytes += path.size() + 2 * sizeof(capnp::word);
+    return bytes;
+  }
   std::size_t operator()(const choose_op& op) const {
     return all(op.when) + all(op.then) + all(op.otherwise);
   }

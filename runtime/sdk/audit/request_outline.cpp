@@ -34,6 +34,10 @@ struct outliner {
   void operator()(const set_acl_op& op) {
     steps.push_back({audit_event::acl_change, "set_acl", bounded_path(op.path), op.acl});
   }
+  void operator()(const revert_op& op) {
+    steps.push_back(
+        {audit_event::admin, op.steps.empty() ? "begin_undo" : "undo", bounded_path(op.path)});
+  }
   void operator()(const check_op& op) { read("check", op.path); }
   void operator()(const check_absent_op& op) { read("check_absent", op.path); }
   void operator()(const guard_op& op) { read("guard", op.path); }

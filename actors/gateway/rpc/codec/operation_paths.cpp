@@ -47,6 +47,8 @@ std::string_view path_of(api::Operation::Reader from) {
     return view_of(from.getAdd().getPath());
   case op::GUARD:
     return view_of(from.getGuard().getPath());
+  case op::REVERT:
+    return view_of(from.getRevert().getPath());
   default:
     return {};
   }

@@ -61,6 +61,8 @@ public:
     case op::GUARD:
     case op::CHOOSE:
       return alone(from);
+    case op::REVERT:
+      return write_op{revert(from.getRevert())};
     case op::SYNC:
       return write_op{sync_op{"/"}};
     case op::CHECK:
@@ -151,8 +153,8 @@ private:
   }
 
   /// Operations inside of others count as well.
-  template <class Item, class Take>
-  std::vector<Item> items(capnp::List<api::Operation>::Reader from, Take take) const {
+  template <class Item, class List, class Take>
+  std::vector<Item> items(List from, Take take) const {
     if (from.size() > limits_.batch_operations) {
       problem why;
       why.what = problem::kind::too_many;
@@ -170,6 +172,23 @@ private:
   }
   multi_op multi(capnp::List<api::Operation>::Reader from) const {
     return {items<multi_item>(from, [this](op_reader one) { return item(one); })};
+  }
+
+  revert_op revert(api::Revert::Reader from) const {
+    const auto decode_step = [this](api::Revert::Step::Reader step) {
+      if (step.getAction() > api::Revert::Action::REMOVE)
+        bad("unknown revert action " + std::to_string(static_cast<int>(step.getAction())));
+      return revert_step{static_cast<revert_step::action>(step.getAction()),
+                         create(step.getNode()),
+                         step.getVersion(),
+                         step.getLastVersion(),
+                         step.getLastAversion(),
+                         step.getLastSequence(),
+                         step.getParentLastSequence()};
+    };
+    return {text(from.getPath()), zxid{from.getSince()},
+            items<revert_step>(from.getSteps(), decode_step),
+            items<std::string>(from.getUntracked(), [this](auto path) { return text(path); })};
   }
 
   write_op alone(op_reader from) const {

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "actors/gateway/rpc/codec/operations.hpp"
+#include "actors/gateway/rpc/codec/revert_errors.hpp"
 #include "actors/gateway/rpc/codec/values.hpp"
 
 namespace troupe::rpc::codec {
@@ -37,6 +38,7 @@ public:
 
 private:
   void put_error(api::Outcome::Builder into, const write_result& result, op::Reader asked) {
+    if (asked.isRevert()) return put_revert_error(into.initError(), result, path_of(asked));
     put(into.initError(), as_problem(result), result.path.empty() ? path_of(asked) : result.path);
   }
   static void put_code(api::Outcome::Builder into, api::ErrorCode code, op::Reader asked) {

@@ -7,6 +7,7 @@
 #include <troupe/base/znode_path.hpp>
 
 #include "actors/tree/core/deciding/checks.hpp"
+#include "actors/tree/core/deciding/revert_run.hpp"
 #include "actors/tree/core/state/access.hpp"
 
 namespace troupe::tree {
@@ -64,6 +65,7 @@ void preparer::lead(std::uint32_t epoch, std::string secret, bool ensemble) {
   budget_.clear();
   retries_.clear();
   owners_.begin(ensemble);
+  reverts_.clear();
   epoch_ = epoch;
   last_ = zxid::of(epoch, 0);
   last_proposed_ = committed_.applied();
@@ -76,6 +78,7 @@ void preparer::stop() {
   budget_.clear();
   retries_.clear();
   owners_.begin(false);
+  reverts_.clear();
   epoch_ = 0;
 }
 
@@ -126,6 +129,8 @@ std::variant<txn, verdict> preparer::prepare(write_request request, wall_time no
     return prepare_members(request, now);
   if (auto* script = std::get_if<script_op>(&request.op))
     return prepare_script(request, *script, now);
+  if (auto* revert = std::get_if<revert_op>(&request.op))
+    return prepare_revert(request, *revert, now);
 
   auto decided = begin(request, kind, now);
   const auto before = decided.changes.size();
@@ -222,6 +227,7 @@ preparer::outcome preparer::prepare_op(const write_request& request, txn& into, 
           [](sync_op&) { return never_here("a sync is no change"); },
           [](script_op&) { return never_here("scripts are prepared by prepare_script"); },
           [](decide_op&) { return never_here("decisions are made by decide"); },
+          [](revert_op&) { return never_here("reverts are prepared by prepare_revert"); },
           [&](auto& single) { return check_and_draft(in, single, into.changes); }},
       op);
 }
@@ -237,6 +243,38 @@ preparer::outcome preparer::prepare_multi(const write_request& request, txn& int
     if (error != error_code::ok) return error;
   }
   return error_code::ok;
+}
+
+std::variant<txn, verdict> preparer::prepare_revert(const write_request& request, revert_op& revert,
+                                                    wall_time now) {
+  const auto answer = [&](write_result result) {
+    // Batches that the client has sent already must not run after a refused one.
+    if (result.error != error_code::ok) reverts_.forget(request.session);
+    return verdict{
+        request.origin, request.session, last_proposed_, {std::move(result)}, txn_kind::multi};
+  };
+  const auto in = context_of(request);
+  if (auto refusal = check_revert(in, revert, retries_.has_older_members()))
+    return answer(*std::move(refusal));
+  if (revert.steps.empty())
+    return answer({reverts_.track(request.session, revert, last_proposed_), {}, {}});
+  if (auto refusal = reverts_.check(request.session, revert)) return answer(*std::move(refusal));
+
+  auto decided = begin(request, txn_kind::multi, now);
+  const auto before = decided.changes.size();
+  auto result = draft_revert(in, revert, decided.changes);
+  if (result.error != error_code::ok || decided.changes.size() == before) {
+    overlay_.drop();
+    return answer(std::move(result));
+  }
+  if (const auto over = find_excess(request, size_budget::writer::client)) {
+    reverts_.forget(request.session);
+    return refuse_for_size(request, txn_kind::multi, *over);
+  }
+  decided.changes.emplace_back(
+      change::answered{{change::answered::result{}}, decided.request_id != 0});
+  finish(decided);
+  return decided;
 }
 
 /// ZooKeeper's clients know no error for this, so the log says what they are not told.
@@ -299,6 +337,7 @@ void preparer::finish(txn& decided) {
       overlay_.remember(decided.session, decided.request_id);
   budget_.proposed(last_, overlay_.growth());
   retries_.proposed(decided, !secret_.empty());
+  if (!reverts_.empty()) reverts_.observe(decided, overlay_);
   overlay_.merge();
   secret_.clear();
 }

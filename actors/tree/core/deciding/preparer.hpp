@@ -16,6 +16,7 @@
 #include "actors/tree/core/deciding/overlay.hpp"
 #include "actors/tree/core/deciding/pending_retries.hpp"
 #include "actors/tree/core/deciding/prepare_deadline.hpp"
+#include "actors/tree/core/deciding/revert_tracker.hpp"
 #include "actors/tree/core/deciding/session_owners.hpp"
 #include "actors/tree/core/deciding/size_budget.hpp"
 #include "actors/tree/core/options.hpp"
@@ -131,6 +132,9 @@ private:
                                                 const std::vector<std::string>& ephemerals);
   void leave(std::vector<remains> what, txn& into);
 
+  std::variant<txn, verdict> prepare_revert(const write_request& request, revert_op& revert,
+                                            wall_time now);
+
   // preparer_members.cpp
   std::variant<txn, verdict> prepare_members(const write_request& request, wall_time now);
 
@@ -156,6 +160,7 @@ private:
   prepare_deadline deadline_;
   kept_replies replies_;
   session_owners owners_;
+  revert_tracker reverts_;
   std::vector<std::vector<txn_change>> spare_changes_;  ///< All are empty.
   std::uint32_t epoch_ = 0;
   zxid last_;           ///< the last zxid given, or (epoch, 0)

@@ -52,6 +52,14 @@ bool known_permissions::allow(const acl& list, std::int32_t wanted, const identi
   return (known.allowed & wanted) != 0;
 }
 
+bool meets(root_requirement required, const acl& root, const identities& caller) {
+  if (required == root_requirement::none) return true;
+  for (std::int32_t bit = 1; bit < permission_all; bit <<= 1)
+    if (!is_allowed(root, bit, caller)) return false;
+  const bool is_open = (allowed_to_anyone(root) & permission_all) == permission_all;
+  return required == root_requirement::all || !is_open;
+}
+
 const identities& server_itself() {
   static const identities itself =
       std::make_shared<const std::vector<identity>>(std::vector<identity>{{"super", ""}});

@@ -8,6 +8,7 @@
 #include <absl/container/flat_hash_map.h>
 
 #include <troupe/base/acl.hpp>
+#include <troupe/base/operation.hpp>
 
 #include "actors/tree/core/state/acl_schemes.hpp"
 
@@ -39,6 +40,9 @@ private:
   };
   absl::flat_hash_map<const acl*, granted> known_;
 };
+
+/// Whether `root`, the ACL of `/`, gives the caller what an administrative operation requires.
+bool meets(root_requirement required, const acl& root, const identities& caller);
 
 /// The server itself, which may do everything.
 const identities& server_itself();

@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <memory>
 #include <string>
+#include <string_view>
 #include <variant>
 #include <vector>
 
@@ -138,8 +139,55 @@ struct decide_op {
   std::shared_ptr<const decision> what;
 };
 
-using write_op = std::variant<create_op, delete_op, set_data_op, set_acl_op, multi_op,
-                              create_session_op, close_session_op, sync_op, script_op, decide_op>;
+/// The permissions that the ACL of `/` must give the caller of an administrative operation.
+enum class root_requirement : std::uint8_t {
+  none,            ///< The caller is an administrator.
+  all,             ///< The caller has all permissions.
+  exclusive_grant  ///< The caller has all permissions, and `world:anyone` does not.
+};
+
+/// One change of a `revert_op`.
+struct revert_step {
+  enum class action : std::uint8_t {
+    create,
+    create_ancestor,  ///< Creates an ancestor of the subtree, unless it exists.
+    set_data,
+    set_acl,
+    remove,  ///< Also succeeds if the znode is gone, as a container may be.
+  };
+  action what = action::create;
+  create_op node;  ///< The path, and the fields that the action writes. Never sequential.
+  /// The version that the znode must have; for `set_acl`, its aversion. Creations ignore it.
+  std::int32_t version = any_version;
+  /// The highest values that any znode at this path has had. What the step writes gets higher ones.
+  std::int32_t last_version = 0, last_aversion = 0;
+  /// For a creation: the counters of sequential names go on above these. Zero: no requirement.
+  std::int32_t last_sequence = 0, parent_last_sequence = 0;
+};
+/// For administrators: one atomic batch of `troupe undo`, which ignores ACLs. Without steps, it
+/// makes the leader track the changes at and below `path` for this session; batches need that. It
+/// has one result.
+struct revert_op {
+  /// `write_result::number` of a refusal that the error code alone does not explain.
+  enum class refusal : std::uint8_t {
+    not_admin = 1,    ///< `no_auth`
+    older_members,    ///< `unimplemented`
+    subtree_changed,  ///< `fenced`; the result has the znode's path.
+    not_tracked,      ///< `fenced`: the leader is another one, or has refused an earlier batch.
+  };
+  /// No step may be in these subtrees, or in a mount.
+  static constexpr std::string_view reserved[] = {"/zookeeper", "/troupe"};
+
+  std::string path;
+  zxid since{};  ///< The batch is refused if another session has changed the subtree after this.
+  std::vector<revert_step> steps = {};
+  std::vector<std::string> untracked = {};  ///< Without steps: subtrees whose changes do not count.
+  root_requirement required = root_requirement::exclusive_grant;  ///< The gateway sets it.
+};
+
+using write_op =
+    std::variant<create_op, delete_op, set_data_op, set_acl_op, multi_op, create_session_op,
+                 close_session_op, sync_op, script_op, decide_op, revert_op>;
 
 /// What became of one operation of a write. `path` and `stat` are set where the operation gives
 /// them: create (final path and Stat), set_data and set_acl (Stat), sync (path). In a script also:

@@ -58,6 +58,12 @@ struct mount {
   std::string type;       ///< The component's type, such as "recipe.lock".
 };
 
+/// What a server accepts in one request.
+struct request_limits {
+  std::size_t max_operations = 0;  ///< Also of the steps within one operation.
+  std::size_t max_bytes = 0;
+};
+
 /// Where a session stands.
 enum class session_state : std::uint8_t {
   connecting,  ///< there is no session yet, and no connection
@@ -138,6 +144,8 @@ public:
   [[nodiscard]] const std::vector<std::pair<std::string, std::string>>& server_facts() const;
   /// The recipes that the server had mounted when this connection began.
   [[nodiscard]] const std::vector<mount>& mounts() const noexcept;
+  /// The limits of that server.
+  [[nodiscard]] request_limits limits() const noexcept;
 
 private:
   friend class recipe_access;

@@ -15,6 +15,7 @@
 #include <troupe/base/error_code.hpp>
 #include <troupe/base/history_transfer.hpp>
 #include <troupe/base/ids.hpp>
+#include <troupe/base/operation.hpp>
 #include <troupe/roles/handle.hpp>
 
 namespace troupe::role::backup {
@@ -67,12 +68,7 @@ private:
   const std::uint64_t transfer_;
 };
 
-/// The permissions that the ACL of `/` must give a caller.
-enum class requirement : std::uint8_t {
-  none,            ///< The caller is an administrator.
-  all,             ///< The caller has all permissions.
-  exclusive_grant  ///< The caller has all permissions, and `world:anyone` does not.
-};
+using requirement = root_requirement;
 
 /// From the native gateway to the tree, and from there to storage.
 struct open {

@@ -1,0 +1,63 @@
+#include "actors/gateway/rpc/codec/revert_errors.hpp"
+
+#include <cstdint>
+
+namespace troupe::rpc::codec {
+namespace {
+
+constexpr const char* undo_needs_upgrade =
+    "undo needs release 0.3.0 or later on all members, each started without allow_downgrade; "
+    "finish the upgrade first";
+
+/// Null if the general text of the error code applies.
+const char* revert_error_text(const write_result& refused) {
+  const auto is = [&](revert_op::refusal reason) {
+    return refused.number == static_cast<std::int64_t>(reason);
+  };
+  switch (refused.error) {
+  case error_code::no_auth:
+    return is(revert_op::refusal::not_admin)
+               ? "undo bypasses ACLs, so it needs an identity from the option admins of "
+                 "gateway.http; without that option, the permission to take a backup"
+               : "a recipe protects this znode; the leader's log has the reason";
+  case error_code::unimplemented:
+    return is(revert_op::refusal::older_members)
+               ? undo_needs_upgrade
+               : "this is a TTL znode; set extended_types of tree.znode on all members";
+  case error_code::fenced:
+    if (is(revert_op::refusal::not_tracked))
+      return "the leader has changed, or has refused an earlier batch";
+    [[fallthrough]];
+  case error_code::no_node:
+  case error_code::node_exists:
+  case error_code::not_empty:
+  case error_code::bad_version:
+  case error_code::no_children_for_ephemerals:
+    return "the subtree has changed here while undo was running; stop the clients that write to it";
+  case error_code::invalid_acl:
+    return "the earlier ACL has a scheme that the leader does not accept; enable it again";
+  case error_code::bad_arguments:
+    return "undo changes only persistent znodes of its subtree, and none in a recipe's mount, "
+           "/zookeeper or /troupe";
+  case error_code::throttled:
+    return "too many undo commands are running; wait until one has ended";
+  default:
+    return nullptr;
+  }
+}
+
+}  // namespace
+
+void put_revert_error(api::Error::Builder into, const write_result& refused, std::string_view top) {
+  // A leader of an older release has seen only a check of an invalid path.
+  if (!refused.path.empty() && !refused.path.starts_with('/')) {
+    auto unsupported = as_problem(error_code::unimplemented);
+    unsupported.text = undo_needs_upgrade;
+    return put(into, unsupported, top);
+  }
+  auto error = as_problem(refused);
+  if (const auto* const text = revert_error_text(refused)) error.text = text;
+  put(into, error, refused.path.empty() ? top : refused.path);
+}
+
+}  // namespace troupe::rpc::codec

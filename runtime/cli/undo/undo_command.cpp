@@ -1,0 +1,181 @@
+#include "runtime/cli/undo/undo_command.hpp"
+
+#include <algorithm>
+#include <chrono>
+#include <deque>
+#include <memory>
+#include <ostream>
+#include <span>
+#include <utility>
+
+#include <troupe/base/znode_path.hpp>
+
+#include "runtime/cli/backup/support.hpp"
+#include "runtime/cli/history/remote_history.hpp"
+#include "runtime/cli/interrupt.hpp"
+#include "runtime/cli/parser.hpp"
+#include "runtime/cli/undo/plan_report.hpp"
+#include "runtime/offline/undo/batches.hpp"
+
+namespace troupe::cli::undo {
+namespace {
+
+struct undo_options {
+  std::string path, point, key_file;
+  bool apply = false;
+  std::uint32_t limit = 50;
+};
+
+/// Sends the batches of a plan. A few are in flight at a time, which overlaps the work of the
+/// command, the leader and the disks, and still lets other clients' writes in between.
+class batch_sender {
+public:
+  /// `since` is the state that the plan was made for.
+  batch_sender(const plan_report& report, zxid since)
+      : path_(report.path), since_(since), remaining_(report.plan.steps) {}
+
+  /// Runs on the session's thread. Returns the first error; after it, nothing more is sent.
+  kj::Promise<client::problem> run(client::session& session, history::progress_reporter& progress) {
+    // Half of a request is left for its other contents.
+    limits_.max_bytes = std::min(limits_.max_bytes, session.limits().max_bytes / 2);
+    limits_.max_steps = std::min(limits_.max_steps, session.limits().max_operations);
+    while (!remaining_.empty() && in_flight_.size() < max_in_flight && !is_stopping()) {
+      revert_op batch{path_, since_, offline::undo::take_batch(remaining_, limits_)};
+      const auto steps = batch.steps.size();
+      in_flight_.push_back({steps, session.submit(write_op{std::move(batch)})});
+    }
+    if (in_flight_.empty()) return error_;
+    auto oldest = std::move(in_flight_.front());
+    in_flight_.pop_front();
+    return oldest.answer.then([&, steps = oldest.steps](client::answer&& answer) {
+      if (answer.ok()) progress.update(applied_ += steps);
+      if (error_.what == client::fault::none) error_ = std::move(answer.why);
+      return run(session, progress);
+    });
+  }
+
+  /// The steps that the server has acknowledged.
+  [[nodiscard]] std::size_t applied() const noexcept { return applied_; }
+
+private:
+  static constexpr std::size_t max_in_flight = 4;
+  struct sent_batch {
+    std::size_t steps;
+    kj::Promise<client::answer> answer;
+  };
+
+  bool is_stopping() {
+    is_interrupted_ = is_interrupted_ || take_interrupt();
+    return is_interrupted_ || error_.what != client::fault::none;
+  }
+
+  const std::string path_;
+  const zxid since_;
+  std::span<const offline::undo::planned_step> remaining_;
+  offline::undo::batch_limits limits_;
+  std::deque<sent_batch> in_flight_;
+  std::size_t applied_ = 0;
+  client::problem error_;
+  bool is_interrupted_ = false;
+};
+
+int report_refusal(workplace& at, const std::string& path, const client::problem& error) {
+  return backup::report_problem(at, error.path.empty() ? path : error.path, error);
+}
+
+int apply_plan(const plan_report& report, zxid since, history::progress_reporter& progress,
+               workplace& at) {
+  const auto total = report.plan.steps.size();
+  batch_sender sender{report, since};
+  progress.begin("applying changes", total);
+  const interrupt_handler ctrl_c;
+  const auto error = at.with.native().call(
+      [&](client::session& session) { return sender.run(session, progress); });
+  progress.clear();
+  if (sender.applied() == total) {
+    report.print_outcome(at.show, true);
+    return exit_ok;
+  }
+  at.err << "troupe: undo stopped after " << sender.applied() << " of " << total
+         << " changes. To go on, repeat it with the same zxid: " << report.apply_command() << '\n';
+  if (error.what == client::fault::none) return exit_interrupted;
+  return report_refusal(at, report.path, error);
+}
+
+std::vector<std::string> excluded_subtrees(workplace& at) {
+  std::vector<std::string> paths(std::begin(revert_op::reserved), std::end(revert_op::reserved));
+  for (auto& mount : at.with.mounts())
+    paths.push_back(std::move(mount.path));
+  return paths;
+}
+
+wall_time wall_now() {
+  const auto since_epoch = std::chrono::system_clock::now().time_since_epoch();
+  return {std::chrono::duration_cast<milliseconds>(since_epoch).count()};
+}
+
+int run_undo(const undo_options& options, workplace& at) {
+  const auto point = backup::value_or_throw(history::parse_point(options.point));
+  const auto excluded = excluded_subtrees(at);
+  for (const auto& subtree : excluded) {
+    if (!is_at_or_below(options.path, subtree)) continue;
+    return refused(at, options.path, error_code::bad_arguments,
+                   "undo does not change " + harmless(subtree) +
+                       ", which belongs to a recipe or to the server; `troupe changes` shows what "
+                       "happened there");
+  }
+  // The leader tracks the subtree from before the download, so no change can go unnoticed.
+  if (options.apply) {
+    const auto answer = at.with.native().run(write_op{revert_op{options.path, {}, {}, excluded}});
+    if (answer.why.what == client::fault::unimplemented) {
+      return refused(at, options.path, error_code::unimplemented,
+                     "undo needs release 0.3.0 or later on all members, each started without "
+                     "allow_downgrade; finish the upgrade first");
+    }
+    if (!answer.ok()) return report_refusal(at, options.path, answer.why);
+  }
+
+  history::progress_reporter progress{at.err};
+  auto remote = history::remote_history::download(at, point, options.key_file, progress);
+  if (!remote) return remote.error();
+  const auto& state = remote->tree().state();
+  offline::undo::subtree_history changes{options.path, excluded};
+  if (const auto error = remote->advance([&](const txn& next) { changes.add(state, next); }))
+    backup::throw_failure(*error);
+  const auto plan = offline::undo::make_plan(changes, state, wall_now());
+  progress.clear();
+
+  const plan_report report{options.path, remote->point(), remote->point_time(), plan,
+                           options.limit};
+  report.print_difference(at.show);
+  if (options.apply) return apply_plan(report, remote->newest(), progress, at);
+  report.print_outcome(at.show, false);
+  return exit_ok;
+}
+
+}  // namespace
+
+void declare_undo(command_spec& program, const take_job& take) {
+  if (program.find_subcommand("undo") != nullptr) return;
+  const auto options = std::make_shared<undo_options>();
+  auto& command = *program.add_subcommand("undo", "Make a subtree equal to its earlier state");
+  // `undo /app/$NAME` must not revert /app when the variable is empty.
+  keep_trailing_slash(command.add_option("PATH", options->path, "The subtree")
+                          ->required()
+                          ->check(backup::znode_path_problem));
+  command
+      .add_option("--to", options->point,
+                  "The last zxid to keep, a time, or a duration such as 10m for ten minutes ago")
+      ->type_name("POINT")
+      ->required()
+      ->check(history::point_problem);
+  command.add_flag("--apply", options->apply, "Make the changes, instead of only printing them");
+  command.add_option("--limit", options->limit, "The number of paths to list for each action")
+      ->show_default();
+  backup::add_key_file(command, options->key_file);
+  command.footer("For administrators. `troupe changes PATH` shows the zxids.");
+  command.callback(
+      [take, options] { take([options](workplace& at) { return run_undo(*options, at); }); });
+}
+
+}  // namespace troupe::cli::undo

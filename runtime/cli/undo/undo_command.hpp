@@ -1,0 +1,12 @@
+/// `troupe undo`: makes a subtree equal to its earlier state.
+#pragma once
+
+#include <troupe/commands/command_spec.hpp>
+#include <troupe/commands/workplace.hpp>
+
+namespace troupe::cli::undo {
+
+/// Declares nothing if a plugin has a command of that name.
+void declare_undo(command_spec& program, const take_job& take);
+
+}  // namespace troupe::cli::undo
