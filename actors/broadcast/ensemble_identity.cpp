@@ -6,10 +6,9 @@
 #include <variant>
 #include <vector>
 
+#include <troupe/sdk/ensemble_file.hpp>
 #include <troupe/sdk/log.hpp>
 #include <troupe/sdk/origin_file.hpp>
-
-#include "actors/broadcast/ensemble_file.hpp"
 
 namespace troupe::broadcast {
 
@@ -34,7 +33,7 @@ void ensemble_identity::load(const zab::epochs& stored) {
     return;
   }
   origin_ = *origin;
-  const auto found = read_ensemble_file(disk_);
+  const auto found = sdk::read_ensemble_file(disk_);
   if (!found)
     error_ = found.error().message;
   else if (const auto& tag = *found)
@@ -83,7 +82,7 @@ ensemble_identity::take_affiliation(const zab::epochs& stored, std::uint64_t lin
 
 bool ensemble_identity::store(const zab::ensemble_tag& next) {
   if (next == tag()) return true;
-  if (const auto bad = write_ensemble_file(disk_, next)) {
+  if (const auto bad = sdk::write_ensemble_file(disk_, next)) {
     if (bad->may_pass()) return false;
     // With storage.memory the data directory may be missing or read-only.
     if (bad->code != ENOENT && bad->code != EROFS && bad->code != EACCES) {

@@ -7,12 +7,12 @@
 
 #include <caf/system_messages.hpp>
 
+#include <troupe/sdk/ensemble_file.hpp>
 #include <troupe/base/history_verdict.hpp>
 #include <troupe/sdk/log.hpp>
 #include <troupe/sdk/origin_file.hpp>
 
 #include "actors/broadcast/core/empty_write.hpp"
-#include "actors/broadcast/ensemble_file.hpp"
 #include "actors/broadcast/member_requests.hpp"
 
 namespace troupe::broadcast {
@@ -177,7 +177,7 @@ bool local_actor::may_run_alone(const storage::recovery::end& end) {
     // An unreadable record is replaced below.
     if (const auto earlier = sdk::read_origin(disk_)) origin = *earlier;
     if (origin.kind == origin_kind::recovered) found.ensemble = origin.source;
-    if (const auto tag = read_ensemble_file(disk_); found.is_member && tag && *tag)
+    if (const auto tag = sdk::read_ensemble_file(disk_); found.is_member && tag && *tag)
       found.ensemble = (*tag)->id;
   }
   const auto judged = judge_history(found);

@@ -3,9 +3,9 @@
 #include <algorithm>
 #include <chrono>
 
+#include <troupe/base/history_origin.hpp>
 #include <troupe/sdk/log.hpp>
 
-#include "actors/broadcast/ensemble_file.hpp"
 #include "actors/broadcast/member_links.hpp"
 
 namespace troupe::broadcast {

@@ -22,7 +22,7 @@ std::optional<failure> check_restore_target(const machine_ports& machine,
                                             const std::string& directory) {
   if (auto bad = check_unused(machine, directory)) return bad;
   // These files would tie the restored history to the ensemble that used the directory before.
-  for (const auto* name : {"ensemble", "voters", superseded_file}) {
+  for (const auto* name : {ensemble_file, "voters", superseded_file}) {
     if (!has_file(*machine.directory(directory), name)) continue;
     return failure{directory + " holds the file '" + name +
                    "' of a former member. Nothing was changed; name a new or empty directory"};

@@ -4,15 +4,15 @@
 #include <vector>
 
 #include <troupe/base/check.hpp>
+#include <troupe/sdk/ensemble_file.hpp>
 
-#include "actors/broadcast/ensemble_file.hpp"
 #include "actors/storage/files/server_files.hpp"
 
 namespace troupe::test {
 namespace {
 
 constexpr std::uint32_t foreign_epoch = 100'000;
-constexpr broadcast::zab::ensemble_tag foreign_tag{0xf0f0f0f0, true};
+constexpr ensemble_tag foreign_tag{0xf0f0f0f0, true};
 
 }  // namespace
 
@@ -45,7 +45,7 @@ disk_files foreign_files(server_id server) {
   epochs.member = epochs.shared = true;
   TROUPE_CHECK(!storage::write_identity(disk, {server, 1}), "the disk works");
   TROUPE_CHECK(!storage::write_epochs(disk, epochs, {}), "the disk works");
-  TROUPE_CHECK(!broadcast::write_ensemble_file(disk, foreign_tag), "the disk works");
+  TROUPE_CHECK(!sdk::write_ensemble_file(disk, foreign_tag), "the disk works");
   auto files = files_of(disk);
   files["log/README"] = "";  // A list of files cannot hold an empty directory.
   return files;
@@ -53,14 +53,12 @@ disk_files foreign_files(server_id server) {
 
 bool is_foreign_and_untouched(testing::sim_disk& disk) {
   const auto epochs = storage::read_epochs(disk);
-  const auto tag = broadcast::read_ensemble_file(disk);
+  const auto tag = sdk::read_ensemble_file(disk);
   if (!epochs || !tag) return false;
   const auto found = epochs->value_or(storage::epoch_facts{});
   return *tag == foreign_tag && found.accepted == foreign_epoch && found.current == foreign_epoch;
 }
 
-bool has_ensemble_id(const testing::sim_disk& disk) {
-  return disk.exists(broadcast::ensemble_file);
-}
+bool has_ensemble_id(const testing::sim_disk& disk) { return disk.exists(ensemble_file); }
 
 }  // namespace troupe::test

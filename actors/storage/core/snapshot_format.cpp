@@ -22,7 +22,8 @@ std::string encode(const snapshot_header& header) {
   append(out, header.tree_digest);
   append(out, header.history_hash);
   append(out, codec_zstd);
-  out.resize(snapshot_header_size, '\0');
+  append(out, static_cast<std::uint32_t>(header.stamp.time.ms / 1000));
+  append(out, header.stamp.ensemble);
   put(out.data() + header_crc, crc32c(std::string_view{out}.substr(header_checked)));
   return out;
 }
@@ -45,7 +46,17 @@ decoded_snapshot_header decode_snapshot_header(std::string_view bytes) {
   header.tree_digest = get<std::uint64_t>(bytes, 32);
   header.history_hash = get<std::uint64_t>(bytes, 40);
   header.encrypted = version == encrypted_snapshot_version;
+  header.stamp.time = wall_time{std::int64_t{get<std::uint32_t>(bytes, 52)} * 1000};
+  header.stamp.ensemble = get<std::uint64_t>(bytes, 56);
   return {header, ""};
+}
+
+bool stamp_snapshot(std::string& bytes, const backup_stamp& stamp) {
+  auto header = decode_snapshot_header(bytes).header;
+  if (!header) return false;
+  header->stamp = stamp;
+  bytes.replace(0, snapshot_header_size, encode(*header));
+  return true;
 }
 
 std::string associated_with_key(const snapshot_header& header) {

@@ -8,11 +8,20 @@
 #include <string_view>
 
 #include <troupe/base/ids.hpp>
+#include <troupe/base/time.hpp>
 
 namespace troupe::storage {
 
 inline constexpr std::uint32_t snapshot_version = 1;
 inline constexpr std::uint32_t encrypted_snapshot_version = 2;
+
+/// What a backup records about its source. A server's own snapshots and the backups of release
+/// 0.2.0 have zeros here.
+struct backup_stamp {
+  wall_time time = {};         ///< When the tree had this state. The file keeps whole seconds.
+  std::uint64_t ensemble = 0;  ///< 0 for a single server.
+  bool operator==(const backup_stamp&) const = default;
+};
 
 struct snapshot_header {
   std::uint64_t instance = 0;
@@ -20,6 +29,7 @@ struct snapshot_header {
   std::uint64_t tree_digest = 0;
   std::uint64_t history_hash = 0;
   bool encrypted = false;  ///< Block 0 holds the envelope of the data key.
+  backup_stamp stamp = {};
 };
 inline constexpr std::size_t snapshot_header_size = 64;
 
@@ -41,6 +51,9 @@ struct decoded_snapshot_header {
   const char* problem = "";
 };
 decoded_snapshot_header decode_snapshot_header(std::string_view bytes);
+/// Writes `stamp` into the header with which `bytes` begins. Returns false, and changes nothing, if
+/// the header is not valid.
+bool stamp_snapshot(std::string& bytes, const backup_stamp& stamp);
 
 /// What the tag of the data key's envelope covers: the part of the header that is known first.
 std::string associated_with_key(const snapshot_header& header);

@@ -1,10 +1,10 @@
 #include <optional>
 #include <string>
 
+#include <troupe/sdk/ensemble_file.hpp>
 #include <troupe/base/check.hpp>
 #include <troupe/testing/sim_disk.hpp>
 
-#include "actors/broadcast/ensemble_file.hpp"
 #include "actors/storage/core/file_names.hpp"
 #include "actors/storage/files/clean_mark.hpp"
 #include "actors/storage/files/server_files.hpp"
@@ -37,8 +37,8 @@ void server_files(std::string_view input) {
   const auto which = in.u8();
   const auto text = in.rest();
   if (which == 'E') {
-    return round_trip(broadcast::ensemble_file, text, broadcast::read_ensemble_file,
-                      broadcast::write_ensemble_file);
+    return round_trip(ensemble_file, text, sdk::read_ensemble_file,
+                      sdk::write_ensemble_file);
   }
   if (which == 'O') {
     const auto origin = decode_origin(text);

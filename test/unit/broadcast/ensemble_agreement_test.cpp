@@ -5,11 +5,11 @@
 #include <vector>
 
 #include <troupe/base/prng.hpp>
+#include <troupe/sdk/ensemble_file.hpp>
 #include <troupe/testing/sim_disk.hpp>
 
 #include "actors/broadcast/codec/message_codec.hpp"
 #include "actors/broadcast/core/ensemble_agreement.hpp"
-#include "actors/broadcast/ensemble_file.hpp"
 
 namespace troupe::broadcast {
 namespace {
@@ -76,14 +76,14 @@ TEST_CASE("ensemble id: the file gives back any id, and refuses a shortened text
   testing::sim_disk disk{1};
   for (int i = 0; i < 200; ++i) {
     const tag written{(random.below(~std::uint64_t{0}) >> random.below(64)) | 1U, i % 2 == 0};
-    REQUIRE_FALSE(write_ensemble_file(disk, written));
-    CHECK(read_ensemble_file(disk).value() == written);
+    REQUIRE_FALSE(sdk::write_ensemble_file(disk, written));
+    CHECK(sdk::read_ensemble_file(disk).value() == written);
     const auto text = disk.content(ensemble_file);
     disk.put(ensemble_file, text.substr(0, random.below(text.size())));
-    CHECK_FALSE(read_ensemble_file(disk));
+    CHECK_FALSE(sdk::read_ensemble_file(disk));
   }
   disk.put(ensemble_file, "troupe-ensemble 1\nid 00000000000000ab\nstrict 1\n");
-  CHECK(read_ensemble_file(disk).value() == tag{0xab, true});
+  CHECK(sdk::read_ensemble_file(disk).value() == tag{0xab, true});
 }
 
 }  // namespace troupe::broadcast

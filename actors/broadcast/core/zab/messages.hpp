@@ -7,6 +7,7 @@
 #include <variant>
 #include <vector>
 
+#include <troupe/base/history_origin.hpp>
 #include <troupe/base/membership.hpp>
 #include <troupe/base/request.hpp>
 #include <troupe/base/session_claim.hpp>
@@ -181,12 +182,7 @@ using body =
                  snapshot_chunk, snapshot_end, entries, new_leader, commit, ping, tree_differs,
                  leave, session_claims, session_answers, sessions_moved, committed_members>;
 
-/// What a server has stored of its ensemble's id.
-struct ensemble_tag {
-  std::uint64_t id = 0;  ///< 0: the server has no id yet.
-  bool strict = false;   ///< Every member has stored the id. Never true without an id.
-  bool operator==(const ensemble_tag&) const = default;
-};
+using troupe::ensemble_tag;
 
 /// A learner numbers its conversations, and both sides drop what belongs to another one: a message
 /// that was on its way while its sender changed its role means nothing any more. No two servers

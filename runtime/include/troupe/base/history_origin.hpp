@@ -11,6 +11,7 @@
 
 namespace troupe {
 
+inline constexpr const char* ensemble_file = "ensemble";
 inline constexpr const char* origin_file = "origin";
 /// Its existence says that another ensemble has replaced the directory's ensemble.
 inline constexpr const char* superseded_file = "superseded";
@@ -39,6 +40,13 @@ struct history_origin {
 std::string encode_origin(const history_origin& origin);
 /// Accepts only the texts that `encode_origin` returns.
 std::optional<history_origin> decode_origin(std::string_view text);
+
+/// What a server has stored of its ensemble's id.
+struct ensemble_tag {
+  std::uint64_t id = 0;  ///< 0: the server has no id yet.
+  bool strict = false;   ///< Every member has stored the id. Never true without an id.
+  bool operator==(const ensemble_tag&) const = default;
+};
 
 /// 16 lower-case hexadecimal digits.
 std::string ensemble_id_text(std::uint64_t id);
