@@ -94,7 +94,12 @@ sources_below(sources cli offline)
 set(program_sources "${CMAKE_CURRENT_SOURCE_DIR}/cli/main.cpp"
                     "${CMAKE_CURRENT_SOURCE_DIR}/cli/prompt.cpp")
 list(REMOVE_ITEM sources ${program_sources} ${zoo_cfg_sources})
-add_library(troupe_cli STATIC ${sources})
+# `troupe migrate` adapts the package's unit.
+set(unit_source "${CMAKE_CURRENT_BINARY_DIR}/generated/packaged_unit.c++")
+set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS cmake/package/troupe-zookeeper.service)
+file(READ cmake/package/troupe-zookeeper.service packaged_unit)
+configure_file(cli/migrate/packaged_unit.cpp.in "${unit_source}" @ONLY)
+add_library(troupe_cli STATIC ${sources} "${unit_source}")
 target_include_directories(troupe_cli PUBLIC "${PROJECT_SOURCE_DIR}")
 target_link_libraries(troupe_cli PUBLIC troupe troupe_commands PRIVATE CLI11::CLI11)
 target_link_libraries(troupe_cli PRIVATE ZLIB::ZLIB PkgConfig::SNAPPY)

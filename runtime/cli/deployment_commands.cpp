@@ -3,6 +3,7 @@
 #include <ostream>
 
 #include "runtime/cli/commands.hpp"
+#include "runtime/cli/migration.hpp"
 #include "runtime/cli/run.hpp"
 #include "runtime/cli/zoo_cfg/commands.hpp"
 #include "runtime/compose/graph.hpp"
@@ -62,14 +63,21 @@ std::optional<int> refuse_settings(const deployment_request& request, std::ostre
 int check(const deployment_request& request, const std::optional<compose::plan>& deployment,
           bool json, printer& show, const surroundings& around) {
   if (!deployment) return exit_usage;
+  // A rehearsal needs as much memory as the server, which is too much for every check of a file.
+  const std::string unchecked = has_pending_import(*deployment)
+                                    ? "ZooKeeper's data was not checked; run `troupe migrate "
+                                      "--check` with its zoo.cfg before the switch"
+                                    : "";
   if (json) {
+    if (!unchecked.empty()) around.err << "troupe: warning: " << unchecked << '\n';
     std::vector<std::vector<std::string>> components;
     for (const auto& component : deployment->components)
       components.push_back({component.name, component.type->name});
     show.lines("components", {"name", "type"}, components);
     return exit_ok;
   }
-  around.out << request.path << ": ok, " << deployment->components.size() << " components\n";
+  around.out << request.path << ": ok, " << deployment->components.size() << " components"
+             << (unchecked.empty() ? "" : ", but " + unchecked) << '\n';
   for (const auto& plugin : deployment->plugins) {
     around.out << "  plugin " << plugin.name << ' ' << plugin.version << " from " << plugin.path
                << '\n';

@@ -13,6 +13,7 @@
 
 #include "runtime/cli/readiness.hpp"
 #include "runtime/compose/plan.hpp"
+#include "runtime/offline/new_directory.hpp"
 #include "runtime/offline/zookeeper/export.hpp"
 #include "runtime/offline/zookeeper/import.hpp"
 
@@ -136,8 +137,7 @@ void declare_migration_commands(command_spec& program, const run_command& run) {
   declare_export(program, run);
 }
 
-std::optional<failure> import_from_zookeeper(const compose::plan& deployment) {
-  if (deployment.zookeeper_data_dir.empty()) return {};
+result<migration::import_options> import_options_of(const compose::plan& deployment) {
   const auto* const storage = component_of(deployment, "storage.wal");
   if (storage == nullptr)
     return failure{"node.zookeeper_data_dir needs a component of the type storage.wal"};
@@ -153,7 +153,22 @@ std::optional<failure> import_from_zookeeper(const compose::plan& deployment) {
   options.compress = storage->options.text("compression") == "zstd";
   if (storage->options.has("encryption_key_file"))
     options.key_file = storage->options.text("encryption_key_file");
-  const auto outcome = migration::import_at_start(options, report_to_log());
+  return options;
+}
+
+bool has_pending_import(const compose::plan& deployment) {
+  if (deployment.zookeeper_data_dir.empty()) return false;
+  std::error_code denied;
+  const bool exists = std::filesystem::exists(deployment.zookeeper_data_dir + "/version-2", denied);
+  return (exists || denied) &&
+         !offline::has_identity(offline::system_machine(), deployment.data_dir);
+}
+
+std::optional<failure> import_from_zookeeper(const compose::plan& deployment) {
+  if (deployment.zookeeper_data_dir.empty()) return {};
+  const auto options = import_options_of(deployment);
+  if (!options) return options.error();
+  const auto outcome = migration::import_at_start(*options, report_to_log());
   if (!outcome) return failure{harmless(outcome.error().message)};
   if (const auto& summary = *outcome) {
     sdk::log::info("import_finished", {{"zxid", to_string(summary->last)},

@@ -8,6 +8,7 @@
 #include "runtime/cli/backup/commands.hpp"
 #include "runtime/cli/commands.hpp"
 #include "runtime/cli/history/changes_command.hpp"
+#include "runtime/cli/migrate/command.hpp"
 #include "runtime/cli/migration.hpp"
 #include "runtime/cli/parser.hpp"
 #include "runtime/cli/security/init_security.hpp"
@@ -72,7 +73,7 @@ void add_tree_commands(command_spec& app, tree_request& request,
       ->seconds()
       ->check(problem_of_timeout);
   add_repeated(app, "--auth", "SCHEME:SECRET", request.identities,
-               "An identity, such as digest:USER:PASSWORD; may be repeated");
+               "An identity, such as digest:USER:PASSWORD; may be repeated (default: $TROUPE_AUTH)");
   app.get_option("--auth")->check(problem_of_identity);
   security::declare_tls_flags(app, request.tls);
   add_verbs(app, [&](const job& wanted) { code = work_on_tree(request, wanted, around); });
@@ -239,6 +240,10 @@ int parse_and_do(int argc, const char* const* argv, const surroundings& around) 
     add_top_verb(app, host.take);
     history::add_changes_verb(app, host.take);
     undo::declare_undo(app, host.take);
+    migrate::declare_migrate(app, around, [&](const standalone_job& wanted) {
+      refuse_tree_options(app, "migrate", true);
+      code = work_standalone(tree, wanted, around);
+    });
     const auto result = commands.parse(words);
     return result.what == parse_result::kind::parsed ? code : report(result, commands, around);
   } catch (const std::exception& problem) {

@@ -19,7 +19,14 @@ connect_request connection_of(const tree_request& request, const surroundings& a
   for (const auto server : split(servers, ","))
     if (!server.empty()) wish.servers.emplace_back(server);
   wish.timeout = milliseconds{static_cast<std::int64_t>(request.timeout_s * 1000)};
-  for (const auto& one : request.identities) {
+  auto logins = request.identities;
+  // Unlike a command line, the environment is hidden from other users.
+  if (auto login = around.variables("TROUPE_AUTH").value_or(""); logins.empty() && !login.empty()) {
+    if (login.find(':') == std::string::npos)
+      throw usage_error("troupe: TROUPE_AUTH must be SCHEME:SECRET, such as digest:USER:PASSWORD");
+    logins.push_back(std::move(login));
+  }
+  for (const auto& one : logins) {
     const auto colon = std::min(one.find(':'), one.size());
     wish.identities.emplace_back(one.substr(0, colon), one.substr(std::min(colon + 1, one.size())));
   }

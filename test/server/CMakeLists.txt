@@ -30,6 +30,7 @@ troupe_process_test(server:typed_deployment deployment/test_typed_deployment.py 
 if(TARGET plugin_scheduler)
   troupe_process_test(server:kubernetes deployment/test_kubernetes.py 180)
   troupe_process_test(server:port_conflict deployment/test_port_conflict.py 60)
+  troupe_process_test(server:migrate deployment/test_migrate.py 180)
   troupe_process_test(server:zoo_cfg deployment/test_zoo_cfg.py 180)
   troupe_process_test(server:zoo_cfg_security deployment/test_zoo_cfg_security.py 120)
 endif()

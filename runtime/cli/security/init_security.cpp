@@ -18,6 +18,7 @@
 
 #include "runtime/cli/security/authority.hpp"
 #include "runtime/cli/security/new_files.hpp"
+#include "runtime/cli/shell_quote.hpp"
 
 namespace troupe::cli::security {
 namespace {
@@ -47,14 +48,6 @@ std::string subject_problem(const std::string& name) {
     return {};
   return config::quoted(name) +
          " is not a valid name; use 1 to 64 of A-Z a-z 0-9 . _ - @, and start with a letter";
-}
-
-std::string shell_word(const std::string& word) {
-  if (word.find_first_not_of(std::string{name_characters} + "/") == std::string::npos) return word;
-  std::string escaped = "'";
-  for (const char character : word)
-    escaped += character == '\'' ? std::string{"'\\''"} : std::string(1, character);
-  return escaped + "'";
 }
 
 std::string own_host_name() {
@@ -97,7 +90,7 @@ output new_deployment(const init_request& request, const std::filesystem::path& 
                            random_hex_key() + "\n", true});
   created.files.push_back(
       {"peer.secret", "the secret of an ensemble's members", random_hex_key() + "\n", true});
-  const auto variable = "TROUPE_SECURITY_DIR=" + shell_word(directory.string());
+  const auto variable = "TROUPE_SECURITY_DIR=" + shell_quote(directory.string());
   created.next_commands = {variable + " troupe run configs/secure.yaml",
                            variable + " troupe whoami"};
   return created;
@@ -129,7 +122,7 @@ output further_certificate(const init_request& request, const std::filesystem::p
     throw std::invalid_argument("ca.pem and ca-key.pem in " + directory.string() +
                                 " cannot issue a certificate: " + problem.what());
   }
-  const auto file = [&](const std::string& base) { return shell_word(directory / base); };
+  const auto file = [&](const std::string& base) { return shell_quote(directory / base); };
   if (request.server)
     created.next_commands = {"scp " + file(name + "-key.pem") + " HOST:SECURITY_DIR/server-key.pem",
                              "scp " + file(name + ".pem") + " HOST:SECURITY_DIR/server.pem"};

@@ -1,0 +1,223 @@
+#include "runtime/cli/migrate/assessment.hpp"
+
+#include <sys/stat.h>
+
+#include <algorithm>
+#include <filesystem>
+#include <string>
+#include <utility>
+
+#include <troupe/config/diagnostic.hpp>
+#include <troupe/config/scalars.hpp>
+#include <troupe/sdk/tls_options.hpp>
+
+#include "runtime/cli/migrate/data_findings.hpp"
+#include "runtime/cli/migration.hpp"
+#include "runtime/offline/new_directory.hpp"
+
+namespace troupe::cli::migrate {
+namespace {
+
+constexpr const char* log_dir_advice =
+    "set dataDir and dataLogDir in zoo.cfg to the directories that ZooKeeper writes to";
+
+std::string process_name(const running_jvm& jvm) { return "process " + std::to_string(jvm.pid); }
+
+const std::string& log_dir_of(const compose::plan& deployment) {
+  return deployment.zookeeper_log_dir.empty() ? deployment.zookeeper_data_dir
+                                              : deployment.zookeeper_log_dir;
+}
+
+bool belongs_to(const std::filesystem::path& file, uid_t user) {
+  struct ::stat status {};
+  return ::stat(file.c_str(), &status) == 0 && status.st_uid == user;
+}
+
+/// Any user can start a process that looks like ZooKeeper, with flags that make it a super user.
+void check_owner(const compose::plan& deployment, const running_jvm& jvm, assessment& result) {
+  const auto snapshots = deployment.zookeeper_data_dir + "/version-2";
+  bool is_owner = jvm.user == 0 || belongs_to(snapshots, jvm.user);
+  std::error_code error;
+  for (std::filesystem::directory_iterator file{snapshots, error}, end;
+       !is_owner && !error && file != end; file.increment(error))
+    is_owner = belongs_to(file->path(), jvm.user);
+  if (is_owner || error == std::errc::permission_denied) return;
+  result.findings.push_back({severity::error, "foreign_process",
+                             process_name(jvm) + " names this zoo.cfg, but its user " +
+                                 std::to_string(jvm.user) + " owns nothing in " + snapshots +
+                                 ", so its flags cannot be trusted",
+                             "check dataDir, and find out whether that process is your ZooKeeper"});
+}
+
+void check_open_log(const compose::plan& deployment, const running_jvm& jvm, assessment& result) {
+  std::error_code missing;
+  if (jvm.log_dir.empty() ||
+      std::filesystem::equivalent(jvm.log_dir, log_dir_of(deployment), missing))
+    return;
+  result.findings.push_back({severity::error, "wrong_log_dir",
+                             process_name(jvm) + " writes its log below " + jvm.log_dir +
+                                 ", but the import would read " + log_dir_of(deployment),
+                             "set dataLogDir=" + jvm.log_dir + " in zoo.cfg"});
+}
+
+void query_client_port(const compose::plan& deployment, assessment& result) {
+  const auto& options = deployment.find("clients")->options;
+  const auto answer = sdk::tls_options::of(options).mode == sdk::tls_mode::required
+                          ? failure{"the only client port needs TLS"}
+                          : query_server(options.address("listen"));
+  if (answer) {
+    result.live = *answer;
+    return;
+  }
+  result.findings.push_back(
+      {severity::warning, "zxid_not_compared",
+       "the files were not compared with a running server: " + answer.error().message,
+       "make sure that ZooKeeper's last zxid is not above that of the data"});
+}
+
+void check_mode(const compose::plan& deployment, assessment& result) {
+  if (!result.live || result.live->mode == "standalone" || deployment.find("peers") != nullptr)
+    return;
+  result.findings.push_back({severity::error, "ensemble_member",
+                             "ZooKeeper runs as " + result.live->mode +
+                                 " of an ensemble, but this zoo.cfg describes a single server",
+                             "add the ensemble's server.N lines to zoo.cfg"});
+}
+
+/// Returns whether a start would skip the import.
+bool check_earlier_import(const compose::plan& deployment, assessment& result) {
+  if (!offline::has_identity(offline::system_machine(), deployment.data_dir)) return false;
+  const auto message =
+      deployment.data_dir + " already holds Troupe's data, so a start imports nothing";
+  if (result.jvm) {
+    result.findings.push_back(
+        {severity::error, "already_imported", message + ", although ZooKeeper is running",
+         "if ZooKeeper has the data that you want to keep, move that directory away on every "
+         "member"});
+  } else {
+    result.findings.push_back(
+        {severity::warning, "already_imported", message,
+         "keep that directory, unless you have gone back to ZooKeeper since"});
+  }
+  return true;
+}
+
+/// No transaction has the zxid of an epoch's start, so the files need not reach it.
+bool files_are_behind(const assessment& result) {
+  if (!result.live || result.live->last.counter() == 0) return false;
+  return !result.rehearsed || result.rehearsed->summary.last < result.live->last;
+}
+
+/// Returns false if an import would refuse the files.
+bool rehearse(const compose::plan& deployment, assessment& result) {
+  std::vector<finding> warnings;
+  const offline::zookeeper::reporter report{
+      [](const std::string&) {},
+      [&](const std::string& text) {
+        warnings.push_back({severity::warning, "import_warning", text,
+                            "the import goes on; check that this matches ZooKeeper's history"});
+      }};
+  const auto options = import_options_of(deployment);
+  // A follower can apply a transaction just before it logs it, so the files get a second chance.
+  for (int attempt = 0; attempt < 2 && (attempt == 0 || files_are_behind(result)); ++attempt) {
+    warnings.clear();
+    auto outcome =
+        options ? offline::zookeeper::rehearse_import(*options, report) : options.error();
+    if (!outcome) {
+      result.rehearsed.reset();
+      result.findings.push_back(
+          {severity::error, "import_refused", outcome.error().message,
+           "leave ZooKeeper running, because it may hold the only complete copy of the data"});
+      return false;
+    }
+    result.rehearsed = std::move(*outcome);
+  }
+  result.findings.insert(result.findings.end(), warnings.begin(), warnings.end());
+  return true;
+}
+
+void check_completeness(const compose::plan& deployment, assessment& result) {
+  if (files_are_behind(result)) {
+    result.findings.push_back(
+        {severity::error, "files_behind",
+         "ZooKeeper is at zxid " + to_string(result.live->last) + ", but the files " +
+             (result.rehearsed ? "end at " + to_string(result.rehearsed->summary.last)
+                               : "hold no data") +
+             ", so the import would lose writes",
+         log_dir_advice});
+  } else if (!result.rehearsed) {
+    result.findings.push_back(
+        {severity::warning, "no_data",
+         deployment.zookeeper_data_dir + " holds no ZooKeeper data, so this server starts empty",
+         std::string{"if it should have data, "} + log_dir_advice});
+  }
+}
+
+/// The import reads the data and writes a snapshot, which the server then loads. Writing and
+/// loading together take about as long as the rehearsal.
+milliseconds estimate_pause(milliseconds rehearsal, bool is_ensemble) {
+  using std::chrono::seconds;
+  return std::chrono::ceil<seconds>(2 * rehearsal) + seconds{is_ensemble ? 1 : 0};
+}
+
+void check_pause(assessment& result) {
+  const auto shortest = result.rehearsed->data.shortest_session_timeout;
+  if (!shortest || result.pause < *shortest) return;
+  result.findings.push_back(
+      {severity::warning, "pause_exceeds_timeout",
+       "the pause of about " + config::format_duration(result.pause) +
+           " reaches the shortest session timeout, " + config::format_duration(*shortest) +
+           "; Troupe keeps the session, but a client such as Curator abandons it and its locks",
+       "raise the timeout of those clients, or switch when they may lose their locks"});
+}
+
+}  // namespace
+
+bool assessment::has_errors() const {
+  return std::ranges::count(findings, severity::error, &finding::level) > 0;
+}
+
+void assess_process(const std::string& zoo_cfg, assessment& result) {
+  auto jvms = find_jvms(zoo_cfg);
+  if (jvms.empty()) {
+    result.findings.push_back(
+        {severity::warning, "jvm_not_found",
+         "no process that this user can inspect runs ZooKeeper with " + zoo_cfg +
+             ", so flags from a systemd unit or a start script are unknown",
+         "run this command as root while ZooKeeper runs, or pass those flags in SERVER_JVMFLAGS"});
+  } else if (jvms.size() > 1) {
+    std::vector<std::string> pids(jvms.size());
+    std::ranges::transform(jvms, pids.begin(), [](auto& jvm) { return std::to_string(jvm.pid); });
+    result.findings.push_back({severity::error, "several_jvms",
+                               "the processes " + config::all_of(pids) + " all name " + zoo_cfg,
+                               "find out which one is this server; each needs its own zoo.cfg"});
+  } else {
+    result.jvm = std::move(jvms.front());
+    if (result.jvm->process.environment) return;
+    result.findings.push_back({severity::warning, "environment_unreadable",
+                               "this user may not read the environment of " +
+                                   process_name(*result.jvm) + ", which can hold further flags",
+                               "run this command as root, or as ZooKeeper's user"});
+  }
+}
+
+void assess_data(const compose::plan& deployment, assessment& result) {
+  if (result.jvm) {
+    check_owner(deployment, *result.jvm, result);
+    check_open_log(deployment, *result.jvm, result);
+  }
+  if (check_earlier_import(deployment, result)) return;
+  query_client_port(deployment, result);
+  check_mode(deployment, result);
+  if (!rehearse(deployment, result)) return;
+  check_completeness(deployment, result);
+  if (!result.rehearsed) return;
+  const auto& [summary, data, elapsed] = *result.rehearsed;
+  const bool has_all_flags = result.jvm && result.jvm->process.environment;
+  const auto mismatches = compare_data(data, summary.znodes, deployment, has_all_flags);
+  result.findings.insert(result.findings.end(), mismatches.begin(), mismatches.end());
+  result.pause = estimate_pause(elapsed, deployment.find("peers") != nullptr);
+  check_pause(result);
+}
+
+}  // namespace troupe::cli::migrate

@@ -1,0 +1,32 @@
+/// The checks of ZooKeeper's process and data before a migration. They change nothing.
+#pragma once
+
+#include <optional>
+#include <vector>
+
+#include "runtime/cli/migrate/finding.hpp"
+#include "runtime/cli/migrate/live_server.hpp"
+#include "runtime/cli/migrate/running_jvm.hpp"
+#include "runtime/compose/plan.hpp"
+#include "runtime/offline/zookeeper/import.hpp"
+
+namespace troupe::cli::migrate {
+
+struct assessment {
+  std::optional<running_jvm> jvm;   ///< The only JVM that runs the zoo.cfg.
+  std::optional<live_server> live;  ///< The answer of the client port, from before the rehearsal.
+  std::optional<offline::zookeeper::rehearsal> rehearsed;  ///< Nothing without importable data.
+  /// From Troupe's start until it serves. Set together with `rehearsed`.
+  milliseconds pause{0};
+  std::vector<finding> findings;
+
+  [[nodiscard]] bool has_errors() const;
+};
+
+/// Sets `jvm`, or adds a finding about its absence.
+void assess_process(const std::string& zoo_cfg, assessment& result);
+
+/// Rehearses the import, and compares the data with the running server and with the deployment.
+void assess_data(const compose::plan& deployment, assessment& result);
+
+}  // namespace troupe::cli::migrate

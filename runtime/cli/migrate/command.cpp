@@ -1,0 +1,160 @@
+#include "runtime/cli/migrate/command.hpp"
+
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <filesystem>
+#include <memory>
+#include <ostream>
+#include <utility>
+
+#include "runtime/cli/migrate/administrator.hpp"
+#include "runtime/cli/migrate/report.hpp"
+#include "runtime/cli/zoo_cfg/local_machine.hpp"
+
+namespace troupe::cli::migrate {
+namespace {
+
+struct migrate_request {
+  deployment_request zoo_cfg;
+  bool check = false;
+  std::optional<std::string> out;
+};
+
+/// The name goes into a unit file, which has no way to write some control characters.
+std::string output_name_problem(const std::string& name) {
+  if (name.empty()) return "the name is empty";
+  return harmless(name) == name ? "" : "the name has a control character";
+}
+
+service service_for(const configuration_input& input, const compose::plan& deployment,
+                    const assessment& checks, const surroundings& around) {
+  service unit{std::filesystem::read_symlink("/proc/self/exe").string(),
+               input.directory,
+               ::geteuid(),
+               ::getegid(),
+               around.variables("KRB5_CONFIG"),
+               {deployment.zookeeper_data_dir}};
+  const auto parent = std::filesystem::path{deployment.data_dir}.parent_path().string();
+  if (parent != deployment.zookeeper_data_dir) unit.writable.push_back(parent);
+  // ZooKeeper creates version-2 itself, whereas root may own dataDir.
+  for (const auto* suffix : {"", "/version-2"}) {
+    struct ::stat status {};
+    if (::stat((deployment.zookeeper_data_dir + suffix).c_str(), &status) != 0) continue;
+    unit.user = status.st_uid;
+    unit.group = status.st_gid;
+  }
+  if (checks.jvm) {
+    unit.user = checks.jvm->user;
+    unit.group = checks.jvm->group;
+  }
+  return unit;
+}
+
+/// The service would fail only at the switch, when ZooKeeper is already stopped.
+void check_service_access(const service& unit, assessment& checks) {
+  if (unit.user == 0) return;
+  for (std::filesystem::path path = unit.directory; path.has_relative_path();
+       path = path.parent_path()) {
+    struct ::stat status {};
+    if (::stat(path.c_str(), &status) != 0 || status.st_uid == unit.user ||
+        (status.st_mode & (status.st_gid == unit.group ? S_IXGRP : S_IXOTH)) != 0)
+      continue;
+    checks.findings.push_back({severity::error, "output_unreachable",
+                               "the service runs as " + unit.user_name() +
+                                   ", and that user may not enter " + path.string(),
+                               "name another directory with --out, such as /etc/troupe"});
+    return;
+  }
+}
+
+void add_output(const configuration_input& input, const configuration& config,
+                const surroundings& around, migration_report& report) {
+  auto& checks = report.checks;
+  const auto unit = service_for(input, config.plan, checks, around);
+  check_service_access(unit, checks);
+  if (checks.has_errors()) return;
+  auto files = write_output(config, input.login, unit);
+  if (!files) {
+    checks.findings.push_back({severity::error, "output_differs", files.error().message,
+                               "keep your version, or name another directory with --out and "
+                               "compare the two"});
+    return;
+  }
+  step_context context{config.plan, unit, checks.jvm ? checks.jvm->service : "", {}};
+  for (const auto& file : *files)
+    if (file.is_for_service && ::geteuid() != 0 && ::geteuid() != unit.user)
+      context.files_to_chown.push_back(unit.directory + '/' + file.name);
+  report.directory = unit.directory;
+  report.files = std::move(*files);
+  report.steps = switch_steps(context);
+  report.way_back = way_back_steps(context);
+}
+
+int run_migrate(const migrate_request& request, standalone_workplace& at,
+                const surroundings& around) {
+  configuration_input input;
+  input.zoo_cfg = request.zoo_cfg;
+  input.directory = zoo_cfg::local_machine{around.variables}.absolute(request.out.value_or("."));
+  const auto login = request.out ? login_for(input.directory) : new_login();
+  if (!login) {
+    at.err << "troupe migrate: " << harmless(login.error().message) << '\n';
+    return exit_usage;
+  }
+  input.login = *login;
+
+  migration_report report;
+  report.zoo_cfg = request.zoo_cfg.path;
+  assess_process(request.zoo_cfg.path, report.checks);
+  if (report.checks.jvm) input.process = report.checks.jvm->process;
+  const auto config = prepare_configuration(input, around);
+  if (!config) {
+    at.err << config.error().message;
+    report.checks.findings.push_back(
+        {severity::error, "invalid_settings",
+         "Troupe cannot use these settings, so the data was not checked",
+         "correct the errors on standard error, and run this again"});
+    print_report(report, at.show);
+    return exit_usage;
+  }
+  report.renumbered_ids = config->renumbered_ids;
+  assess_data(config->plan, report.checks);
+  if (request.out) add_output(input, *config, around, report);
+  print_report(report, at.show);
+  return report.checks.has_errors() ? exit_failure : exit_ok;
+}
+
+}  // namespace
+
+void declare_migrate(command_spec& program, const surroundings& around,
+                     const take_standalone_job& take) {
+  if (program.find_subcommand("migrate") != nullptr) return;
+  const auto request = std::make_shared<migrate_request>();
+  auto& command = *program.add_subcommand(
+      "migrate", "Check a running ZooKeeper, and write the files for the switch to Troupe");
+  command.add_option("ZOO_CFG", request->zoo_cfg.path, "ZooKeeper's configuration file")
+      ->required();
+  auto* const check =
+      command.add_flag("--check", request->check, "Only rehearse the import; change nothing");
+  command
+      .add_option("--out", request->out,
+                  "Also write the deployment, key stores and a systemd unit here; no file is "
+                  "overwritten")
+      ->type_name("DIR")
+      ->check(output_name_problem)
+      ->excludes(check);
+  command
+      .add_option("--set", request->zoo_cfg.settings,
+                  "Set one value of the deployment, as for `troupe run`; may be repeated")
+      ->type_name("PATH=VALUE");
+  command.footer("The command stops no service. It exits with 0 if this server is ready, with 1 if "
+                 "a check failed, and with 2 if Troupe cannot use ZooKeeper's settings.");
+  command.callback([request, take, &around] {
+    if (!request->check && !request->out)
+      throw usage_error("troupe migrate: add --check, or --out DIR");
+    take([&](standalone_workplace& at) { return run_migrate(*request, at, around); });
+  });
+}
+
+}  // namespace troupe::cli::migrate

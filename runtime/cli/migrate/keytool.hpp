@@ -1,0 +1,22 @@
+/// Converts Java key stores with the JDK's `keytool`.
+#pragma once
+
+#include <string>
+
+#include <troupe/base/result.hpp>
+
+#include "runtime/cli/zoo_cfg/translate.hpp"
+#include "runtime/config/environment.hpp"
+
+namespace troupe::cli::migrate {
+
+/// Creates `store.target` in a directory that only this user can enter, and returns its contents.
+/// Looks for keytool in `PATH`, then in `JAVA_HOME`.
+result<std::string> convert_store(const zoo_cfg::store_conversion& store,
+                                  const config::environment& variables);
+
+/// Whether two PKCS#12 files hold the same certificates. Two conversions never have the same bytes.
+bool is_same_store(const std::string& first, const std::string& second,
+                   const std::string& password);
+
+}  // namespace troupe::cli::migrate

@@ -1,0 +1,26 @@
+/// The instructions that `troupe migrate --out` prints.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "runtime/cli/migrate/output_directory.hpp"
+
+namespace troupe::cli::migrate {
+
+struct step {
+  std::string text;
+  std::vector<std::string> commands;  ///< Lines for root's shell; may be empty.
+};
+
+struct step_context {
+  const compose::plan& deployment;
+  const service& unit;
+  std::string zookeeper_service;            ///< ZooKeeper's systemd unit; empty if it is unknown.
+  std::vector<std::string> files_to_chown;  ///< Paths that the service's user cannot read yet.
+};
+
+std::vector<step> switch_steps(const step_context& context);
+std::vector<step> way_back_steps(const step_context& context);
+
+}  // namespace troupe::cli::migrate
