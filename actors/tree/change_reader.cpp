@@ -42,7 +42,10 @@ public:
     }
     if (sources_.size() == 1) return true;
     std::ranges::sort(into.changes, {}, &kept_change::index);
-    into.changes.erase(std::ranges::unique(into.changes, {}, &kept_change::index).begin(),
+    // Debian's clang, which builds the fuzz targets, cannot compile std::ranges::unique.
+    const auto same = [](const auto& a, const auto& b) { return a.index == b.index; };
+    // NOLINTNEXTLINE(modernize-use-ranges)
+    into.changes.erase(std::unique(into.changes.begin(), into.changes.end(), same),
                        into.changes.end());
     return true;
   }

@@ -59,8 +59,11 @@ if(TROUPE_FUZZ)
     "${PROJECT_SOURCE_DIR}/runtime/reactor/promise_stream.cpp"
     "${PROJECT_SOURCE_DIR}/runtime/reactor/tls_byte_stream.cpp"
     "${PROJECT_SOURCE_DIR}/runtime/sdk/disk.cpp"
+    "${PROJECT_SOURCE_DIR}/runtime/sdk/ensemble_file.cpp"
     "${PROJECT_SOURCE_DIR}/runtime/sdk/envelope.cpp"
-    "${PROJECT_SOURCE_DIR}/runtime/sdk/pacer.cpp")
+    "${PROJECT_SOURCE_DIR}/runtime/sdk/origin_file.cpp"
+    "${PROJECT_SOURCE_DIR}/runtime/sdk/pacer.cpp"
+    "${PROJECT_SOURCE_DIR}/runtime/sdk/replace_file.cpp")
   target_include_directories(fuzz_subjects PUBLIC "${PROJECT_SOURCE_DIR}"
                              "${PROJECT_SOURCE_DIR}/runtime/include" "${CMAKE_BINARY_DIR}/include")
   target_link_libraries(fuzz_subjects PUBLIC troupe_client_schemas troupe_schemas
