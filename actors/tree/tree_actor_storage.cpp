@@ -36,14 +36,9 @@ membership_record members_in(const state& tree) {
 
 /// Returns why the caller may not take a backup, or null.
 const char* backup_denial(const acl& root, const role::backup::open& request) {
-  using role::backup::requirement;
-  if (request.required == requirement::none) return nullptr;
-  for (std::int32_t bit = 1; bit < permission_all; bit <<= 1) {
-    if (!is_allowed(root, bit, request.caller))
-      return "a backup needs all permissions on /, because it contains every znode";
-  }
-  const bool is_open = (allowed_to_anyone(root) & permission_all) == permission_all;
-  if (request.required == requirement::all || !is_open) return nullptr;
+  if (meets(request.required, root, request.caller)) return nullptr;
+  if (!meets(root_requirement::all, root, request.caller))
+    return "a backup needs all permissions on /, because it contains every znode";
   return "a backup bypasses ACLs, so the open ACL of / permits it only to a local client of the "
          "native port or the HTTP API. Set the option admins of gateway.http, or restrict / to "
          "your identity";

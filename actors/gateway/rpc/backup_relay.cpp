@@ -79,16 +79,13 @@ void backup_relay::on(role::backup::request& message) {
 void backup_relay::admit(identities caller, bool trusts_loopback,
                          std::optional<history_request> history, callback done) {
   using gateways::admin_access;
-  using role::backup::requirement;
   const auto access =
       desk_.policy().decide(gateways::admin_action::backup, caller, trusts_loopback);
   if (access == admin_access::denied) {
     return done({0, error_code::no_auth,
                  "a backup needs an identity from the option admins of gateway.http"});
   }
-  const auto required = access == admin_access::granted              ? requirement::none
-                        : access == admin_access::if_root_grants_all ? requirement::all
-                                                                     : requirement::exclusive_grant;
+  const auto required = gateways::requirement_of(access);
   if (!desk_.serving()) return done({0, error_code::not_leader, backup_needs_leader});
   if (!tree_) return done({0, error_code::unimplemented, "this server's tree makes no backups"});
   if (unanswered_.size() >= max_unanswered_backups)

@@ -70,16 +70,6 @@ std::string omission_line(const char* label, std::size_t total, std::size_t limi
   return difference_line(label, "... and " + std::to_string(total - limit) + " more (see --limit)");
 }
 
-std::string shell_word(const std::string& path) {
-  constexpr std::string_view plain =
-      "/-_.:@+=,0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz";
-  if (path.find_first_not_of(plain) == std::string::npos) return path;
-  std::string word = "'";
-  for (const char character : harmless(path))
-    word += character == '\'' ? std::string{"'\\''"} : std::string(1, character);
-  return word + "'";
-}
-
 }  // namespace
 
 void plan_report::print_difference(printer& show) const {
@@ -113,16 +103,17 @@ void plan_report::print_outcome(printer& show, bool applied) const {
   totals["skip"] = plan.skipped.size();
   for (std::size_t i = 0; i < plan.skipped.size() && i < limit; ++i)
     skips.push_back({{"path", plan.skipped[i].path}, {"reason", text_of(plan.skipped[i]).code}});
-  const json object{{"path", path},     {"to", to_string(point)}, {"applied", applied},
-                    {"totals", totals}, {"changes", changes},     {"skipped", skips}};
-  const auto text = plan.steps.empty() ? "There is nothing to undo."
-                    : applied          ? "Applied."
-                                       : "Nothing was changed. To apply: " + apply_command();
+  const json object{{"path", path},       {"to", to_string(point)}, {"before", to_string(newest)},
+                    {"applied", applied}, {"totals", totals},       {"changes", changes},
+                    {"skipped", skips}};
+  std::string text = "Nothing was changed. To apply this, " + how_to_apply();
+  if (applied) text = "Applied. The state before this undo is zxid " + to_string(newest) + ".";
+  if (plan.steps.empty()) text = "There is nothing to undo.";
   show.record(backup::json_line(object), text + '\n');
 }
 
-std::string plan_report::apply_command() const {
-  return "troupe undo " + shell_word(path) + " --to " + to_string(point) + " --apply";
+std::string plan_report::how_to_apply() const {
+  return "repeat the command with --to " + to_string(point) + " --apply";
 }
 
 }  // namespace troupe::cli::undo

@@ -1,7 +1,6 @@
 #include "runtime/cli/undo/undo_command.hpp"
 
 #include <algorithm>
-#include <chrono>
 #include <deque>
 #include <memory>
 #include <ostream>
@@ -9,6 +8,7 @@
 #include <utility>
 
 #include <troupe/base/znode_path.hpp>
+#include <troupe/commands/times.hpp>
 
 #include "runtime/cli/backup/support.hpp"
 #include "runtime/cli/history/remote_history.hpp"
@@ -30,9 +30,8 @@ struct undo_options {
 /// command, the leader and the disks, and still lets other clients' writes in between.
 class batch_sender {
 public:
-  /// `since` is the state that the plan was made for.
-  batch_sender(const plan_report& report, zxid since)
-      : path_(report.path), since_(since), remaining_(report.plan.steps) {}
+  explicit batch_sender(const plan_report& report)
+      : path_(report.path), since_(report.newest), remaining_(report.plan.steps) {}
 
   /// Runs on the session's thread. Returns the first error; after it, nothing more is sent.
   kj::Promise<client::problem> run(client::session& session, history::progress_reporter& progress) {
@@ -83,10 +82,9 @@ int report_refusal(workplace& at, const std::string& path, const client::problem
   return backup::report_problem(at, error.path.empty() ? path : error.path, error);
 }
 
-int apply_plan(const plan_report& report, zxid since, history::progress_reporter& progress,
-               workplace& at) {
+int apply_plan(const plan_report& report, history::progress_reporter& progress, workplace& at) {
   const auto total = report.plan.steps.size();
-  batch_sender sender{report, since};
+  batch_sender sender{report};
   progress.begin("applying changes", total);
   const interrupt_handler ctrl_c;
   const auto error = at.with.native().call(
@@ -97,7 +95,7 @@ int apply_plan(const plan_report& report, zxid since, history::progress_reporter
     return exit_ok;
   }
   at.err << "troupe: undo stopped after " << sender.applied() << " of " << total
-         << " changes. To go on, repeat it with the same zxid: " << report.apply_command() << '\n';
+         << " changes. To go on, " << report.how_to_apply() << '\n';
   if (error.what == client::fault::none) return exit_interrupted;
   return report_refusal(at, report.path, error);
 }
@@ -107,11 +105,6 @@ std::vector<std::string> excluded_subtrees(workplace& at) {
   for (auto& mount : at.with.mounts())
     paths.push_back(std::move(mount.path));
   return paths;
-}
-
-wall_time wall_now() {
-  const auto since_epoch = std::chrono::system_clock::now().time_since_epoch();
-  return {std::chrono::duration_cast<milliseconds>(since_epoch).count()};
 }
 
 int run_undo(const undo_options& options, workplace& at) {
@@ -142,13 +135,13 @@ int run_undo(const undo_options& options, workplace& at) {
   offline::undo::subtree_history changes{options.path, excluded};
   if (const auto error = remote->advance([&](const txn& next) { changes.add(state, next); }))
     backup::throw_failure(*error);
-  const auto plan = offline::undo::make_plan(changes, state, wall_now());
+  const auto plan = offline::undo::make_plan(changes, state, wall_time{wall_clock_ms()});
   progress.clear();
 
-  const plan_report report{options.path, remote->point(), remote->point_time(), plan,
-                           options.limit};
+  const plan_report report{options.path, remote->point(), remote->point_time(), remote->newest(),
+                           plan,         options.limit};
   report.print_difference(at.show);
-  if (options.apply) return apply_plan(report, remote->newest(), progress, at);
+  if (options.apply) return apply_plan(report, progress, at);
   report.print_outcome(at.show, false);
   return exit_ok;
 }
