@@ -32,8 +32,10 @@ public:
   std::vector<std::string> run() {
     REQUIRE(world_.start());
     for (int burst = 0; burst < bursts; ++burst) {
+      allow_disk_stalls(true);
       for (auto steps = 1 + below(4); steps > 0; --steps)
         step();
+      allow_disk_stalls(false);
       if (!serves_soon()) {
         // Never to serve again is not excused.
         REQUIRE(world_.run_until([this] { return majority_serves(); }));
@@ -89,6 +91,13 @@ private:
     return majority_serves();
   }
 
+  /// A simulated disk sometimes stalls for up to 200 ms. Several stalls in a row would look like a
+  /// wait for a time limit.
+  void allow_disk_stalls(bool allowed) {
+    for (std::uint32_t member = 1; member <= world_.size(); ++member)
+      world_.server(member).slow_workers(allowed ? 0us : 300us);
+  }
+
   bool serves_soon() {
     const auto serves = [this] { return majority_serves(); };
     // A leader that has lost its majority gives it `sync_limit` to come back, on purpose.
@@ -142,9 +151,8 @@ private:
 
 }  // namespace
 
-// One seed in some thousands is late all the same: its disks are slow several times in a row, a
-// member that was down for long is dialled only after `dial_retry`, or an election takes a follower
-// from a successor in the moment when that is established. A missing rule costs one in a hundred.
+// One seed in some thousands is late all the same: an election takes a follower from a successor in
+// the moment when that is established. A missing rule costs one in a hundred.
 TEST_CASE("simulation: restarts do not make a majority wait for a time limit") {
   constexpr std::uint64_t seeds = 600;
   auto excused = test::only_seed() ? 0 : 2 + test::seed_count(seeds) / 1000;
