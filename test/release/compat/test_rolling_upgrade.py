@@ -17,6 +17,7 @@ from support.case import main
 from support.ensemble import Ensemble
 from support.ports import free_port
 from support.recipe_load import Caller, RecipeLoad, expect_same_result
+from support.restores import HistoryCase
 
 # The first bytes that member 3 of release 0.1.0 sends to member 1.
 OLD_HELLO = servers.ROOT / "test" / "frozen" / "peer" / "hello-3-to-1-0.1.0.bin"
@@ -179,6 +180,31 @@ class Downgrade(AccidentCase):
             for request, first in puts.values():
                 expect_same_result(caller.post(*request), first, request[0])
         self.assertEqual(caller.post("/recipes/queues/stats", {"queue": "q"})["ready"], 3)
+
+
+@unittest.skipUnless(PREVIOUS_PROGRAM, "./dev upgrade-test runs this case")
+class RestoreDuringUpgrade(HistoryCase):
+
+    def test_members_of_the_previous_release_are_evidence(self):
+        for witness, restored in ((3, 1), (1, 3)):  # That release accepts only higher ids.
+            with self.subTest(witness=witness):
+                ensemble = self.stopped_ensemble()
+                ensemble.programs[witness] = PREVIOUS_PROGRAM
+                ensemble.start_all()
+                self.ensemble_id(ensemble)
+                self.restore(ensemble, restored, self.outdated_backup(ensemble))
+                self.empty(ensemble, 2)
+                offsets = {n: len(ensemble.log_path(n).read_text()) for n in (restored, 2)}
+                for number in offsets:
+                    ensemble.start(number)
+                for number, offset in offsets.items():
+                    self.alarm(ensemble, number, f"Leave the data of server {witness} as it is")
+                    self.assert_never_served(ensemble, number, offset)
+                # The operator wants the backup, and an empty member of that release joins.
+                self.empty(ensemble, witness)
+                ensemble.end(restored)
+                ensemble.start_all()
+                self.assertEqual(self.created(ensemble.address(witness)), list(range(3)))
 
 
 @unittest.skipUnless(PREVIOUS_PROGRAM, "./dev upgrade-test runs this case")
