@@ -13,6 +13,13 @@ member_decision rejection(error_code error, std::string reason) {
   return {{member_ruling::action::answer, error, std::move(reason)}};
 }
 
+/// As in ZooKeeper, an invalid list is reported before the missing permission to change the
+/// members. The reason can name the current members, so the caller must be allowed to read them.
+member_decision invalid_members(std::string reason) {
+  return {{member_ruling::action::answer, error_code::bad_arguments, std::move(reason),
+           permission_read}};
+}
+
 std::string server_name(server_id id) { return "server " + std::to_string(id.value); }
 
 const zab::learner_overview* find_learner(const leader_view& view, server_id id) {
@@ -133,9 +140,11 @@ member_decision change_members(const member_request& request, const leader_view&
   if (request.version != -1 && version != current.version && version != view.members.record().at)
     return rejection(error_code::bad_version, "the members have changed meanwhile");
   const auto next = requested_members(request, current);
-  if (!next) return rejection(error_code::bad_arguments, next.error().message);
-  if (auto problem = find_problem(*next))
-    return rejection(error_code::bad_arguments, *std::move(problem));
+  // ZooKeeper finds nothing invalid in an empty request, and so checks the permission.
+  if (!next && request.members.empty() && request.leaving.empty())
+    return rejection(error_code::bad_arguments, next.error().message);
+  if (!next) return invalid_members(next.error().message);
+  if (auto problem = find_problem(*next)) return invalid_members(*std::move(problem));
   if (const auto pinned = view.ensemble.pinned_leader;
       pinned && !next->voters().is_voter(*pinned)) {
     return rejection(error_code::bad_arguments,
