@@ -27,9 +27,20 @@ void session_actor::resume(const role::session::resume& message) {
           ? message.password == zookeeper_password(message.session)
           : secret_.empty() || is_session_password(secret_, message.session, message.password);
   if (!may_be_right) return refuse(message);
+  if (message.verify_only) return verify(message);
   if (decides()) return resume_here(message);
   const auto asked = waiting_.emplace(++last_claim_, message).first;
   if (serving_) ask_leader({*asked});
+}
+
+void session_actor::verify(const role::session::resume& message) {
+  const auto* known = deadlines_.find(message.session);
+  const bool is_password_checked = !secret_.empty() || imported_.contains(message.session);
+  if (!known || !is_password_checked) return refuse(message);
+  if (const auto lane = lanes_.find(message.lane); lane != lanes_.end()) {
+    lane->second.send(role::session::resumed{message.sequence, true, message.session,
+                                             known->timeout, message.password});
+  }
 }
 
 void session_actor::resume_here(const role::session::resume& message) {

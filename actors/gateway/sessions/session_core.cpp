@@ -91,6 +91,11 @@ void session_core::resume(session_client& client, session_id session, std::strin
   want_turn();
 }
 
+void session_core::verify(session_client& client, session_id session, std::string password) {
+  resume(client, session, std::move(password), {});
+  turn_.resumes.back().verify_only = true;
+}
+
 session_client* session_core::take_handshake(std::uint64_t ticket) {
   const auto entry = handshakes_.extract(ticket);
   if (entry.empty()) return nullptr;

@@ -103,6 +103,9 @@ public:
   std::uint64_t open(session_client& client, milliseconds timeout);
   void resume(session_client& client, session_id session, std::string password,
               milliseconds timeout);
+  /// Like `resume`, but needs no leader and does not prove that the session is alive. The client
+  /// must not write.
+  void verify(session_client& client, session_id session, std::string password);
   /// Gives a session to the client, and takes it from its previous holder.
   void grant(session_client& client, const role::tree::session_reply& reply);
   /// The client no longer holds the session, and is not notified of its end.

@@ -54,6 +54,7 @@ void switchboard::remove(connection& gone) {
   std::erase_if(arrivals_, [&](const auto& one) { return one.connection == gone.number(); });
   std::erase_if(questions_,
                 [&](const auto& one) { return one.second.connection == gone.number(); });
+  read_only_resumes_.erase(gone.number());
   if (gone.marked) std::erase(marked_, &gone);
   if (gone.session()) core_.drop_watcher(gone.number());
   const auto held = per_address_.find(gone.address());
@@ -233,15 +234,31 @@ void switchboard::admit_read_only(connection& from, const connect_request& reque
   if (!request.read_only) return from.close("this server is read-only, and the client is not");
   if (request.last_zxid_seen > static_cast<std::int64_t>(read_only_.tree_zxid().value))
     return from.close("the client has seen a later state than this server has");
-  // Only a leader knows whether a global session is alive. Resuming it would tell the client that
-  // it still holds its locks, and "expired" would end a session that may survive.
-  if (request.session && !read_only_mode::is_local(request.session))
-    return from.close("a read-only server cannot resume a global session");
+  from.make_read_only();
+  if (request.session && !read_only_mode::is_local(request.session)) {
+    read_only_resumes_.emplace(from.number(), request);
+    core_.read(from, {}, from.who()).op = list_sessions_op{{request.session.value - 1}, 1};
+    return;
+  }
   const milliseconds timeout{request.timeout_ms};
   const auto local = request.session ? read_only_.resume(request.session, request.password, timeout)
                                      : read_only_.open(from.number(), timeout);
   if (!local) return from.expired();
   core_.grant(from, {0, {}, error_code::ok, local->id, local->timeout, local->password});
+}
+
+/// Only a leader knows whether a global session is alive. Resuming one that owns ephemeral znodes
+/// would tell the client that it still holds its locks. The tree has every znode that the client
+/// knows of, because it is not behind the client's last zxid.
+void switchboard::resume_read_only(connection& from, const read_result& listed) {
+  auto entry = read_only_resumes_.extract(from.number());
+  if (entry.empty()) return;
+  auto& request = entry.mapped();
+  if (listed.sessions.empty() || listed.sessions.front().session != request.session)
+    return from.close("this server is read-only, and does not know the session");
+  if (listed.sessions.front().ephemerals != 0)
+    return from.close("this server is read-only, and the session owns ephemeral znodes");
+  core_.verify(from, request.session, std::move(request.password));
 }
 
 void switchboard::close_read_only(std::string_view reason) {
@@ -280,6 +297,8 @@ void switchboard::handshake_done(gateways::session_client& client,
   auto& to = static_cast<connection&>(client);
   if (reply.error == error_code::ok)
     to.connected(reply.session, reply.timeout, reply.password, now_);
+  else if (to.read_only())  // "Expired" would end a session that may survive.
+    to.close("this server is read-only, and cannot verify the session");
   else if (reply.error == error_code::session_expired)
     to.expired();
   else
@@ -327,7 +346,10 @@ void switchboard::deliver(role::tree::write_reply& item) {
 
 void switchboard::deliver(role::tree::read_reply& item) {
   if (auto* to = find(item.connection)) {
-    to->read_done(item.sequence, item.zxid, item.result, now_);
+    if (to->state() == connection::phase::connecting)
+      resume_read_only(*to, item.result);
+    else
+      to->read_done(item.sequence, item.zxid, item.result, now_);
     mark(*to);
     // One batch may hold large answers for many.
     if (to->held() > to->counted_held + large_growth) count_held(*to);

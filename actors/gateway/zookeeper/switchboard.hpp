@@ -21,6 +21,7 @@
 
 #include "actors/gateway/sessions/session_core.hpp"
 #include "actors/gateway/zookeeper/connection/connection.hpp"
+#include "actors/gateway/zookeeper/core/read_only_mode.hpp"
 #include "actors/gateway/zookeeper/words/admin_command.hpp"
 #include "actors/gateway/zookeeper/words/four_letter_word.hpp"
 #include "actors/gateway/zookeeper/words/reports.hpp"
@@ -173,6 +174,7 @@ private:
   void admit(connection& from, const connect_request& request);
   void admit_arrivals();
   void admit_read_only(connection& from, const connect_request& request);
+  void resume_read_only(connection& from, const read_result& listed);
   void close_read_only(std::string_view reason);
   void deliver(role::tree::write_reply& item);
   void deliver(role::tree::session_reply& item) { core_.on(item); }
@@ -216,6 +218,8 @@ private:
   std::size_t commands_waiting_ = 0;             ///< of them, administrative ones
 
   read_only_mode read_only_{settings_.read_only_secret};
+  /// By connection: requests to resume a global session in read-only mode, until the tree answers.
+  absl::flat_hash_map<std::uint64_t, connect_request> read_only_resumes_;
   std::string turning_away_;  ///< The reason; empty while connections may wait for a leader.
   gateway_counters counters_;
   std::uint64_t trace_mask_ = 306;  ///< ZooKeeper's default; it can be read and set, no more

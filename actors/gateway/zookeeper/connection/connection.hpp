@@ -18,7 +18,6 @@
 #include "actors/gateway/zookeeper/connection/connection_host.hpp"
 #include "actors/gateway/zookeeper/core/frame_splitter.hpp"
 #include "actors/gateway/zookeeper/core/outbox.hpp"
-#include "actors/gateway/zookeeper/core/read_only_mode.hpp"
 #include "actors/gateway/zookeeper/core/sasl_result.hpp"
 
 namespace troupe::zk {
@@ -142,8 +141,11 @@ public:
   [[nodiscard]] phase state() const noexcept { return phase_; }
   [[nodiscard]] std::uint64_t number() const noexcept { return number_; }
   [[nodiscard]] session_id session() const noexcept { return session_; }
-  /// Whether the session is a local one of read-only mode, whose writes are refused.
-  [[nodiscard]] bool read_only() const noexcept { return read_only_mode::is_local(session_); }
+  /// Whether the connection belongs to read-only mode: its writes are refused, and its requests do
+  /// not keep a session alive.
+  [[nodiscard]] bool read_only() const noexcept { return read_only_; }
+  /// Call before `connected`.
+  void make_read_only() noexcept { read_only_ = true; }
   [[nodiscard]] milliseconds timeout() const noexcept { return timeout_; }
   [[nodiscard]] const identities& who() const noexcept { return identities_.current(); }
   [[nodiscard]] const std::string& address() const noexcept { return who()->front().id; }
@@ -235,6 +237,7 @@ private:
   bool paused_ = false;      ///< by back-pressure
   bool takes_input_ = true;  ///< false once a request ends the conversation
   bool knows_read_only_ = false;
+  bool read_only_ = false;
   bool warns_ = false;
   bool said_goodbye_ = false;
   bool admitted_ = false;  ///< The login policy admits the current identities.

@@ -147,7 +147,8 @@ void connection::write(slot&& reply, write_op&& op) {
   expect(std::move(reply));
 }
 
-/// Closing a local session changes no replicated state, so that is the one write that succeeds.
+/// Closing a session is the one write that succeeds. The session owns no znodes, so it can be left
+/// to expire.
 void connection::answer_read_only_write(slot&& reply) {
   if (reply.op != opcode::close_session) {
     reply.refusal = error_code::not_read_only;

@@ -14,8 +14,8 @@ namespace troupe::zk {
 
 /// ZooKeeper's read-only mode (protocol section 2.7).
 ///
-/// Its sessions are *local*: the ensemble does not know them. A local session owns no znodes, and
-/// its watches belong to its connection, so nothing is stored for it. The password alone proves
+/// Its new sessions are *local*: the ensemble does not know them. A local session owns no znodes,
+/// and its watches belong to its connection, so nothing is stored for it. The password alone proves
 /// that this gateway issued the id.
 class read_only_mode {
 public:
