@@ -55,6 +55,12 @@ bool member_status::show_committed(const zab::roster& members) {
   return true;
 }
 
+std::string member_status::waiting_for(const zab::overview& overview) const {
+  if (!overview.leader) return obstacle_.empty() ? "an election" : "an election: " + obstacle_;
+  if (overview.leader == self_) return "its followers to synchronise";
+  return "the synchronisation with server " + std::to_string(overview.leader->value);
+}
+
 role::broadcast::inspection member_status::inspect(std::uint64_t token, const zab::member* core,
                                                    const serving_state& serving,
                                                    monotonic_time now) const {
@@ -65,8 +71,12 @@ role::broadcast::inspection member_status::inspect(std::uint64_t token, const za
   view.mode = serving.mode(core);
   view.voters = voters_;
   view.observers = observers_;
-  if (!core) return view;
+  if (!core) {
+    view.waiting_for = "the recovery of its data";
+    return view;
+  }
   const auto overview = core->look_around();
+  if (!serving.announced()) view.waiting_for = waiting_for(overview);
   view.phase = overview.phase;
   view.leader = overview.leader;
   view.epoch = overview.epoch;
@@ -103,6 +113,7 @@ member_status::entries member_status::report(const role::broadcast::inspection& 
     add("ensemble_id", tag.id == 0 ? "none" : ensemble_id_text(tag.id));
     add("ensemble_strict", bool_text(tag.strict));
     add("phase", view.phase);
+    if (!view.waiting_for.empty()) add("waiting_for", view.waiting_for);
     add("logging", bool_text(overview.logs));
     add("leader", view.leader ? std::to_string(view.leader->value) : "none");
     add("leader_for_ms", std::to_string(view.leader_for.count()));

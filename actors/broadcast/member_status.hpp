@@ -26,6 +26,8 @@ public:
   void show(const role::peer::membership& members);
   /// Shows and logs the committed members if they have changed. Returns true if so.
   [[nodiscard]] bool show_committed(const zab::roster& members);
+  /// Keeps the election's reason for having no leader. It is empty if the election gives none.
+  void set_obstacle(std::string reason) { obstacle_ = std::move(reason); }
 
   [[nodiscard]] role::broadcast::inspection inspect(std::uint64_t token, const zab::member* core,
                                                     const serving_state& serving,
@@ -36,8 +38,11 @@ public:
                                std::size_t unresolved_writes) const;
 
 private:
+  [[nodiscard]] std::string waiting_for(const zab::overview& overview) const;
+
   const server_id self_;
   const bool uses_lease_;
+  std::string obstacle_;
   zxid version_;  ///< Of `voters_` and `observers_`; 0 for the deployment file's members.
   std::vector<std::pair<server_id, std::string>> voters_, observers_;  ///< With their addresses.
 };

@@ -48,7 +48,7 @@ void zab_actor::step(Event event) {
   core_->at(pauses_.last_step());
   event();
   carry_out_effects();
-  if (leaving_ && phase_ == phase::running && !core_->leads()) leave();
+  if (leaving_ && phase_ == phase::running && (!core_->leads() || lacks_quorum())) leave();
 }
 
 caf::behavior zab_actor::make_behavior() {
@@ -57,7 +57,7 @@ caf::behavior zab_actor::make_behavior() {
   });
   return handlers<role::component::actor, api::actor, storage::log_client, storage::history_client,
                   role::tree::sequencer, role::peer::client, role::election::client,
-                  handle<zab_tick>>(
+                  handle<role::election::obstacle, zab_tick>>(
       [this](role::peer::received& m) { received(m); }, [this](api::submit& m) { submit(m); },
       [this](role::tree::prepared& m) { prepared(m); },
       [this](storage::persisted& m) { step([&] { core_->persisted(m.zxid); }); },
@@ -86,6 +86,7 @@ caf::behavior zab_actor::make_behavior() {
       },
       [this](role::peer::link_down& m) { link_down(m); },
       [this](role::election::elected& m) { step([&] { core_->elected(m.leader, m.for_good); }); },
+      [this](role::election::obstacle& m) { status_.set_obstacle(std::move(m.reason)); },
       [this](zab_tick&) { tick(); }, [this](api::attach& m) { attach(m.listener); },
       [this](api::attach_touches& m) { sessions_ = m.listener; },
       [this](api::inspect& m) { m.to.send(inspect(m.token)); },
@@ -112,7 +113,8 @@ void zab_actor::start() {
   tree_.send(role::tree::attach_sequencer{self<role::tree::sequencer>()});
   storage_.send(storage::attach_log{self<storage::log_client>()});
   storage_.send(storage::attach_history{self<storage::history_client>()});
-  election_.send(role::election::attach{self<role::election::client>()});
+  election_.send(role::election::attach{self<role::election::client>(),
+                                        self<handle<role::election::obstacle>>()});
   attach_to_peers(role::peer::affiliation{.pending = true});
   storage_.send(storage::recover_next{});
 }
@@ -183,6 +185,15 @@ void zab_actor::leave() {
     if (history.durable() == history.last()) storage_.send(log_.marker(history.committed()));
   }
   finish();
+}
+
+/// A serving follower needs no link but that to its leader.
+bool zab_actor::lacks_quorum() const {
+  if (!core_ || (serving_.serves() && !serving_.leads())) return false;
+  std::vector<server_id> reachable{server_};
+  for (const auto& [peer, link] : outbox_.links())
+    reachable.push_back(peer);
+  return !core_->members().current_voters().is_quorum(reachable);
 }
 
 /// A tick is a message, because it may end this actor, and an actor can end only in a handler.
@@ -482,7 +493,9 @@ void zab_actor::announce(bool replaced) {
 api::inspection zab_actor::inspect(std::uint64_t token) {
   const auto now = ports_.clock.now();
   if (core_) core_->at(now);
-  return status_.inspect(token, core_if_started(), serving_, now);
+  auto view = status_.inspect(token, core_if_started(), serving_, now);
+  view.lacks_quorum = lacks_quorum();
+  return view;
 }
 
 void zab_actor::report_status(std::uint64_t token) {

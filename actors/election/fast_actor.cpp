@@ -69,10 +69,16 @@ caf::behavior fast_actor::make_behavior() {
       [this](const role::peer::link_up& m) { link_up(m); },
       [this](const role::peer::link_down& m) { link_down(m); },
       [this](const role::peer::membership& m) { membership(m); },
-      [this](const role::peer::links_withheld& m) { core_.set_links_withheld(m.reason); },
+      [this](const role::peer::links_withheld& m) {
+        core_.set_links_withheld(m.reason);
+        report_obstacle();
+      },
       [this](const role::election::look& m) { look(m); },
       [this](const role::election::settled& m) { settled(m); },
-      [this](const role::election::attach& m) { client_ = m.client; },
+      [this](const role::election::attach& m) {
+        client_ = m.client;
+        on_obstacle_ = m.obstacles;
+      },
       [this](const role::component::start&) {
         peers_.send(role::peer::attach{channel, self<role::peer::client>(), {}, {},
                                        self<handle<role::peer::links_withheld>>()});
@@ -90,6 +96,7 @@ void fast_actor::on_exit() {
   timer_.reset();
   complaint_.reset();
   client_.reset();
+  on_obstacle_.reset();
 }
 
 // ------------------------------------------------------------------ peers
@@ -141,6 +148,7 @@ void fast_actor::refuse(server_id from, const std::string& why) {
 
 void fast_actor::look(const role::election::look& message) {
   looks_total_.add();
+  reported_obstacle_.clear();
   if (!looking_since_) {
     looking_since_ = clock_.now();
     complain_after(first_complaint);
@@ -177,6 +185,15 @@ void fast_actor::complain() {
   complain_after(2 * complaint_pause_);
 }
 
+void fast_actor::report_obstacle() {
+  if (!looking_since_ || !on_obstacle_) return;
+  auto reason = core_.obstacle();
+  if (const auto missing = core_.missing(); !missing.empty())
+    reason += " (unreachable voters: " + text_of(missing) + ")";
+  if (std::exchange(reported_obstacle_, reason) != reason)
+    on_obstacle_.send(role::election::obstacle{std::move(reason)});
+}
+
 // ----------------------------------------------------------------- effects
 
 void fast_actor::carry_out() {
@@ -191,6 +208,7 @@ void fast_actor::carry_out() {
                {"took_ms", std::chrono::duration_cast<milliseconds>(waited).count()}});
     client_.send(role::election::elected{wanted.elected->leader, wanted.elected->round});
   }
+  report_obstacle();
   schedule();
 }
 

@@ -3,6 +3,7 @@
 
 #include <map>
 #include <optional>
+#include <string>
 
 #include <troupe/roles/election.hpp>
 #include <troupe/roles/peer.hpp>
@@ -35,6 +36,8 @@ private:
   /// Says now and then why there is no leader: nothing else may be heard of this server.
   void complain_after(nanoseconds pause);
   void complain();
+  /// Sends the broadcast the reason for having no leader, if it has changed.
+  void report_obstacle();
   /// Does what the core wants done, and sees to it that the core is woken in time.
   void carry_out();
   void send_all(const effects& wanted);
@@ -45,6 +48,8 @@ private:
   sdk::clock& clock_;
   sdk::timers& timers_;
   role::election::client client_;
+  handle<role::election::obstacle> on_obstacle_;
+  std::string reported_obstacle_;  ///< Empty until the first report after a `look`.
 
   fast_election core_;
   std::map<server_id, std::uint64_t> links_;

@@ -83,6 +83,8 @@ int version(const plugin_request& plugins, const surroundings& around);
 int new_plugin(const new_plugin_request& request, const surroundings& around);
 /// Connects and does what `wanted` says.
 int work_on_tree(const tree_request& request, const job& wanted, const surroundings& around);
+/// Runs `troupe status`, which also shows the state of a server that gives no session.
+int show_status(const tree_request& request, const surroundings& around);
 /// Runs a command that does not use the program's session.
 int work_standalone(const tree_request& request, const standalone_job& wanted,
                     const surroundings& around);

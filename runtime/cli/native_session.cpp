@@ -1,5 +1,6 @@
 #include "runtime/cli/native_session.hpp"
 
+#include <algorithm>
 #include <chrono>
 #include <deque>
 #include <mutex>
@@ -7,6 +8,7 @@
 
 #include <troupe/client/blocking_session.hpp>
 #include <troupe/commands/connecting.hpp>
+#include <troupe/commands/printer.hpp>
 
 #include "runtime/cli/call/json_caller.hpp"
 #include "runtime/cli/default_servers.hpp"
@@ -67,21 +69,38 @@ std::string all_of(const std::vector<std::string>& servers) {
   return words;
 }
 
+/// Returns what the server that sent `facts` waits for. Empty if it serves, or none has answered.
+std::string waiting_for(const not_serving::facts& facts) {
+  const auto found =
+      std::ranges::find_if(facts, [](const auto& fact) { return fact.first == "waiting_for"; });
+  return found == facts.end() ? std::string{} : harmless(found->second);
+}
+
 class native_session final : public session {
 public:
-  explicit native_session(const client::settings& wish)
+  explicit native_session(const client::settings& wish,
+                          std::function<void(const std::string&)> on_not_serving = {})
       : settings_(wish),
         client_(wish, {.on_state = [this](client::session_state now) { state_changed(now); },
                        .on_event = [this](const client::event& one) { changes_.put(one); }}) {
     std::string why;
-    if (wait_for_connection(client_, wish, why)) return;
+    const auto report_once = [&] {
+      if (!on_not_serving) return;
+      if (const auto awaited = waiting_for(client_.server_facts()); !awaited.empty())
+        std::exchange(on_not_serving, {})(awaited);
+    };
+    if (wait_for_connection(client_, wish, why, report_once)) return;
     if (client_.state() == client::session_state::lost)
       throw not_admitted("the server gives no session: " + why);
-    const auto* advice = why.ends_with("this server has no leader")
-                             ? ". Start the missing members; the server's log names them"
-                             : ". Is a deployment with `gateway.rpc` running there? Name it by "
-                               "--server HOST:PORT or TROUPE_SERVER";
-    throw not_connected("no session at " + all_of(wish.servers) + ": " + why + advice);
+    const auto failure = "no session at " + all_of(wish.servers) + ": " + why;
+    auto facts = client_.server_facts();
+    if (const auto awaited = waiting_for(facts); !awaited.empty()) {
+      throw not_serving(failure + ". It waits for " + awaited +
+                            ". Start the missing members, or see docs/troubleshooting.md",
+                        std::move(facts));
+    }
+    throw not_connected(failure + ". Is a deployment with `gateway.rpc` running there? Name it by "
+                                  "--server HOST:PORT or TROUPE_SERVER");
   }
   ~native_session() override { client_.close(); }
 
@@ -194,7 +213,7 @@ client::settings settings_of(const connect_request& wish) {
 }
 
 std::unique_ptr<session> connect_native(const connect_request& wish) {
-  return std::make_unique<native_session>(settings_of(wish));
+  return std::make_unique<native_session>(settings_of(wish), wish.on_not_serving);
 }
 
 }  // namespace troupe::cli

@@ -77,6 +77,7 @@ void add_tree_commands(command_spec& app, tree_request& request,
   app.get_option("--auth")->check(problem_of_identity);
   security::declare_tls_flags(app, request.tls);
   add_verbs(app, [&](const job& wanted) { code = work_on_tree(request, wanted, around); });
+  app.find_subcommand("status")->callback([&] { code = show_status(request, around); });
   app.add_subcommand("shell", "Commands that work on a tree, line by line; `help` lists them")
       ->callback([&] { code = be_shell(request, modules, around); });
 }

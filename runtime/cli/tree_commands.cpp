@@ -67,6 +67,23 @@ int work_on_tree(const tree_request& request, const job& wanted, const surroundi
   });
 }
 
+int show_status(const tree_request& request, const surroundings& around) {
+  return with_printer(request, around, [&](printer& show) -> int {
+    auto connection = connection_of(request, around);
+    // Scripts use this command to wait for a server, so it keeps trying until its timeout.
+    connection.on_not_serving = [&](const std::string& awaited) {
+      around.err << "troupe: the server waits for " << awaited << "; retrying until --timeout\n";
+    };
+    try {
+      show.pairs(around.connect(connection)->server_facts());
+    } catch (const not_serving& problem) {
+      show.pairs(problem.server_facts);
+      throw;
+    }
+    return exit_ok;
+  });
+}
+
 int work_standalone(const tree_request& request, const standalone_job& wanted,
                     const surroundings& around) {
   return with_printer(request, around, [&](printer& show) {

@@ -62,7 +62,7 @@ bool answers_handshake(const std::vector<std::string>& servers) {
 }  // namespace
 
 bool wait_for_connection(client::blocking_session& session, const client::settings& connection,
-                         std::string& reason, const std::function<bool()>& is_pointless) {
+                         std::string& reason, const std::function<void()>& while_waiting) {
   using clock = std::chrono::steady_clock;
   std::optional<bool> requires_tls;  // Set by the only probe.
   const auto deadline = clock::now() + connection.session_timeout;
@@ -78,7 +78,7 @@ bool wait_for_connection(client::blocking_session& session, const client::settin
       if (*requires_tls) reason = "TLS: the port requires TLS";
     }
     if (connection.servers.size() == 1 && tls_remedy(reason, connection) != nullptr) break;
-    if (is_pointless && is_pointless()) break;
+    if (while_waiting) while_waiting();
   }
   if (!reason.starts_with("TLS: ")) return false;
   std::string servers;

@@ -77,7 +77,8 @@ http_actor::http_actor(caf::actor_config& config, sdk::reactor_unit& home,
 
 caf::behavior http_actor::make_behavior() {
   return handlers<role::component::actor, role::broadcast::listener, role::overview::asker,
-                  role::admin::asker, role::recipe::caller, role::api::client>(
+                  role::admin::asker, role::recipe::caller, role::api::client,
+                  role::broadcast::asker>(
       [this](role::api::reply& m) { api_->host.on(m); },
       [this](role::api::changes& m) { api_->host.on(m); },
       [this](role::backup::reply& m) {
@@ -89,6 +90,11 @@ caf::behavior http_actor::make_behavior() {
       },
       [this](const role::recipe::answered& m) { page_made(m.call, recipe_page(m)); },
       [this](const role::broadcast::serving_changed& m) { health_.serving = m; },
+      [this](const role::broadcast::inspection& m) {
+        if (!gateways::quorum_probe::found_no_quorum(m)) return;
+        clients_.clear();
+        finish();
+      },
       [this](const client_gone& m) {
         clients_.erase(m.number);
         finish_if_silent();
@@ -101,6 +107,7 @@ caf::behavior http_actor::make_behavior() {
 
 void http_actor::on_exit() {
   stop_timer_.reset();
+  quorum_probe_.stop();
   listener_.stop();
   clients_.clear();
   api_.reset();
@@ -164,6 +171,7 @@ void http_actor::stop() {
     for (const auto& [number, client] : clients_)
       self<handle<client_gone>>().send(client_gone{number});
   });
+  quorum_probe_.start(broadcast_, self<role::broadcast::asker>());
   finish_if_silent();
 }
 

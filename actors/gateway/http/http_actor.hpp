@@ -25,6 +25,7 @@
 #include "actors/gateway/http/core/target.hpp"
 #include "actors/gateway/http/http_client.hpp"
 #include "actors/gateway/http/pages.hpp"
+#include "actors/gateway/sessions/quorum_probe.hpp"
 
 namespace troupe::http {
 
@@ -124,6 +125,7 @@ private:
   bool answer_is_last_ = false;
   std::uint64_t next_number_ = 1;
   sdk::timer stop_timer_;
+  gateways::quorum_probe quorum_probe_{ports_.timers};
 
   /// Questions by the number of the overview that will answer them; and the number of the overview
   /// that is under way, without and with metrics: who asks meanwhile shares it.

@@ -43,7 +43,7 @@ local_gateway::local_gateway(caf::actor_config& config, sdk::reactor_unit& home,
 caf::behavior local_gateway::make_behavior() {
   set_down_handler([this](const caf::down_msg& m) { client_down(m); });
   return handlers<role::component::actor, coordinator::actor, role::tree::lane, role::session::lane,
-                  role::broadcast::listener, handle<end_of_turn>>(
+                  role::broadcast::listener, role::broadcast::asker, handle<end_of_turn>>(
       [this](coordinator::write& m) { write(m); }, [this](coordinator::read& m) { read(m); },
       [this](coordinator::transact& m) { transact(m); },
       [this](const end_of_turn&) { send_turn(); },
@@ -52,6 +52,9 @@ caf::behavior local_gateway::make_behavior() {
       [this](const coordinator::attach& m) { attach(m); },
       [this](coordinator::open& m) { open(m); },
       [this](const role::broadcast::serving_changed& m) { serving_changed(m); },
+      [this](const role::broadcast::inspection& m) {
+        if (gateways::quorum_probe::found_no_quorum(m)) stop_without_quorum();
+      },
       [](const role::tree::inspection&) { /* never asked for */ },
       [](const role::session::resumed&) { /* never asked for */ },
       [](const role::session::moved&) { /* sessions here are not resumed elsewhere */ },
@@ -63,6 +66,7 @@ caf::behavior local_gateway::make_behavior() {
 
 void local_gateway::on_exit() {
   timer_.reset();
+  quorum_probe_.stop();
   early_.clear();
   sender_.stop();
   pending_.clear();  // it may hold clients
@@ -93,6 +97,14 @@ void local_gateway::stop() {
     for (const auto session : one.held_sessions())
       close_session(one, session);
   }
+  quorum_probe_.start(broadcast_, self<role::broadcast::asker>());
+  if (all_answered()) finish();
+}
+
+/// The sessions that could not be closed expire when the ensemble has a leader again.
+void local_gateway::stop_without_quorum() {
+  for (const auto& [ticket, request] : std::exchange(pending_, {}))
+    give_up(request);
   if (all_answered()) finish();
 }
 

@@ -17,6 +17,7 @@
 #include <troupe/roles/tree.hpp>
 #include <troupe/sdk/component_context.hpp>
 
+#include "actors/gateway/sessions/quorum_probe.hpp"
 #include "actors/gateway/sessions/turn_sender.hpp"
 
 namespace troupe::local {
@@ -72,6 +73,7 @@ private:
 
   void start();
   void stop();
+  void stop_without_quorum();
   void serving_changed(const role::broadcast::serving_changed& message);
   void take_early();
   [[nodiscard]] bool all_answered() const;
@@ -138,6 +140,7 @@ private:
   gateways::turn_sender sender_;
   zxid told_;  ///< all events up to here have been told, while this server served
   bool stopping_ = false;
+  gateways::quorum_probe quorum_probe_{timers_};
   sdk::timer timer_;
 };
 

@@ -65,8 +65,7 @@ void gateway_actor::accepted(sdk::accepted_connection incoming) {
   if (audit_) audit_->certificate(audit_protocol::native, peer.address, client.certificate_subject);
   auto made = new_link(ports_, kj::mv(socket), std::move(client), desk_, recipes_,
                        limits_, static_cast<link_owner&>(*this));
-  if (leader_wait_.current() != sdk::leader_wait::stage::patient)
-    made->end(sdk::leader_wait::reason, false);
+  if (leader_wait_.current() != sdk::leader_wait::stage::patient) ask_why_not_serving();
   link_changed(*made);
   links_.emplace(number, std::move(made));
   start_ticking();

@@ -21,6 +21,8 @@ namespace {
 /// How long a stop waits for the answers to calls that were taken, and for clients to take them.
 /// Less than the supervisor waits for this component.
 constexpr auto drain_time = 5s;
+/// The token of `ask_why_not_serving`. The tokens of `find_leader` begin at 1.
+constexpr std::uint64_t reason_token = 0;
 /// Of one link at a time, so that others have room as well.
 constexpr std::size_t most_read_bytes = 64 * 1024;
 /// Cap'n Proto readers accept messages of 64 MiB. The rest is for errors and the results of writes.
@@ -107,7 +109,7 @@ caf::behavior gateway_actor::make_behavior() {
       [this](const role::recipe::list_mounts& m) {
         m.from.send(role::recipe::mounts_listed{m.number, recipes_->mounts()});
       },
-      [this](const role::broadcast::inspection& m) { leader_told(m); },
+      [this](const role::broadcast::inspection& m) { inspected(m); },
       [](const role::peer::membership&) { /* the leader is known by its number */ },
       [this](const role::peer::link_up& m) { recipes_->link_up(m.peer, m.link); },
       [this](const role::peer::link_down& m) { recipes_->link_down(m.peer, m.link); },
@@ -139,6 +141,7 @@ caf::behavior gateway_actor::make_behavior() {
 void gateway_actor::on_exit() {
   timer_.reset();
   leader_wait_.stop();
+  quorum_probe_.stop();
   retry_.reset();
   sender_.stop();
   listener_.stop();
@@ -175,6 +178,7 @@ void gateway_actor::stop() {
   listener_.stop();
   for (const auto& [number, one] : links_)
     one->drain();
+  quorum_probe_.start(broadcast_, self<role::broadcast::asker>());
   schedule_turn();
 }
 
@@ -198,8 +202,32 @@ void gateway_actor::serving_changed(const role::broadcast::serving_changed& mess
 void gateway_actor::turn_clients_away() {
   const bool all = leader_wait_.current() == sdk::leader_wait::stage::closing;
   for (const auto& [number, one] : links_) {
-    if (all || number >= first_unserved_link_) one->end(sdk::leader_wait::reason, false);
+    if (number >= first_unserved_link_)
+      ask_why_not_serving();
+    else if (all)
+      one->end(sdk::leader_wait::reason, false);
   }
+}
+
+/// New connections wait for the answer, so that `hello` can report it.
+void gateway_actor::ask_why_not_serving() {
+  if (std::exchange(awaits_reason_, true)) return;
+  broadcast_.send(role::broadcast::inspect{self<role::broadcast::asker>(), reason_token});
+}
+
+void gateway_actor::inspected(const role::broadcast::inspection& message) {
+  if (gateways::quorum_probe::found_no_quorum(message)) {
+    for (const auto& [number, one] : links_)
+      one->end("the server stops without a quorum", false);
+    return;
+  }
+  if (message.token != reason_token) return leader_told(message);
+  awaits_reason_ = false;
+  if (leader_wait_.current() == sdk::leader_wait::stage::patient) return;
+  // Only the broadcast of an ensemble gives a reason.
+  const auto awaited = message.waiting_for.empty() ? "the end of its start" : message.waiting_for;
+  for (auto next = links_.lower_bound(first_unserved_link_); next != links_.end(); ++next)
+    next->second->turn_away(awaited);
 }
 
 void gateway_actor::link_changed(link& one) {

@@ -30,6 +30,7 @@
 #include "actors/gateway/rpc/gateway_metrics.hpp"
 #include "actors/gateway/rpc/link.hpp"
 #include "actors/gateway/rpc/recipe_desk.hpp"
+#include "actors/gateway/sessions/quorum_probe.hpp"
 #include "actors/gateway/sessions/turn_sender.hpp"
 
 namespace troupe::rpc {
@@ -63,6 +64,8 @@ private:
   void start();
   void stop();
   void turn_clients_away();
+  void ask_why_not_serving();
+  void inspected(const role::broadcast::inspection& message);
   void serving_changed(const role::broadcast::serving_changed& message);
 
   // gateway_accept.cpp
@@ -143,9 +146,11 @@ private:
   gateway_metrics metrics_;
   sdk::client_usage usage_;
   sdk::leader_wait leader_wait_;
+  gateways::quorum_probe quorum_probe_{ports_.timers};
   connection_counters counters_;
   std::uint64_t next_link_ = 1;
   std::uint64_t first_unserved_link_ = 1;  ///< Links from this one on came after the leader's loss.
+  bool awaits_reason_ = false;  ///< The broadcast has not answered `ask_why_not_serving` yet.
   bool stopping_ = false;
   monotonic_time stopped_at_;
   bool turn_scheduled_ = false;

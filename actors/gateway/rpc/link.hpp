@@ -79,6 +79,9 @@ public:
   /// Ends the conversation; `why` is told to the client and logged, `warn` if an operator should
   /// see it.
   virtual void end(std::string why, bool warn) = 0;
+  /// For a connection that came while the server does not serve: answers a first call of `hello`
+  /// with `waiting_for`, and then ends with the reason of `leader_wait`.
+  virtual void turn_away(const std::string& waiting_for) = 0;
   /// Takes no more calls; ends when those taken are answered.
   virtual void drain() = 0;
   /// Called regularly: looks at deadlines.

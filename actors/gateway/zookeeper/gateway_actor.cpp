@@ -130,7 +130,10 @@ caf::behavior gateway_actor::make_behavior() {
       },
       [this](role::tree::inspection& m) { take(m); },
       [this](role::session::inspection& m) { take(m); },
-      [this](role::broadcast::inspection& m) { take(m); },
+      [this](role::broadcast::inspection& m) {
+        if (gateways::quorum_probe::found_no_quorum(m)) board_.give_up(false);
+        take(m);
+      },
       [this](role::admin::command& m) { take(m); },
       [this](const listening_failed& m) { fail(m.reason); },
       [this](const role::component::start&) { start(); },
@@ -145,6 +148,7 @@ void gateway_actor::on_exit() {
   sender_.stop();
   timer_.reset();
   leader_wait_.stop();
+  quorum_probe_.stop();
   listener_.stop();
   streams_.clear();
 }
@@ -164,6 +168,7 @@ void gateway_actor::stop() {
   listener_.stop();
   read_clocks();
   board_.drain();
+  quorum_probe_.start(broadcast_, self<role::broadcast::asker>());
   schedule_turn();
 }
 

@@ -23,6 +23,7 @@
 #include <troupe/sdk/listener.hpp>
 #include <troupe/sdk/log_budget.hpp>
 
+#include "actors/gateway/sessions/quorum_probe.hpp"
 #include "actors/gateway/sessions/turn_sender.hpp"
 #include "actors/gateway/zookeeper/gateway_metrics.hpp"
 #include "actors/gateway/zookeeper/sasl/sasl_service.hpp"
@@ -111,6 +112,7 @@ private:
   gateway_metrics metrics_;
   sdk::client_usage usage_;
   sdk::leader_wait leader_wait_;
+  gateways::quorum_probe quorum_probe_{ports_.timers};
   bool stopping_ = false;
   monotonic_time stopped_at_;
   bool turn_scheduled_ = false;

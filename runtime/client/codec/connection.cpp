@@ -61,12 +61,15 @@ server_facts facts_of(api::ServerFacts::Reader from) {
   std::vector<mount> mounts;
   for (const auto one : from.getMounts())
     mounts.push_back({one.getPath().cStr(), one.getComponent().cStr(), one.getType().cStr()});
-  return {{{"product", from.getProduct().cStr()},
-           {"protocol", std::to_string(from.getNewestVersion())},
-           {"server", std::to_string(from.getServer())},
-           {"mode", to_text(from.getMode())},
-           {"zxid", to_string(zxid{from.getZxid()})},
-           {"writable", from.getWritable() ? "true" : "false"}},
+  std::vector<std::pair<std::string, std::string>> all{
+      {"product", from.getProduct().cStr()},
+      {"protocol", std::to_string(from.getNewestVersion())},
+      {"server", std::to_string(from.getServer())},
+      {"mode", to_text(from.getMode())},
+      {"zxid", to_string(zxid{from.getZxid()})},
+      {"writable", from.getWritable() ? "true" : "false"}};
+  if (from.hasWaitingFor()) all.emplace_back("waiting_for", from.getWaitingFor().cStr());
+  return {std::move(all),
           std::max<std::uint32_t>(limits.getOperations(), 1),
           limits.getMessageBytes(),
           from.getMode() == api::ServerMode::LEADER ||

@@ -104,6 +104,7 @@ public:
     facts.setMode(to_wire(board.server().mode));
     facts.setZxid(board.applied().value);
     facts.setWritable(board.server().writable);
+    if (!link_->waiting_for.empty()) facts.setWaitingFor(link_->waiting_for.c_str());
     auto limits = facts.initLimits();
     limits.setMessageBytes(link_->limits->message_bytes);
     limits.setOperations(link_->limits->batch_operations);
@@ -207,6 +208,13 @@ private:
 };
 
 }  // namespace
+
+bool is_hello(capnp::rpc::Message::Reader message) {
+  constexpr std::uint16_t hello_method = 0;
+  return message.isCall() &&
+         message.getCall().getInterfaceId() == capnp::typeId<api::Coordination>() &&
+         message.getCall().getMethodId() == hello_method;
+}
 
 capnp::Capability::Client new_coordination(std::shared_ptr<link_context> link) {
   return kj::heap<coordination_server>(std::move(link));

@@ -4,6 +4,7 @@
 #include <memory>
 
 #include <capnp/capability.h>
+#include <capnp/rpc.capnp.h>
 
 #include "actors/gateway/rpc/codec/link_context.hpp"
 
@@ -11,5 +12,8 @@ namespace troupe::rpc::codec {
 
 /// What a connection begins with: a Coordination.
 capnp::Capability::Client new_coordination(std::shared_ptr<link_context> link);
+
+/// Whether `message` calls `Coordination.hello`.
+bool is_hello(capnp::rpc::Message::Reader message);
 
 }  // namespace troupe::rpc::codec

@@ -8,6 +8,7 @@
 
 #include <capnp/rpc.capnp.h>
 
+#include <troupe/sdk/leader_wait.hpp>
 #include <troupe/sdk/log.hpp>
 
 #include "actors/gateway/rpc/codec/capabilities.hpp"
@@ -25,6 +26,8 @@ constexpr unsigned shift_under_pressure = 4;
 constexpr std::size_t most_drained_bytes = 256 * 1024;
 /// How long a client may take to take the end of the conversation.
 constexpr auto farewell_time = 5s;
+/// How long a connection that is turned away may take to call `hello`.
+constexpr auto hello_time = 500ms;
 
 kj::Exception failure(const std::string& why) {
   return {kj::Exception::Type::FAILED, __FILE__, __LINE__, kj::heapString(why.c_str())};
@@ -87,7 +90,8 @@ kj::Promise<rpc_link::read_result> rpc_link::tryReadMessage(kj::ArrayPtr<kj::Aut
 }
 
 inline bool rpc_link::takes_calls() const noexcept {
-  return why_.empty() && !paused_ && !draining_ && board_.serving();
+  return why_.empty() && !paused_ && !draining_ &&
+         (admission_ == admission::normal ? board_.serving() : admission_ == admission::hello_only);
 }
 
 /// The next message that is not taken here; null if there is none.
@@ -112,6 +116,10 @@ kj::Own<capnp::MessageReader> rpc_link::take_message() {
 kj::Own<capnp::MessageReader> rpc_link::take(message_words message) {
   kj::Own<capnp::MessageReader> left;
   const auto failed = kj::runCatchingExceptions([&] {
+    if (admission_ != admission::normal) [[unlikely]] {
+      left = take_if_hello(message);
+      return;
+    }
     if (direct_.take_plain(message)) return;
     board_.at(clock_.now());  // what is not plain may ask how old an answer may be
     if (direct_.take(message)) return;
@@ -120,6 +128,19 @@ kj::Own<capnp::MessageReader> rpc_link::take(message_words message) {
   });
   KJ_IF_MAYBE (error, failed) end(error->getDescription().cStr(), true);
   return left;
+}
+
+kj::Own<capnp::MessageReader> rpc_link::take_if_hello(message_words message) {
+  kj::Own<capnp::MessageReader> kept = kj::heap<kept_message>(message, context_);
+  const auto root = kept->getRoot<capnp::rpc::Message>();
+  // A client that awaits the bootstrap capability finishes that question before its first call.
+  if (!root.isBootstrap() && !root.isFinish()) {
+    admission_ = admission::over;
+    changed();
+    if (!is_hello(root)) return {};
+  }
+  count_call(*kept);
+  return kept;
 }
 
 /// Calls that are not answered, and those whose answers the client does not let go, stay in the
@@ -331,6 +352,9 @@ void rpc_link::end_if_due() {
         false);
   } else if (draining_ && context_->outstanding_operations == 0 && context_->waiting.empty()) {
     end("the server stops", false);
+  } else if (admission_ == admission::over &&
+             std::ranges::all_of(open_calls_, [](auto& call) { return call.second.returned; })) {
+    end(sdk::leader_wait::reason, false);
   }
 }
 
@@ -339,6 +363,14 @@ void rpc_link::end(std::string why, bool warn) {
   why_ = std::move(why);
   context_->ending = true;
   warns_ = warn;
+  changed();
+}
+
+void rpc_link::turn_away(const std::string& waiting_for) {
+  if (admission_ != admission::normal) return;
+  admission_ = admission::hello_only;
+  turned_away_at_ = clock_.now();
+  context_->waiting_for = waiting_for;
   changed();
 }
 
@@ -361,6 +393,8 @@ void rpc_link::finish_sending() {
 void rpc_link::tick(monotonic_time now) {
   direct_.give_back();
   if (!output_.empty()) changed();  // Its share of a chunk grows as other links send theirs.
+  if (admission_ != admission::normal && now - turned_away_at_ >= hello_time)
+    end(sdk::leader_wait::reason, false);
   if (sums_.sessions > 0) idle_since_ = now;
   if (why_.empty() && now - idle_since_ > limits_.handshake_timeout) {
     end("no session within handshake_timeout (" +

@@ -30,6 +30,7 @@ public:
   void advance() override;
   [[nodiscard]] bool done() const noexcept override { return done_; }
   void end(std::string why, bool warn) override;
+  void turn_away(const std::string& waiting_for) override;
   void drain() override;
   void tick(monotonic_time now) override;
   void report_traffic(traffic_meter& meter, monotonic_time now) override;
@@ -42,6 +43,11 @@ public:
 
 private:
   using read_result = kj::Maybe<capnp::MessageReaderAndFds>;
+  enum class admission : std::uint8_t {
+    normal,
+    hello_only,  ///< Turned away. The first call has not come yet.
+    over,        ///< Turned away. The connection ends when the open calls have returned.
+  };
 
   // What the RPC system asks for.
   kj::Promise<read_result> tryReadMessage(kj::ArrayPtr<kj::AutoCloseFd> fds,
@@ -67,6 +73,7 @@ private:
   void hand_over();
   kj::Own<capnp::MessageReader> take_message();
   kj::Own<capnp::MessageReader> take(message_words message);
+  kj::Own<capnp::MessageReader> take_if_hello(message_words message);
   [[nodiscard]] bool takes_calls() const noexcept;
   [[nodiscard]] bool takes_input() const noexcept;
   [[nodiscard]] bool over_limits(unsigned shift) const noexcept;
@@ -87,6 +94,7 @@ private:
   output_buffer output_;
   message_queue input_;
   direct_calls direct_;
+  admission admission_ = admission::normal;
   bool paused_ = false;
   bool draining_ = false;
   bool input_ended_ = false;
@@ -104,6 +112,7 @@ private:
   absl::flat_hash_map<std::uint32_t, call_state> open_calls_;
   monotonic_time idle_since_;
   monotonic_time ending_since_;
+  monotonic_time turned_away_at_;
   std::size_t drained_bytes_ = 0;
 
   kj::Own<kj::PromiseFulfiller<read_result>> reader_;  ///< null: nobody waits for a message

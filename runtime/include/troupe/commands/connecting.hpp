@@ -9,9 +9,9 @@
 namespace troupe::cli {
 
 /// Waits for up to the session timeout. Returns false, with the `reason`, if there is no session.
-/// The wait also ends when `is_pointless`, if given, returns true.
+/// Calls `while_waiting`, if given, several times a second.
 /// @throws not_connected if the reason is a TLS error. With one server, it throws at once.
 bool wait_for_connection(client::blocking_session& session, const client::settings& connection,
-                         std::string& reason, const std::function<bool()>& is_pointless = {});
+                         std::string& reason, const std::function<void()>& while_waiting = {});
 
 }  // namespace troupe::cli
