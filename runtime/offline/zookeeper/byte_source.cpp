@@ -13,7 +13,7 @@
 
 #include <troupe/base/check.hpp>
 
-#include "runtime/offline/zookeeper/jute_input.hpp"
+#include "runtime/offline/zookeeper/buffered_input.hpp"
 
 namespace troupe::offline::zookeeper {
 namespace {
@@ -60,7 +60,7 @@ public:
   }
 
 private:
-  jute_input input_;
+  buffered_input input_;
   z_stream stream_{};
   bool ended_ = false;
 };
@@ -84,7 +84,7 @@ public:
 private:
   void read_block() {
     const auto start = input_.offset();
-    const auto packed = input_.text();
+    const auto packed = input_.read(&zk::jute_reader::buffer).value_or("");
     std::size_t size = 0;
     bool valid = snappy_uncompressed_length(packed.data(), packed.size(), &size) == SNAPPY_OK &&
                  size <= max_snappy_block;
@@ -98,7 +98,7 @@ private:
     unread_ = block_;
   }
 
-  jute_input input_;
+  buffered_input input_;
   std::string block_;
   std::string_view unread_;  ///< The end of `block_`.
 };

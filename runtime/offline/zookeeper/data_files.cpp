@@ -62,7 +62,7 @@ std::optional<std::uint32_t> read_number_file(const std::string& path) {
   if (!fs::exists(path, error) && !error) return std::nullopt;
   std::string text;
   try {
-    text = jute_input{file_source(path)}.peek(64);
+    text = buffered_input{file_source(path)}.peek(64);
   } catch (const read_error& problem) {
     throw read_error{path + " cannot be read: " + problem.what()};
   }

@@ -13,7 +13,7 @@
 #include "actors/gateway/zookeeper/codec/jute.hpp"
 #include "runtime/offline/stored_tree.hpp"
 #include "runtime/offline/zookeeper/data_files.hpp"
-#include "runtime/offline/zookeeper/jute_input.hpp"
+#include "runtime/offline/zookeeper/buffered_input.hpp"
 #include "runtime/offline/zookeeper/znodes.hpp"
 #include "runtime/reactor/posix_disk.hpp"
 

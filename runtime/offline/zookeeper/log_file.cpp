@@ -19,7 +19,7 @@ bool hides_complete_entry(std::string_view claimed) {
   if (end == std::string_view::npos || claimed[end] != end_mark) return false;
   unsigned candidates = 0;
   for (std::size_t start = 0; start + entry_header_bytes < end; ++start) {
-    jute_input header{claimed.substr(start, entry_header_bytes)};
+    zk::jute_reader header{claimed.substr(start, entry_header_bytes)};
     const auto checksum = header.uint64();
     const auto body = claimed.substr(0, end).substr(start + entry_header_bytes);
     if (start != 0 && static_cast<std::uint32_t>(header.int32()) != body.size()) continue;
@@ -41,7 +41,7 @@ void log_file::expect_only_zeros(const char* problem) {
 
 bool log_file::read_header() {
   const auto bytes = input_.peek(log_header_bytes);
-  jute_input header{bytes};
+  zk::jute_reader header{bytes};
   if (bytes.size() < log_header_bytes || header.int32() != log_magic) {
     expect_only_zeros("this is not a ZooKeeper transaction log");
     torn_ = true;
@@ -60,21 +60,22 @@ std::optional<std::string_view> log_file::next() {
     torn_ = first_bytes.find_first_not_of('\0') != std::string_view::npos;
     return std::nullopt;
   }
-  jute_input header{first_bytes};
+  zk::jute_reader header{first_bytes};
   const auto checksum = header.uint64();
-  const auto size = header.length();
-  if (checksum >> 32U != 0 || !size) throw read_error{"the header of the entry is invalid"};
-  const auto entry_bytes = entry_header_bytes + *size + 1;
+  const std::size_t size = static_cast<std::uint32_t>(header.int32());
+  if (checksum >> 32U != 0) throw read_error{"the header of the entry is invalid"};
+  if (size > max_record_bytes) throw read_error{"the entry is invalid, or larger than 256 MiB"};
+  const auto entry_bytes = entry_header_bytes + size + 1;
   const auto entry = input_.take(input_.peek(entry_bytes).size());
-  if (*size > 0 && entry.size() == entry_bytes && entry.back() == end_mark) {
-    const auto body = entry.substr(entry_header_bytes, *size);
+  if (size > 0 && entry.size() == entry_bytes && entry.back() == end_mark) {
+    const auto body = entry.substr(entry_header_bytes, size);
     if (adler32_of(body) != checksum) throw read_error{"the checksum of the entry does not match"};
     return body;
   }
   if ((entry.size() == entry_bytes && entry.back() != '\0') || hides_complete_entry(entry))
     throw read_error{"the entry does not end where its length says"};
   expect_only_zeros("the entry is missing or incomplete, but more data follows");
-  torn_ = checksum != 0 || *size != 0;
+  torn_ = checksum != 0 || size != 0;
   return std::nullopt;
 }
 

@@ -6,7 +6,7 @@
 #include <string_view>
 #include <utility>
 
-#include "runtime/offline/zookeeper/jute_input.hpp"
+#include "runtime/offline/zookeeper/buffered_input.hpp"
 
 namespace troupe::offline::zookeeper {
 
@@ -29,7 +29,7 @@ private:
   bool read_header();
   void expect_only_zeros(const char* problem);
 
-  jute_input input_;
+  buffered_input input_;
   std::uint64_t offset_ = 0;
   bool torn_ = false;
 };

@@ -72,7 +72,7 @@ private:
       report_.progress("reading " + file->path);
       result_.tree.reset();  // Two trees at once would double the memory.
       result_.tree = std::make_unique<data_tree>();
-      jute_input input{lazy_source(file->path)};
+      buffered_input input{lazy_source(file->path)};
       std::uint64_t count = 0;
       try {
         snapshot_ = read_snapshot(input, *result_.tree, [&] {

@@ -5,8 +5,8 @@
 #include <functional>
 #include <optional>
 
+#include "runtime/offline/zookeeper/buffered_input.hpp"
 #include "runtime/offline/zookeeper/data_tree.hpp"
-#include "runtime/offline/zookeeper/jute_input.hpp"
 
 namespace troupe::offline::zookeeper {
 
@@ -23,7 +23,7 @@ struct snapshot_info {
 
 /// Fills a new `data_tree` and verifies the checksums. After a `read_error`, `input` is at the
 /// error and the tree is useless. `on_node` is called after each znode.
-snapshot_info read_snapshot(jute_input& input, data_tree& into,
+snapshot_info read_snapshot(buffered_input& input, data_tree& into,
                             const std::function<void()>& on_node);
 
 }  // namespace troupe::offline::zookeeper

@@ -5,11 +5,14 @@
 #include <utility>
 #include <vector>
 
-#include "runtime/offline/zookeeper/jute_input.hpp"
+#include "actors/gateway/zookeeper/codec/jute.hpp"
+#include "runtime/offline/zookeeper/byte_source.hpp"
 #include "runtime/offline/zookeeper/znodes.hpp"
 
 namespace troupe::offline::zookeeper {
 namespace {
+
+using zk::jute_reader;
 
 enum class opcode : std::int32_t {
   close_session = -11,
@@ -29,6 +32,8 @@ enum class opcode : std::int32_t {
 };
 
 constexpr std::size_t digest_bytes = 12;
+constexpr std::size_t min_text_bytes = 4;
+constexpr std::size_t min_operation_bytes = 4 + min_text_bytes;
 
 struct transaction_header {
   session_id session;
@@ -37,40 +42,52 @@ struct transaction_header {
   opcode type = opcode::error;
 };
 
-transaction_header read_header(jute_input& input) {
+/// Returns `value`, the last field read, if `input` has not failed. A failed reader returns zeros,
+/// which must not reach the tree.
+template <class Value>
+Value checked(const jute_reader& input, Value value) {
+  if (!input.ok()) throw read_error{"the transaction is invalid or incomplete"};
+  return value;
+}
+
+/// A null string is empty.
+std::string_view read_text(jute_reader& input) {
+  return checked(input, input.buffer().value_or(""));
+}
+
+transaction_header read_header(jute_reader& input) {
   transaction_header header;
   header.session = {input.uint64()};
   input.int32();  // The client's request number.
   header.at = {input.uint64()};
   header.time_ms = input.int64();
   header.type = static_cast<opcode>(input.int32());
-  return header;
+  return checked(input, header);
 }
 
 /// Whether exactly a digest remains. No list of paths has that length and those first bytes.
-bool is_at_digest(jute_input& input) {
-  const auto rest = input.peek(digest_bytes + 1);
-  return rest.size() == digest_bytes && jute_input{rest}.int32() == digest_version;
+bool is_at_digest(jute_reader input) {
+  return input.remaining() == digest_bytes && input.int32() == digest_version;
 }
 
-void apply_create(jute_input& input, const transaction_header& header, data_tree& tree) {
-  const auto path = input.text();
+void apply_create(jute_reader& input, const transaction_header& header, data_tree& tree) {
+  const auto path = read_text(input);
   stored_node node;
   node.data = input.buffer();
-  node.acl = tree.number_of(input.access_list());
+  node.acl = tree.number_of(input.acl());
   node.czxid = node.mzxid = node.pzxid = header.at;
   node.ctime_ms = node.mtime_ms = header.time_ms;
   if (header.type == opcode::create_container)
     node.owner = container_owner;
-  else if (header.type != opcode::create_ttl && input.take(1).front() != 0)
+  else if (header.type != opcode::create_ttl && input.boolean())
     node.owner = header.session.value;
-  const auto parent_cversion = input.at_end() ? -1 : input.int32();
+  const auto parent_cversion = input.remaining() == 0 ? -1 : input.int32();
   if (header.type == opcode::create_ttl) node.owner = ttl_owner | (input.uint64() & ttl_mask);
-  tree.create(path, node, parent_cversion);
+  tree.create(path, node, checked(input, parent_cversion));
 }
 
 /// Applies an operation that may be part of a multi. Returns whether it changes znodes.
-bool apply_operation(jute_input& input, const transaction_header& header, data_tree& tree) {
+bool apply_operation(jute_reader& input, const transaction_header& header, data_tree& tree) {
   switch (header.type) {
   case opcode::create:
   case opcode::create2:
@@ -80,27 +97,26 @@ bool apply_operation(jute_input& input, const transaction_header& header, data_t
     return true;
   case opcode::remove:
   case opcode::remove_container:
-    tree.remove(input.text(), header.at);
+    tree.remove(read_text(input), header.at);
     return true;
   case opcode::set_data:
   case opcode::reconfig: {
-    const auto path = input.text();
+    const auto path = read_text(input);
     const auto data = input.buffer();
-    tree.set_data(path, data, input.int32(), header.at, header.time_ms);
+    tree.set_data(path, data, checked(input, input.int32()), header.at, header.time_ms);
     return true;
   }
   case opcode::set_acl: {
-    const auto path = input.text();
-    const auto number = tree.number_of(input.access_list());
-    tree.set_acl(path, number, input.int32());
+    const auto path = read_text(input);
+    const auto number = tree.number_of(input.acl());
+    tree.set_acl(path, number, checked(input, input.int32()));
     return true;
   }
   case opcode::check:
-    input.text();
-    input.int32();
-    return false;
+    read_text(input);
+    [[fallthrough]];
   case opcode::error:
-    input.int32();
+    checked(input, input.int32());
     return false;
   default:
     throw read_error{"the transaction has the unknown type " +
@@ -108,17 +124,17 @@ bool apply_operation(jute_input& input, const transaction_header& header, data_t
   }
 }
 
-bool apply_multi(jute_input& input, transaction_header header, data_tree& tree) {
+bool apply_multi(jute_reader& input, transaction_header header, data_tree& tree) {
   std::vector<std::pair<opcode, std::string_view>> operations;
-  for (auto count = input.length().value_or(0); count > 0; --count) {
+  for (auto count = checked(input, input.count(min_operation_bytes)); count > 0; --count) {
     const auto type = static_cast<opcode>(input.int32());
-    operations.emplace_back(type, input.text());
+    operations.emplace_back(type, read_text(input));
   }
   // A failed multi keeps the operations before the error, but none takes effect.
   if (std::ranges::any_of(operations, [](const auto& op) { return op.first == opcode::error; }))
     return false;
   for (const auto& [type, bytes] : operations) {
-    jute_input operation{bytes};
+    jute_reader operation{bytes};
     header.type = type;
     apply_operation(operation, header, tree);
   }
@@ -126,10 +142,10 @@ bool apply_multi(jute_input& input, transaction_header header, data_tree& tree) 
 }
 
 /// Since ZooKeeper 3.6 the transaction can list the session's ephemeral znodes.
-void apply_close_session(jute_input& input, const transaction_header& header, data_tree& tree) {
-  if (!input.at_end() && !is_at_digest(input)) {
-    for (auto count = input.length().value_or(0); count > 0; --count)
-      tree.remove(input.text(), header.at);
+void apply_close_session(jute_reader& input, const transaction_header& header, data_tree& tree) {
+  if (input.remaining() != 0 && !is_at_digest(input)) {
+    for (auto count = checked(input, input.count(min_text_bytes)); count > 0; --count)
+      tree.remove(read_text(input), header.at);
   }
   tree.close_session(header.session, header.at);
 }
@@ -137,16 +153,16 @@ void apply_close_session(jute_input& input, const transaction_header& header, da
 }  // namespace
 
 zxid zxid_of(std::string_view transaction) {
-  jute_input input{transaction};
+  jute_reader input{transaction};
   return read_header(input).at;
 }
 
 applied_transaction apply_transaction(std::string_view transaction, data_tree& tree) {
-  jute_input input{transaction};
+  jute_reader input{transaction};
   const auto header = read_header(input);
   applied_transaction applied;
   if (header.type == opcode::create_session) {
-    tree.open_session(header.session, input.int32());
+    tree.open_session(header.session, checked(input, input.int32()));
   } else if (header.type == opcode::close_session) {
     apply_close_session(input, header, tree);
     applied.changed_znodes = true;

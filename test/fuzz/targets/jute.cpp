@@ -1,7 +1,10 @@
+#include <span>
 #include <string>
+#include <tuple>
 
 #include <troupe/base/check.hpp>
 
+#include "runtime/offline/zookeeper/buffered_input.hpp"
 #include "test/fuzz/targets.hpp"
 #include "test/fuzz/wire_requests.hpp"
 
@@ -47,12 +50,38 @@ void operations(std::string_view input) {
   TROUPE_CHECK(bytes.size() <= input.size() + slack, "nothing is larger than its bytes");
 }
 
+/// The importer gives the same reader a file, in chunks that may end anywhere in a record.
+void streamed_records(std::string_view input) {
+  namespace importer = offline::zookeeper;
+  // The layout of a create request with its opcode, so that the seeds reach every field.
+  const auto decode = [](zk::jute_reader& in) {
+    return std::tuple{in.int32(), in.string(), in.string_or_empty(), in.acl(), in.boolean()};
+  };
+  const std::size_t chunk = 1 + (input.size() % 7);
+  importer::buffered_input stream{[chunk, source = importer::memory_source(input)](
+                                      std::span<char> into) { return source(into.first(chunk)); }};
+  for (zk::jute_reader whole{input}; whole.ok();) {
+    const auto expected = decode(whole);
+    try {
+      const auto record = stream.read(decode);
+      TROUPE_CHECK(whole.ok() && record == expected, "chunks do not change a record");
+      const auto consumed = input.substr(0, input.size() - whole.remaining());
+      TROUPE_CHECK(stream.offset() == consumed.size() &&
+                       stream.checksum() == importer::adler32_of(consumed),
+                   "the offset and the checksum cover exactly the records read");
+    } catch (const importer::read_error&) {
+      TROUPE_CHECK(!whole.ok(), "a stream refuses only what the reader refuses");
+    }
+  }
+}
+
 }  // namespace
 
 void jute(std::string_view input) {
   connect_requests(input);
   auth_packets(input);
   operations(input);
+  streamed_records(input);
 }
 
 }  // namespace troupe::fuzz

@@ -18,7 +18,7 @@ void read_zookeeper_file(unsigned kind, std::string_view bytes, importer::data_t
   if (kind == 1) source = importer::gzip_source(std::move(source));
   if (kind == 2) source = importer::snappy_source(std::move(source));
   if (kind <= 2) {
-    importer::jute_input snapshot{std::move(source)};
+    importer::buffered_input snapshot{std::move(source)};
     importer::read_snapshot(snapshot, into, [] {});
   } else if (kind == 3) {
     importer::log_file log{std::move(source)};
@@ -26,8 +26,8 @@ void read_zookeeper_file(unsigned kind, std::string_view bytes, importer::data_t
       importer::apply_transaction(*transaction, into);
   } else {
     // Transactions without checksums, which a fuzzer would rarely get right.
-    for (importer::jute_input list{bytes}; !list.at_end();)
-      importer::apply_transaction(list.text(), into);
+    for (importer::buffered_input list{std::move(source)}; !list.at_end();)
+      importer::apply_transaction(list.read(&zk::jute_reader::buffer).value_or(""), into);
   }
 }
 

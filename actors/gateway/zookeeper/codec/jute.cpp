@@ -4,6 +4,7 @@ namespace troupe::zk {
 namespace {
 
 constexpr std::size_t stat_bytes = 68;
+constexpr std::size_t least_acl_bytes = 12;
 
 }  // namespace
 
@@ -52,6 +53,19 @@ std::size_t jute_reader::count(std::size_t least_bytes) noexcept {
     return 0;
   }
   return static_cast<std::size_t>(value);
+}
+
+troupe::acl jute_reader::acl() {
+  troupe::acl entries(count(least_acl_bytes));
+  for (auto& entry : entries) {
+    entry.permissions = int32();
+    entry.who.scheme = string_or_empty();
+    const auto id = buffer();
+    // ZooKeeper trips over this one instead of refusing the ACL; clients see the difference.
+    if (!id && entry.who.scheme == "digest") fail();
+    entry.who.id = std::string{id.value_or(std::string_view{})};
+  }
+  return entries;
 }
 
 void jute_writer::buffer(std::string_view value) {

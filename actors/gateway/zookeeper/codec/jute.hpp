@@ -28,6 +28,7 @@ public:
 
   std::int32_t int32() noexcept { return integer<std::int32_t>(); }
   std::int64_t int64() noexcept { return integer<std::int64_t>(); }
+  std::uint64_t uint64() noexcept { return static_cast<std::uint64_t>(int64()); }
   /// Any byte but zero is true.
   bool boolean() noexcept;
   /// Bytes with their length before them; nothing for null. The view points into the input.
@@ -39,6 +40,7 @@ public:
   /// Elements of a vector, each at least `least_bytes` long. Null counts as empty, and so does any
   /// negative count, as in ZooKeeper.
   std::size_t count(std::size_t least_bytes) noexcept;
+  troupe::acl acl();
 
   /// Declares what was read as a failure.
   void fail() noexcept;

@@ -11,7 +11,6 @@ namespace {
 
 // Smallest encodings, for bounding counts before anything is allocated.
 constexpr std::size_t least_string_bytes = 4;
-constexpr std::size_t least_acl_bytes = 12;
 
 /// Every request type that has a name, also those that clients may not send by themselves.
 constexpr std::pair<opcode, std::string_view> tags[] = {
@@ -53,19 +52,6 @@ std::vector<std::string> decode_strings(jute_reader& in) {
   return values;
 }
 
-acl decode_acl(jute_reader& in) {
-  acl entries(in.count(least_acl_bytes));
-  for (auto& entry : entries) {
-    entry.permissions = in.int32();
-    entry.who.scheme = in.string_or_empty();
-    const auto id = in.buffer();
-    // ZooKeeper trips over this one instead of refusing the ACL; clients see the difference.
-    if (!id && entry.who.scheme == "digest") in.fail();
-    entry.who.id = std::string{id.value_or(std::string_view{})};
-  }
-  return entries;
-}
-
 template <class Op>
 read_op decode_watched(jute_reader& in) {
   const auto path = in.buffer();
@@ -77,7 +63,7 @@ read_op decode_watched(jute_reader& in) {
 set_acl_op decode_set_acl(jute_reader& in) {
   set_acl_op op;
   op.path = in.string_or_empty();  // like any other invalid path
-  op.acl = decode_acl(in);
+  op.acl = in.acl();
   op.version = in.int32();
   return op;
 }
@@ -201,7 +187,7 @@ create_op decode_create(opcode op, jute_reader& in) {
   create_op create;
   create.path = in.string();
   if (const auto data = in.buffer()) create.data = blob{*data};
-  create.acl = decode_acl(in);
+  create.acl = in.acl();
   const auto flags = in.int32();
   const std::int64_t ttl = op == opcode::create_ttl ? in.int64() : -1;
   const bool possible = flags >= 0 && flags <= 6;
