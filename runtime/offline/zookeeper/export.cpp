@@ -12,8 +12,8 @@
 
 #include "actors/gateway/zookeeper/codec/jute.hpp"
 #include "runtime/offline/stored_tree.hpp"
-#include "runtime/offline/zookeeper/data_files.hpp"
 #include "runtime/offline/zookeeper/buffered_input.hpp"
+#include "runtime/offline/zookeeper/data_files.hpp"
 #include "runtime/offline/zookeeper/znodes.hpp"
 #include "runtime/reactor/posix_disk.hpp"
 
@@ -135,16 +135,14 @@ sdk::io_status write_files(sdk::disk& disk, const tree::state& state, std::uint3
   return disk.sync_directory("");
 }
 
-/// `epoch` becomes the newest epoch that the server has claimed; it stays 0 for a backup.
-result<stored_tree> load_source(const export_options& options, std::uint32_t& epoch) {
-  auto tree = stored_tree::load(options.source, options.key_file);
+/// A backup has no epochs, and gets the defaults.
+result<storage::epoch_facts> epochs_of(const std::string& source) {
   std::error_code ignored;
-  if (!tree || !std::filesystem::is_directory(options.source, ignored)) return tree;
-  reactor::posix_disk disk{options.source};
+  if (!std::filesystem::is_directory(source, ignored)) return storage::epoch_facts{};
+  reactor::posix_disk disk{source};
   const auto epochs = storage::read_epochs(disk);
   if (!epochs) return epochs.error();
-  if (*epochs) epoch = (*epochs)->current;
-  return tree;
+  return epochs->value_or(storage::epoch_facts{});
 }
 
 /// ZooKeeper has no mark for an ending session, and would let its client resume it with only a
@@ -169,7 +167,18 @@ void warn_about_losses(const stored_tree& tree, const reporter& report) {
                   [](const auto* node) { return node->kind() == node_kind::ttl; }))
     report.warning("the tree has TTL znodes; start ZooKeeper with "
                    "-Dzookeeper.extendedTypesEnabled=true, or it deletes them");
+  if (tree.last() == zxid{})
+    report.warning("the source holds no transaction, so the export is an empty tree");
   if (tree.encrypted()) report.warning("the exported snapshot is not encrypted");
+}
+
+/// No member's directory can prove that it is the newest: even a leader may have been replaced.
+std::string member_warning(const std::string& source, std::uint32_t epoch, zxid last) {
+  return source + " belongs to one member of an ensemble, and ends in epoch " +
+         std::to_string(epoch) + " with zxid " + to_string(last) +
+         ". If this member was behind, the export lacks committed writes. Stop all members, run "
+         "`troupe inspect` on each data directory, and use this export only if no member has a "
+         "higher epoch, or the same epoch and a higher last_zxid";
 }
 
 }  // namespace
@@ -187,11 +196,12 @@ result<export_summary> export_directory(const export_options& options, const rep
                    "version-2 in ZooKeeper's dataLogDir too, or name a new directory"};
   }
   report.progress("reading " + options.source);
-  std::uint32_t epoch = 0;
-  auto tree = load_source(options, epoch);
+  auto tree = stored_tree::load(options.source, options.key_file);
   if (!tree) return tree.error();
+  const auto epochs = epochs_of(options.source);
+  if (!epochs) return epochs.error();
   close_ending_sessions(tree->state());
-  epoch = std::max(epoch, tree->last().epoch());
+  const auto epoch = std::max(epochs->current, tree->last().epoch());
   reactor::posix_disk disk{present.snapshot_dir};
   const auto name = "snapshot." + to_string(tree->last()).substr(2);
   report.progress("writing " + disk.full_path(name));
@@ -200,6 +210,7 @@ result<export_summary> export_directory(const export_options& options, const rep
     return failure{bad->message};
   }
   warn_about_losses(*tree, report);
+  if (epochs->shared) report.warning(member_warning(options.source, epochs->current, tree->last()));
   return export_summary{tree->last(), epoch, tree->state().nodes().size(),
                         tree->state().sessions().size(), disk.full_path(name)};
 }
