@@ -90,6 +90,8 @@ void declare_import(command_spec& program, const run_command& run) {
       ->type_name("FILE");
   command.add_flag("--ignore-digest", options->ignore_digest,
                    "Only warn if the tree does not match ZooKeeper's digest");
+  command.add_flag("--allow-missing-log", options->allow_missing_log,
+                   "Only warn if the transaction log seems to be missing; this can lose writes");
   command.callback([=] {
     if (id->has_value()) options->server = server_id{static_cast<std::uint32_t>(id->value_or(0))};
     run("import", [&](standalone_workplace& at) { return import_offline(*options, at); });
@@ -144,9 +146,7 @@ result<migration::import_options> import_options_of(const compose::plan& deploym
   migration::import_options options;
   options.zookeeper_data_dir = deployment.zookeeper_data_dir;
   options.zookeeper_log_dir = deployment.zookeeper_log_dir;
-  // A deployment file may have forgotten dataLogDir, but ZooKeeper's own file has not.
-  if (options.zookeeper_log_dir.empty() && deployment.source.ends_with(".cfg"))
-    options.zookeeper_log_dir = options.zookeeper_data_dir;
+  options.allow_missing_log = deployment.zookeeper_allow_missing_log;
   options.data_dir = deployment.data_dir;
   options.server = server_id{deployment.node_id};
   options.standalone = component_of(deployment, "broadcast.zab") == nullptr;

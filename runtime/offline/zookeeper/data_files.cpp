@@ -101,24 +101,24 @@ directory_position position_of(const data_files& files) {
   return position;
 }
 
-void check_log_location(const data_files& files, bool log_dir_is_certain) {
+void check_log_location(const data_files& files) {
   std::error_code ignored;
-  if (!fs::equivalent(files.snapshot_dir, files.log_dir, ignored)) {
-    if (!files_named(files.snapshot_dir, "log.").empty())
-      throw read_error{files.snapshot_dir + " holds transaction logs, but the log directory is " +
-                       files.log_dir + "; correct the log directory, or move the logs there"};
-    if (!files.snapshots.empty() && !fs::exists(files.log_dir, ignored))
-      throw read_error{"the log directory " + files.log_dir +
-                       " does not exist; correct its name, or mount its disk"};
-  }
-  // One snapshot alone is an export or a copy. A server's own directory has more.
-  const auto& snapshots = files.snapshots;
-  if (log_dir_is_certain || !files.logs.empty() || snapshots.empty() ||
-      (snapshots.size() == 1 && snapshots.front().at != zxid{}))
+  if (fs::equivalent(files.snapshot_dir, files.log_dir, ignored) ||
+      files_named(files.snapshot_dir, "log.").empty())
     return;
-  throw read_error{files.snapshot_dir +
-                   " has snapshots but no transaction log. Name ZooKeeper's dataLogDir with "
-                   "--log-dir or node.zookeeper_log_dir; if it has none, name its dataDir there"};
+  throw read_error{files.snapshot_dir + " holds transaction logs, but the log directory is " +
+                   files.log_dir + "; correct the log directory, or move the logs there"};
+}
+
+/// ZooKeeper 3.4 writes its first snapshot late, so its `version-2` can be empty despite writes.
+std::string find_absent_log(const data_files& files) {
+  std::error_code ignored;
+  if (!files.logs.empty() || !fs::exists(files.snapshot_dir, ignored)) return {};
+  return "the log directory " + files.log_dir +
+         (fs::exists(files.log_dir, ignored) ? " holds no transaction log" : " does not exist") +
+         (files.snapshots.empty()
+              ? ", and ZooKeeper has left no snapshot"
+              : ", so any writes after " + files.snapshots.back().path + " are missing");
 }
 
 void check_stopped(const data_files& files) {

@@ -39,9 +39,11 @@ data_files find_data_files(const std::string& data_dir, const std::string& log_d
 /// Reads the newest log as far as it is valid.
 directory_position position_of(const data_files& files);
 
-/// Throws `read_error` if the logs seem to be somewhere else. `log_dir_is_certain` says that
-/// `files.log_dir` comes from the operator or from zoo.cfg, and is not just the default.
-void check_log_location(const data_files& files, bool log_dir_is_certain);
+/// Throws `read_error` if there are logs beside the snapshots, but the log directory is another.
+void check_log_location(const data_files& files);
+
+/// Returns a finding if ZooKeeper has used its `dataDir` but there is no log, or else "".
+std::string find_absent_log(const data_files& files);
 
 /// Throws `read_error` if a process that this user can inspect has the newest log open.
 void check_stopped(const data_files& files);

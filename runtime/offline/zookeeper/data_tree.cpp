@@ -101,15 +101,20 @@ void data_tree::erase_subtree(tree::node& top) {
   }
 }
 
+void data_tree::note_misfit(std::string_view path) {
+  if (first_misfit_.empty()) first_misfit_ = path;
+}
+
 void data_tree::create(std::string_view path, const stored_node& stored,
                        std::int32_t parent_cversion) {
   auto* const parent = parent_of(path);
-  if (parent == nullptr) return;
+  if (parent == nullptr) return note_misfit(path);
   const auto pzxid = nodes_.pzxid(*parent);
-  if (parent_cversion == -1) {
-    const auto before = static_cast<std::uint32_t>(nodes_.children_created(*parent));
+  const auto before = static_cast<std::uint32_t>(nodes_.children_created(*parent));
+  if (parent_cversion == -1)
     parent_cversion = static_cast<std::int32_t>(before + (pzxid < stored.czxid ? 1U : 0U));
-  }
+  else if (static_cast<std::uint32_t>(parent_cversion) != before + 1)
+    note_misfit(path);
   if (nodes_.child(*parent, base_name(path)) != nullptr) erase_subtree(*nodes_.find(path));
   insert(*parent, path, stored);
   nodes_.set_children_changed(*parent, parent_cversion, std::max(pzxid, stored.czxid));
@@ -117,8 +122,11 @@ void data_tree::create(std::string_view path, const stored_node& stored,
 
 void data_tree::remove(std::string_view path, zxid at) {
   auto* const parent = parent_of(path);
-  if (parent == nullptr) return;
-  if (auto* const node = nodes_.find(path)) erase_subtree(*node);
+  if (parent == nullptr) return note_misfit(path);
+  if (auto* const node = nodes_.find(path))
+    erase_subtree(*node);
+  else
+    note_misfit(path);
   nodes_.set_children_changed(*parent, nodes_.children_created(*parent),
                               std::max(nodes_.pzxid(*parent), at));
 }
@@ -126,7 +134,7 @@ void data_tree::remove(std::string_view path, zxid at) {
 void data_tree::set_data(std::string_view path, std::optional<std::string_view> data,
                          std::int32_t version, zxid at, std::int64_t time_ms) {
   auto* const node = nodes_.find(path);
-  if (node == nullptr) return;
+  if (node == nullptr) return note_misfit(path);
   if (data)
     nodes_.set_data(*node, *data);
   else
@@ -138,7 +146,7 @@ void data_tree::set_data(std::string_view path, std::optional<std::string_view> 
 
 void data_tree::set_acl(std::string_view path, std::uint32_t number, std::int32_t aversion) {
   auto* const node = nodes_.find(path);
-  if (node == nullptr) return;
+  if (node == nullptr) return note_misfit(path);
   node->acl = number;
   node->aversion = aversion;
 }

@@ -65,6 +65,9 @@ public:
   }
   /// Indexed by `tree::node::acl`.
   [[nodiscard]] const std::vector<acl>& acls() const noexcept { return acls_; }
+  /// The path of the first change that did not fit the tree; empty if all did. Only a fuzzy
+  /// snapshot or missing transactions explain such a change.
+  [[nodiscard]] const std::string& first_misfit() const noexcept { return first_misfit_; }
 
 private:
   tree::node* parent_of(std::string_view path);
@@ -72,6 +75,7 @@ private:
   void assign(tree::node& node, const stored_node& stored);
   void erase_subtree(tree::node& top);
   void reset_local_state();
+  void note_misfit(std::string_view path);
 
   tree::node_store nodes_;
   std::map<session_id, std::int32_t> sessions_;
@@ -79,6 +83,7 @@ private:
   std::map<session_id, std::vector<std::string>> ephemerals_;
   std::vector<acl> acls_;
   std::map<acl, std::uint32_t> acl_numbers_;
+  std::string first_misfit_;
   std::string cached_parent_path_;
   tree::node* cached_parent_ = nullptr;  ///< The znode at `cached_parent_path_`, or null.
 };

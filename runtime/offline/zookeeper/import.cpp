@@ -39,6 +39,27 @@ directory_plan plan_for(const import_options& options, const data_files& files) 
   return plan;
 }
 
+/// The names of two options, as the operator writes them.
+struct option_names {
+  const char* log_dir;
+  const char* allow_missing_log;
+};
+constexpr option_names command_options{"--log-dir", "--allow-missing-log"};
+constexpr option_names server_options{"dataLogDir in zoo.cfg, or node.zookeeper_log_dir",
+                                      "--set node.zookeeper_allow_missing_log=true"};
+
+void check_missing_log(const std::string& finding, const import_options& options,
+                       const option_names& names, const reporter& report) {
+  if (finding.empty()) return;
+  if (options.allow_missing_log) return report.warning(finding);
+  throw read_error{finding + ". Nothing was imported. Name the directory of ZooKeeper's newest " +
+                   "log files with " + names.log_dir +
+                   ", and mount its disk. If only this member of an ensemble lacks its log, move "
+                   "its version-2 directories away, so that it gets the data from the others. If "
+                   "you have checked that no such writes exist, or accept their loss, add " +
+                   names.allow_missing_log};
+}
+
 recovered_tree recover_with_advice(const import_options& options, const data_files& files,
                                    const reporter& report) {
   try {
@@ -51,23 +72,39 @@ recovered_tree recover_with_advice(const import_options& options, const data_fil
   }
 }
 
+void check_log_is_present(const import_options& options, const data_files& files,
+                          const option_names& names, const reporter& report) {
+  check_log_location(files);
+  check_missing_log(find_absent_log(files), options, names, report);
+}
+
+import_summary summary_of(const recovered_tree& recovered) {
+  import_summary summary;
+  summary.last = recovered.last;
+  summary.znodes = recovered.tree->nodes().size();
+  summary.sessions = recovered.tree->sessions().size();
+  summary.transactions = recovered.transactions;
+  summary.snapshot = recovered.snapshot;
+  summary.digest_verified = recovered.digest_verified;
+  return summary;
+}
+
 /// Returns nothing if ZooKeeper has neither logged a transaction nor followed a leader.
 std::optional<import_summary> run_import(const import_options& options, const data_files& files,
-                                         const directory_position& position,
-                                         const reporter& report) {
+                                         const option_names& names, const reporter& report) {
   if (const auto bad = check_unused(options.machine, options.data_dir))
     throw read_error{bad->message};
-  check_log_location(files, !options.zookeeper_log_dir.empty());
+  check_log_is_present(options, files, names, report);
   if (files.empty()) return std::nullopt;
   check_stopped(files);
+  const auto position = position_of(files);
   auto plan = plan_for(options, files);
   const auto recovered = recover_with_advice(options, files, report);
+  check_missing_log(recovered.missing_log, options, names, report);
   if (position_of(find_data_files(options.zookeeper_data_dir, options.zookeeper_log_dir)) !=
       position)
     throw read_error{files.log_dir + " has changed during the import; stop ZooKeeper first"};
   if (recovered.last == zxid{} && position.epoch == 0) return std::nullopt;
-  if (files.logs.empty())
-    report.warning(files.log_dir + " has no transaction log; only the snapshot is imported");
 
   report.progress("writing " + options.data_dir);
   converted_snapshot content{*recovered.tree, recovered.last};
@@ -80,14 +117,10 @@ std::optional<import_summary> run_import(const import_options& options, const da
   if (const auto bad = create_directory(options.machine, options.data_dir, plan,
                                         [&] { return content.next_chunk(); }))
     throw read_error{bad->message};
-  return import_summary{.server = plan.server,
-                        .is_member = plan.shared,
-                        .last = recovered.last,
-                        .znodes = recovered.tree->nodes().size(),
-                        .sessions = recovered.tree->sessions().size(),
-                        .transactions = recovered.transactions,
-                        .snapshot = recovered.snapshot,
-                        .digest_verified = recovered.digest_verified};
+  auto summary = summary_of(recovered);
+  summary.server = plan.server;
+  summary.is_member = plan.shared;
+  return summary;
 }
 
 }  // namespace
@@ -97,10 +130,15 @@ result<std::optional<rehearsal>> rehearse_import(const import_options& options,
   try {
     const auto start = std::chrono::steady_clock::now();
     const auto files = find_data_files(options.zookeeper_data_dir, options.zookeeper_log_dir);
+    check_log_is_present(options, files, server_options, report);
     if (files.empty()) return std::optional<rehearsal>{};
     const auto recovered = recover(files, options.ignore_digest, report);
+    check_missing_log(recovered.missing_log, options, server_options, report);
+    converted_snapshot content{*recovered.tree, recovered.last};
+    while (!content.next_chunk().is_null()) {
+    }
     rehearsal done;
-    done.summary.last = recovered.last;
+    done.summary = summary_of(recovered);
     done.data = statistics_of(*recovered.tree);
     done.elapsed = std::chrono::ceil<milliseconds>(std::chrono::steady_clock::now() - start);
     return std::optional{std::move(done)};
@@ -112,7 +150,7 @@ result<std::optional<rehearsal>> rehearse_import(const import_options& options,
 result<import_summary> import_directory(const import_options& options, const reporter& report) {
   try {
     const auto files = find_data_files(options.zookeeper_data_dir, options.zookeeper_log_dir);
-    if (auto summary = run_import(options, files, position_of(files), report)) return *summary;
+    if (auto summary = run_import(options, files, command_options, report)) return *summary;
     return failure{files.snapshot_dir + " holds no ZooKeeper data; name the dataDir of zoo.cfg"};
   } catch (const read_error& problem) {
     return failure{problem.what()};
@@ -131,7 +169,7 @@ result<std::optional<import_summary>> import_at_start(const import_options& opti
     if (must_join) {
       report.warning(judged.reason);
     } else if (found.is_new) {
-      summary = run_import(options, files, position_of(files), report);
+      summary = run_import(options, files, server_options, report);
       if (!summary) {
         report.warning(files.snapshot_dir +
                        " holds no ZooKeeper data, so the server starts empty in " +

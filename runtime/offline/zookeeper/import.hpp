@@ -25,6 +25,8 @@ struct import_options {
   bool compress = false;
   std::string key_file;  ///< Empty, or a path that starts at `data_dir` unless it is absolute.
   bool ignore_digest = false;
+  /// Only warn if the transaction log, or its start or its end, seems to be missing.
+  bool allow_missing_log = false;
   /// For every file that Troupe writes. ZooKeeper's own files are real files.
   machine_ports machine = system_machine();
 };

@@ -52,6 +52,7 @@ public:
     }
     check_digest(ignore_digest);
     check_nothing_is_lost();
+    result_.missing_log = result_.snapshot.empty() ? find_missing_start() : find_old_log();
     try {
       result_.tree->finish(result_.last);
     } catch (const read_error& problem) {
@@ -85,6 +86,7 @@ private:
         continue;
       }
       result_.snapshot = file->path;
+      snapshot_transaction_ = file->at.counter() != 0 ? file->at : snapshot_.newest;
       if (snapshot_.digest && snapshot_.digest->at == file->at) {
         digest_ = snapshot_.digest->value;
         digest_file_ = file->path;
@@ -104,8 +106,9 @@ private:
   }
 
   void check_order(zxid next) const {
-    // Without a snapshot, an earlier epoch could be missing altogether.
-    const bool lacks_start = result_.snapshot.empty() && result_.last == zxid{} && next.epoch() > 1;
+    // A member of 3.4 has no snapshot until its first writes, but it always has its epoch.
+    const bool lacks_start = result_.last == zxid{} && next.epoch() > 1 &&
+                             result_.snapshot.empty() && !files_.current_epoch;
     if (follows(result_.last, next) && !lacks_start) return;
     throw read_error{"the transactions between " + to_string(result_.last) + " and " +
                      to_string(next) + " are missing; a log file or a snapshot was removed"};
@@ -117,6 +120,7 @@ private:
     try {
       while (const auto transaction = log.next()) {
         const auto at = zxid_of(*transaction);
+        newest_logged_ = std::max(newest_logged_, at);
         if (at <= result_.last) continue;
         check_order(at);
         const auto applied = apply_transaction(*transaction, *result_.tree);
@@ -173,10 +177,31 @@ private:
     }
   }
 
+  /// Without a snapshot, the first epochs may have had no writes, or their log may be gone.
+  std::string find_missing_start() const {
+    const auto& misfit = result_.tree->first_misfit();
+    if (misfit.empty() || result_.digest_verified || files_.logs.front().at.epoch() <= 1) return {};
+    return "the log begins with " + files_.logs.front().path +
+           " and no snapshot, but its change of " + misfit +
+           " depends on earlier writes, which are missing";
+  }
+
+  /// A log directory that ZooKeeper no longer uses ends before the snapshot. So does the log of a
+  /// member that has received a snapshot from its leader, and no transaction since.
+  std::string find_old_log() const {
+    if (files_.logs.empty()) return {};
+    const auto end = std::max(newest_logged_, files_.logs.back().at);
+    if (end >= snapshot_transaction_) return {};
+    return "the log in " + files_.log_dir + " ends with " + to_string(end) + ", before " +
+           result_.snapshot + ", so any writes after that snapshot are missing";
+  }
+
   const data_files& files_;
   const reporter& report_;
   recovered_tree result_;
   snapshot_info snapshot_;
+  zxid snapshot_transaction_;  ///< A transaction that precedes the loaded snapshot, or is in it.
+  zxid newest_logged_;         ///< Also counts the transactions that the snapshot covers.
   std::vector<invalid_snapshot> invalid_;  ///< Newer than the loaded snapshot, newest first.
   std::optional<std::uint64_t> digest_;    ///< ZooKeeper's digest of the current znodes.
   std::string digest_file_;

@@ -17,6 +17,8 @@ struct recovered_tree {
   std::string snapshot;            ///< The file that was loaded; empty if there was none.
   std::uint64_t transactions = 0;  ///< Applied after the snapshot.
   bool digest_verified = false;
+  /// Why a part of the log seems to be missing, although the files give a valid tree; or empty.
+  std::string missing_log;
 };
 
 /// Throws `read_error`, with file and offset, if the files are corrupt or incomplete. With
