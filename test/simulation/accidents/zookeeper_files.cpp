@@ -3,7 +3,7 @@
 #include <fstream>
 
 #include "actors/gateway/zookeeper/codec/jute.hpp"
-#include "runtime/offline/zookeeper/jute_input.hpp"
+#include "runtime/offline/zookeeper/buffered_input.hpp"
 #include "runtime/offline/zookeeper/znodes.hpp"
 
 namespace troupe::test::accidents {
