@@ -21,26 +21,6 @@ namespace {
 /// Holds the port in decimal. The Debian package's postinst writes this file too.
 constexpr const char* conflict_file = "port-conflict";
 
-/// Every other obstacle is left to the listener, which reports it.
-bool is_port_in_use(const sdk::address& address) {
-  addrinfo hints{};
-  hints.ai_socktype = SOCK_STREAM;
-  addrinfo* found = nullptr;
-  const auto port = std::to_string(address.port);
-  if (::getaddrinfo(address.host.c_str(), port.c_str(), &hints, &found) != 0) return false;
-  const std::unique_ptr<addrinfo, void (*)(addrinfo*)> resolved{found, ::freeaddrinfo};
-  for (const auto* next = found; next != nullptr; next = next->ai_next) {
-    const int probe = ::socket(next->ai_family, SOCK_STREAM | SOCK_CLOEXEC, 0);
-    if (probe < 0) continue;
-    const int on = 1;  // As for a listener, closed connections do not count.
-    ::setsockopt(probe, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on);
-    const bool in_use = ::bind(probe, next->ai_addr, next->ai_addrlen) != 0 && errno == EADDRINUSE;
-    ::close(probe);
-    if (in_use) return true;
-  }
-  return false;
-}
-
 bool is_known_missing(const std::filesystem::path& path) {
   std::error_code error;
   return std::filesystem::status(path, error).type() == std::filesystem::file_type::not_found;
@@ -67,6 +47,25 @@ std::string conflict_advice(const std::string& record) {
 }
 
 }  // namespace
+
+bool is_port_in_use(const sdk::address& address) {
+  addrinfo hints{};
+  hints.ai_socktype = SOCK_STREAM;
+  addrinfo* found = nullptr;
+  const auto port = std::to_string(address.port);
+  if (::getaddrinfo(address.host.c_str(), port.c_str(), &hints, &found) != 0) return false;
+  const std::unique_ptr<addrinfo, void (*)(addrinfo*)> resolved{found, ::freeaddrinfo};
+  for (const auto* next = found; next != nullptr; next = next->ai_next) {
+    const int probe = ::socket(next->ai_family, SOCK_STREAM | SOCK_CLOEXEC, 0);
+    if (probe < 0) continue;
+    const int on = 1;  // As for a listener, closed connections do not count.
+    ::setsockopt(probe, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on);
+    const bool in_use = ::bind(probe, next->ai_addr, next->ai_addrlen) != 0 && errno == EADDRINUSE;
+    ::close(probe);
+    if (in_use) return true;
+  }
+  return false;
+}
 
 std::optional<failure> check_port_conflict(const compose::plan& deployment) {
   if (!is_first_start(deployment)) return std::nullopt;

@@ -73,7 +73,8 @@ void add_tree_commands(command_spec& app, tree_request& request,
       ->seconds()
       ->check(problem_of_timeout);
   add_repeated(app, "--auth", "SCHEME:SECRET", request.identities,
-               "An identity, such as digest:USER:PASSWORD; may be repeated (default: $TROUPE_AUTH)");
+               "An identity, such as digest:USER:PASSWORD; may be repeated "
+               "(default: $TROUPE_AUTH)");
   app.get_option("--auth")->check(problem_of_identity);
   security::declare_tls_flags(app, request.tls);
   add_verbs(app, [&](const job& wanted) { code = work_on_tree(request, wanted, around); });

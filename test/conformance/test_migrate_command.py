@@ -108,7 +108,8 @@ class MigrateCommand(unittest.TestCase):
         self.site.migrate("--check", code=2, PATH=str(self.home), JAVA_HOME=str(self.home))
         self.assertIn("keytool is neither in PATH nor", self.site.printed)
         recorder, record = self.home / "keytool", self.home / "arguments"
-        recorder.write_text(f'#!/bin/sh\necho "$@" >>{record}\nexec {shutil.which("keytool")} "$@"\n')
+        recorder.write_text(
+            f'#!/bin/sh\necho "$@" >>{record}\nexec {shutil.which("keytool")} "$@"\n')
         recorder.chmod(0o755)
         (self.home / "tmp").mkdir()
         report = self.site.write_output(PATH=str(self.home), TMPDIR=str(self.home / "tmp"))

@@ -13,7 +13,10 @@
 
 #include "runtime/cli/migrate/data_findings.hpp"
 #include "runtime/cli/migration.hpp"
+#include "runtime/cli/port_conflict.hpp"
+#include "runtime/offline/import_notes.hpp"
 #include "runtime/offline/new_directory.hpp"
+#include "runtime/offline/zookeeper/byte_source.hpp"
 
 namespace troupe::cli::migrate {
 namespace {
@@ -100,6 +103,37 @@ bool check_earlier_import(const compose::plan& deployment, assessment& result) {
          "keep that directory, unless you have gone back to ZooKeeper since"});
   }
   return true;
+}
+
+/// Asks for the verdict that the first start would get, so that no refusal waits for the switch.
+void check_first_start(const compose::plan& deployment, assessment& result) {
+  namespace zookeeper = offline::zookeeper;
+  const auto options = import_options_of(deployment);
+  if (!options) return;  // The rehearsal reports this.
+  history_verdict verdict;
+  try {
+    const auto files =
+        zookeeper::find_data_files(options->zookeeper_data_dir, options->zookeeper_log_dir);
+    verdict = judge_history(zookeeper::examine_migration(*options, files));
+  } catch (const zookeeper::read_error& problem) {
+    verdict = {history_action::refuse, {}, problem.what()};
+  }
+  if (verdict.action != history_action::refuse) return;
+  result.findings.push_back({severity::error, "start_refused",
+                             "Troupe would refuse to start: " + verdict.reason,
+                             "move no version-2 directory while ZooKeeper is running"});
+}
+
+/// ZooKeeper frees its own ports at the switch, but these two are new.
+void check_new_ports(const compose::plan& deployment, assessment& result) {
+  for (const std::string name : {"native", "http"}) {
+    const auto& address = deployment.find(name)->options.address("listen");
+    if (address.port == 0 || !is_port_in_use(address)) continue;
+    result.findings.push_back(
+        {severity::error, "port_in_use",
+         "Troupe's component " + name + " needs " + sdk::to_string(address) + ", which is in use",
+         "stop the program on that port, or add --set " + name + ".listen=127.0.0.1:PORT"});
+  }
 }
 
 /// No transaction has the zxid of an epoch's start, so the files need not reach it.
@@ -207,9 +241,11 @@ void assess_data(const compose::plan& deployment, assessment& result) {
     check_open_log(deployment, *result.jvm, result);
   }
   if (check_earlier_import(deployment, result)) return;
+  check_new_ports(deployment, result);
   query_client_port(deployment, result);
   check_mode(deployment, result);
   if (!rehearse(deployment, result)) return;
+  check_first_start(deployment, result);
   check_completeness(deployment, result);
   if (!result.rehearsed) return;
   const auto& [summary, data, elapsed] = *result.rehearsed;

@@ -11,6 +11,7 @@
 
 #include "runtime/cli/migrate/administrator.hpp"
 #include "runtime/cli/migrate/report.hpp"
+#include "runtime/cli/migrate/service_access.hpp"
 #include "runtime/cli/zoo_cfg/local_machine.hpp"
 
 namespace troupe::cli::migrate {
@@ -52,28 +53,10 @@ service service_for(const configuration_input& input, const compose::plan& deplo
   return unit;
 }
 
-/// The service would fail only at the switch, when ZooKeeper is already stopped.
-void check_service_access(const service& unit, assessment& checks) {
-  if (unit.user == 0) return;
-  for (std::filesystem::path path = unit.directory; path.has_relative_path();
-       path = path.parent_path()) {
-    struct ::stat status {};
-    if (::stat(path.c_str(), &status) != 0 || status.st_uid == unit.user ||
-        (status.st_mode & (status.st_gid == unit.group ? S_IXGRP : S_IXOTH)) != 0)
-      continue;
-    checks.findings.push_back({severity::error, "output_unreachable",
-                               "the service runs as " + unit.user_name() +
-                                   ", and that user may not enter " + path.string(),
-                               "name another directory with --out, such as /etc/troupe"});
-    return;
-  }
-}
-
-void add_output(const configuration_input& input, const configuration& config,
-                const surroundings& around, migration_report& report) {
+void add_output(const configuration_input& input, const configuration& config, const service& unit,
+                migration_report& report) {
   auto& checks = report.checks;
-  const auto unit = service_for(input, config.plan, checks, around);
-  check_service_access(unit, checks);
+  check_service_files(unit, checks.findings);
   if (checks.has_errors()) return;
   auto files = write_output(config, input.login, unit);
   if (!files) {
@@ -120,7 +103,9 @@ int run_migrate(const migrate_request& request, standalone_workplace& at,
   }
   report.renumbered_ids = config->renumbered_ids;
   assess_data(config->plan, report.checks);
-  if (request.out) add_output(input, *config, around, report);
+  const auto unit = service_for(input, config->plan, report.checks, around);
+  check_data_access(unit, config->plan.data_dir, report.checks.findings);
+  if (request.out) add_output(input, *config, unit, report);
   print_report(report, at.show);
   return report.checks.has_errors() ? exit_failure : exit_ok;
 }

@@ -1,5 +1,4 @@
-/// Compares ZooKeeper's data with a deployment's settings, for `troupe migrate` and for the import
-/// at a server's start.
+/// Compares ZooKeeper's data with a deployment's settings.
 #pragma once
 
 #include <cstdint>

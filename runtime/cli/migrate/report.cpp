@@ -60,8 +60,9 @@ std::string steps_text(const char* title, const std::vector<step>& steps) {
   auto text = std::string{"\n"} + title + '\n';
   for (std::size_t i = 0; i < steps.size(); ++i) {
     text += "  " + std::to_string(i + 1) + ". " + harmless(steps[i].text) + '\n';
-    for (const auto& command : steps[i].commands)
-      text += "       " + harmless(command) + '\n';
+    const auto& commands = steps[i].commands;
+    for (const auto& command : commands)
+      text += "       " + harmless(command) + (&command == &commands.back() ? "\n" : " &&\n");
   }
   return text;
 }

@@ -31,9 +31,11 @@ std::vector<std::string> zookeeper_commands(const step_context& context, const c
   return {command_line({"systemctl", verb, "--now", context.zookeeper_service})};
 }
 
-/// Deletes nothing, also when an earlier way back has left a directory with the new name.
+/// Deletes nothing, also when an earlier way back has left a directory with the new name. The
+/// operator may have moved the directory away already.
 std::string move_aside(const std::string& directory) {
-  return command_line({"mv", "-T", "--backup=numbered", directory, directory + ".old"});
+  return "{ " + command_line({"test", "!", "-e", directory}) + " || " +
+         command_line({"mv", "-T", "--backup=numbered", directory, directory + ".old"}) + "; }";
 }
 
 step install_step(const step_context& context) {
@@ -101,8 +103,10 @@ std::vector<step> way_back_steps(const step_context& context) {
     steps.back().commands.back() += ' ' + command_line({"--encryption-key-file", keys.string()});
   }
 
-  step replace{"If the export succeeded, replace ZooKeeper's files" + on_all(context) + '.',
-               {move_aside(snapshots)}};
+  step replace{
+      "If the export succeeded, replace ZooKeeper's files" + on_all(context) + '.',
+      // Without an export, the first command fails, and nothing is moved.
+      {"ls " + shell_quote(exported + "/version-2") + "/snapshot.*", move_aside(snapshots)}};
   std::error_code missing;
   if (!deployment.zookeeper_log_dir.empty() &&
       !std::filesystem::equivalent(deployment.zookeeper_log_dir, deployment.zookeeper_data_dir,
@@ -112,7 +116,8 @@ std::vector<step> way_back_steps(const step_context& context) {
   replace.commands.push_back(command_line({"chown", "-R", owner_of(context.unit), snapshots}));
   replace.commands.push_back(move_aside(deployment.data_dir));
   steps.push_back(replace);
-  steps.push_back({"Start ZooKeeper" + on_all(context) + ", with its unchanged zoo.cfg" +
+  steps.push_back({"If that succeeded, start ZooKeeper" + on_all(context) +
+                       ", with its unchanged zoo.cfg" +
                        (is_ensemble ? " and myid. If you have changed the members since, correct "
                                       "the server.N lines first."
                                     : "."),

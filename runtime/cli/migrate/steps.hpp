@@ -10,7 +10,8 @@ namespace troupe::cli::migrate {
 
 struct step {
   std::string text;
-  std::vector<std::string> commands;  ///< Lines for root's shell; may be empty.
+  /// Lines for root's shell; may be empty. A command runs only if the one before has succeeded.
+  std::vector<std::string> commands;
 };
 
 struct step_context {

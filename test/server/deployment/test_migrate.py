@@ -4,6 +4,7 @@
 import os
 import pathlib
 import shutil
+import socket
 import subprocess
 import tempfile
 import unittest
@@ -83,17 +84,30 @@ class Checks(MigrateCase):
                                    SERVER_JVMFLAGS=flags)
         self.assertEqual(set(findings(report, "error")), {"acl_scheme_disabled"})
 
-    def test_check_names_the_command_and_the_import_logs_the_same_findings(self):
+    def test_check_names_the_command_until_the_data_is_imported(self):
         self.save_unusual_data()
         self.assertRegex(troupe("check", self.site.config).stdout,
                          "^.* ok, .* data was not checked; run `troupe migrate --check`")
         self.assertIn("not checked", troupe("check", self.site.config, "--json").stderr)
         self.site.program = [servers.troupe_program(), "run", self.site.config]
         self.site.start()
-        for code in MISMATCHES:
-            self.assertIn(f"import_mismatch code={code} ", self.site.log())
         self.assertNotIn("not checked", troupe("check", self.site.config).stdout)
         self.assertIn("already_imported", findings(self.site.migrate("--check"), "warning"))
+
+    def test_a_refusal_of_the_first_start_is_reported(self):
+        self.save(small_history())
+        self.site.program = [servers.troupe_program(), "run", self.site.config]
+        self.site.start()
+        self.site.stop()
+        shutil.rmtree(self.site.log_dir / "troupe")
+        errors = findings(self.site.migrate("--check", code=1), "error")
+        self.assertIn("imported before", errors["start_refused"]["message"])
+
+    def test_a_busy_port_of_a_new_gateway_is_an_error(self):
+        self.save(small_history())
+        with socket.create_server(("127.0.0.1", self.site.http)):
+            errors = findings(self.site.write_output(code=1), "error")
+        self.assertIn("--set http.listen=", errors["port_in_use"]["advice"])
 
     def test_the_tree_is_compared_with_its_limit(self):
         self.save_unusual_data()
@@ -151,6 +165,17 @@ class Output(MigrateCase):
         self.assertIn("deployment.yaml", errors["output_differs"]["message"])
         self.assertEqual(self.site.files(), edited)
 
+    def test_the_printed_way_back_moves_nothing_after_a_failed_export(self):
+        self.save(small_history())
+        printed = troupe("migrate", self.site.config, "--out", self.site.out).stdout
+        commands = [line for line in printed.partition("The way back")[2].splitlines()
+                    if line.startswith(" " * 7) and "systemctl" not in line]
+        before = self.site.files()
+        done = subprocess.run(["sh", "-c", "\n".join(commands)], capture_output=True, text=True,
+                              timeout=60, check=False)
+        self.assertIn("troupe export:", done.stderr)
+        self.assertEqual(self.site.files(), before)
+
     @unittest.skipUnless(shutil.which("systemd-analyze"), "systemd is not installed")
     def test_systemd_accepts_the_unit(self):
         self.save(small_history())
@@ -166,10 +191,14 @@ class Output(MigrateCase):
             return self.skipTest("only root can give files to another user")
         self.save(small_history())
         os.chown(self.site.data_dir / "version-2", NOBODY, NOBODY)
-        self.assertIn("output_unreachable", findings(self.site.write_output(code=1), "error"))
+        errors = findings(self.site.write_output(code=1), "error")
+        self.assertEqual(set(errors), {"output_unreachable", "data_dir_unwritable"})
+        advice = errors["data_dir_unwritable"]["advice"].partition(": ")[2]
+        subprocess.run(["sh", "-c", advice], check=True, timeout=60)
         self.home.chmod(0o755)
         self.site.write_output()
-        owners = {path.name: path.stat().st_uid for path in (self.site.out, *self.site.out.iterdir())}
+        owners = {path.name: path.stat().st_uid
+                  for path in (self.site.out, *self.site.out.iterdir())}
         self.assertEqual({name for name, owner in owners.items() if owner}, {"deployment.yaml"})
         self.assertIn("\nUser=nobody\n", (self.site.out / "troupe-zookeeper.service").read_text())
 
@@ -194,7 +223,8 @@ class Output(MigrateCase):
         lines = [f"server.{number}=127.0.0.1:{free_port()}:{free_port()}" for number in sites]
         reports, admin_port = {}, free_port()
         for number, site in sites.items():
-            site.configure(*lines, f"DigestAuthenticationProvider.superDigest={servers.SUPER_DIGEST}",
+            site.configure(*lines,
+                           f"DigestAuthenticationProvider.superDigest={servers.SUPER_DIGEST}",
                            *(["admin.enableServer=true", "admin.serverAddress=127.0.0.1",
                               f"admin.serverPort={admin_port}"] if number == 0 else []))
             (site.data_dir / "myid").write_text(f"{number}\n")

@@ -1,0 +1,72 @@
+#include "runtime/cli/migrate/service_access.hpp"
+
+#include <grp.h>
+#include <sys/stat.h>
+
+#include <algorithm>
+#include <filesystem>
+
+#include "runtime/cli/shell_quote.hpp"
+
+namespace troupe::cli::migrate {
+namespace {
+
+/// systemd also gives a service the supplementary groups of its user.
+bool is_in_group(const service& unit, gid_t group) {
+  constexpr int max_groups = 1024;
+  std::vector<gid_t> groups(max_groups, unit.group);
+  int count = max_groups;
+  ::getgrouplist(unit.user_name().c_str(), unit.group, groups.data(), &count);
+  return std::ranges::find(groups, group) != groups.end();
+}
+
+/// @param permission `S_IWOTH` or `S_IXOTH`. A file that cannot be examined denies nothing.
+bool denies_user(const std::filesystem::path& file, const service& unit, mode_t permission) {
+  struct ::stat status {};
+  if (unit.user == 0 || ::stat(file.c_str(), &status) != 0) return false;
+  if (status.st_uid == unit.user) return (status.st_mode & (permission << 6U)) == 0;
+  if (is_in_group(unit, status.st_gid)) return (status.st_mode & (permission << 3U)) == 0;
+  return (status.st_mode & permission) == 0;
+}
+
+/// Returns the part of `path` that the user may not enter or execute, or an empty path.
+std::filesystem::path closed_part(std::filesystem::path path, const service& unit) {
+  for (; path.has_relative_path(); path = path.parent_path())
+    if (denies_user(path, unit, S_IXOTH)) return path;
+  return {};
+}
+
+std::string user_may_not(const service& unit) {
+  return "the service runs as " + unit.user_name() + ", and that user may not ";
+}
+
+}  // namespace
+
+void check_data_access(const service& unit, const std::string& data_dir,
+                       std::vector<finding>& findings) {
+  std::filesystem::path existing = data_dir;
+  std::error_code denied;
+  while (existing.has_relative_path() && !std::filesystem::exists(existing, denied) && !denied)
+    existing = existing.parent_path();
+  if (!denies_user(existing, unit, S_IWOTH)) return;
+  findings.push_back(
+      {severity::error, "data_dir_unwritable", user_may_not(unit) + "write to " + existing.string(),
+       "create Troupe's data directory: install -d -m 750 -o " + shell_quote(unit.user_name()) +
+           " -g " + shell_quote(unit.group_name()) + ' ' + shell_quote(data_dir)});
+}
+
+void check_service_files(const service& unit, std::vector<finding>& findings) {
+  if (const auto closed = closed_part(unit.directory, unit); !closed.empty()) {
+    findings.push_back({severity::error, "output_unreachable",
+                        user_may_not(unit) + "enter " + closed.string(),
+                        "name another directory with --out, such as /etc/troupe"});
+  }
+  if (const auto closed = closed_part(unit.program, unit); !closed.empty()) {
+    findings.push_back(
+        {severity::warning, "program_unreachable",
+         user_may_not(unit) + "run " + unit.program + ", because of the mode of " + closed.string(),
+         "before the switch, install Troupe where every user can run it, and correct ExecStart"});
+  }
+}
+
+}  // namespace troupe::cli::migrate
