@@ -22,6 +22,7 @@ components:
     segment_bytes: 16KiB
     snapshot_log_bytes: 64MiB
     snapshot_transactions: SNAPSHOT
+    retain_bytes: 48KiB
     damage: replace
   tree:      { type: tree.znode }
   election:  { type: election.fast }

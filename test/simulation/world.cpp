@@ -28,6 +28,7 @@ components:
     snapshot_log_bytes: 64KiB
     snapshot_transactions: 200
     snapshots_kept: 2
+    retain_bytes: 48KiB
     space_retry: 50ms
   tree:      { type: tree.znode }
   broadcast: { type: broadcast.local, epoch_transactions: 300 }

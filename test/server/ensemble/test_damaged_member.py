@@ -88,7 +88,8 @@ class Damaged(unittest.TestCase):
 
     def test_snapshots(self):
         ensemble = self.made("log.segment_bytes=32KiB", "log.first_segment_bytes=32KiB",
-                             "log.snapshot_transactions=50", "log.snapshot_log_bytes=16KiB")
+                             "log.snapshot_transactions=50", "log.snapshot_log_bytes=16KiB",
+                             "log.retain=0s")
         victim = self.follower(ensemble)
         client = self.client(ensemble.hosts)
         client.create("/all")

@@ -25,7 +25,8 @@ MARKER = b"x" * 100  # The data of the znodes that AccidentCase.create makes.
 ZSTD_MAGIC = b"\x28\xb5\x2f\xfd"
 # A few hundred writes make several snapshots and recycle segments.
 SHORT_LOG = {"log.segment_bytes": "8KiB", "log.first_segment_bytes": "8KiB",
-             "log.snapshot_transactions": "40", "log.snapshots_kept": "2"}
+             "log.snapshot_transactions": "40", "log.snapshots_kept": "2",
+             "log.retain_bytes": "16KiB"}
 
 
 def key_id(key):

@@ -94,7 +94,7 @@ TEST_CASE("a member's lone writer is synced without a worker, after what waits f
   CHECK(home.after(alone()).empty());
   home.timers.fire_all();  // the loop has nothing else to do
   CHECK(home.run() == persisted());
-  CHECK(home.workers.ran == jobs);
+  CHECK(home.workers.ran == jobs + 1);  // The timers have also started a review of the retention.
 
   // Two at once: somebody else writes, too, and will for a while.
   CHECK(home.after(alone()).empty());

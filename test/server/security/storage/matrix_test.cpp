@@ -92,7 +92,7 @@ std::string matrix_deployment(std::size_t member, const setup& options) {
          options.peer_options +
          " }\n"
          "  log: { type: storage.wal, first_segment_bytes: 4KiB, segment_bytes: 4KiB, "
-         "snapshot_transactions: 60, snapshots_kept: 1, damage: replace" +
+         "snapshot_transactions: 60, snapshots_kept: 1, retain_bytes: 8KiB, damage: replace" +
          options.log_options +
          " }\n"
          "  tree: { type: tree.znode }\n"
