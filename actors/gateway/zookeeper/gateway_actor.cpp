@@ -131,7 +131,8 @@ caf::behavior gateway_actor::make_behavior() {
       [this](role::tree::inspection& m) { take(m); },
       [this](role::session::inspection& m) { take(m); },
       [this](role::broadcast::inspection& m) {
-        if (gateways::quorum_probe::found_no_quorum(m)) board_.give_up(false);
+        if (gateways::quorum_probe::found_no_quorum(m))
+          board_.give_up(false, "the server stops without a quorum");
         take(m);
       },
       [this](role::admin::command& m) { take(m); },

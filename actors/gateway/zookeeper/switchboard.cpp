@@ -170,10 +170,10 @@ void switchboard::drain() {
   }
 }
 
-void switchboard::give_up(bool farewells) {
+void switchboard::give_up(bool farewells, std::string_view reason) {
   for (const auto& [number, one] : connections_) {
     if (one->state() >= connection::phase::closing && !farewells) continue;
-    one->abort("the server stops, and what the client asked for was not answered in time", true);
+    one->abort(reason, true);
     mark(*one);
   }
 }

@@ -113,7 +113,9 @@ public:
   void drain();
   /// Ends the connections whose answers have not come; with `farewells` also those that have only
   /// not taken their last answers yet.
-  void give_up(bool farewells);
+  void give_up(bool farewells,
+               std::string_view reason =
+                   "the server stops, and what the client asked for was not answered in time");
 
   [[nodiscard]] bool has_turn() const noexcept { return core_.has_turn(); }
   gateway_turn take_turn();
