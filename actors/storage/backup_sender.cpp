@@ -7,6 +7,7 @@
 #include <utility>
 
 #include <troupe/base/check.hpp>
+#include <troupe/sdk/ensemble_file.hpp>
 #include <troupe/sdk/log.hpp>
 
 #include "actors/storage/core/file_names.hpp"
@@ -30,6 +31,7 @@ struct backup_sender::held_file {
   std::uint64_t offset = 0;  ///< The start of the next chunk in its file.
   std::uint64_t size = 0;    ///< Of all files.
   std::uint64_t sent = 0;
+  wall_time opened = {};  ///< The backup has every write that was acknowledged before this time.
   blob chunk = {};
   std::string error = {};
   bool has_reader = false;  ///< The client has asked for a chunk. Jobs do not use this.
@@ -48,6 +50,13 @@ struct backup_sender::held_file {
     selected.manifest.newest = at;
     selected.manifest.files = {{snapshot_path(at), *bytes}};
     size = *bytes;
+    name_ensemble(disk);
+  }
+
+  void name_ensemble(sdk::disk& disk) {
+    const auto tag = sdk::read_ensemble_file(disk);
+    if (!tag) error = tag.error().message;
+    if (tag && *tag) selected.manifest.ensemble = (*tag)->id;
   }
 
   void select_files(sdk::disk& disk, const history_query& query) {
@@ -56,6 +65,7 @@ struct backup_sender::held_file {
     selected = std::move(*found);
     for (const auto& listed : selected.manifest.files)
       size += listed.size;
+    name_ensemble(disk);
   }
 
   void read(sdk::disk& disk) {
@@ -75,6 +85,8 @@ struct backup_sender::held_file {
     const auto got = file->read_at(offset, std::as_writable_bytes(std::span{bytes}));
     if (!got) return fail(got.error());
     if (*got == 0 || *got != bytes.size()) error = listed.path + " has become shorter";
+    if (!history && offset == 0 && !stamp_snapshot(bytes, {opened, selected.manifest.ensemble}))
+      error = "the header of " + listed.path + " is corrupt";
     offset += *got;
     sent += *got;
     chunk = blob{std::string_view{bytes}};
@@ -105,6 +117,7 @@ void backup_sender::open(role::backup::open& message, std::shared_ptr<housekeepe
   client_ = std::move(message.from);
   token_ = message.token;
   file_ = std::make_shared<held_file>(held_file{std::move(keeper), message.history});
+  file_->opened = ports_.clock.wall();
   at_least_ = message.at_least;
   if (!message.history || host_.durable() >= at_least_) return search();
   // A quorum of other members has committed the transaction before this disk has it.

@@ -14,8 +14,8 @@
 namespace troupe::storage {
 
 /// Owns the one transfer in progress: waits for a snapshot or a log that is new enough, keeps the
-/// files from removal, and reads one chunk at a time. The bytes are those of the files, so
-/// encrypted files stay encrypted.
+/// files from removal, and reads one chunk at a time. The bytes are those of the files, but
+/// for a backup's stamp, so encrypted files stay encrypted.
 class backup_sender {
 public:
   /// The sender's interface to its actor.

@@ -73,6 +73,12 @@ struct new_plugin_request {
   std::string folder = ".";  ///< the new one is made in it
 };
 
+/// Declares `--set` and `--plugin-path`.
+void add_deployment_options(command_spec& command, deployment_request& request);
+/// Returns the plan, or nothing after it has printed the errors.
+std::optional<compose::plan> load_deployment(const deployment_request& request,
+                                             const surroundings& around);
+
 /// Each command prints to `out`, or its errors to `err`, and returns an exit code.
 int run(const deployment_request& request, const surroundings& around);
 /// @param format `mermaid` or `dot`.

@@ -96,6 +96,11 @@ int check(const deployment_request& request, const std::optional<compose::plan>&
 
 }  // namespace
 
+std::optional<compose::plan> load_deployment(const deployment_request& request,
+                                             const surroundings& around) {
+  return load(request, around);
+}
+
 int run(const deployment_request& request, const surroundings& around) {
   auto deployment = load(request, around);
   if (!deployment) return exit_usage;

@@ -116,12 +116,6 @@ void declare_export(command_spec& program, const run_command& run) {
   });
 }
 
-const compose::planned_component* component_of(const compose::plan& plan, std::string_view type) {
-  const auto found = std::ranges::find_if(
-      plan.components, [&](const auto& component) { return component.type->name == type; });
-  return found == plan.components.end() ? nullptr : &*found;
-}
-
 migration::reporter report_to_log() {
   return {[](const std::string& step) {
             sdk::log::info("import_progress", {{"step", step}});
@@ -140,7 +134,7 @@ void declare_migration_commands(command_spec& program, const run_command& run) {
 }
 
 result<migration::import_options> import_options_of(const compose::plan& deployment) {
-  const auto* const storage = component_of(deployment, "storage.wal");
+  const auto* const storage = deployment.find_type("storage.wal");
   if (storage == nullptr)
     return failure{"node.zookeeper_data_dir needs a component of the type storage.wal"};
   migration::import_options options;
@@ -149,7 +143,7 @@ result<migration::import_options> import_options_of(const compose::plan& deploym
   options.allow_missing_log = deployment.zookeeper_allow_missing_log;
   options.data_dir = deployment.data_dir;
   options.server = server_id{deployment.node_id};
-  options.standalone = component_of(deployment, "broadcast.zab") == nullptr;
+  options.standalone = deployment.find_type("broadcast.zab") == nullptr;
   options.compress = storage->options.text("compression") == "zstd";
   if (storage->options.has("encryption_key_file"))
     options.key_file = storage->options.text("encryption_key_file");

@@ -42,10 +42,7 @@ void add_plugins(command_spec& command, plugin_request& request) {
 /// The arguments that name a deployment, the same for three commands.
 void add_deployment(command_spec& command, deployment_request& request) {
   command.add_option("CONFIG", request.path, "Deployment file, or ZooKeeper's zoo.cfg")->required();
-  add_repeated(command, "--set", "PATH=VALUE", request.settings,
-               "Set one value over the file: COMPONENT.OPTION=VALUE, node.id=..., "
-               "node.data_dir=... or runtime.reactors=...; may be repeated");
-  add_plugin_path(command, request.plugin_path);
+  add_deployment_options(command, request);
 }
 
 /// What is wrong with an argument of `--auth`, which may be a secret; empty if nothing is.
@@ -227,7 +224,8 @@ int parse_and_do(int argc, const char* const* argv, const surroundings& around) 
                             [&](const std::string& command, const standalone_job& wanted) {
                               refuse_tree_options(app, command, true);
                               code = work_standalone(tree, wanted, around);
-                            }});
+                            },
+                            [&](const auto& request) { return load_deployment(request, around); }});
   add_tree_commands(app, tree, modules, around, code);
 
   try {
@@ -255,6 +253,13 @@ int parse_and_do(int argc, const char* const* argv, const surroundings& around) 
 }
 
 }  // namespace
+
+void add_deployment_options(command_spec& command, deployment_request& request) {
+  add_repeated(command, "--set", "PATH=VALUE", request.settings,
+               "Set one value over the file: COMPONENT.OPTION=VALUE, node.id=..., "
+               "node.data_dir=... or runtime.reactors=...; may be repeated");
+  add_plugin_path(command, request.plugin_path);
+}
 
 int main_program(int argc, const char* const* argv, const surroundings& around) {
   const int code = parse_and_do(argc, argv, around);

@@ -35,6 +35,12 @@ const sdk::component_type* find_type(const config::component_entry& entry,
 
 }  // namespace
 
+const planned_component* plan::find_type(std::string_view type) const {
+  const auto found = std::ranges::find_if(
+      components, [&](const auto& component) { return component.type->name == type; });
+  return found == components.end() ? nullptr : &*found;
+}
+
 const planned_component* plan::find(std::string_view name) const {
   const auto found = std::find_if(components.begin(), components.end(),
                                   [&](const planned_component& c) { return c.name == name; });

@@ -50,6 +50,8 @@ struct plan {
 
   /// The component of this name, or null.
   const planned_component* find(std::string_view name) const;
+  /// The first component of this type, or null.
+  const planned_component* find_type(std::string_view type) const;
 };
 
 /// Checks the components of a deployment against the known types, wires them and orders them.

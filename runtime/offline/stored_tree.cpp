@@ -12,7 +12,6 @@
 #include "runtime/reactor/posix_disk.hpp"
 
 namespace troupe::offline {
-namespace {
 
 result<storage::snapshot_header> read_backup_header(sdk::disk& disk, const std::string& name) {
   const auto file = disk.open(name, sdk::disk::mode::read);
@@ -26,8 +25,6 @@ result<storage::snapshot_header> read_backup_header(sdk::disk& disk, const std::
   return failure{disk.full_path(name) + ": not a valid backup at offset 0: " + found.problem +
                  "; name a file that 'troupe backup save' wrote"};
 }
-
-}  // namespace
 
 /// An offline tree has no watches and no readers, so these stay empty.
 struct stored_tree::apply_context {

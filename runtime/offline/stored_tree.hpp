@@ -15,6 +15,8 @@
 
 namespace troupe::offline {
 
+result<storage::snapshot_header> read_backup_header(sdk::disk& disk, const std::string& name);
+
 /// A tree in memory, checked against the digest of the snapshot that it came from.
 class stored_tree {
 public:

@@ -33,6 +33,8 @@ public:
                   snapshot_names names, file_format format = {});
   ~snapshot_writer();
 
+  /// For a backup. It takes effect in `complete`.
+  void set_stamp(const backup_stamp& stamp) noexcept { header_.stamp = stamp; }
   sdk::io_status begin();
   /// Adds a chunk of at most `largest_chunk` bytes. Chunks are never divided; small ones share a
   /// block.

@@ -13,6 +13,17 @@
 
 namespace troupe::cli::backup {
 
+void write_fully(int descriptor, std::string_view bytes, const std::string& name) {
+  while (!bytes.empty()) {
+    const auto written = ::write(descriptor, bytes.data(), bytes.size());
+    const int code = written < 0 ? errno : 0;
+    if (code == EINTR) continue;
+    if (code != 0)
+      throw std::system_error(code, std::generic_category(), "cannot write " + harmless(name));
+    bytes.remove_prefix(static_cast<std::size_t>(written));
+  }
+}
+
 pending_file::pending_file(std::filesystem::path target) : target_(std::move(target)) {
   fd_ = ::open(target_.parent_path().c_str(), O_TMPFILE | O_RDWR | O_CLOEXEC, 0600);
   if (fd_ >= 0) return;
@@ -35,13 +46,8 @@ void pending_file::throw_errno() const {
 
 void pending_file::append(std::string_view bytes) {
   const auto begin = size_;
-  while (!bytes.empty()) {
-    const auto written = ::write(fd_, bytes.data(), bytes.size());
-    if (written < 0 && errno == EINTR) continue;
-    if (written < 0) throw_errno();
-    bytes.remove_prefix(static_cast<std::size_t>(written));
-    size_ += static_cast<std::uint64_t>(written);
-  }
+  write_fully(fd_, bytes, target_.string());
+  size_ += bytes.size();
   // One large sync at the end would delay the log of a server on the same disk. This call is only
   // a hint: `commit` reports any error.
   ::sync_file_range(fd_, static_cast<off_t>(begin), static_cast<off_t>(size_ - begin),

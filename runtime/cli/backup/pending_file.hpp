@@ -8,6 +8,9 @@
 
 namespace troupe::cli::backup {
 
+/// @throws std::system_error, whose text says that `name` cannot be written.
+void write_fully(int descriptor, std::string_view bytes, const std::string& name);
+
 /// Only the owner can read the file. Until `commit` it has no name, so even a killed process leaves
 /// nothing behind. On a file system without O_TMPFILE it has a temporary name instead.
 /// Every function throws std::system_error on an I/O error.
@@ -19,8 +22,7 @@ public:
   pending_file& operator=(const pending_file&) = delete;
 
   void append(std::string_view bytes);
-  [[nodiscard]] std::uint64_t size() const noexcept { return size_; }
-  /// A path under which this process can read the content.
+  /// A path under which this process can open the file.
   [[nodiscard]] std::string readable_path() const;
   /// Replaces the target atomically.
   void commit();

@@ -4,9 +4,12 @@
 #include <stdexcept>
 #include <vector>
 
+#include <troupe/base/history_origin.hpp>
 #include <troupe/base/znode_path.hpp>
+#include <troupe/commands/times.hpp>
 
 #include "runtime/cli/shell/acl_words.hpp"
+#include "runtime/offline/backup_file.hpp"
 
 namespace troupe::cli::backup {
 namespace {
@@ -86,6 +89,13 @@ std::string table_text(const std::string& title, const json& rows) {
 
 void print_summary(printer& show, const json& object) {
   show.record(json_line(object), summary_text(object));
+}
+
+void add_backup_source(json& object, const offline::backup_info& info) {
+  const auto& stamp = info.source.stamp;
+  object["zxid"] = to_string(info.last);
+  if (stamp.time != wall_time{}) object["time"] = utc_text(stamp.time.ms);
+  if (stamp.ensemble != 0) object["ensemble"] = ensemble_id_text(stamp.ensemble);
 }
 
 void set_data_member(json& object, const blob& data) {

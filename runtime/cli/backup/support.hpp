@@ -10,6 +10,10 @@
 #include <troupe/commands/command_spec.hpp>
 #include <troupe/commands/workplace.hpp>
 
+namespace troupe::offline {
+struct backup_info;
+}
+
 namespace troupe::cli::backup {
 
 using json = nlohmann::ordered_json;
@@ -42,6 +46,9 @@ std::string summary_text(const json& object);
 /// Empty without rows.
 std::string table_text(const std::string& title, const json& rows);
 void print_summary(printer& show, const json& object);
+
+/// Sets `zxid`, and `time` and `ensemble` if the backup records them.
+void add_backup_source(json& object, const offline::backup_info& info);
 
 /// Sets `data` or `data_base64`, as `troupe --json get` does.
 void set_data_member(json& object, const blob& data);

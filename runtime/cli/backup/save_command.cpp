@@ -1,0 +1,183 @@
+// `troupe backup save`.
+#include <unistd.h>
+
+#include <array>
+#include <exception>
+#include <filesystem>
+#include <fstream>
+#include <memory>
+#include <ostream>
+
+#include <troupe/commands/times.hpp>
+
+#include "runtime/cli/backup/commands.hpp"
+#include "runtime/cli/backup/pending_file.hpp"
+#include "runtime/cli/backup/support.hpp"
+#include "runtime/cli/history/remote_history.hpp"
+#include "runtime/offline/backup_file.hpp"
+
+namespace troupe::cli::backup {
+namespace {
+
+namespace fs = std::filesystem;
+
+struct save_request {
+  std::string file;
+  std::string point;  ///< Empty for the present.
+  std::string key_file;
+};
+
+/// A mistyped name must not cost another file.
+std::string save_target_problem(const std::string& file) {
+  if (file == "-") {
+    return ::isatty(STDOUT_FILENO) == 0
+               ? ""
+               : "a backup is binary, and standard output is a terminal; redirect the output, and "
+                 "leave out -t if you use kubectl exec or docker exec";
+  }
+  std::error_code ignored;
+  const auto status = fs::status(file, ignored);
+  if (!fs::exists(status)) return "";
+  if (!fs::is_regular_file(status))
+    return harmless(file) + " is not a regular file; name the file to write";
+  std::string start(8, '\0');
+  std::ifstream{file, std::ios::binary}.read(start.data(), std::ssize(start));
+  if (start == "troupesn" || fs::is_empty(file, ignored)) return "";
+  return harmless(file) + " exists and is not a readable backup; remove it, or name another file";
+}
+
+/// Passes the server's backup to `write`, which may throw. Returns the exit code.
+int download_backup(workplace& at, const std::function<void(std::string_view)>& write) {
+  std::exception_ptr write_error;
+  const auto take = [&](std::string_view bytes) {
+    try {
+      write(bytes);
+    } catch (const std::exception&) {
+      write_error = std::current_exception();
+    }
+    return !write_error;
+  };
+  const auto answer =
+      at.with.native().call([&](client::session& session) { return session.backup(take); });
+  if (write_error) std::rethrow_exception(write_error);
+  return answer.ok() ? exit_ok : report_problem(at, "", answer.why);
+}
+
+/// Writes the state at `request.point` into the existing file `path`. Returns the exit code.
+int rebuild_backup(workplace& at, const save_request& request, const std::string& path) {
+  history::progress_reporter progress{at.err};
+  auto earlier = history::remote_history::download(
+      at, value_or_throw(history::parse_point(request.point)), request.key_file, progress);
+  if (!earlier) return earlier.error();
+  const offline::backup_source source{
+      earlier->instance(), {earlier->point_time().value_or(wall_time{}), earlier->ensemble()}};
+  progress.begin("writing the backup", 0);
+  const auto written = [&](std::uint64_t bytes) { progress.update(bytes); };
+  if (auto bad = offline::write_backup(earlier->tree(), source, earlier->keys(), path, written)) {
+    progress.clear();
+    throw_failure({"cannot write the backup " + request.file + ": " + bad->message});
+  }
+  return exit_ok;
+}
+
+json save_summary(const std::string& file, const offline::backup_info& info, std::uint64_t bytes) {
+  json summary{{"file", file}};
+  add_backup_source(summary, info);
+  summary["bytes"] = bytes;
+  summary["encrypted"] = info.encrypted;
+  return summary;
+}
+
+/// If `target` is a backup that `newer` cannot stand in for, gives it a second name and warns.
+/// Returns that name, or an empty string.
+std::string keep_old_backup(const fs::path& target, const offline::backup_info& newer,
+                            std::ostream& err) {
+  if (!fs::exists(target) || fs::is_empty(target)) return "";
+  const auto older = offline::read_backup_info(target.string());
+  const auto reason = older ? offline::reason_to_keep(*older, newer) : "its header is unreadable";
+  if (reason.empty()) return "";
+  auto time = utc_text(wall_clock_ms());
+  std::erase_if(time, [](char letter) { return letter == '-' || letter == ':'; });
+  const auto stem = target.string() + ".replaced-" + time;
+  auto kept = stem;
+  for (int number = 2; fs::exists(fs::symlink_status(kept)); ++number)
+    kept = stem + "-" + std::to_string(number);
+  std::error_code cannot_link;
+  fs::create_hard_link(target, kept, cannot_link);
+  if (cannot_link) fs::rename(target, kept);
+  err << "troupe: warning: the old " << harmless(target.string()) << " is kept as "
+      << harmless(kept) << ", because " << reason
+      << ". Check that you saved the server and the state that you meant\n";
+  return kept;
+}
+
+int save_to_file(const save_request& request, workplace& at) {
+  const auto target = fs::weakly_canonical(fs::absolute(request.file));
+  pending_file output{target};
+  const int code = request.point.empty()
+                       ? download_backup(at, [&](std::string_view bytes) { output.append(bytes); })
+                       : rebuild_backup(at, request, output.readable_path());
+  if (code != exit_ok) return code;
+  const auto info = offline::verify_backup_checksums(output.readable_path());
+  if (!info) {
+    throw_failure({"the server sent a corrupt backup (" + info.error().message + "). " +
+                   request.file + " was not changed; check the server's disk and try again"});
+  }
+  auto summary = save_summary(request.file, *info, fs::file_size(output.readable_path()));
+  if (const auto kept = keep_old_backup(target, *info, at.err); !kept.empty())
+    summary["kept"] = kept;
+  output.commit();
+  print_summary(at.show, summary);
+  return exit_ok;
+}
+
+/// The present state needs no temporary file, so this works in a read-only container.
+int save_to_stdout(const save_request& request, workplace& at) {
+  std::string header;
+  std::uint64_t size = 0;
+  const auto write = [&](std::string_view bytes) {
+    header.append(bytes.substr(0, storage::snapshot_header_size - header.size()));
+    size += bytes.size();
+    write_fully(STDOUT_FILENO, bytes, "the backup to standard output");
+  };
+  if (request.point.empty()) {
+    if (const int code = download_backup(at, write); code != exit_ok) return code;
+  } else {
+    const pending_file rebuilt{fs::temp_directory_path() / "troupe-backup"};
+    if (const int code = rebuild_backup(at, request, rebuilt.readable_path()); code != exit_ok)
+      return code;
+    std::ifstream input{rebuilt.readable_path(), std::ios::binary};
+    std::array<char, 65536> buffer{};
+    while (input.read(buffer.data(), std::ssize(buffer)).gcount() > 0)
+      write({buffer.data(), static_cast<std::size_t>(input.gcount())});
+    if (!input.eof()) throw_failure({"cannot read the temporary file; the output is incomplete"});
+  }
+  const auto decoded = storage::decode_snapshot_header(header);
+  if (!decoded.header)
+    throw_failure({std::string{"the server sent a corrupt backup: "} + decoded.problem});
+  at.err << summary_text(save_summary("-", offline::info_of_header(*decoded.header), size));
+  return exit_ok;
+}
+
+}  // namespace
+
+void declare_save(command_spec& parent, const runners& run) {
+  const auto request = std::make_shared<save_request>();
+  auto& save = *parent.add_subcommand("save", "Write a backup of a running server");
+  add_file_name(save, "FILE", request->file,
+                "An older backup is replaced only by a complete one; - is standard output")
+      ->required()
+      ->check(save_target_problem);
+  save.add_option("--at", request->point,
+                  "Save an earlier state: a zxid, a time, or a duration such as 10m")
+      ->type_name("POINT")
+      ->check(history::point_problem);
+  add_key_file(save, request->key_file);
+  save.callback([request, run] {
+    run.online([&](workplace& at) {
+      return request->file == "-" ? save_to_stdout(*request, at) : save_to_file(*request, at);
+    });
+  });
+}
+
+}  // namespace troupe::cli::backup
