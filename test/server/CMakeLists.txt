@@ -39,6 +39,7 @@ troupe_process_test(server:directory_in_use storage/test_directory_in_use.py 120
 troupe_process_test(server:failing_disk storage/test_failing_disk.py 180)
 troupe_process_test(server:foreign_files storage/test_foreign_files.py 60)
 troupe_process_test(server:import storage/test_import.py 180)
+troupe_process_test(server:import_gaps storage/test_import_gaps.py 120)
 troupe_process_test(server:kill9 storage/test_kill9.py 300)
 troupe_process_test(server:lost_log_end storage/test_lost_log_end.py 120)
 troupe_process_test(server:restore storage/test_restore.py 120)

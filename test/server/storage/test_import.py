@@ -9,13 +9,12 @@ import random
 import shutil
 import signal
 import struct
-import subprocess
-import tempfile
 import unittest
 
 from support import servers, wire
 from support.case import main
 from support.ensemble import Ensemble
+from support.import_case import ImportCase, contents
 from support.servers import wait_until
 from support.zookeeper_files import (CONTAINER, LOG_HEADER, TTL, History, log_entry, password_of,
                                      read_tree)
@@ -37,10 +36,6 @@ def busy_history(version=(3, 8), epoch=0, seed=SEED):
     return history
 
 
-def contents(folder):
-    return {path: path.read_bytes() for path in folder.rglob("*") if path.is_file()}
-
-
 def flip(path, offset):
     content = bytearray(path.read_bytes())
     content[offset] ^= 0x10
@@ -49,50 +44,6 @@ def flip(path, offset):
 
 def resume(address, session, password=None):
     return wire.Wire.open(address, 20_000, session, password=password or password_of(session))
-
-
-class ImportCase(unittest.TestCase):
-
-    def setUp(self):
-        self.home = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
-        self.source, self.target = self.home / "zookeeper", self.home / "troupe"
-
-    def clear(self):
-        for folder in self.home.iterdir():
-            shutil.rmtree(folder)
-
-    def troupe(self, *words):
-        return subprocess.run([servers.troupe_program(), *map(str, words)], capture_output=True,
-                              text=True, timeout=30, check=False)
-
-    def run_import(self, *flags):
-        return self.troupe("import", self.source, "--data-dir", self.target, "--json", *flags)
-
-    def imported(self, *flags):
-        done = self.run_import(*flags)
-        self.assertEqual(done.returncode, 0, done.stderr)
-        return {**json.loads(done.stdout), "stderr": done.stderr}
-
-    def refusal(self, *flags):
-        done = self.run_import(*flags)
-        self.assertEqual(done.returncode, 1, done.stderr)
-        self.assertFalse(self.target.exists())
-        return done.stderr
-
-    def server(self, options=None):
-        server = servers.Troupe(servers.troupe_config("single.yaml"), data_dir=self.target,
-                                options={"tree.reap_interval": "1h", **(options or {})})
-        self.addCleanup(server.remove)
-        self.addCleanup(server.stop)
-        return server
-
-    def served_tree(self, options=None):
-        with self.server(options) as server:
-            return read_tree(wire.Wire.open(server.address))
-
-    def newest(self, prefix):
-        return max((self.source / "version-2").glob(f"{prefix}.*"),
-                   key=lambda path: int(path.name.split(".")[1], 16))
 
 
 class Offline(ImportCase):
@@ -212,7 +163,7 @@ class Offline(ImportCase):
         self.assertIn("holds no ZooKeeper data", self.refusal())
         history = busy_history(epoch=2)
         history.save(self.source, self.home / "logs")
-        self.assertIn("Name ZooKeeper's dataLogDir", self.refusal())
+        self.assertIn("holds no transaction log", self.refusal())
         self.assertIn("does not exist", self.refusal("--log-dir", self.home / "typo"))
         history.save(self.source)
         self.assertIn("holds transaction logs", self.refusal("--log-dir", self.home / "logs"))
@@ -247,7 +198,7 @@ class Offline(ImportCase):
         self.assertIn("is not encrypted", self.troupe(*export, self.source).stderr)
         self.assertEqual((self.source / "version-2" / "currentEpoch").read_text(), "4")
         shutil.rmtree(self.target)
-        self.assertEqual(self.imported("--standalone")["digest"], "verified")
+        self.assertEqual(self.imported("--standalone", "--allow-missing-log")["digest"], "verified")
         self.assertEqual(self.served_tree(), expected)
 
     def stop_amid_a_session_end(self):
@@ -279,20 +230,12 @@ class Offline(ImportCase):
         before = self.stop_amid_a_session_end()
         self.troupe("export", self.target, "--zookeeper", self.source)
         shutil.rmtree(self.target)
-        after = self.imported()
+        after = self.imported("--allow-missing-log")
         self.assertEqual((int(after["sessions"]), int(after["znodes"]), after["digest"]),
                          (before["sessions"] - 1, before["znodes"] - 11_000, "verified"))
 
 
 class FirstStart(ImportCase):
-
-    def importing_server(self, options=None):
-        return self.server({"node.zookeeper_data_dir": self.source, **(options or {})})
-
-    def start_error(self):
-        with self.assertRaises(servers.ServerError) as refused:
-            self.importing_server().start()
-        return str(refused.exception)
 
     def test_only_imported_sessions_have_zookeepers_password(self):
         history = History()
@@ -466,9 +409,7 @@ class Members(unittest.TestCase):
     def test_an_ensemble_that_never_had_a_write(self):
         empty = History(epoch=2)
         empty.snapshot()
-        file = self.ensemble.files[1]
-        file.write_text(file.read_text().replace(
-            "\nnode:\n", '\nnode:\n  zookeeper_log_dir: "zookeeper-${node.id}"\n'))
+        self.ensemble.settings.append("node.zookeeper_allow_missing_log=true")
         self.start({1: empty, 2: empty})
         client = wire.Wire.open(self.ensemble.address(1))
         self.assertEqual(client.call(wire.create("/first")).zxid >> 32, 3)
