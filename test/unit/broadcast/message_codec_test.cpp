@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <memory>
 #include <string>
+#include <tuple>
 #include <type_traits>
 #include <vector>
 
@@ -119,6 +120,25 @@ TEST_CASE("messages of the ensemble: every kind comes back as it was") {
     // Equal bytes are equal messages: nothing was lost on the way.
     CHECK(codec::encode(*back) == bytes);
   }
+}
+
+TEST_CASE("messages of the ensemble: a batch of undo keeps every field", "[undo]") {
+  const acl list{{permission_read, {"digest", "a:b"}}};
+  const revert_step step{
+      revert_step::action::remove, {"/a/b", blob{"d"}, list, node_kind::ttl, false, 9}, 1, 2, 3, 4,
+      5};
+  const revert_op sent{"/a", zxid::of(2, 3), {step}, {"/a/m"}, root_requirement::all};
+  const auto back = codec::decode(codec::encode({1, zab::forward{{request(sent)}}}));
+  REQUIRE(back);
+  const auto& got = std::get<revert_op>(std::get<zab::forward>(back->body).requests.at(0).op);
+  CHECK((std::tie(got.path, got.since, got.untracked, got.required) ==
+         std::tie(sent.path, sent.since, sent.untracked, sent.required)));
+  const auto fields = [](const revert_step& of) {
+    return std::tie(of.what, of.node.path, of.node.data, of.node.acl, of.node.kind, of.node.ttl_ms,
+                    of.version, of.last_version, of.last_aversion, of.last_sequence,
+                    of.parent_last_sequence);
+  };
+  CHECK((fields(got.steps.at(0)) == fields(step)));
 }
 
 TEST_CASE("messages of the ensemble: proposals for several learners are those of one") {
