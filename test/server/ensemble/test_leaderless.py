@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 """A member without a leader sends its clients to other members."""
 
+import json
 import signal
 import socket
 import subprocess
@@ -14,6 +15,11 @@ NO_TIMEOUTS = ("clients.handshake_timeout=1h", "native.handshake_timeout=1h")
 
 
 class Leaderless(AccidentCase):
+
+    @staticmethod
+    def command(ensemble, member, *words):
+        return [servers.troupe_program(), "--server",
+                f"127.0.0.1:{ensemble.native_ports[member]}", *words]
 
     def test_connections_are_closed_and_refused_until_a_leader_is_back(self):
         ensemble = self.ensemble(NO_TIMEOUTS)
@@ -33,8 +39,9 @@ class Leaderless(AccidentCase):
         with self.assertRaises(wire.Closed):
             self.connect(address)
         command = subprocess.run(
-            [servers.troupe_program(), "--server", f"127.0.0.1:{native_port}", "--timeout", "1",
-             "ls", "/"], capture_output=True, text=True, timeout=60, check=False)
+            self.command(ensemble, member, "--timeout", "1", "ls", "/"),
+            capture_output=True, text=True, timeout=60, check=False)
+        self.assertIn("no majority of the voters can be reached", command.stderr)
         self.assertIn("this server has no leader", command.stderr)
         self.assertEqual(servers.four_letter(address, "ruok"), "imok")
 
@@ -42,6 +49,44 @@ class Leaderless(AccidentCase):
         resumed = wire.Wire.open(address, timeout_ms=40000, session=client)
         self.addCleanup(resumed.drop)
         resumed.ok(wire.get_data("/ephemeral"))
+
+    def test_status_shows_what_the_member_waits_for(self):
+        ensemble = self.ensemble(["native.max_leader_wait=30ms"])
+        zxid = int(ensemble.facts(1, "broadcast")["committed_zxid"], 16)
+        ensemble.end(2)
+        ensemble.end(3)
+        awaited = "an election: no majority of the voters can be reached (unreachable voters: 2, 3)"
+        servers.wait_until(lambda: ensemble.facts(1, "broadcast").get("waiting_for") == awaited,
+                           "the reason in /status")
+        status = subprocess.run(self.command(ensemble, 1, "--timeout", "1", "--json", "status"),
+                                capture_output=True, text=True, timeout=60, check=False)
+        self.assertEqual(status.returncode, 4)
+        shown = json.loads(status.stdout)
+        self.assertEqual((shown["server"], shown["mode"], shown["waiting_for"]),
+                         ("1", "starting", awaited))
+        self.assertGreaterEqual(int(shown["zxid"], 16), zxid)
+
+        with subprocess.Popen(self.command(ensemble, 1, "--timeout", "40", "--json", "status"),
+                              stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True) as waiting:
+            self.assertIn(awaited, waiting.stderr.readline())
+            ensemble.start_all()
+            shown = json.loads(waiting.stdout.read())
+        self.assertEqual(waiting.returncode, 0)
+        self.assertIn(shown["mode"], ("leader", "follower"))
+        self.assertNotIn("waiting_for", shown)
+
+    def test_leader_that_stops_last_does_not_wait_for_its_write(self):
+        ensemble = self.ensemble(["broadcast.sync_limit=1m", "broadcast.init_limit=1m"])
+        leader = ensemble.leader()
+        client = self.connect(ensemble.address(leader))
+        for follower in set(ensemble.running) - {leader}:
+            ensemble.end(follower, signal.SIGTERM)
+        client.submit(wire.create("/pending"))
+        servers.wait_until(lambda: ensemble.facts(leader, "clients")["outstanding_requests"] == "1",
+                           "the pending write")
+        self.assertEqual(ensemble.end(leader, signal.SIGTERM), 0)
+        self.assertIn("stops without a quorum", ensemble.log_path(leader).read_text())
+        client.wait_closed()
 
     def test_connection_outlasts_an_election_within_the_limit(self):
         ensemble = self.ensemble(["clients.max_leader_wait=1m"])

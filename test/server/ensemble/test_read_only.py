@@ -85,13 +85,33 @@ class ReadOnly(AccidentCase):
         reader.create("/accepted", ephemeral=True)
         self.assertIsNone(reader.exists("/refused"))
 
+    def test_connected_client_keeps_reading_and_keeps_its_session(self):
+        ensemble = self.ensemble(ENABLED)
+        client = self.kazoo(ensemble.hosts_of(1))
+        client.create("/node", b"data")
+        client.delete(client.create("/former-lock", ephemeral=True))
+        session, states = client.client_id, []
+        client.add_listener(states.append)
+        self.lose_quorum(ensemble)
+        wait_until(lambda: client.client_state == KeeperState.CONNECTED_RO, "a read-only client")
+        self.assertEqual(client.get("/node")[0], b"data")
+        self.assertRaises(NotReadOnlyCallError, client.create, "/refused", ephemeral=True)
+
+        ensemble.start_all()
+        wait_until(lambda: client.client_state == KeeperState.CONNECTED, "a connection")
+        client.create("/accepted", ephemeral=True)
+        self.assertEqual(client.client_id, session)
+        self.assertNotIn(KazooState.LOST, states)
+
     @unittest.skipUnless(servers.ZooKeeper.installed(), "the package zookeeper is not installed")
-    def test_java_shell_keeps_its_watch_when_the_quorum_returns(self):
+    def test_java_shell_keeps_reading_and_keeps_its_watch(self):
         ensemble = self.ensemble(ENABLED)
         self.connect(ensemble.address(1)).ok(wire.create("/node", b"old"))
-        self.lose_quorum(ensemble)
         shell = Shell(ensemble.hosts_of(1), "-r")
         self.addCleanup(shell.kill)
+        self.assertEqual(shell.run("get /node"), ["old"])
+        self.lose_quorum(ensemble)
+        shell.wait_for("state:ConnectedReadOnly")
         self.assertEqual(shell.run("get -w /node"), ["old"])
         self.assertIn("Not a read-only call", "".join(shell.run("set /node refused")))
 
@@ -110,7 +130,7 @@ class ReadOnly(AccidentCase):
         writer.wait_closed()
 
         for refused in ({"read_only": False}, {"read_only": None},
-                        {"read_only": True, "session": writer},
+                        {"read_only": True, "session": writer, "password": b"x" * 16},
                         {"read_only": True, "session": writer.session_id + 1000},
                         {"read_only": True, "last_zxid": writer.last_zxid + (1 << 32)}):
             with self.subTest(refused), self.assertRaises(wire.Closed):

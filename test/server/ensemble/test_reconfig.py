@@ -152,8 +152,13 @@ class Reconfig(unittest.TestCase):
                 (exceptions.NewConfigNoQuorumError, (self.line(4), "1,2", None))):
             with self.subTest(arguments), self.assertRaises(error):
                 admin.reconfig(*arguments)
-        with self.assertRaises(exceptions.NoAuthError):
-            self.client(1, login="guest:guest").reconfig(None, "3", None)
+        guest = self.client(1, login="guest:guest")
+        for error, arguments in ((exceptions.NoAuthError, (None, "3", None)),
+                                 (exceptions.NoAuthError, (None, None, None)),
+                                 (exceptions.BadArgumentsError, ("garbage", None, None)),
+                                 (exceptions.BadArgumentsError, (None, "1,2,3", None))):
+            with self.subTest(arguments), self.assertRaises(error):
+                guest.reconfig(*arguments)
         with self.assertRaises(exceptions.BadArgumentsError):
             admin.set("/zookeeper/config", b"server.1=elsewhere:1")
 
