@@ -118,6 +118,8 @@ spec:
             - name: TROUPE_SECRET
               valueFrom:
                 secretKeyRef: { name: troupe-peers, key: secret }
+            # `troupe changes`, `undo` and `backup save --at` download history into it.
+            - { name: TMPDIR, value: /var/lib/scratch }
           ports:
             - { name: zookeeper, containerPort: 2181 }
             - { name: native, containerPort: 2190 }
@@ -148,9 +150,12 @@ spec:
           volumeMounts:
             - { name: config, mountPath: /etc/troupe, readOnly: true }
             - { name: data, mountPath: /var/lib/troupe }
+            - { name: scratch, mountPath: /var/lib/scratch }
       volumes:
         - name: config
           configMap: { name: troupe }
+        - name: scratch
+          emptyDir: {}
   volumeClaimTemplates:
     - metadata:
         name: data

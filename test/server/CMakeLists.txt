@@ -45,6 +45,7 @@ troupe_process_test(server:lost_log_end storage/test_lost_log_end.py 120)
 troupe_process_test(server:restore storage/test_restore.py 120)
 if(TARGET plugin_scheduler)
   troupe_process_test(server:backup storage/test_backup.py 180)
+  troupe_process_test(server:backup_source storage/test_backup_source.py 120)
   troupe_process_test(server:inspect storage/test_inspect.py 120)
 endif()
 

@@ -55,6 +55,17 @@ class Manifest(unittest.TestCase):
         self.assertEqual((STATEFUL_SET["podManagementPolicy"], headless["clusterIP"],
                           headless["publishNotReadyAddresses"]), ("Parallel", "None", True))
 
+    def test_the_restore_pod_sees_the_files_of_the_first_member(self):
+        pod = yaml.safe_load((FOLDER / "restore.yaml").read_text())["spec"]
+        (container,) = pod["containers"]
+        self.assertEqual(pod["securityContext"], POD["securityContext"])
+        self.assertIn(container["env"][0], CONTAINER["env"])
+        self.assertEqual(container["volumeMounts"][:2], CONTAINER["volumeMounts"][:2])
+        (claim,) = STATEFUL_SET["volumeClaimTemplates"]
+        name = claim["metadata"]["name"]
+        self.assertIn({"name": name, "persistentVolumeClaim": {"claimName": f"{name}-troupe-0"}},
+                      pod["volumes"])
+
 
 @unittest.skipIf(WHY_NOT, WHY_NOT)
 class Pods(unittest.TestCase):
@@ -70,6 +81,8 @@ class Pods(unittest.TestCase):
             (folder / "lost+found").mkdir(exist_ok=True)
             return folder
         (source,) = (volume for volume in POD["volumes"] if volume["name"] == name)
+        if "emptyDir" in source:
+            return folder
         for file, text in OBJECTS["ConfigMap", source["configMap"]["name"]]["data"].items():
             (folder / file).write_text(text)
         return folder
@@ -86,7 +99,8 @@ class Pods(unittest.TestCase):
                        f"mount -o {options} {self.volume(mount['name'], ordinal)} "
                        f"{mount['mountPath']}"]
         script.append("exec " + shlex.join([str(entry_point()), *CONTAINER["args"]]))
-        variables = {variable["name"]: "a-secret" for variable in CONTAINER["env"]}
+        variables = {variable["name"]: variable.get("value", "a-secret")
+                     for variable in CONTAINER["env"]}
         variables["PATH"] = f"{os.path.dirname(servers.troupe_program())}:/usr/bin:/bin"
         with open(self.home / f"{ordinal}.log", "ab") as log:
             process = self.processes[ordinal] = subprocess.Popen(

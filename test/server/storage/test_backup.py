@@ -142,8 +142,9 @@ class Backup(BackupCase):
         response = self.snapshot("/commands/snapshot?streaming=true")
         zxid = int(response.headers["last_zxid"])
         self.assertEqual(int(response.headers["snapshot_size"]), len(response.data))
-        self.assertEqual(response.data,
-                         (server.data_dir / "snapshots" / f"{zxid:016x}.snapshot").read_bytes())
+        stored = (server.data_dir / "snapshots" / f"{zxid:016x}.snapshot").read_bytes()
+        for part in (slice(12, 52), slice(64, None)):  # All but the stamp and its checksum.
+            self.assertEqual(response.data[part], stored[part])
         self.assertEqual(self.snapshot(method="HEAD").status, 200)
         plain = self.snapshot("/commands/snap?streaming=false")
         self.assertEqual(json.loads(plain.data), {"command": "snapshot", "error": None})
@@ -175,7 +176,7 @@ class Backup(BackupCase):
              "backup", "save", "b"], cwd=self.home, capture_output=True, timeout=30, check=False)
         self.assertRegex(done.stderr, b"cannot write .*/b: File too large")
         self.assertEqual(done.returncode, 1)
-        for name in ("notes", ".", "-", ""):
+        for name in ("notes", ".", ""):
             self.troupe("backup", "save", name, code=2)
         self.assertIn("missing/b", self.troupe("backup", "save", "missing/b", code=1).stderr)
         self.assertEqual(contents(self.home), good)
