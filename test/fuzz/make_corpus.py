@@ -64,6 +64,9 @@ def framed(data):
 def jute():
     for name, request in requests():
         write("jute", name, wire.pack_int(request.opcode) + request.body)
+    for name, request in (("reconfig", wire.reconfig("server.4=d:1:2", "1,\n2", version=7)),
+                          ("reconfig_all", wire.reconfig(members="server.1=a:1:2"))):
+        write("jute", name, wire.pack_int(request.opcode) + request.body)
     write("jute", "connect", wire.connect_record(4000))
     write("jute", "connect_old", wire.connect_record(4000, 7, b"secret", 9, None))
     write("jute", "negative_count", wire.pack_int(101) + wire.pack_long(-1) + wire.pack_int(-2) * 3)

@@ -6,6 +6,8 @@
 #include <variant>
 #include <vector>
 
+#include <troupe/base/membership.hpp>
+
 #include "test/support/wire.hpp"
 
 namespace troupe::fuzz {
@@ -97,6 +99,14 @@ void put(wire_writer& to, const set_watches_op& op, bool with_persistent) {
   put(to, op.persistent_recursive);
 }
 
+void put_reconfig(wire_writer& to, const member_request& request) {
+  if (request.what == member_request::kind::replace)
+    to.int32(-1).int32(-1).text(request.members);
+  else
+    to.text(request.members).text(request.leaving).int32(-1);
+  to.int64(static_cast<std::uint64_t>(request.version));
+}
+
 /// Everything but the multis and set_watches.
 struct body_writer {
   wire_writer& to;
@@ -104,7 +114,10 @@ struct body_writer {
 
   void operator()(const create_op& one) { put_bare(to, op, one); }
   void operator()(const delete_op& one) { put_bare(to, op, one); }
-  void operator()(const set_data_op& one) { put_bare(to, op, one); }
+  void operator()(const set_data_op& one) {
+    if (op == opcode::reconfig) return put_reconfig(to, to_member_request(one).value());
+    put_bare(to, op, one);
+  }
   void operator()(const set_acl_op& one) {
     to.text(one.path);
     put(to, one.acl);
