@@ -25,12 +25,14 @@ from runner.security import SECURITY
 from runner.servers import KINDS, BenchError
 from runner.single import SINGLE as ALONE
 from runner.submit_paths import SUBMIT_PATHS
+from runner.undo import UNDO
 from runner.workloads import COMPARABLE, ENSEMBLE, PAIRED, disk_folder
 from support.servers import ROOT, ServerError
 
 RESULTS = ROOT / "build" / "bench"
 SINGLE = {**ALONE, **NATIVE, **CATCHING_UP, **HTTP_API, **QUEUES, **DISCOVERY, **SECURITY}
 SINGLE |= MIGRATION | BACKUP | INSTRUCTIONS | EPHEMERALS | ENVELOPE | NEIGHBOURS | SUBMIT_PATHS
+SINGLE |= UNDO
 MOST_STOLEN = 0.02
 
 

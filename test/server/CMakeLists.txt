@@ -47,6 +47,7 @@ if(TARGET plugin_scheduler)
   troupe_process_test(server:backup storage/test_backup.py 180)
   troupe_process_test(server:backup_source storage/test_backup_source.py 120)
   troupe_process_test(server:inspect storage/test_inspect.py 120)
+  troupe_process_test(server:undo storage/test_undo.py 180)
 endif()
 
 set(hanging_plugin "HANGING_PLUGIN=$<TARGET_FILE:toy_plugin_hanging>")
