@@ -125,6 +125,20 @@ class Checks(MigrateCase):
         errors = findings(self.site.migrate("--check", code=1), "error")
         self.assertIn(f"{log}, offset", errors["import_refused"]["message"])
 
+    def test_a_missing_log_is_an_error_until_the_operator_allows_it(self):
+        history = small_history()
+        history.snapshot()
+        history.log(history.create("/later"))
+        self.save(history)
+        self.site.configure(f"dataLogDir={self.site.data_dir}")
+        errors = findings(self.site.migrate("--check", code=1), "error")
+        message = errors["import_refused"]["message"]
+        self.assertIn("holds no transaction log", message)
+        report = self.site.write_output(*message.split()[-2:])
+        self.assertIn("import_warning", findings(report, "warning"))
+        self.site.spawn_unit()
+        wait_until(lambda: "import_finished" in self.site.log(), "the import")
+
     def test_the_text_has_the_pause_and_escapes_the_data(self):
         history = small_history()
         history.open_session(timeout_ms=500)
