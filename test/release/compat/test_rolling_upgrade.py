@@ -18,6 +18,7 @@ from support.ensemble import Ensemble
 from support.ports import free_port
 from support.recipe_load import Caller, RecipeLoad, expect_same_result
 from support.restores import HistoryCase
+from support.secure import run_troupe
 
 # The first bytes that member 3 of release 0.1.0 sends to member 1.
 OLD_HELLO = servers.ROOT / "test" / "frozen" / "peer" / "hello-3-to-1-0.1.0.bin"
@@ -153,6 +154,18 @@ class Downgrade(AccidentCase):
         servers.wait_until(lambda: "downgrade_allowed" in server.log_tail(), "the downgrade")
         api.with_key("second").call("queues", "put", queue="q", data="a").ok()
         self.assertRegex(identity.read_text(), "^troupe-identity 1\n")
+
+    @unittest.skipUnless(PREVIOUS_PROGRAM, "./dev upgrade-test runs this case")
+    def test_the_previous_release_reads_retained_history_but_cannot_send_it(self):
+        ensemble = self.ensemble(TRIMMED_LOG)
+        self.create(ensemble.address(1), range(300))
+        self.restart(ensemble, 3, TRIMMED_LOG, PREVIOUS_PROGRAM)
+        ensemble.wait()
+        self.assertEqual(self.created(ensemble.address(3)), list(range(300)))
+        old, new = (f"127.0.0.1:{ensemble.native_ports[number]}" for number in (3, 1))
+        self.assertIn("upgrade it, or use another member",
+                      run_troupe("--server", old, "changes", "/all", code=3).stderr)
+        self.assertIn("create /all/0 ", run_troupe("--server", new, "changes", "/all").stdout)
 
     @unittest.skipUnless(PREVIOUS_PROGRAM, "./dev upgrade-test runs this case")
     def test_with_the_previous_release(self):
