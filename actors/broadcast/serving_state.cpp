@@ -1,5 +1,7 @@
 #include "actors/broadcast/serving_state.hpp"
 
+#include <vector>
+
 #include <troupe/base/check.hpp>
 
 namespace troupe::broadcast {
@@ -18,6 +20,14 @@ bool serving_state::barrier_passed() {
   TROUPE_CHECK(barriers_ > 0 && !announced_, "the announcement follows the last barrier");
   announced_ = --barriers_ == 0 && serves_;
   return announced_;
+}
+
+bool serving_state::lacks_quorum(const zab::member& core, const peer_outbox& peers) const {
+  if (serves_ && !leads_) return false;  // A follower needs only the link to its leader.
+  std::vector<server_id> reachable{self_};
+  for (const auto& [peer, link] : peers.links())
+    reachable.push_back(peer);
+  return !core.members().current_voters().is_quorum(reachable);
 }
 
 server_mode serving_state::mode(const zab::member* core) const {

@@ -9,6 +9,7 @@
 
 #include "actors/broadcast/core/zab/member.hpp"
 #include "actors/broadcast/pause_detector.hpp"
+#include "actors/broadcast/peer_outbox.hpp"
 
 namespace troupe::broadcast {
 
@@ -36,6 +37,8 @@ public:
   [[nodiscard]] bool leads() const noexcept { return leads_; }
   [[nodiscard]] bool announced() const noexcept { return announced_; }
   [[nodiscard]] monotonic_time since() const noexcept { return since_; }
+  /// Whether no write can commit over the links that are up.
+  [[nodiscard]] bool lacks_quorum(const zab::member& core, const peer_outbox& peers) const;
   /// The gateways' view. `core` is null until the history is recovered.
   [[nodiscard]] role::broadcast::server_mode mode(const zab::member* core) const;
   [[nodiscard]] role::broadcast::serving_changed

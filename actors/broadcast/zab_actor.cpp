@@ -187,15 +187,6 @@ void zab_actor::leave() {
   finish();
 }
 
-/// A serving follower needs no link but that to its leader.
-bool zab_actor::lacks_quorum() const {
-  if (!core_ || (serving_.serves() && !serving_.leads())) return false;
-  std::vector<server_id> reachable{server_};
-  for (const auto& [peer, link] : outbox_.links())
-    reachable.push_back(peer);
-  return !core_->members().current_voters().is_quorum(reachable);
-}
-
 /// A tick is a message, because it may end this actor, and an actor can end only in a handler.
 sdk::timer zab_actor::tick_after(nanoseconds delay) {
   return ports_.timers.after(delay, [me = self<handle<zab_tick>>()] { me.send(zab_tick{}); });

@@ -48,7 +48,9 @@ private:
   void start_core_if_ready();
   void stop();
   void leave();
-  [[nodiscard]] bool lacks_quorum() const;
+  [[nodiscard]] bool lacks_quorum() const {
+    return core_ && serving_.lacks_quorum(*core_, outbox_);
+  }
   [[nodiscard]] nanoseconds tick_interval() const noexcept { return settings_.ping_interval / 4; }
   [[nodiscard]] sdk::timer tick_after(nanoseconds delay);
   void tick();
