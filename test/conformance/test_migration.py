@@ -204,7 +204,7 @@ class Migration(unittest.TestCase):
         running = subprocess.run(
             [servers.troupe_program(), "run", self.members[2].config], capture_output=True,
             text=True, timeout=DEADLINE_S, check=False)
-        self.assertIn("stop ZooKeeper first", running.stderr)
+        self.assertIn("Nothing was imported; stop ZooKeeper", running.stderr)
         for member in self.members:
             member.stop()
         files = [member.zookeeper_files() for member in self.members]

@@ -296,7 +296,10 @@ class FirstStart(ImportCase):
         history.log(history.create("/new"))
         history.save(self.source, self.home / "logs")
         self.importing_server({"node.zookeeper_log_dir": self.home / "logs"}).start().stop()
-        self.target = self.source / "troupe"  # As when zoo.cfg loses its dataLogDir.
+        # As when zoo.cfg loses its dataLogDir.
+        former, self.target = self.target, self.source / "troupe"
+        self.assertIn(f"holds no data, but {former} does", self.start_error())
+        shutil.rmtree(former)
         self.assertIn("was imported before", self.start_error())
 
     def test_a_member_does_not_become_a_single_server_by_accident(self):
