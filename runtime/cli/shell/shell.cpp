@@ -12,6 +12,7 @@
 #include "runtime/cli/shell/top_verb.hpp"
 #include "runtime/cli/shell/verbs.hpp"
 #include "runtime/cli/shell/words.hpp"
+#include "runtime/cli/undo/undo_command.hpp"
 
 namespace troupe::cli {
 namespace {
@@ -129,6 +130,7 @@ std::unique_ptr<parser> shell::new_parser(step& chosen) {
     declare(host);
   add_top_verb(made->root(), take);
   history::add_changes_verb(made->root(), take);
+  undo::declare_undo(made->root(), take);
   add_own_verbs(this, made->root(), [&chosen](step wanted) { chosen = std::move(wanted); });
   return made;
 }

@@ -40,7 +40,8 @@ def contents(link, top):
         data, acls, lists = (pipelined(link, list(map(read, level)))
                              for read in (wire.get_data, wire.get_acl, wire.get_children))
         found |= {path: (value["data"], acl["acl"]) for path, value, acl in zip(level, data, acls)}
-        level = [f"{path}/{name}" for path, names in zip(level, lists) for name in names["children"]]
+        level = [f"{path}/{name}" for path, names in zip(level, lists)
+                 for name in names["children"]]
     return found
 
 
