@@ -109,6 +109,12 @@ interface Session {
   # has the bytes of the manifest's files, one after another. `timeMs` counts if it is not 0.
   history @9 (zxid :UInt64, timeMs :Int64, withSnapshot :Bool)
       -> (refused :Error, file :BackupFile, manifest :HistoryManifest);
+  # Lists the quarantines that this server enforces, as `GET /v1/quarantines` does
+  # (docs/plugin-faults.md).
+  quarantines @10 () -> (refused :Error, json :Data);
+  # Ends the quarantines of one recipe on all members, as `POST /v1/quarantines/resume` does.
+  # `name` is a component's name or a mount. Only for administrators.
+  resumeRecipe @11 (name :Text) -> (refused :Error, json :Data);
 }
 
 # The fields are those of `history_manifest` in troupe/base/history_transfer.hpp.
@@ -613,6 +619,7 @@ enum ErrorCode {
   overrun @27;                 # of a stream: the oldest zxid after which it can begin is `limit`
   callAgain @28;               # of a recipe that has begun anew: with the same request id
   outcomeUnknown @29;          # asked again too late: not done now, but perhaps before
+  quarantined @30;             # The handler has crashed, hung or stalled. Do not retry.
 }
 
 struct Error {

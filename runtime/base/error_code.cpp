@@ -66,6 +66,8 @@ std::string_view to_string(error_code code) noexcept {
     return "DECISIONFAILED";
   case error_code::key_reused:
     return "KEYREUSED";
+  case error_code::quarantined:
+    return "QUARANTINED";
   }
   return "UNKNOWN";
 }

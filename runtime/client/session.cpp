@@ -47,6 +47,10 @@ kj::Promise<answer> session::history(history_request wanted, manifest_reader beg
 }
 
 kj::Promise<answer> session::top() { return machine_->top(); }
+kj::Promise<answer> session::quarantines() { return machine_->quarantines(std::nullopt); }
+kj::Promise<answer> session::resume_recipe(std::string name) {
+  return machine_->quarantines(std::move(name));
+}
 
 session_state session::state() const noexcept { return machine_->state(); }
 const std::string& session::last_failure() const noexcept { return machine_->last_failure(); }

@@ -294,6 +294,15 @@ kj::Promise<answer> session::state_machine::history(history_request wanted, mani
       });
 }
 
+kj::Promise<answer> session::state_machine::quarantines(std::optional<std::string> resume) {
+  return when_connected()
+      .then([this, resume = std::move(resume)] {
+        return state_ == session_state::connected ? connection_->quarantines(resume)
+                                                  : quarantines(resume);
+      })
+      .catch_([](kj::Exception&& error) { return failed_feature(error, "quarantine; upgrade it"); });
+}
+
 kj::Promise<answer> session::state_machine::top() {
   return when_connected()
       .then([this] { return state_ == session_state::connected ? connection_->top() : top(); })

@@ -45,6 +45,8 @@ public:
   kj::Promise<answer> backup(backup_writer write);
   kj::Promise<answer> history(history_request wanted, manifest_reader begin, backup_writer write);
   kj::Promise<answer> top();
+  /// Lists the quarantines, or ends those of the recipe `resume`.
+  kj::Promise<answer> quarantines(std::optional<std::string> resume);
   capnp::Capability::Client recipe(std::string mount, capnp::InterfaceSchema interface) {
     return recipes_->mounted(std::move(mount), interface);
   }

@@ -246,6 +246,8 @@ error_code to_error_code(fault what) noexcept {
     return error_code::not_leader;
   case fault::decision_failed:
     return error_code::decision_failed;
+  case fault::quarantined:
+    return error_code::quarantined;
   case fault::unknown:
   case fault::system_error:
   case fault::behind:

@@ -84,6 +84,18 @@ void put(api::Credential::Builder into, const credential& from) {
 
 using opening = std::variant<granted_session, problem>;
 
+/// Sends a request whose results are `refused` and `json`.
+template <class Request>
+kj::Promise<answer> json_answer(Request request) {
+  return request.send().then([](auto&& response) {
+    answer result;
+    if (response.hasRefused()) result.why = decode(response.getRefused());
+    const auto text = response.getJson().asChars();
+    if (text.size() > 0) result.read.data = blob{std::string_view{text.begin(), text.size()}};
+    return result;
+  });
+}
+
 class rpc_connection final : public connection {
 public:
   rpc_connection(kj::Own<kj::AsyncIoStream> stream, connection_host& host)
@@ -168,15 +180,13 @@ public:
     return download_history(session_, wanted, std::move(begin), std::move(write));
   }
 
-  kj::Promise<answer> top() override {
-    return session_.topRequest().send().then([](auto&& response) {
-      answer result;
-      if (response.hasRefused()) result.why = decode(response.getRefused());
-      const auto text = response.getJson().asChars();
-      if (text.size() > 0) result.read.data = blob{std::string_view{text.begin(), text.size()}};
-      return result;
-    });
+  kj::Promise<answer> quarantines(const std::optional<std::string>& resume) override {
+    if (!resume) return json_answer(session_.quarantinesRequest());
+    auto request = session_.resumeRecipeRequest();
+    request.setName(*resume);
+    return json_answer(kj::mv(request));
   }
+  kj::Promise<answer> top() override { return json_answer(session_.topRequest()); }
   kj::Promise<problem> close() override {
     return session_.closeRequest().send().then([](auto&& response) {
       return response.hasRefused() ? decode(response.getRefused()) : problem{};

@@ -87,6 +87,7 @@ public:
   virtual kj::Promise<answer> backup(backup_writer write) = 0;
   virtual kj::Promise<answer> history(const history_request& wanted, manifest_reader begin,
                                       backup_writer write) = 0;
+  virtual kj::Promise<answer> quarantines(const std::optional<std::string>& resume) = 0;
   virtual kj::Promise<answer> top() = 0;
   virtual kj::Promise<problem> close() = 0;
   /// When the connection is lost.

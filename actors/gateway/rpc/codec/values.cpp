@@ -47,6 +47,8 @@ api::ErrorCode of_tree(error_code error) {
     return code::LIMIT_EXCEEDED;
   case error_code::decision_failed:
     return code::DECISION_FAILED;
+  case error_code::quarantined:
+    return code::QUARANTINED;
   case error_code::operation_timeout:
     return code::OUTCOME_UNKNOWN;
   default:

@@ -42,6 +42,7 @@ enum class error_code : std::int32_t {
   limit_exceeded = -1003,   ///< more than the request, or this server, allows at once
   decision_failed = -1004,  ///< a decision threw; the server's log says what
   key_reused = -1005,       ///< The idempotency key or request id belongs to another request.
+  quarantined = -1006,      ///< The recipe's handler has crashed, hung or stalled. Do not retry.
 };
 
 /// The code's name in ZooKeeper's spelling, for example "NONODE"; ours likewise; "UNKNOWN" for

@@ -74,6 +74,7 @@ enum class fault : std::uint16_t {
   decision_failed = 26,
   overrun = 27,
   call_again = 28,
+  quarantined = 30,
   /// The connection was lost while the write was under way: it may or may not have been done.
   connection_lost = 1000,
   /// The session is lost; nothing of it goes on.

@@ -128,6 +128,18 @@ public:
   kj::Promise<answer> history(history_request wanted, manifest_reader begin, backup_writer write);
   /// Returns the server's busiest clients and mounts (docs/monitoring.md) as JSON in `read.data`.
   kj::Promise<answer> top();
+  /// Returns the quarantines that the server enforces, as `GET /v1/quarantines` does: JSON in
+  /// `read.data`, `{"quarantines": [ENTRY...]}`. An entry has the texts `mount`, `component`,
+  /// `plugin`, `version`, `handler`, `kind` (method, timer, hook or guard), `cause` (crash, hang or
+  /// stall), `state` and `message` (what happened and what to do), and the numbers `member` (that
+  /// had the newest fault), `time_ms` and `faults`. The states are `suspended` (until the member is
+  /// back), `quarantined`, `parked` (only one timer) and `call_refused` (only one call).
+  kj::Promise<answer> quarantines();
+  /// Ends the quarantines of the recipe with this component name or mount on all members, as
+  /// `POST /v1/quarantines/resume` with `{"name": NAME}` does. `read.data` has the ended entries,
+  /// `{"resumed": [ENTRY...]}`. Fails with `no_node` for an unknown name, and with `no_auth` unless
+  /// the caller is an administrator.
+  kj::Promise<answer> resume_recipe(std::string name);
 
   [[nodiscard]] session_state state() const noexcept;
   /// Why the last attempt to connect failed, or why the session is lost; for people. Empty if
