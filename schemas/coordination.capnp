@@ -12,6 +12,38 @@ interface Coordination {
   # a server that is behind it refuses with `behind`. A session that is gone, or a wrong password,
   # is `sessionExpired`: the client never gets another session instead.
   resumeSession @2 (id :UInt64, password :Data, seen :UInt64, wish :SessionWish) -> (opening :Opening);
+  # Applies this server's edited deployment file (docs/reload.md), for administrators. It needs no
+  # session, so a server without a quorum takes it as the first call of a connection.
+  reload @3 (dryRun :Bool, credentials :List(Credential)) -> (refused :Error, report :ReloadReport);
+}
+
+# The fields are those of `reload_report` in troupe/base/reload_report.hpp.
+struct ReloadReport {
+  outcome @0 :Outcome;
+  server @1 :UInt32;
+  file @2 :Text;
+  dryRun @3 :Bool;
+  changes @4 :List(Change);
+  diagnostics @5 :Text;
+
+  enum Outcome {
+    done @0;
+    invalid @1;
+    unavailable @2;
+  }
+  struct Change {
+    kind @0 :Kind;
+    subject @1 :Text;
+    detail @2 :Text;
+  }
+  enum Kind {
+    added @0;
+    removed @1;
+    changed @2;
+    restarted @3;
+    needsRestart @4;
+    failed @5;
+  }
 }
 
 struct ServerFacts {

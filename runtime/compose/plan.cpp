@@ -59,6 +59,7 @@ plan make_plan(const config::deployment_file& file, const sdk::catalog& types,
   result.scheduling = file.scheduling;
   result.io_uring = file.io_uring;
   result.busy_poll = file.busy_poll;
+  result.log_level = file.log_level;
   std::vector<wiring> members;
   for (const auto& entry : file.components) {
     members.push_back({&entry, find_type(entry, types, file.plugins_broken, errors), {}});

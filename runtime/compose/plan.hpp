@@ -23,6 +23,8 @@ struct planned_component {
   sdk::option_values options;                 ///< Complete and checked.
   std::map<std::string, std::string> wires;   ///< Wire name -> component name; resolved.
   std::size_t reactor = 0;                    ///< Below `plan::reactors`.
+  /// By option, a hash of the contents of the file that it names. `hash_named_files` fills it.
+  std::map<std::string, std::size_t> file_hashes = {};
 };
 
 /// A deployment that passed every check that needs no I/O but for loading plugins. The catalog that
@@ -41,6 +43,7 @@ struct plan {
   bool io_uring = true;  ///< Reactors may use it, where the kernel lets them.
   /// How long reactors look for a message before they sleep.
   std::chrono::nanoseconds busy_poll{0};
+  std::optional<sdk::log::level> log_level;    ///< Nothing leaves the level of the process alone.
   std::vector<plugin::loaded_plugin> plugins;  ///< In file order.
   /// The catalog with the types of the plugins; null without plugins.
   std::shared_ptr<const sdk::catalog> types;

@@ -153,6 +153,7 @@ role::overview::report supervisor::overview(std::uint64_t token,
     const auto& status = statuses[i];
     role::overview::component one;
     one.name = planned.name;
+    one.number = static_cast<std::uint32_t>(i + 1);
     one.type = planned.type->name;
     one.plugin = planned.type->plugin;
     one.role = planned.type->gives.name;

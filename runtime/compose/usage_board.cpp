@@ -84,8 +84,10 @@ usage_json mount_list(const usage_samples& samples, const role::overview::report
 
 role::usage::report usage_board::report(const role::overview::report& status) const {
   usage_samples fresh;
-  for (const auto& [number, sample] : samples_)
-    if (status.components.at(number - 1).answered) fresh.push_back(&sample);
+  for (const auto& reporter : status.components) {
+    const auto sample = samples_.find(reporter.number);
+    if (sample != samples_.end() && reporter.answered) fresh.push_back(&sample->second);
+  }
   auto unresponsive = usage_json::array();
   for (const auto& asked : status.components)
     if (!asked.answered) unresponsive.push_back(asked.name);

@@ -116,7 +116,8 @@ private:
     const auto* runtime = root_.find("runtime");
     if (runtime == nullptr) return;
     if (!expect_shape(runtime->value, shape::mapping, "runtime", errors_)) return;
-    refuse_unknown_keys(runtime->value, {"reactors", "scheduling", "io_uring", "busy_poll"},
+    refuse_unknown_keys(runtime->value,
+                        {"reactors", "scheduling", "io_uring", "busy_poll", "log_level"},
                         "runtime", errors_);
     if (const auto* reactors = runtime->value.find("reactors"))
       file_.reactors =
@@ -126,6 +127,17 @@ private:
     if (const auto* io_uring = runtime->value.find("io_uring"))
       read_boolean(io_uring->value, "runtime.io_uring", file_.io_uring);
     if (const auto* window = runtime->value.find("busy_poll")) read_busy_poll(window->value);
+    if (const auto* level = runtime->value.find("log_level")) read_log_level(level->value);
+  }
+
+  void read_log_level(const located_value& level) {
+    if (!expect_shape(level, shape::scalar, "runtime.log_level", errors_)) return;
+    const auto* const found = std::ranges::find(log_level_names, level.text);
+    if (found != std::end(log_level_names))
+      file_.log_level = static_cast<sdk::log::level>(found - log_level_names);
+    else
+      errors_.error(level.where, "runtime.log_level cannot be " + quoted(level.text),
+                    "write debug, info, warning or error");
   }
 
   void read_busy_poll(const located_value& window) {

@@ -2,11 +2,13 @@
 
 #include <chrono>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include <troupe/config/located.hpp>
+#include <troupe/sdk/log.hpp>
 
 namespace troupe::config {
 
@@ -43,6 +45,9 @@ enum class scheduling_mode {
   batch,      ///< While many clients are active, wherever they run.
 };
 
+/// The values of `runtime.log_level`, in the order of `sdk::log::level`.
+inline constexpr const char* log_level_names[] = {"debug", "info", "warning", "error"};
+
 /// A deployment file whose frame is checked: everything that needs no component types.
 struct deployment_file {
   std::int64_t node_id = 0;
@@ -54,6 +59,8 @@ struct deployment_file {
   scheduling_mode scheduling = scheduling_mode::automatic;
   bool io_uring = true;                   ///< `runtime.io_uring`
   std::chrono::nanoseconds busy_poll{0};  ///< `runtime.busy_poll`
+  /// `runtime.log_level`, if the file sets it.
+  std::optional<sdk::log::level> log_level;
   std::vector<plugin_entry> plugins;
   /// A plugin could not be read or loaded (which is reported): types may be missing because of it.
   bool plugins_broken = false;

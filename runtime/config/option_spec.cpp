@@ -139,6 +139,11 @@ option_spec option_spec::for_example(std::string value) && {
   return std::move(*this);
 }
 
+option_spec option_spec::reloadable() && {
+  is_reloadable = true;
+  return std::move(*this);
+}
+
 option_spec option_spec::secret() && {
   is_secret = true;
   return std::move(*this);

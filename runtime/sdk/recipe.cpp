@@ -5,6 +5,7 @@
 #include <utility>
 
 #include <troupe/base/znode_path.hpp>
+#include <troupe/sdk/reconfigure.hpp>
 
 #include "runtime/sdk/acl_inheritance.hpp"
 #include "runtime/sdk/recipe_watchdog.hpp"
@@ -93,6 +94,7 @@ caf::behavior recipe_actor::make_behavior() {
       [](const coordinator::session_ended&) { /* there is none */ },
       [this](const coordinator::attached& m) { attached(m.client); },
       [this](const broadcast::serving_changed& m) { serving_changed(m); },
+      [this](const sdk::reconfigure& m) { take_options(m.options); },
       [this](const component::start&) {
         coordinator_.send(coordinator::attach{self<coordinator::client>()});
       },
@@ -119,8 +121,7 @@ void recipe_actor::on_exit() {
 
 void recipe_actor::attached(std::uint64_t client) {
   client_ = client;
-  const mount_limits limits{context_.options.bytes("max_mount_bytes"), holds_bulk_data_};
-  coordinator_.send(coordinator::guard_mount{client_, mount_, guard_, limits});
+  claim_mount();
   broadcast_.send(role::broadcast::attach{self<role::broadcast::listener>()});
   std::set<std::uint64_t> served;
   for (const auto& [method, how] : methods_)
@@ -129,6 +130,20 @@ void recipe_actor::attached(std::uint64_t client) {
       mount_, self<role::recipe::actor>(), context_.name, context_.type, schema_,
       std::vector<std::uint64_t>(served.begin(), served.end()), console_page_, uses_retry_store_});
   report_ready();
+}
+
+void recipe_actor::claim_mount() {
+  const mount_limits limits{max_mount_bytes_, holds_bulk_data_};
+  coordinator_.send(coordinator::guard_mount{client_, mount_, guard_, limits});
+}
+
+void recipe_actor::take_options(const option_values& options) {
+  max_calls_ = static_cast<std::size_t>(options.integer("max_calls"));
+  max_calls_per_session_ = static_cast<std::size_t>(options.integer("max_calls_per_session"));
+  max_decisions_ = static_cast<std::size_t>(options.integer("max_decisions"));
+  max_mount_bytes_ = options.bytes("max_mount_bytes");
+  if (client_ != 0) claim_mount();
+  guarded("on_reconfigure", [&] { on_reconfigure(options); });
 }
 
 void recipe_actor::serving_changed(const role::broadcast::serving_changed& message) {

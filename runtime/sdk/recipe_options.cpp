@@ -23,18 +23,21 @@ std::vector<option_spec> recipe_options() {
                                             "answered `throttled`.")
               .by_default(100'000)
               .between(1, 10'000'000)
-              .counted_in("calls"),
+              .counted_in("calls")
+              .reloadable(),
           option_spec::integer("max_calls_per_session",
                                "The same for the calls of one session, so that one client does not "
                                "take the place of all.")
               .by_default(10'000)
               .between(1, 10'000'000)
-              .counted_in("calls"),
+              .counted_in("calls")
+              .reloadable(),
           option_spec::integer("max_decisions", "Decisions of the recipe that are under way, over "
                                                 "which new ones are answered `throttled`.")
               .by_default(50'000)
               .between(1, 10'000'000)
-              .counted_in("decisions"),
+              .counted_in("decisions")
+              .reloadable(),
           option_spec::duration("watchdog",
                                 "Code of the recipe that takes longer at a time is named in the "
                                 "log, and the process ends, so that another server leads; 0s: "
@@ -49,7 +52,8 @@ std::vector<option_spec> recipe_options() {
                              "Memory that the znodes of the mount may take. Beyond it, new work is "
                              "refused. 0 for no limit.")
               .by_default(std::int64_t{0})
-              .between(0, std::int64_t{1} << 44)};
+              .between(0, std::int64_t{1} << 44)
+              .reloadable()};
 }
 
 std::vector<option_problem> check_recipe_options(const option_values& options) {

@@ -25,7 +25,7 @@ admin_access admin_policy::decide(admin_action action, const identities& caller,
   const bool is_super = std::ranges::count(subjects, "super", &identity::scheme) > 0;
   if (action == admin_action::inspect || is_super) return admin_access::granted;
   const bool is_local = trusts_loopback && std::ranges::any_of(subjects, is_loopback_identity);
-  if (action == admin_action::control_session)
+  if (action == admin_action::control_session || action == admin_action::reload)
     return is_local ? admin_access::if_root_is_open : admin_access::denied;
   return is_local ? admin_access::if_root_grants_all : admin_access::if_restricted_root_grants_all;
 }

@@ -16,6 +16,7 @@ enum class admin_action : std::uint8_t {
   control_session,  ///< Describe or close another client's session. This bypasses ACLs.
   backup,           ///< Read a snapshot. This bypasses ACLs.
   undo,             ///< Revert a subtree. This bypasses ACLs, and has the rule of `backup`.
+  reload,           ///< Apply the edited deployment file. This has the rule of `control_session`.
 };
 
 /// A decision, or a condition on the ACL of `/`, which only the tree has. That ACL is *open* if it

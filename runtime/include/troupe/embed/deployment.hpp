@@ -11,6 +11,7 @@
 #include <utility>
 #include <vector>
 
+#include <troupe/base/reload_report.hpp>
 #include <troupe/base/result.hpp>
 #include <troupe/base/time.hpp>
 #include <troupe/roles/coordinator.hpp>
@@ -97,9 +98,10 @@ class engine;
 /// data directories and ports, on one actor system or several. All members may be called from any
 /// thread.
 ///
-/// It leaves the process alone: no signal handler, no exit, no log level. Its threads take none of
-/// the process's signals. Destroy it before its actor system; an actor system that goes first says
-/// so in the log and waits until the deployment is stopped.
+/// It leaves the process alone: no signal handler, no exit, and no log level unless the description
+/// sets `runtime.log_level`. Its threads take none of the process's signals. Destroy it before its
+/// actor system; an actor system that goes first says so in the log and waits until the deployment
+/// is stopped.
 class deployment {
 public:
   /// Checks everything, then starts. Does not wait until the components work: see `ready`.
@@ -141,6 +143,12 @@ public:
   /// The state of every component, as soon as all have answered; empty when the deployment has
   /// ended.
   [[nodiscard]] std::future<std::vector<component_status>> status() const;
+
+  /// Reads the deployment file again and applies the differences, as `troupe reload` does
+  /// (docs/reload.md). Sessions and locks stay. A deployment that was made from text has no file.
+  [[nodiscard]] std::future<reload_report> reload(bool dry_run = false);
+  /// The same with another description. The settings of the start still apply.
+  [[nodiscard]] std::future<reload_report> reload(const yaml& edited, bool dry_run = false);
 
 private:
   friend class client;

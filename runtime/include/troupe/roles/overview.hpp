@@ -31,6 +31,8 @@ struct component {
   values facts;    ///< its status report
   values options;  ///< as used, defaults included, secrets left out
   values wires;    ///< wire and component
+  /// As `component_context::number`. After a reload it need not be the position in the report.
+  std::uint32_t number = 0;
 };
 
 struct report {

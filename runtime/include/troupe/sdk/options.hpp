@@ -66,6 +66,7 @@ struct option_spec {
   std::vector<std::string> choices;     ///< Of a `choice`, in the order shown to people.
   std::string example;                  ///< Shown in generated files instead of a default.
   bool is_secret = false;               ///< Its value is never shown.
+  bool is_reloadable = false;           ///< The running component takes a new value.
 
   static option_spec boolean(std::string name, std::string doc);
   static option_spec integer(std::string name, std::string doc);
@@ -101,6 +102,8 @@ struct option_spec {
   option_spec for_example(std::string value) &&;
   /// The value is never shown to anybody, because who knows it has power over the server.
   option_spec secret() &&;
+  /// `troupe reload` passes a new value to the running component, in an `sdk::reconfigure`.
+  option_spec reloadable() &&;
   /// Names what an integer counts.
   option_spec counted_in(std::string unit_name) &&;
 };

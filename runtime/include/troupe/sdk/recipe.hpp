@@ -132,6 +132,9 @@ protected:
   /// The client has dropped a capability. It is told that what this held is given back when all
   /// decisions have ended that this begins, and nothing keeps `releasing()` any more.
   virtual void on_released(std::uint64_t /*capability*/) {}
+  /// A reload has changed an option that is `reloadable()`. `context().options` keeps the values of
+  /// the start. A change of any other option restarts the recipe.
+  virtual void on_reconfigure(const option_values& /*options*/) {}
   /// For the status of the component, beside what is told of every recipe.
   virtual void add_facts(std::vector<std::pair<std::string, std::string>>& /*facts*/) {}
 
@@ -198,6 +201,8 @@ private:
   };
 
   void attached(std::uint64_t client);
+  void claim_mount();
+  void take_options(const option_values& options);
   void serving_changed(const role::broadcast::serving_changed& message);
   void set_watch();
   void watch_set();
@@ -228,7 +233,8 @@ private:
   component_context context_;
   const std::string mount_;
   const std::string title_;  ///< component and mount, for logs and `hung_`
-  const std::size_t max_calls_, max_calls_per_session_, max_decisions_;
+  std::size_t max_calls_, max_calls_per_session_, max_decisions_;
+  std::uint64_t max_mount_bytes_ = context_.options.bytes("max_mount_bytes");
   const role::coordinator::actor coordinator_;
   const role::broadcast::actor broadcast_;
   const role::recipe::host host_;
