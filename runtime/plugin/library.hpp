@@ -18,4 +18,20 @@ result<const troupe_plugin_info*, refusal> open_library(const std::string& path,
                                                         const std::string& shown,
                                                         const char* symbol = TROUPE_PLUGIN_SYMBOL);
 
+/// A plugin's library in this process.
+struct plugin_library {
+  const troupe_plugin_info* info = nullptr;
+  std::string digest;  ///< The `code_digest` of the file when the process first loaded it.
+};
+
+/// Like `open_library`, but later changes of the file do not affect the process. The same holds for
+/// the libraries that the plugin brings in, except the system's, which are replaced by renaming.
+result<plugin_library, refusal> open_plugin(const std::string& path, const std::string& shown);
+
+/// Whether the file at `path` is gone, or its code has another digest.
+bool code_differs(const std::string& path, const std::string& digest);
+
+/// The error for a refused library whose file has other code by now.
+refusal replaced_after_load(const std::string& shown);
+
 }  // namespace troupe::plugin

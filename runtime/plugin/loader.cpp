@@ -77,13 +77,15 @@ private:
   }
 
   void open(const std::string& path) {
-    const auto opened = open_library(path, shown_);
+    const auto opened = open_plugin(path, shown_);
     if (!opened) return refuse(opened.error());
-    const auto& info = **opened;
+    const auto& info = *opened->info;
     const auto wrong = examine(info, own_fingerprint(), shown_);
+    if (!wrong.empty() && code_differs(path, opened->digest))
+      return refuse(replaced_after_load(shown_));
     for (const auto& why : wrong)
       refuse(why);
-    if (wrong.empty()) admit({info.name, info.version, info.summary, path}, info);
+    if (wrong.empty()) admit({info.name, info.version, info.summary, path, opened->digest}, info);
   }
 
   /// The constant is sound; what remains is whether the plugin fits beside the others.
@@ -156,6 +158,10 @@ private:
 };
 
 }  // namespace
+
+bool file_has_changed(const loaded_plugin& plugin) {
+  return code_differs(plugin.path, plugin.digest);
+}
 
 std::vector<loaded_plugin> load_plugins(const std::vector<config::plugin_entry>& wanted,
                                         const std::string& base, const search_path& where,

@@ -17,7 +17,14 @@ struct loaded_plugin {
   std::string version;
   std::string summary;
   std::string path;  ///< absolute, without symbolic links
+  /// The SHA-256, in hex, of the code that this process runs. Debug information does not count.
+  std::string digest = {};
 };
+
+/// Whether the file at `plugin.path` is gone or differs from the code that the process runs. Reads
+/// the file. A process loads a path once: after the file was replaced, `load_plugins` still returns
+/// the first code with its version and digest, and only a restart loads the new file.
+[[nodiscard]] bool file_has_changed(const loaded_plugin& plugin);
 
 /// Loads each of `wanted` in order and adds its types to `types`, marked with its name. A plugin
 /// that does not fit adds none at all; every reason is reported at its entry. One file, and one
