@@ -29,6 +29,7 @@ struct PeerHello {
   founder @13 :Bool;           # No other server has the sender's history yet.
   origin @14 :PeerOrigin;
   probe @15 :Bool;             # The handshake only compares histories, and makes no link.
+  fault @16 :Data;             # Of a probe: a HandlerFault of the sender, which the proof covers.
 }
 
 struct PeerOrigin {
@@ -60,4 +61,22 @@ struct PeerRefusal {
   newestVersion @2 :UInt16;
   server @3 :UInt32;           # its id
   ensemble @4 :UInt64;         # The refusing server's ensemble id, or 0 if it has none.
+}
+
+struct HandlerFault {
+  # A plugin's handler crashed, hung or stalled. Also the content of a file `handler_fault.ID`
+  # (docs/formats.md). Both hold one segment, without a segment table.
+  id @0 :UInt64;
+  server @1 :UInt32;
+  outcome @2 :UInt8;           # 0 crashed, 1 hung, 2 slow
+  timeMs @3 :Int64;
+  plugin @4 :Data;
+  version @5 :Data;
+  mount @6 :Data;
+  kind @7 :UInt8;              # 0 call, 1 timer, 2 hook, 3 guard, 4 decision, 5 message
+  name @8 :Data;
+  timer @9 :Data;
+  session @10 :UInt64;
+  request @11 :UInt64;
+  cause @12 :Data;
 }

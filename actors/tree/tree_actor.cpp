@@ -59,14 +59,6 @@ std::size_t reap_limit(const sdk::option_values& values) {
 /// More transactions at once than any batch has: this server was away.
 constexpr std::size_t most_of_a_batch = 4096;
 
-/// It is made again at the next leader; here it is not, from now on.
-void decision_hangs(sdk::disk& disk, const std::string& name, const call_identity& asked_by) {
-  sdk::watchdog::end_process(
-      "decision_hangs",
-      {{"decision", sdk::title_of(name, asked_by)}, sdk::hung_calls::note(disk, name, asked_by)},
-      "decision_watchdog of tree.znode");
-}
-
 }  // namespace
 
 tree_actor::tree_actor(caf::actor_config& config, sdk::reactor_unit& home,
@@ -75,11 +67,9 @@ tree_actor::tree_actor(caf::actor_config& config, sdk::reactor_unit& home,
       storage_(context.wire<storage::actor>("storage")), clock_(context.ports.clock),
       timers_(context.ports.timers), reap_interval_(context.options.duration("reap_interval")),
       reap_limit_(reap_limit(context.options)),
-      tree_(options_of(context.options, context.ports.disk)), hung_(context.ports.disk),
-      watchdog_(context.options.duration("decision_watchdog"),
-                [&disk = context.ports.disk](const auto& name, const auto& asked_by) {
-                  decision_hangs(disk, name, asked_by);
-                }),
+      tree_(options_of(context.options, context.ports.disk)),
+      decision_owner_(
+          sdk::make_handler_owner(context, context.options.duration("decision_watchdog"))),
       all_metrics_(context.metrics), metrics_(*all_metrics_) {}
 
 caf::behavior tree_actor::make_behavior() {
@@ -235,11 +225,10 @@ void tree_actor::prepare(role::tree::prepare& message) {
 std::variant<txn, verdict> tree_actor::prepare_one(role::tree::request& asked, wall_time now,
                                                    const member_ruling* ruling) {
   auto* const decide = std::get_if<decide_op>(&asked.op);
-  if (decide && decide->what)
-    if (auto refusal = hung_.refusal_of(*decide->what)) decide->what = std::move(refusal);
   const auto keep = decide ? decide->what : nullptr;
-  std::optional<sdk::watchdog::watched> watched;
-  if (keep) watched.emplace(watchdog_, keep->name(), keep->asked_by());
+  std::optional<sdk::handler_scope> running;
+  if (keep)
+    running.emplace(*decision_owner_, sdk::handler_kind::decision, keep->name(), keep->asked_by());
   return tree_.preparing().prepare({asked.origin, asked.session, std::move(asked.who),
                                     asked.request_id, std::move(asked.op), asked.since, ruling},
                                    now);

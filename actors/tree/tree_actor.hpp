@@ -14,9 +14,8 @@
 #include <troupe/roles/storage.hpp>
 #include <troupe/roles/tree.hpp>
 #include <troupe/sdk/component_context.hpp>
-#include <troupe/sdk/hung_calls.hpp>
+#include <troupe/sdk/handler_scope.hpp>
 #include <troupe/sdk/log_budget.hpp>
-#include <troupe/sdk/watchdog.hpp>
 
 #include "actors/tree/codec/snapshot_codec.hpp"
 #include "actors/tree/codec/snapshot_stream.hpp"
@@ -107,8 +106,7 @@ private:
   courtesy courtesy_{clock_};
 
   tree tree_;
-  const sdk::hung_calls hung_;
-  sdk::watchdog watchdog_;
+  const std::shared_ptr<const sdk::handler_owner> decision_owner_;
   sdk::log_budget size_refusals_{1, std::chrono::seconds{10}};
   sdk::log_budget share_refusals_{1, std::chrono::seconds{10}};  ///< Of mounts and retry records.
   sdk::log_budget complaints_{20, std::chrono::seconds{1}};

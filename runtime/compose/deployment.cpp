@@ -2,12 +2,15 @@
 
 #include <utility>
 
+#include <troupe/sdk/fault_board.hpp>
 #include <troupe/version.hpp>
 
 namespace troupe::compose {
 
 deployment::deployment(const plan& what, std::vector<place> places, observer owner)
-    : info_{server_id{what.node_id}, what.data_dir, std::string{version}},
+    : info_{server_id{what.node_id}, what.data_dir, std::string{version},
+            std::make_shared<sdk::fault_board>(server_id{what.node_id},
+                                               places.front().ports->disk)},
       supervisor_(sdk::spawn_pinned<supervisor>(*places.front().unit, what, places, info_,
                                                 std::move(owner))) {}
 

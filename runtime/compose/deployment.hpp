@@ -33,6 +33,8 @@ public:
   /// Asks every component for its state.
   void collect_status(std::function<void(std::vector<component_status>)> answer);
 
+  [[nodiscard]] sdk::fault_board& faults() const noexcept { return *info_.faults; }
+
 private:
   const sdk::deployment_info info_;
   supervisor_handle supervisor_;

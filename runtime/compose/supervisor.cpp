@@ -8,9 +8,8 @@
 #include <caf/system_messages.hpp>
 
 #include <troupe/roles/recipe.hpp>
+#include <troupe/sdk/handler_scope.hpp>
 #include <troupe/sdk/log.hpp>
-
-#include "runtime/sdk/recipe_watchdog.hpp"
 
 namespace troupe::compose {
 
@@ -30,8 +29,8 @@ sdk::component_instance construct(const sdk::component_type& type,
                                   sdk::component_context& context) {
   if (type.gives.name != role::recipe::name || !context.options.has("watchdog"))
     return type.factory(context);
-  auto watchdog = sdk::recipe_watchdog(context);
-  const sdk::watchdog::watched running{watchdog, "its constructor"};
+  const auto owner = sdk::make_handler_owner(context, context.options.duration("watchdog"));
+  const sdk::handler_scope running{*owner, sdk::handler_kind::message, "its constructor"};
   return type.factory(context);
 }
 
@@ -96,6 +95,7 @@ void supervisor::make(std::size_t index) {
                                  info_,           {},
                                  target.metrics,  self<role::overview::actor>()};
   context.plugin = planned.type->plugin;
+  context.plugin_version = planned.type->plugin_version;
   context.type = planned.type->name;
   for (const auto& [wire, giver] : planned.wires) {
     const auto found = std::find_if(plan_.components.begin(), plan_.components.end(),

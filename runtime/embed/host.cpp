@@ -2,6 +2,8 @@
 
 #include <utility>
 
+#include <troupe/sdk/fault_board.hpp>
+
 namespace troupe::embed {
 namespace {
 
@@ -25,6 +27,7 @@ host::host(caf::actor_system& system, const compose::plan& what, compose::observ
     finished_.fulfiller->fulfill();
   };
   deployment_ = std::make_unique<compose::deployment>(what, places(system, what), std::move(owner));
+  deployment_->faults().set_directory(disk_.full_path(""));
 }
 
 host::~host() noexcept(false) {

@@ -124,6 +124,7 @@ private:
     for (const auto* type : own.all()) {
       auto copy = *type;
       copy.plugin = plugin.name;
+      copy.plugin_version = plugin.version;
       types_.add(std::move(copy));
     }
     return true;

@@ -8,7 +8,6 @@
 #include <troupe/sdk/reconfigure.hpp>
 
 #include "runtime/sdk/acl_inheritance.hpp"
-#include "runtime/sdk/recipe_watchdog.hpp"
 
 namespace troupe::sdk {
 
@@ -55,7 +54,7 @@ recipe_actor::counters::counters(sdk::metrics& made_by, const std::string& mount
 recipe_actor::recipe_actor(caf::actor_config& config, reactor_unit& home,
                            component_context& context, blob schema, blob console_page)
     : pinned_actor(config, home, context.number, context.supervisor), context_(context),
-      mount_(context.options.text("mount")), title_(recipe_title(context)),
+      mount_(context.options.text("mount")), title_(context.name + " at " + mount_),
       max_calls_(count_of(context, "max_calls")),
       max_calls_per_session_(count_of(context, "max_calls_per_session")),
       max_decisions_(count_of(context, "max_decisions")),
@@ -63,7 +62,18 @@ recipe_actor::recipe_actor(caf::actor_config& config, reactor_unit& home,
       broadcast_(context.wire<role::broadcast::actor>("broadcast")),
       host_(context.wire<role::recipe::host>("host")), schema_(std::move(schema)),
       console_page_(std::move(console_page)), counters_(*context.metrics, mount_),
-      throttled_lines_(5, 1s), hung_(context.ports.disk), watchdog_(recipe_watchdog(context)) {}
+      throttled_lines_(5, 1s),
+      owner_(make_handler_owner(context, context.options.duration("watchdog"))) {}
+
+recipe_actor::resume_result recipe_actor::resume(caf::execution_unit* unit,
+                                                 std::size_t max_messages) {
+  auto result = resume_later;
+  for (std::size_t i = 0; i < max_messages && result == resume_later; ++i) {
+    const handler_scope running{*owner_, handler_kind::message, "a message"};
+    result = pinned_actor::resume(unit, 1);
+  }
+  return result;
+}
 
 caf::behavior recipe_actor::make_behavior() {
   using namespace role;
@@ -72,12 +82,13 @@ caf::behavior recipe_actor::make_behavior() {
       [this](const coordinator::transacted& m) { transacted(m); },
       [this](const coordinator::event& m) {
         saw(m.zxid);
-        if (leads_) guarded("on_change", [&] { on_change({m.kind, m.path, m.zxid}); });
+        if (!leads_) return;
+        guarded(handler_kind::hook, "on_change", [&] { on_change({m.kind, m.path, m.zxid}); });
       },
       [this](const role::recipe::call& m) { take(m); },
       [this](const role::recipe::cancel& m) {
         if (const auto call = find(m.from, m.number))
-          guarded("on_cancel", [&] { on_cancel(*call); });
+          guarded(handler_kind::hook, "on_cancel", [&] { on_cancel(*call); });
         else if (take_early(m.from, m.number))
           tell(m.from, {m.number, error_code::operation_timeout, "the call was given up", {}, {}});
       },
@@ -85,7 +96,7 @@ caf::behavior recipe_actor::make_behavior() {
         const auto call = find(m.from, m.number);
         if (!call) return void(take_early(m.from, m.number));
         take_call(*call);
-        guarded("on_forget", [&] { on_forget(*call); });
+        guarded(handler_kind::hook, "on_forget", [&] { on_forget(*call); });
       },
       [this](const role::recipe::released& m) { take(m); },
       [this](const coordinator::read_done& m) { read_done(m); },
@@ -143,7 +154,7 @@ void recipe_actor::take_options(const option_values& options) {
   max_decisions_ = static_cast<std::size_t>(options.integer("max_decisions"));
   max_mount_bytes_ = options.bytes("max_mount_bytes");
   if (client_ != 0) claim_mount();
-  guarded("on_reconfigure", [&] { on_reconfigure(options); });
+  guarded(handler_kind::hook, "on_reconfigure", [&] { on_reconfigure(options); });
 }
 
 void recipe_actor::serving_changed(const role::broadcast::serving_changed& message) {
@@ -191,7 +202,7 @@ void recipe_actor::read_done(const coordinator::read_done& message) {
 void recipe_actor::watch_set() {
   leads_ = true;
   lead_ = std::make_shared<time_of_leading>(time_of_leading{true, lead_->seen});
-  guarded("on_leader", [this] { on_leader(true); });
+  guarded(handler_kind::hook, "on_leader", [this] { on_leader(true); });
   for (const auto& one : std::exchange(early_, {}))
     run(one);
 }
@@ -208,7 +219,7 @@ void recipe_actor::lose_lead() {
       client_, 0, {}, {}, remove_watches_op{mount_, watch_selector::persistent_recursive}});
   watch_whole_tree(false);
   deciding_.clear();
-  guarded("on_leader", [this] { on_leader(false); });
+  guarded(handler_kind::hook, "on_leader", [this] { on_leader(false); });
   while (!calls_.empty())
     refuse(calls_.begin()->first, error_code::not_leader, why);
 }
@@ -241,7 +252,7 @@ void recipe_actor::transacted(const coordinator::transacted& message) {
   deciding_.erase(found);
   count_decision(message.error);
   asked_by_ = one.asked_by;
-  guarded("a decision's outcome", [&] { one.then(message); });
+  guarded(handler_kind::message, "a decision's outcome", [&] { one.then(message); });
   asked_by_ = {};
 }
 
@@ -264,7 +275,7 @@ timer recipe_actor::after(nanoseconds delay, std::function<void()> callback) {
   return context_.ports.timers.after(delay,
                                      [this, body = std::move(callback), asked_by = asked_by_] {
                                        asked_by_ = asked_by;
-                                       guarded("a timer", body);
+                                       guarded(handler_kind::message, "a timer", body);
                                        asked_by_ = {};
                                      });
 }
@@ -278,7 +289,7 @@ void recipe_actor::report_status(std::uint64_t token) {
   if (methods_.contains({role::recipe::page_interface, 0})) facts.emplace_back("page", mount_);
   counters_.calls_open.set(calls_.size() + early_.size());
   counters_.decisions_open.set(deciding_.size());
-  guarded("add_facts", [&] { add_facts(facts); });
+  guarded(handler_kind::message, "add_facts", [&] { add_facts(facts); });
   supervisor_.send(role::component::status_report{token, number_, std::move(facts)});
 }
 

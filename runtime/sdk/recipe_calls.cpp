@@ -11,7 +11,7 @@
 #include <troupe/sdk/log.hpp>
 #include <troupe/sdk/recipe.hpp>
 
-#include "runtime/sdk/recipe_watchdog.hpp"
+#include "runtime/sdk/faults/scoped_guard.hpp"
 
 namespace troupe::sdk {
 namespace {
@@ -60,9 +60,10 @@ private:
 
 }  // namespace
 
-void recipe_actor::guarded(std::string_view what, const std::function<void()>& body) {
+void recipe_actor::guarded(handler_kind kind, std::string_view what,
+                           const std::function<void()>& body) {
   try {
-    const watchdog::watched running{watchdog_, what, asked_by_};
+    const handler_scope running{*owner_, kind, what, asked_by_};
     body();
   } catch (...) {
     fail("the recipe at " + mount_ + " threw in " + std::string{what} + ": " +
@@ -71,7 +72,7 @@ void recipe_actor::guarded(std::string_view what, const std::function<void()>& b
 }
 
 void recipe_actor::guard(std::shared_ptr<const mount_guard> how) {
-  guard_ = how ? watched_guard(std::move(how), context_) : nullptr;
+  guard_ = how ? faults::with_scopes(std::move(how), owner_) : nullptr;
 }
 
 void recipe_actor::serve(recipe_method what, handler how) {
@@ -113,7 +114,7 @@ void recipe_actor::take(const role::recipe::released& message) {
     const auto error = lead->lasts ? error_code::ok : error_code::not_leader;
     return role::recipe::answered{0, error, {}, {}, {}, lead->seen};
   });
-  if (leads_) guarded("on_released", [&] { on_released(message.capability); });
+  if (leads_) guarded(handler_kind::hook, "on_released", [&] { on_released(message.capability); });
   releasing_.reset();
 }
 
@@ -150,9 +151,7 @@ void recipe_actor::run(const role::recipe::call& message) {
   numbers_[{message.from.pointer().get(), message.number}] = number;
   called.calls.add();
   try {
-    if (hung_.contains(title_, asked_by_))
-      throw std::runtime_error{"it hung for this call before, and ended the server"};
-    const watchdog::watched running{watchdog_, called.name, asked_by_};
+    const handler_scope running{*owner_, handler_kind::call, called.name, asked_by_};
     called.how({number, message.capability, message.session, message.who, message.params,
                 message.request_id, message.scope});
   } catch (const bad_call& wrong) {
@@ -175,10 +174,9 @@ void recipe_actor::go_on_with(std::uint64_t call, const std::function<void()>& r
   const auto found = calls_.find(call);
   const auto before = asked_by_;
   if (found != calls_.end()) asked_by_ = found->second.identity;
-  watchdog_.is_for(asked_by_);
+  const handler_scope running{asked_by_};
   rest();
   asked_by_ = before;
-  watchdog_.is_for(asked_by_);
 }
 
 std::optional<std::uint64_t> recipe_actor::find(const role::recipe::caller& from,

@@ -6,6 +6,7 @@
 #include <utility>
 #include <vector>
 
+#include <troupe/sdk/fault_board.hpp>
 #include <troupe/testing/sim_deployment.hpp>
 
 namespace troupe::testing {
@@ -230,6 +231,15 @@ void sim_ensemble::crash(std::uint32_t member) { state_->at(member).server->cras
 void sim_ensemble::restart(std::uint32_t member) { state_->start(member); }
 void sim_ensemble::isolate(std::uint32_t member) { state_->isolate(member, true); }
 void sim_ensemble::pause(std::uint32_t member) { state_->at(member).server->pause(); }
+
+sdk::fault_notice sim_ensemble::inject_fault(std::uint32_t member, const sdk::fault_notice& notice,
+                                             bool lost) {
+  auto sent = server(member).inject_fault(notice);
+  if (lost || state_->at(member).isolated) return sent;
+  for (const auto& other : state_->members)
+    if (other.server->running() && !other.isolated) other.server->fault_board().add(sent);
+  return sent;
+}
 
 void sim_ensemble::disturb(nanoseconds length, nanoseconds longest) {
   state_->longest_fault = std::max(longest, shortest_fault + 1ns);

@@ -8,10 +8,12 @@
 #include <caf/actor_system_config.hpp>
 
 #include <troupe/base/check.hpp>
+#include <troupe/sdk/fault_board.hpp>
 
 #include "runtime/compose/deployment.hpp"
 #include "runtime/reactor/loop_timers.hpp"
 #include "runtime/reactor/run_queue.hpp"
+#include "runtime/sdk/faults/notice_files.hpp"
 #include "runtime/testing/pausable_timer.hpp"
 
 namespace troupe::testing {
@@ -147,6 +149,26 @@ public:
   void move_to(const std::string& host) override {
     TROUPE_CHECK(!running(), "a machine moves when it is down");
     host_ = host;
+  }
+
+  sdk::fault_notice inject_fault(const sdk::fault_notice& fault) override {
+    auto notice = fault;
+    notice.id = world_.random() | 1U;
+    notice.server = fault_board().self();
+    notice.time = clock_.wall();
+    if (notice.outcome == sdk::fault_outcome::slow) {
+      fault_board().add(notice);
+      return notice;
+    }
+    // As in a real server, a disk that fails does not keep the process alive.
+    (void)sdk::faults::store_notice(disk_, notice);
+    crash();
+    return notice;
+  }
+
+  [[nodiscard]] sdk::fault_board& fault_board() override {
+    TROUPE_CHECK(running(), "only a running server has notices");
+    return process_->deployment->faults();
   }
 
   [[nodiscard]] bool running() const override { return process_ && !process_->ended; }

@@ -50,6 +50,7 @@ void timer_driver::poll() {
           if (handler == handlers->timers.end())
             txn::refuse(error_code::unimplemented, "no handler is named " + first->work.handler);
           remove_timer(in, first->id);
+          const handler_scope running{handler_kind::timer, handler->first, first->id};
           handler->second(in, first->work.key);
           found->writes = in.writes();
         },

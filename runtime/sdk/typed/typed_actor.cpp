@@ -22,6 +22,7 @@ constexpr std::size_t page_of_tree_bytes = std::size_t{2} << 20U;
 
 /// Runs a handler, and turns what it throws about its input into refusals.
 blob run_handler(const recipe::served& method, txn& in, const blob& params) {
+  const handler_scope running{handler_kind::call, method.method.name};
   try {
     return method.run(in, params);
   } catch (const bad_call& wrong) {
@@ -256,8 +257,9 @@ void typed_actor::take_changes(role::tree::changes& page) {
 
 void typed_actor::decide(std::string name, work what, completion then) {
   transact(
-      std::move(name),
-      [body = std::move(what), top = mount()](decision_tree& tree) {
+      name,
+      [name, body = std::move(what), top = mount()](decision_tree& tree) {
+        const handler_scope running{handler_kind::hook, name};
         txn in{tree, top};
         body(in);
         return in.take_after_commit();

@@ -17,11 +17,15 @@
 
 namespace troupe::sdk {
 
+class fault_board;
+
 /// Facts about the whole deployment that some components report.
 struct deployment_info {
   server_id server;
   std::string data_dir;
   std::string version;
+  /// See <troupe/sdk/fault_board.hpp>. Null only in tests that make a component by hand.
+  std::shared_ptr<fault_board> faults = {};
 };
 
 /// Everything that a component is made from. The references outlive the component.
@@ -42,6 +46,7 @@ struct component_context {
   std::string plugin = {};
   /// The name of the component's type, such as "recipe.lock".
   std::string type = {};
+  std::string plugin_version = {};  ///< Of `plugin`.
 
   /// The wired component in the role's typed handle. The composer has compared role and version.
   template <class Handle>

@@ -65,6 +65,7 @@ struct component_type {
   /// whatever the plugin wrote here.
   std::string plugin = {};
   server_check check_for_server = {};  ///< May be empty.
+  std::string plugin_version = {};     ///< Of `plugin`. The loader sets it.
 };
 
 /// "did you mean": the candidate nearest to a mistyped word, or an empty string if none is near.

@@ -25,9 +25,8 @@
 #include <troupe/sdk/component_type.hpp>
 #include <troupe/sdk/embedded_page.hpp>
 #include <troupe/sdk/embedded_schema.hpp>
-#include <troupe/sdk/hung_calls.hpp>
+#include <troupe/sdk/handler_scope.hpp>
 #include <troupe/sdk/log_budget.hpp>
-#include <troupe/sdk/watchdog.hpp>
 
 namespace troupe::sdk {
 
@@ -94,6 +93,8 @@ public:
 
   caf::behavior make_behavior() override;
   void on_exit() override;
+  /// Runs each message in a `handler_scope`, also one that a subclass's behaviour takes.
+  resume_result resume(caf::execution_unit* unit, std::size_t max_messages) override;
 
 protected:
   using handler = std::function<void(const recipe_call&)>;
@@ -160,7 +161,7 @@ protected:
   /// Calls back once, on this actor's thread, unless the handle is destroyed before.
   [[nodiscard]] timer after(nanoseconds delay, std::function<void()> callback);
   /// Runs `rest` now, as a part of an open call that its handler has put off. If that hangs, or a
-  /// decision that it begins, the call is known again after the restart. What it throws is thrown
+  /// decision that it begins, the notice of the fault names the call. What it throws is thrown
   /// on; a call that is not open any more changes nothing.
   void go_on_with(std::uint64_t call, const std::function<void()>& rest);
 
@@ -227,12 +228,12 @@ private:
   void submit(std::shared_ptr<const decision> what, finish_decision then);
   void transacted(const role::coordinator::transacted& message);
   void read_done(const role::coordinator::read_done& message);
-  void guarded(std::string_view what, const std::function<void()>& body);
+  void guarded(handler_kind kind, std::string_view what, const std::function<void()>& body);
   void report_status(std::uint64_t token);
 
   component_context context_;
   const std::string mount_;
-  const std::string title_;  ///< component and mount, for logs and `hung_`
+  const std::string title_;  ///< component and mount, for logs
   std::size_t max_calls_, max_calls_per_session_, max_decisions_;
   std::uint64_t max_mount_bytes_ = context_.options.bytes("max_mount_bytes");
   const role::coordinator::actor coordinator_;
@@ -268,8 +269,7 @@ private:
   timer retry_;
   const counters counters_;
   log_budget throttled_lines_;
-  const hung_calls hung_;
-  watchdog watchdog_;  ///< its thread ends before all that it looks at
+  const std::shared_ptr<const handler_owner> owner_;
 };
 
 /// Needs and options that every recipe has: to be put before a type's own.
@@ -329,10 +329,13 @@ private:
 template <class F, class T>
 class function_decision final : public decision {
 public:
-  function_decision(std::string what, std::string mount, call_identity asked_by, F f)
-      : what_(std::move(what)), mount_(std::move(mount)), asked_by_(asked_by), f_(std::move(f)) {}
+  function_decision(const std::string& title, const std::string& what,
+                    std::shared_ptr<const handler_owner> owner, call_identity asked_by, F f)
+      : what_(title + ": " + what), own_name_(std::string_view{what_}.substr(title.size() + 2)),
+        owner_(std::move(owner)), asked_by_(asked_by), f_(std::move(f)) {}
   [[nodiscard]] blob decide(decision_tree& tree) const override {
-    mount_tree inside{tree, mount_};
+    const handler_scope running{*owner_, handler_kind::decision, own_name_, asked_by_};
+    mount_tree inside{tree, owner_->mount};
     value_.reset();
     about_ = {};
     value_.emplace(f_(static_cast<decision_tree&>(inside)));
@@ -345,7 +348,9 @@ public:
   [[nodiscard]] const refusal_facts& about() const noexcept { return about_; }
 
 private:
-  const std::string what_, mount_;
+  const std::string what_;
+  const std::string_view own_name_;  ///< The end of `what_`, without the recipe's title.
+  const std::shared_ptr<const handler_owner> owner_;
   const call_identity asked_by_;
   const F f_;
   mutable std::optional<T> value_;
@@ -357,7 +362,7 @@ private:
 template <class F, class Then>
 void recipe_actor::transact(std::string what, F f, Then then) {
   using T = std::invoke_result_t<const F&, decision_tree&>;
-  auto made = std::make_shared<const detail::function_decision<F, T>>(title_ + ": " + what, mount_,
+  auto made = std::make_shared<const detail::function_decision<F, T>>(title_, what, owner_,
                                                                       asked_by_, std::move(f));
   const auto* const one = made.get();
   using transacted_message = role::coordinator::transacted;

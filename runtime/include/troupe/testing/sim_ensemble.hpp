@@ -81,6 +81,10 @@ public:
   void isolate(std::uint32_t member);
   /// Its process stands still until faults end.
   void pause(std::uint32_t member);
+  /// `sim_server::inject_fault`, and the other running members get the notice at once, unless it
+  /// is `lost` or they are cut off. To stall the member after a `slow` notice, `pause` it.
+  sdk::fault_notice inject_fault(std::uint32_t member, const sdk::fault_notice& notice,
+                                 bool lost = false);
 
   /// For so long, one thing after another happens to a minority of members: their power goes, they
   /// are paused, or cut off. It happens while the world is run by this object or its clients.

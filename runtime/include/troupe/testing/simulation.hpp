@@ -17,6 +17,11 @@ struct plan;
 struct component_status;
 }  // namespace troupe::compose
 
+namespace troupe::sdk {
+class fault_board;
+struct fault_notice;
+}  // namespace troupe::sdk
+
 namespace troupe::testing {
 
 /// A simulated machine that runs one deployment. Its disk and its host name outlive crashes.
@@ -43,6 +48,13 @@ public:
   virtual void slow_workers(nanoseconds most) = 0;
   /// From its next start on the machine has this name in the network. The server must be down.
   virtual void move_to(const std::string& host) = 0;
+
+  /// Acts as if a handler of the running process had this fault: a `slow` notice becomes pending,
+  /// and any other is stored and crashes the server. No other server gets the notice before the
+  /// restart. Returns it with id, server and time.
+  virtual sdk::fault_notice inject_fault(const sdk::fault_notice& notice) = 0;
+  /// The notices of the running process.
+  [[nodiscard]] virtual sdk::fault_board& fault_board() = 0;
 
   [[nodiscard]] virtual bool running() const = 0;  ///< a process exists
   [[nodiscard]] virtual bool ready() const = 0;    ///< and every component works

@@ -1,0 +1,120 @@
+/// Notices of plugin handlers that crashed, hung or stalled on any member (docs/plugin-faults.md).
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <deque>
+#include <functional>
+#include <mutex>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include <troupe/base/ids.hpp>
+#include <troupe/roles/handle.hpp>
+#include <troupe/sdk/handler_scope.hpp>
+
+namespace troupe::sdk {
+
+class disk;
+
+/// The numbers are stored and sent.
+enum class fault_outcome : std::uint8_t {
+  crashed = 0,  ///< A fatal signal. The process has ended.
+  hung = 1,     ///< The watchdog's limit. The process has ended; a `slow` notice came before.
+  slow = 2,     ///< The handler may cost its server the lead. The process goes on.
+};
+
+std::string_view name_of(fault_outcome outcome) noexcept;
+std::string_view name_of(handler_kind kind) noexcept;
+
+/// One fault. The fields mean what they do in `handler_owner` and `handler_scope`. A text that is
+/// longer than 1,024 bytes is cut.
+struct fault_notice {
+  std::uint64_t id = 0;  ///< Random and never zero. Every delivery of one notice has the same id.
+  server_id server = {};  ///< The reporter: the server on which the handler ran.
+  fault_outcome outcome = fault_outcome::crashed;
+  wall_time time = {};  ///< By the reporter's clock.
+  std::string plugin = {};
+  std::string version = {};
+  std::string mount = {};
+  handler_kind kind = handler_kind::call;
+  std::string name = {};
+  std::string timer = {};
+  call_identity call = {};  ///< All zero if the handler ran for no call.
+  std::string cause = {};   ///< For people, such as "SIGFPE".
+  friend bool operator==(const fault_notice&, const fault_notice&) = default;
+};
+
+/// The format of files and of messages between members: `HandlerFault` in peer.capnp.
+std::string encode(const fault_notice& notice);
+/// Returns nothing if the bytes are corrupt, or have an outcome or kind of a later release.
+std::optional<fault_notice> decode_fault_notice(std::string_view bytes);
+
+/// Returns the notice that a fault of this thread's running handler would cause, without id, server
+/// and time. Nothing outside a handler. Tests pass it to `sim_ensemble::inject_fault`.
+std::optional<fault_notice> describe_running_handler(fault_outcome outcome);
+
+/// Holds the notices that this server knows of until a component acknowledges them. Components
+/// find it in `component_context::deployment`. Every function may be called on any thread.
+///
+/// A member that is reachable gets a notice before the reporter ends or loses the lead. The
+/// reporter also stores notices other than `slow` in its data directory. After a restart they are
+/// pending again before any component is made, and are sent to the other members again. A notice
+/// can therefore arrive late and repeatedly: replicated state must count each id once.
+class fault_board {
+public:
+  using listener = handle<fault_notice>;
+  /// Beyond this number, the oldest `slow` notice is dropped, or else the oldest of all.
+  static constexpr std::size_t max_pending = 64;
+
+  /// Loads the stored notices. `disk` is the data directory, and must outlive all other calls.
+  fault_board(server_id self, sdk::disk& disk);
+
+  /// Returns the pending notices of all mounts, oldest first, and sends `to` each later one. The
+  /// board does not keep the listener alive.
+  std::vector<fault_notice> subscribe(const listener& to);
+  [[nodiscard]] std::vector<fault_notice> pending() const;
+  /// The notice has had its effect on the replicated state, or needs none. It is pending no more,
+  /// is ignored if it arrives at this process again, and its file is deleted. Acknowledge on every
+  /// member, because only the reporter has the file.
+  void acknowledge(std::uint64_t id);
+
+  // ---------------------------------------------------------------- for the server
+
+  /// Makes the notice pending and tells the listeners. Returns false if its id is known.
+  bool add(const fault_notice& notice);
+  [[nodiscard]] server_id self() const noexcept { return self_; }
+  /// The data directory as the operating system names it. Empty in the simulator, which reports no
+  /// stalls because its time is virtual.
+  [[nodiscard]] const std::string& directory() const noexcept { return directory_; }
+  /// Call before the reactors run.
+  void set_directory(std::string path) { directory_ = std::move(path); }
+  [[nodiscard]] sdk::disk& disk() const noexcept { return disk_; }
+
+  /// Lowers the time after which a handler is `slow`.
+  void limit_stalls(nanoseconds limit);
+  [[nodiscard]] nanoseconds stall_limit() const;
+
+  /// Sends a notice to the other members without any reactor, and returns those that took it.
+  /// It blocks for `timeout` at most, and owns all that it uses.
+  using courier = std::function<std::vector<server_id>(const fault_notice&, nanoseconds timeout)>;
+  void set_courier(courier sender);
+  [[nodiscard]] courier current_courier() const;
+
+private:
+  const server_id self_;
+  sdk::disk& disk_;
+  std::string directory_;
+  mutable std::mutex mutex_;
+  std::vector<fault_notice> pending_;
+  std::deque<std::uint64_t> acknowledged_;  ///< The newest ids only.
+  std::vector<caf::weak_actor_ptr> listeners_;
+  nanoseconds stall_limit_ = std::chrono::seconds{1};
+  courier courier_;
+};
+
+}  // namespace troupe::sdk
+
+TROUPE_MESSAGE(troupe::sdk::fault_notice)

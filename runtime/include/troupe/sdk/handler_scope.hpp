@@ -1,0 +1,83 @@
+/// Marks the plugin code that a thread runs, so that a crash, hang or stall has a name.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <string>
+#include <string_view>
+
+#include <troupe/base/decision.hpp>
+#include <troupe/base/time.hpp>
+
+namespace troupe::sdk {
+
+class fault_board;
+struct component_context;
+
+/// The numbers are stored and sent. The comments say what the handler's name is.
+enum class handler_kind : std::uint8_t {
+  call = 0,      ///< The method.
+  timer = 1,     ///< The name under which the typed SDK registered the timer or batch handler.
+  hook = 2,      ///< `receive`, a name given to `leader_context::decide`, or `on_change` etc.
+  guard = 3,     ///< The function of `mount_guard`, except `receive`.
+  decision = 4,  ///< The name given to `recipe_actor::transact`, or `decision::name`.
+  message = 5,   ///< Other code on a recipe's actor: "a timer", "its constructor" and so on.
+};
+
+/// The component whose handlers run. It does not change while a `handler_scope` refers to it.
+struct handler_owner {
+  std::string plugin;   ///< Empty for a built-in component.
+  std::string version;  ///< Of the plugin; empty if the type came from no library.
+  std::string component;
+  std::string mount;  ///< Empty for the tree, which owns the decisions that no recipe makes.
+  /// A handler that runs for this long has hung. Zero: never. Of nested scopes, the outermost
+  /// one's limit applies.
+  nanoseconds limit{0};
+  std::shared_ptr<fault_board> board;  ///< Receives the notices. May be null.
+  /// For `sdk::watchdog`: called with the handler's name instead of ending the process.
+  std::function<void(const std::string&)> on_hang;
+  std::shared_ptr<const void> watchdog;  ///< Keeps the process's watchdog thread running.
+};
+
+/// Returns the owner of a component's handlers, and starts the watchdog thread if none runs.
+std::shared_ptr<const handler_owner> make_handler_owner(const component_context& context,
+                                                        nanoseconds limit);
+
+/// While it exists, its thread runs the named handler. Scopes nest, and the innermost one gets the
+/// blame. A scope takes no lock and allocates nothing, so the owner and the texts must outlive it.
+class handler_scope {
+public:
+  struct description {
+    const handler_owner* owner = nullptr;
+    handler_kind kind = handler_kind::message;
+    std::string_view name;
+    std::string_view timer;  ///< The timer's id, for the kind `timer`.
+    call_identity call;
+  };
+
+  /// Without a `call`, the scope keeps that of the enclosing scope.
+  handler_scope(const handler_owner& owner, handler_kind kind, std::string_view name,
+                const call_identity& call = {}) noexcept;
+  /// Names a part of the enclosing scope, and keeps its owner and call. Does nothing without one.
+  handler_scope(handler_kind kind, std::string_view name, std::string_view timer = {}) noexcept;
+  /// Continues the enclosing scope for another call.
+  explicit handler_scope(const call_identity& call) noexcept;
+  ~handler_scope();
+  handler_scope(const handler_scope&) = delete;
+  handler_scope& operator=(const handler_scope&) = delete;
+
+  [[nodiscard]] const description& handler() const noexcept { return handler_; }
+  [[nodiscard]] const handler_scope* outer() const noexcept { return outer_; }
+  /// Differs between any two scopes of one thread.
+  [[nodiscard]] std::uint64_t serial() const noexcept { return serial_; }
+
+private:
+  void enter() noexcept;
+
+  const handler_scope* const outer_;
+  description handler_;
+  std::uint64_t serial_ = 0;  ///< Zero if the scope does nothing.
+};
+
+}  // namespace troupe::sdk

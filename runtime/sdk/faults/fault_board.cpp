@@ -1,0 +1,95 @@
+#include <troupe/sdk/fault_board.hpp>
+
+#include <algorithm>
+#include <utility>
+
+#include "runtime/sdk/faults/notice_files.hpp"
+
+namespace troupe::sdk {
+namespace {
+
+constexpr std::size_t max_acknowledged = 1024;
+
+}  // namespace
+
+std::string_view name_of(fault_outcome outcome) noexcept {
+  constexpr std::string_view names[] = {"crashed", "hung", "slow"};
+  return names[static_cast<std::size_t>(outcome)];
+}
+
+std::string_view name_of(handler_kind kind) noexcept {
+  constexpr std::string_view names[] = {"call", "timer", "hook", "guard", "decision", "message"};
+  return names[static_cast<std::size_t>(kind)];
+}
+
+fault_board::fault_board(server_id self, sdk::disk& disk)
+    : self_(self), disk_(disk), pending_(faults::load_notices(disk)) {}
+
+std::vector<fault_notice> fault_board::subscribe(const listener& to) {
+  const std::lock_guard lock{mutex_};
+  // Locking a listener here could make this thread destroy it while it holds the mutex.
+  std::erase_if(listeners_, [](const auto& one) { return one.get()->strong_refs == 0; });
+  if (to) listeners_.emplace_back(to.pointer().get());
+  return pending_;
+}
+
+std::vector<fault_notice> fault_board::pending() const {
+  const std::lock_guard lock{mutex_};
+  return pending_;
+}
+
+void fault_board::acknowledge(std::uint64_t id) {
+  {
+    const std::lock_guard lock{mutex_};
+    if (std::ranges::find(acknowledged_, id) != acknowledged_.end()) return;
+    if (acknowledged_.size() == max_acknowledged) acknowledged_.pop_front();
+    acknowledged_.push_back(id);
+    const auto found = std::ranges::find(pending_, id, &fault_notice::id);
+    if (found == pending_.end()) return;
+    const bool is_stored = found->outcome != fault_outcome::slow;
+    pending_.erase(found);
+    if (!is_stored) return;
+  }
+  faults::remove_notice(disk_, id);
+}
+
+bool fault_board::add(const fault_notice& notice) {
+  std::vector<caf::weak_actor_ptr> listeners;
+  {
+    const std::lock_guard lock{mutex_};
+    if (std::ranges::find(pending_, notice.id, &fault_notice::id) != pending_.end() ||
+        std::ranges::find(acknowledged_, notice.id) != acknowledged_.end())
+      return false;
+    if (pending_.size() == max_pending) {
+      const auto slow = std::ranges::find(pending_, fault_outcome::slow, &fault_notice::outcome);
+      pending_.erase(slow == pending_.end() ? pending_.begin() : slow);
+    }
+    pending_.push_back(notice);
+    listeners = listeners_;
+  }
+  for (const auto& one : listeners)
+    listener{one.lock()}.send(notice);
+  return true;
+}
+
+void fault_board::limit_stalls(nanoseconds limit) {
+  const std::lock_guard lock{mutex_};
+  stall_limit_ = std::min(stall_limit_, limit);
+}
+
+nanoseconds fault_board::stall_limit() const {
+  const std::lock_guard lock{mutex_};
+  return stall_limit_;
+}
+
+void fault_board::set_courier(courier sender) {
+  const std::lock_guard lock{mutex_};
+  courier_ = std::move(sender);
+}
+
+fault_board::courier fault_board::current_courier() const {
+  const std::lock_guard lock{mutex_};
+  return courier_;
+}
+
+}  // namespace troupe::sdk

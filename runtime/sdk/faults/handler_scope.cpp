@@ -1,0 +1,127 @@
+#include <troupe/sdk/handler_scope.hpp>
+
+#include <unistd.h>
+
+#include <thread>
+
+#include <troupe/sdk/component_context.hpp>
+
+#include "runtime/sdk/faults/notice_view.hpp"
+#include "runtime/sdk/faults/thread_slot.hpp"
+
+namespace troupe::sdk {
+namespace {
+
+using faults::thread_slot;
+
+std::atomic<thread_slot*> all_slots{nullptr};
+/// This model never allocates, so a signal handler may read the variable.
+[[gnu::tls_model("initial-exec")]] thread_local thread_slot* slot_of_thread = nullptr;
+
+thread_slot& take_free_slot() {
+  for (auto* slot = all_slots.load(); slot != nullptr; slot = slot->next)
+    if (!slot->taken.exchange(true)) return *slot;
+  auto* const slot = new thread_slot;
+  slot->next = all_slots;
+  while (!all_slots.compare_exchange_weak(slot->next, slot)) {}
+  return *slot;
+}
+
+/// Holds a slot for the life of a thread.
+class slot_lease {
+public:
+  slot_lease() : slot_(take_free_slot()) {
+    slot_.thread_id = ::gettid();
+    slot_.thread = ::pthread_self();
+    slot_of_thread = &slot_;
+  }
+  ~slot_lease() {
+    slot_of_thread = nullptr;
+    slot_.taken = false;
+  }
+  slot_lease(const slot_lease&) = delete;
+  slot_lease& operator=(const slot_lease&) = delete;
+
+private:
+  thread_slot& slot_;
+};
+
+const handler_scope* innermost_scope() noexcept {
+  return slot_of_thread != nullptr ? slot_of_thread->innermost.load(std::memory_order_relaxed)
+                                   : nullptr;
+}
+
+}  // namespace
+
+thread_slot* faults::first_slot() noexcept { return all_slots; }
+thread_slot* faults::own_slot() noexcept { return slot_of_thread; }
+
+const handler_scope* faults::handler_around(const handler_scope* scope) noexcept {
+  while (scope != nullptr && scope->handler().owner->on_hang)
+    scope = scope->outer();
+  return scope;
+}
+
+handler_scope::handler_scope(const handler_owner& owner, handler_kind kind, std::string_view name,
+                             const call_identity& call) noexcept
+    : outer_(innermost_scope()), handler_{&owner, kind, name, {}, call} {
+  if (outer_ != nullptr && call == call_identity{}) handler_.call = outer_->handler_.call;
+  enter();
+}
+
+handler_scope::handler_scope(handler_kind kind, std::string_view name,
+                             std::string_view timer) noexcept
+    : outer_(innermost_scope()) {
+  const auto* const whole = faults::handler_around(outer_);
+  if (whole == nullptr) return;
+  handler_ = {whole->handler_.owner, kind, name, timer, whole->handler_.call};
+  enter();
+}
+
+handler_scope::handler_scope(const call_identity& call) noexcept : outer_(innermost_scope()) {
+  const auto* const whole = faults::handler_around(outer_);
+  if (whole == nullptr) return;
+  handler_ = whole->handler_;
+  handler_.call = call;
+  enter();
+}
+
+void handler_scope::enter() noexcept {
+  if (slot_of_thread == nullptr) [[unlikely]] {
+    thread_local const slot_lease lease;
+    if (slot_of_thread == nullptr) return;  // The thread is ending.
+  }
+  auto& slot = *slot_of_thread;
+  serial_ = slot.last_serial.load(std::memory_order_relaxed) + 1;
+  slot.last_serial.store(serial_, std::memory_order_relaxed);
+  slot.innermost = this;
+}
+
+handler_scope::~handler_scope() {
+  if (serial_ == 0) return;
+  auto& slot = *slot_of_thread;
+  // Both accesses are sequentially consistent: a reader either is seen, or does not see this scope.
+  slot.innermost = outer_;
+  while (slot.readers != 0)
+    std::this_thread::yield();
+}
+
+std::shared_ptr<const handler_owner> make_handler_owner(const component_context& context,
+                                                        nanoseconds limit) {
+  auto owner = std::make_shared<handler_owner>();
+  owner->plugin = context.plugin;
+  owner->version = context.plugin_version;
+  owner->component = context.name;
+  if (context.options.has("mount")) owner->mount = context.options.text("mount");
+  owner->limit = limit;
+  owner->board = context.deployment.faults;
+  return owner;
+}
+
+std::optional<fault_notice> describe_running_handler(fault_outcome outcome) {
+  const auto* const scope = faults::handler_around(innermost_scope());
+  if (scope == nullptr) return std::nullopt;
+  return faults::copy_of(faults::view_of(scope->handler(), outcome));
+}
+
+}  // namespace troupe::sdk
