@@ -147,6 +147,9 @@ interface Session {
   # Ends the quarantines of one recipe on all members, as `POST /v1/quarantines/resume` does.
   # `name` is a component's name or a mount. Only for administrators.
   resumeRecipe @11 (name :Text) -> (refused :Error, json :Data);
+  # Returns every member's report and their differences, as `GET /v1/members/reports` does
+  # (docs/member-reports.md).
+  memberReports @12 () -> (refused :Error, json :Data);
 }
 
 # The fields are those of `history_manifest` in troupe/base/history_transfer.hpp.

@@ -47,6 +47,7 @@ kj::Promise<answer> session::history(history_request wanted, manifest_reader beg
 }
 
 kj::Promise<answer> session::top() { return machine_->top(); }
+kj::Promise<answer> session::member_reports() { return machine_->member_reports(); }
 kj::Promise<answer> session::quarantines() { return machine_->quarantines(std::nullopt); }
 kj::Promise<answer> session::resume_recipe(std::string name) {
   return machine_->quarantines(std::move(name));

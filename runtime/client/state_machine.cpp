@@ -303,6 +303,17 @@ kj::Promise<answer> session::state_machine::quarantines(std::optional<std::strin
       .catch_([](kj::Exception&& error) { return failed_feature(error, "quarantine; upgrade it"); });
 }
 
+kj::Promise<answer> session::state_machine::member_reports() {
+  return when_connected()
+      .then([this] {
+        return state_ == session_state::connected ? connection_->member_reports()
+                                                  : member_reports();
+      })
+      .catch_([](kj::Exception&& error) {
+        return failed_feature(error, "members' reports; upgrade it");
+      });
+}
+
 kj::Promise<answer> session::state_machine::top() {
   return when_connected()
       .then([this] { return state_ == session_state::connected ? connection_->top() : top(); })

@@ -46,7 +46,10 @@ caf::behavior supervisor::make_behavior() {
   myself_ = self<component::supervisor>();
   start_all();
   return handlers<component::supervisor, supervisor_handle, role::overview::actor,
-                  role::failures::actor, role::usage::actor>(
+                  role::failures::actor, role::usage::actor, role::members::actor>(
+      [this](const role::members::request& m) { reports_.on(m); },
+      [this](const role::members::links& m) { reports_.on(m); },
+      [this](role::members::received& m) { reports_.on(m); },
       [this](role::usage::sample& m) { usage_.update(std::move(m)); },
       [this](const role::usage::request& m) {
         collect([this, m](const auto& all) { m.to.send(usage_.report(overview(0, all))); });
@@ -69,6 +72,7 @@ void supervisor::on_exit() {
     members_.pop_back();
   collections_.clear();
   failures_.close();
+  reports_.close();
   deadline_.reset();
   myself_.reset();
 }
@@ -126,6 +130,7 @@ void supervisor::cannot_make(std::size_t index, const std::string& why) {
 
 void supervisor::component_ready(std::uint32_t number) {
   members_[number - 1].ready = true;
+  reports_.deployment_changed();
   failures_.ready(*members_[number - 1].planned);
   const bool all = std::all_of(members_.begin(), members_.end(), [](const member& m) {
     return m.ready || m.planned->type->on_failure == sdk::failure_policy::dispensable;

@@ -13,6 +13,7 @@
 #include <troupe/sdk/component_context.hpp>
 
 #include "runtime/compose/failure_board.hpp"
+#include "runtime/compose/members/member_board.hpp"
 #include "runtime/compose/plan.hpp"
 #include "runtime/compose/usage_board.hpp"
 #include "runtime/observe/metric_registry.hpp"
@@ -132,6 +133,9 @@ private:
   sdk::timer deadline_;
   observe::metric_registry metrics_;
   sdk::gauge uptime_;
+  member_board reports_{info_.server, *places_.front().ports, *metrics_.with_labels({}), [this] {
+                          collect([this](const auto& all) { reports_.on(overview(0, all)); });
+                        }};
   const monotonic_time started_;
 
   struct collection {

@@ -40,6 +40,16 @@ role::overview::values options_of(const planned_component& from) {
   return shown;
 }
 
+role::overview::values agreed_options_of(const planned_component& from) {
+  role::overview::values agreed;
+  for (const auto& spec : from.type->options) {
+    if (!spec.is_agreed || spec.is_secret) continue;
+    const bool is_set = from.options.has(spec.name);
+    agreed.emplace_back(spec.name, is_set ? text_of(from.options.all().at(spec.name)) : "not set");
+  }
+  return agreed;
+}
+
 }  // namespace
 
 void supervisor::measure(std::size_t index) {
@@ -167,6 +177,7 @@ role::overview::report supervisor::overview(std::uint64_t token,
     if (auto reason = failures_.reason_of(planned); !reason.empty())
       one.facts.emplace_back("last_failure", std::move(reason));
     one.options = options_of(planned);
+    one.agreed_options = agreed_options_of(planned);
     one.wires = {planned.wires.begin(), planned.wires.end()};
     all.components.push_back(std::move(one));
   }

@@ -144,6 +144,11 @@ option_spec option_spec::reloadable() && {
   return std::move(*this);
 }
 
+option_spec option_spec::must_agree() && {
+  is_agreed = true;
+  return std::move(*this);
+}
+
 option_spec option_spec::secret() && {
   is_secret = true;
   return std::move(*this);

@@ -88,7 +88,7 @@ caf::behavior gateway_actor::make_behavior() {
                   role::broadcast::listener, role::recipe::host, role::recipe::caller,
                   role::recipe::local_host, handle<role::tree::changes>, role::broadcast::asker,
                   role::peer::client, role::api::host, role::failures::listener,
-                  role::usage::asker>(
+                  role::members::asker, role::usage::asker>(
       [this](role::tree::output& m) {
         if (audit_) audit_->on(m);
         api_.on(m);
@@ -129,6 +129,7 @@ caf::behavior gateway_actor::make_behavior() {
       [this](role::backup::reply& m) { backups_.on(m); },
       [this](const role::api::cancel& m) { api_.on(m); },
       [this](const role::api::changes_sent& m) { api_.on(m); },
+      [this](const role::members::document& m) { session_admin_.on(m); },
       [this](const role::usage::report& m) { session_admin_.on(m); },
       [this](const recipes_again&) { recipes_->retry(); },
       [this](role::recipe::answered& m) { recipes_->on(m); },
@@ -395,6 +396,11 @@ void gateway_actor::tick() {
 
 void gateway_actor::request_usage() {
   role::usage::actor{failures_.pointer()}.send(role::usage::request{self<role::usage::asker>()});
+}
+
+void gateway_actor::request_members() {
+  role::members::actor{failures_.pointer()}.send(
+      role::members::request{self<role::members::asker>()});
 }
 
 void gateway_actor::report_status(std::uint64_t token) {

@@ -99,6 +99,7 @@ private:
   void tick();
   void report_status(std::uint64_t token);
   void request_usage();
+  void request_members();
 
   // gateway_recipes.cpp
   [[nodiscard]] recipe_desk::actor recipe_surroundings();
@@ -134,7 +135,8 @@ private:
 
   desk desk_;
   std::shared_ptr<recipe_desk> recipes_ = std::make_shared<recipe_desk>(recipe_surroundings());
-  session_admin session_admin_{desk_, limits_, ports_.clock, [this] { request_usage(); }};
+  session_admin session_admin_{desk_, limits_, ports_.clock, [this] { request_usage(); },
+                               [this] { request_members(); }};
   api_host api_{desk_, *recipes_, limits_, session_admin_};
   backup_relay backups_{desk_, limits_,
                         static_cast<std::uint64_t>(ports_.clock.now().since_start.count())};

@@ -54,8 +54,10 @@ role::api::reply report_reply(role::api::session_report report) {
 }  // namespace
 
 session_admin::session_admin(desk& sessions, const link_limits& limits, const sdk::clock& clock,
-                             std::function<void()> request_usage)
-    : desk_(sessions), limits_(limits), clock_(clock), request_usage_(std::move(request_usage)) {
+                             std::function<void()> request_usage,
+                             std::function<void()> request_members)
+    : desk_(sessions), limits_(limits), clock_(clock), request_usage_(std::move(request_usage)),
+      request_members_(std::move(request_members)) {
   desk_.observe_session_ends([this](const role::tree::session_ended& event) { ended(event); });
 }
 
@@ -76,6 +78,7 @@ void session_admin::execute(role::api::manage_sessions action, identities caller
 void session_admin::run(const task& request) {
   if (request.action.what == session_task::list) return list(request);
   if (request.action.what == session_task::top) return top(request);
+  if (request.action.what == session_task::member_reports) return member_reports(request);
   const bool closes = request.action.what == session_task::close;
   if (limits_.audit && (closes || !request.privileged)) {
     limits_.audit->admin(audit_protocol::http, request.caller, request.action.session,
@@ -114,6 +117,21 @@ void session_admin::top(const task& request) {
 void session_admin::on(const role::usage::report& report) {
   for (const auto& request : std::exchange(awaiting_usage_, {}))
     request.done({.value = request.privileged ? report.full : report.redacted});
+}
+
+void session_admin::member_reports(const task& request) {
+  if (!desk_.policy().may_inspect(request.caller)) {
+    return request.done(
+        {0, error_code::no_auth,
+         "reading the members' reports needs an identity from the option admins of gateway.http"});
+  }
+  awaiting_members_.push_back(request);
+  if (awaiting_members_.size() == 1) request_members_();
+}
+
+void session_admin::on(const role::members::document& document) {
+  for (const auto& request : std::exchange(awaiting_members_, {}))
+    request.done({.value = document.json});
 }
 
 void session_admin::describe(const task& request) {

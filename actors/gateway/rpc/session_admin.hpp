@@ -8,6 +8,7 @@
 #include <vector>
 
 #include <troupe/roles/api.hpp>
+#include <troupe/roles/members.hpp>
 #include <troupe/roles/usage.hpp>
 #include <troupe/sdk/ports.hpp>
 
@@ -21,17 +22,22 @@ class session_admin {
 public:
   using completion = std::function<void(role::api::reply&&)>;
 
-  /// The references outlive this object. Each call of `request_usage` leads to one `on(report)`.
+  /// The references outlive this object. Each call of `request_usage` leads to one `on(report)`,
+  /// and each call of `request_members` to one `on(document)`.
   session_admin(desk& sessions, const link_limits& limits, const sdk::clock& clock,
-                std::function<void()> request_usage);
+                std::function<void()> request_usage, std::function<void()> request_members);
   session_admin(const session_admin&) = delete;
   session_admin& operator=(const session_admin&) = delete;
 
   /// Calls `done` once, perhaps before it returns; never if the desk releases the API's link first.
   void execute(role::api::manage_sessions action, identities caller, completion done);
   void on(const role::usage::report& report);
+  void on(const role::members::document& document);
   /// Drops the requests that wait for a report.
-  void stop() { awaiting_usage_.clear(); }
+  void stop() {
+    awaiting_usage_.clear();
+    awaiting_members_.clear();
+  }
   /// Remembers the address until the session ends.
   void note_http_client(session_id session, const std::string& address);
   /// A snapshot has replaced the tree, so sessions may have ended without notice.
@@ -48,6 +54,7 @@ private:
   void run(const task& request);
   void list(const task& request);
   void top(const task& request);
+  void member_reports(const task& request);
   void describe(const task& request);
   void close(const task& request);
   /// Submits the operations in `session` without keeping that session alive.
@@ -61,6 +68,8 @@ private:
   const sdk::clock& clock_;
   const std::function<void()> request_usage_;
   std::vector<task> awaiting_usage_;  ///< These share the one report that is under way.
+  const std::function<void()> request_members_;
+  std::vector<task> awaiting_members_;  ///< These share the one document that is under way.
   std::map<session_id, std::string> http_addresses_;    ///< Has only open sessions.
   std::deque<role::api::session_report::ended> ended_;  ///< Bounded; the newest is first.
 };

@@ -187,6 +187,9 @@ public:
     return json_answer(kj::mv(request));
   }
   kj::Promise<answer> top() override { return json_answer(session_.topRequest()); }
+  kj::Promise<answer> member_reports() override {
+    return json_answer(session_.memberReportsRequest());
+  }
   kj::Promise<problem> close() override {
     return session_.closeRequest().send().then([](auto&& response) {
       return response.hasRefused() ? decode(response.getRefused()) : problem{};

@@ -89,6 +89,7 @@ public:
                                       backup_writer write) = 0;
   virtual kj::Promise<answer> quarantines(const std::optional<std::string>& resume) = 0;
   virtual kj::Promise<answer> top() = 0;
+  virtual kj::Promise<answer> member_reports() = 0;
   virtual kj::Promise<problem> close() = 0;
   /// When the connection is lost.
   virtual kj::Promise<void> lost() = 0;

@@ -199,10 +199,10 @@ api_plan plan_session_admin(const api_request& request) {
   return plan;
 }
 
-api_plan plan_top(const api_request& request) {
+api_plan plan_document(const api_request& request, manage_sessions::kind kind) {
   allow_methods(request, "GET, HEAD");
   allow_parameters(request, {});
-  api_plan plan{manage_sessions{manage_sessions::kind::top}, [](const role::api::reply& reply) {
+  api_plan plan{manage_sessions{kind}, [](const role::api::reply& reply) {
                   return api_response{200, std::string{std::get<blob>(reply.value).view()} + "\n"};
                 }};
   plan.administrative = true;

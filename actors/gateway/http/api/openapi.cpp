@@ -85,6 +85,11 @@ constexpr const char* openapi_paths = R"({
       "operationId": "list_members",
       "summary": "Lists the members of the ensemble as the leader sees them.",
       "responses": {"200": "Members"}}},
+  "/v1/members/reports": {
+    "get": {
+      "operationId": "member_reports",
+      "summary": "Returns what each member runs, and how the members differ. Administrative.",
+      "responses": {"200": "MemberReports"}}},
   "/v1/members/transfer-leader": {
     "post": {
       "operationId": "transfer_leader",
@@ -176,6 +181,19 @@ constexpr const char* openapi_objects = R"({
   "Member": {"id": "integer", "role": "string", "state": "string", "lag": "integer",
              "address": "string", "client_address": "string"},
   "Members": {"members": "Member[]"},
+  "ReportedComponent": {"name": "string", "type": "string", "role": "string", "plugin": "string",
+                        "mount": "string", "schema_hash": "string", "ready": "boolean",
+                        "answered": "boolean", "restarts": "integer", "options": "object",
+                        "status": "object"},
+  "MemberReport": {"age_ms": "integer", "truncated": "boolean", "plugins": "object",
+                   "status": "object", "components": "ReportedComponent[]"},
+  "ReportingMember": {"id": "integer", "connected": "boolean", "version": "string",
+                      "report": "MemberReport"},
+  "DifferingValue": {"value": "string", "members": "integer[]"},
+  "Difference": {"kind": "string", "subject": "string", "values": "DifferingValue[]",
+                 "message": "string", "advice": "string"},
+  "MemberReports": {"member": "integer", "members": "ReportingMember[]",
+                    "differences": "Difference[]"},
   "Transfer": {"id": "integer"},
   "Identity": {"scheme": "string", "id": "string"},
   "Caller": {"identities": "Identity[]", "admin": "boolean", "has_admins": "boolean"},

@@ -109,7 +109,9 @@ api_plan plan_request(const api_request& request, const api_limits& limits) {
     return request.method == "POST" ? plan_open_session(request) : plan_close_session(request);
   }
   if (route.starts_with("/v1/sessions/")) return plan_session_admin(request);
-  if (route == "/v1/top") return plan_top(request);
+  if (route == "/v1/top") return plan_document(request, role::api::manage_sessions::kind::top);
+  if (route == "/v1/members/reports")
+    return plan_document(request, role::api::manage_sessions::kind::member_reports);
   if (route == "/v1/members" || route == "/v1/members/transfer-leader")
     return plan_members(request);
   throw api_error{404, "unknown_route", "there is no such route; /v1/openapi.json lists them"};

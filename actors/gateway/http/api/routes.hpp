@@ -22,7 +22,8 @@ api_plan plan_txn(const api_request& request, const api_limits& limits);
 api_plan plan_members(const api_request& request);
 /// Plans `GET /v1/sessions` and the routes that inspect or close other clients' sessions.
 api_plan plan_session_admin(const api_request& request);
-api_plan plan_top(const api_request& request);
+/// Plans an administrative route whose answer is a JSON document of the host.
+api_plan plan_document(const api_request& request, role::api::manage_sessions::kind kind);
 /// Answers `/v1/identity`.
 api_response identity_response(const api_request& request, bool has_admins, bool is_admin);
 

@@ -174,7 +174,9 @@ kj::Promise<void> session_server::recipe(RecipeContext context) {
   return kj::READY_NOW;
 }
 
-kj::Promise<void> session_server::top(TopContext context) {
+template <class Context>
+kj::Promise<void> session_server::answer_in_json(Context context, role::api::manage_sessions action,
+                                                 const char* audited_as) {
   ++link_->unreported.requests;
   const auto client = link_->live().client(number_);
   if (!client || link_->administration == nullptr) {
@@ -184,11 +186,11 @@ kj::Promise<void> session_server::top(TopContext context) {
   }
   auto pair = kj::newPromiseAndFulfiller<role::api::reply>();
   link_->administration->execute(
-      {role::api::manage_sessions::kind::top}, client->second,
+      action, client->second,
       [to = std::make_shared<decltype(pair.fulfiller)>(kj::mv(pair.fulfiller)), client,
-       audit = link_->limits->audit](role::api::reply&& reply) {
+       audit = link_->limits->audit, audited_as](role::api::reply&& reply) {
         if (audit)
-          audit->admin(audit_protocol::native, client->second, client->first, "top", "",
+          audit->admin(audit_protocol::native, client->second, client->first, audited_as, "",
                        reply.error == error_code::ok);
         (*to)->fulfill(std::move(reply));
       });
@@ -199,6 +201,15 @@ kj::Promise<void> session_server::top(TopContext context) {
     error.text = reply.reason;
     put(context.getResults().initRefused(), error, {});
   });
+}
+
+kj::Promise<void> session_server::top(TopContext context) {
+  return answer_in_json(context, {role::api::manage_sessions::kind::top}, "top");
+}
+
+kj::Promise<void> session_server::memberReports(MemberReportsContext context) {
+  return answer_in_json(context, {role::api::manage_sessions::kind::member_reports},
+                        "member_reports");
 }
 
 std::optional<problem> take_credential(identity_set& into, api::Credential::Reader from,

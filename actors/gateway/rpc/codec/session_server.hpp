@@ -10,6 +10,8 @@
 
 #include <troupe/base/identity_set.hpp>
 
+#include <troupe/roles/api.hpp>
+
 #include "actors/gateway/rpc/codec/backup_server.hpp"
 #include "actors/gateway/rpc/codec/link_context.hpp"
 #include "actors/gateway/rpc/codec/stream_server.hpp"
@@ -32,6 +34,7 @@ public:
   kj::Promise<void> close(CloseContext context) override;
   kj::Promise<void> recipe(RecipeContext context) override;
   kj::Promise<void> top(TopContext context) override;
+  kj::Promise<void> memberReports(MemberReportsContext context) override;
   kj::Promise<void> stream(StreamContext context) override {
     return open_stream(link_, number_, context);
   }
@@ -50,6 +53,10 @@ public:
   void exported_as(std::uint32_t number);
 
 private:
+  /// Answers an administrative call whose results are `refused` and `json`.
+  template <class Context>
+  kj::Promise<void> answer_in_json(Context context, role::api::manage_sessions action,
+                                   const char* audited_as);
   kj::Promise<finished_batch> run(std::vector<operation> operations);
 
   const std::shared_ptr<link_context> link_;

@@ -128,6 +128,9 @@ public:
   kj::Promise<answer> history(history_request wanted, manifest_reader begin, backup_writer write);
   /// Returns the server's busiest clients and mounts (docs/monitoring.md) as JSON in `read.data`.
   kj::Promise<answer> top();
+  /// Returns every member's report and their differences as JSON in `read.data`
+  /// (troupe/roles/members.hpp). It has the permission of `top`.
+  kj::Promise<answer> member_reports();
   /// Returns the quarantines that the server enforces, as `GET /v1/quarantines` does: JSON in
   /// `read.data`, `{"quarantines": [ENTRY...]}`. An entry has the texts `mount`, `component`,
   /// `plugin`, `version`, `handler`, `kind` (method, timer, hook or guard), `cause` (crash, hang or

@@ -80,11 +80,12 @@ struct ask_leader {
 /// Inspects or ends other clients' sessions. Gives a `session_report`.
 struct manage_sessions {
   enum class kind : std::uint8_t {
-    list,        ///< Reports up to `limit` sessions with ids above `session`.
-    list_ended,  ///< Reports the sessions that have recently ended against their client's will.
-    describe,    ///< Reports `session` with its ephemerals. Needs the privilege.
-    close,       ///< Ends `session`. Needs the privilege.
-    top          ///< Gives a `blob` instead: the document of a `usage::report`.
+    list,            ///< Reports up to `limit` sessions with ids above `session`.
+    list_ended,      ///< Reports the sessions that have recently ended against their client's will.
+    describe,        ///< Reports `session` with its ephemerals. Needs the privilege.
+    close,           ///< Ends `session`. Needs the privilege.
+    member_reports,  ///< Gives a `blob` instead: the JSON of a `members::document`.
+    top              ///< Gives a `blob` instead: the document of a `usage::report`.
   };
   kind what = kind::list;
   session_id session = {};

@@ -33,6 +33,8 @@ struct component {
   values wires;    ///< wire and component
   /// As `component_context::number`. After a reload it need not be the position in the report.
   std::uint32_t number = 0;
+  /// The options declared with `must_agree`, except secrets. One without a value is "not set".
+  values agreed_options = {};
 };
 
 struct report {
@@ -48,6 +50,7 @@ struct report {
   values plugins;  ///< names and versions
   std::vector<overview::component> components;
   std::string metrics;  ///< Prometheus's text format, if asked for
+  values status = {};   ///< Facts about the whole process, for the members' reports.
 };
 using asker = handle<report>;
 

@@ -67,6 +67,7 @@ struct option_spec {
   std::string example;                  ///< Shown in generated files instead of a default.
   bool is_secret = false;               ///< Its value is never shown.
   bool is_reloadable = false;           ///< The running component takes a new value.
+  bool is_agreed = false;               ///< All members of an ensemble must have the same value.
 
   static option_spec boolean(std::string name, std::string doc);
   static option_spec integer(std::string name, std::string doc);
@@ -104,6 +105,10 @@ struct option_spec {
   option_spec secret() &&;
   /// `troupe reload` passes a new value to the running component, in an `sdk::reconfigure`.
   option_spec reloadable() &&;
+  /// All members of an ensemble must have the same value, because clients would otherwise see other
+  /// behaviour after a change of the leader or of their server. Members compare the values and
+  /// report differences. A secret is never sent, and so is not compared.
+  option_spec must_agree() &&;
   /// Names what an integer counts.
   option_spec counted_in(std::string unit_name) &&;
 };

@@ -1,0 +1,189 @@
+#include "runtime/compose/members/member_board.hpp"
+
+#include <algorithm>
+#include <chrono>
+#include <set>
+#include <string>
+#include <utility>
+
+#include <troupe/sdk/log.hpp>
+
+#include "runtime/compose/members/own_report.hpp"
+#include "runtime/compose/members/reports_document.hpp"
+
+namespace troupe::compose {
+namespace {
+
+/// Components become ready and links come up in bursts, which then share one overview.
+constexpr milliseconds report_delay{100};
+/// Longer than a member's overview waits for a component that does not answer.
+constexpr milliseconds round_deadline{2500};
+
+member_report compared_part(member_report report) {
+  report.status.clear();
+  for (auto& component : report.components) {
+    component.ready = component.answered = false;
+    component.restarts = 0;
+    component.status.clear();
+  }
+  return report;
+}
+
+/// An overview lacks the hashes if the recipes' host was too busy to answer.
+void keep_schema_hashes(member_report& report, const member_report& previous) {
+  for (auto& component : report.components) {
+    if (component.mount.empty() || !component.schema_hash.empty()) continue;
+    const auto same =
+        std::ranges::find(previous.components, component.mount, &member_report::component::mount);
+    if (same != previous.components.end() && same->type == component.type)
+      component.schema_hash = same->schema_hash;
+  }
+}
+
+using difference_keys = std::set<std::pair<difference_kind, std::string>>;
+
+difference_keys keys_of(const std::vector<member_difference>& differences) {
+  difference_keys keys;
+  for (const auto& difference : differences)
+    keys.emplace(difference.kind, difference.subject);
+  return keys;
+}
+
+}  // namespace
+
+member_board::member_board(server_id self, sdk::ports& ports, sdk::metrics& metrics,
+                           std::function<void()> request_overview)
+    : self_(self), ports_(ports),
+      request_overview_(std::move(request_overview)), known_{{self, {}}}, exchanges_{{self, {}}} {
+  for (const auto kind : difference_kinds) {
+    gauges_[kind] = metrics.gauge("troupe_member_differences",
+                                  "Things in which the members of the ensemble differ.",
+                                  {{"kind", std::string{name_of(kind)}}});
+  }
+}
+
+void member_board::deployment_changed() {
+  if (!carrier_ || refresh_timer_) return;
+  refresh_timer_ = ports_.timers.after(report_delay, [this] {
+    refresh_timer_.reset();
+    stale_ = collecting_;
+    refresh();
+  });
+}
+
+void member_board::refresh() {
+  if (!std::exchange(collecting_, true)) request_overview_();
+}
+
+void member_board::on(const role::overview::report& overview) {
+  collecting_ = false;
+  auto report = report_from(overview);
+  const auto& previous = known_.at(self_).report;
+  if (previous) keep_schema_hashes(report, *previous);
+  const bool changed = !previous || compared_part(*previous) != compared_part(report);
+  for (auto& [member, state] : exchanges_) {
+    if ((std::exchange(state.report_due, false) || changed) && state.takes_reports)
+      carrier_.send(role::members::send{member, report});
+  }
+  store(self_, std::move(report));
+  if (std::exchange(stale_, false)) deployment_changed();
+}
+
+void member_board::on(const role::members::links& message) {
+  carrier_ = message.carrier;
+  const auto has_left = [&](const auto& entry) {
+    return entry.first != self_ &&
+           std::ranges::find(message.all, entry.first, &role::members::link::member) ==
+               message.all.end();
+  };
+  std::erase_if(known_, has_left);
+  std::erase_if(exchanges_, has_left);
+  for (const auto& link : message.all) {
+    auto& known = known_[link.member];
+    auto& state = exchanges_[link.member];
+    if (state.link == link.number) continue;
+    const bool takes_reports = link.number != 0 && link.older_release.empty();
+    state = {link.number, takes_reports, takes_reports, false, state.reported_at};
+    if (!link.older_release.empty()) known = {link.older_release};
+    if (link.number != 0) deployment_changed();
+  }
+  compare();
+  answer_if_complete();
+}
+
+void member_board::on(role::members::received& message) {
+  const auto found = exchanges_.find(message.from);
+  if (found == exchanges_.end() || message.from == self_) return;
+  if (message.report) return store(message.from, *std::move(message.report));
+  found->second.report_due = true;
+  refresh();
+}
+
+void member_board::on(const role::members::request& message) {
+  askers_.push_back(message.to);
+  if (askers_.size() > 1) return;
+  for (auto& [member, state] : exchanges_) {
+    state.awaited = member == self_ || state.takes_reports;
+    if (state.takes_reports) carrier_.send(role::members::send{member, std::nullopt});
+  }
+  answer_deadline_ = ports_.timers.after(round_deadline, [this] { answer(); });
+  refresh();
+}
+
+void member_board::close() {
+  carrier_.reset();
+  askers_.clear();
+  refresh_timer_.reset();
+  answer_deadline_.reset();
+}
+
+void member_board::store(server_id member, member_report report) {
+  auto& known = known_.at(member);
+  known.version = report.version;
+  known.report = std::move(report);
+  auto& state = exchanges_.at(member);
+  state.reported_at = ports_.clock.now();
+  state.awaited = false;
+  compare();
+  answer_if_complete();
+}
+
+void member_board::compare() {
+  const auto before = keys_of(differences_);
+  differences_ = compare_members(known_);
+  for (const auto& difference : differences_) {
+    if (before.contains({difference.kind, difference.subject})) continue;
+    sdk::log::warning("members_differ", {{"kind", name_of(difference.kind)},
+                                         {"subject", difference.subject},
+                                         {"difference", difference.message()},
+                                         {"do", advice_for(difference.kind)}});
+  }
+  const auto now = keys_of(differences_);
+  for (const auto& [kind, subject] : before) {
+    if (!now.contains({kind, subject}))
+      sdk::log::info("members_agree", {{"kind", name_of(kind)}, {"subject", subject}});
+  }
+  for (auto& [kind, gauge] : gauges_)
+    gauge.set(
+        static_cast<double>(std::ranges::count(differences_, kind, &member_difference::kind)));
+}
+
+void member_board::answer_if_complete() {
+  const auto is_awaited = [](const auto& entry) { return entry.second.awaited; };
+  if (!askers_.empty() && std::ranges::none_of(exchanges_, is_awaited)) answer();
+}
+
+void member_board::answer() {
+  answer_deadline_.reset();
+  std::vector<listed_member> listed;
+  for (const auto& [member, state] : exchanges_) {
+    const auto age = ports_.clock.now() - state.reported_at;
+    listed.push_back({member, member == self_ || state.link != 0,
+                      std::chrono::duration_cast<milliseconds>(age), &known_.at(member)});
+  }
+  const role::members::document document{reports_document(self_, listed, differences_)};
+  for (const auto& asker : std::exchange(askers_, {}))
+    asker.send(document);
+}
+
+}  // namespace troupe::compose

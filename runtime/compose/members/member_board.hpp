@@ -1,0 +1,69 @@
+/// The supervisor's part in the exchange of members' reports.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <vector>
+
+#include <troupe/roles/members.hpp>
+#include <troupe/roles/overview.hpp>
+#include <troupe/sdk/metrics.hpp>
+#include <troupe/sdk/ports.hpp>
+
+#include "runtime/compose/members/core/differences.hpp"
+
+namespace troupe::compose {
+
+/// Keeps the last report of every member, and publishes their differences in the log and a metric.
+///
+/// This server sends its report when a link comes up, when a compared value changes, and when a
+/// member asks for it. An idle ensemble exchanges nothing.
+class member_board {
+public:
+  /// `request_overview` leads to one call of `on(overview)`, perhaps before it returns.
+  member_board(server_id self, sdk::ports& ports, sdk::metrics& metrics,
+               std::function<void()> request_overview);
+
+  /// A component has become ready, or the deployment has changed.
+  void deployment_changed();
+  void on(const role::overview::report& overview);
+  void on(const role::members::links& message);
+  void on(role::members::received& message);
+  void on(const role::members::request& message);
+  /// Releases the handles and timers, which would keep a cycle of actors alive.
+  void close();
+
+private:
+  /// The exchange with one member.
+  struct exchange {
+    std::uint64_t link = 0;      ///< Zero while the member is not connected.
+    bool takes_reports = false;  ///< The member is connected, and its release has reports.
+    bool report_due = false;     ///< The member gets this server's next report in any case.
+    bool awaited = false;        ///< `askers_` wait for the member's report.
+    monotonic_time reported_at = {};
+  };
+
+  void refresh();
+  void store(server_id member, member_report report);
+  void compare();
+  void answer_if_complete();
+  void answer();
+
+  const server_id self_;
+  sdk::ports& ports_;
+  const std::function<void()> request_overview_;
+  role::members::carrier carrier_;  ///< Empty on a single server.
+  /// These two have the same keys: this server and the other current members.
+  std::map<server_id, known_member> known_;
+  std::map<server_id, exchange> exchanges_;
+  std::vector<member_difference> differences_;
+  std::map<difference_kind, sdk::gauge> gauges_;
+  bool collecting_ = false;  ///< An overview has been requested and has not arrived.
+  bool stale_ = false;       ///< That overview may predate a change.
+  sdk::timer refresh_timer_;
+  std::vector<role::members::asker> askers_;  ///< They share one round of reports.
+  sdk::timer answer_deadline_;
+};
+
+}  // namespace troupe::compose
