@@ -71,11 +71,11 @@ result<std::string> convert_store(const zoo_cfg::store_conversion& store,
                                   const config::environment& variables) {
   const auto keytool = find_keytool(variables);
   if (!keytool) return failure{"keytool is neither in PATH nor in JAVA_HOME/bin"};
-  std::vector<std::string> words{*keytool,          "-importkeystore",  "-noprompt",
-                                 "-srckeystore",    store.source,       "-srcstoretype",
-                                 store.type,        "-destkeystore",    store.target,
-                                 "-deststoretype",  "PKCS12",           "-deststorepass:env",
-                                 "TARGET_PASSWORD", "-destkeypass:env", "TARGET_PASSWORD"};
+  // A key keeps its password. With -destkeypass, keytool skips all trusted certificates.
+  std::vector<std::string> words{
+      *keytool,        "-importkeystore",    "-noprompt",      "-srckeystore", store.source,
+      "-srcstoretype", store.type,           "-destkeystore",  store.target,   "-deststoretype",
+      "PKCS12",        "-deststorepass:env", "TARGET_PASSWORD"};
   if (!store.password.empty()) words.insert(words.end(), {"-srcstorepass:env", "SOURCE_PASSWORD"});
   // Every user can read a command line, but not an environment. No variable is inherited, because
   // the JVM prints JAVA_TOOL_OPTIONS, which may hold passwords.
@@ -85,7 +85,11 @@ result<std::string> convert_store(const zoo_cfg::store_conversion& store,
                                    "TARGET_PASSWORD=" + store.target_password},
                                   output);
   if (!status) return status.error();
-  if (*status != 0) return failure{*keytool + " failed: " + last_line_of(output)};
+  // keytool also exits with 0 if it has skipped entries.
+  const auto summary = last_line_of(output);
+  const bool skipped = summary.ends_with(" entries failed or cancelled") &&
+                       !summary.ends_with(" 0 entries failed or cancelled");
+  if (*status != 0 || skipped) return failure{*keytool + " failed: " + summary};
   return zoo_cfg::local_machine{variables}.read(store.target);
 }
 
