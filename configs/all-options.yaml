@@ -66,6 +66,12 @@ components:
     # So many sound snapshots are kept, with all of the log after the oldest. (number of
     # snapshots, from 1 to 1000)
     snapshots_kept: 3
+    # The history of this long is kept for troupe undo, changes and backup save --at; 0s: only
+    # what snapshots_kept keeps. (duration, from 0s to 87600h)
+    retain: 24h
+    # The most space that retain adds. It also takes at most half of the free space. (size, from
+    # 0B to 1TiB)
+    retain_bytes: 1GiB
     # A write to the log that takes longer is reported. (duration, from 1ms to 1h)
     slow_sync: 1s
     # While all active clients write, or one is alone, and syncs are quicker than this, the thread
@@ -99,6 +105,9 @@ components:
     # max_bytes: 4GiB
     # Refuse writes that would exceed the hard limits of a quota. (true or false)
     enforce_quota: false
+    # Store ACLs, but do not enforce them, as ZooKeeper's skipACL does: every client can read and
+    # change every znode. Set it equally on all members. (true or false)
+    skip_acl: false
     # Schemes that access control lists may use beside world and auth: digest, ip, x509, sasl.
     # (list of texts)
     acl_schemes: [ digest, ip, x509, sasl ]
@@ -136,6 +145,10 @@ components:
     # Lets the data directory of an ensemble member run alone. It can then found a new ensemble,
     # but never rejoin the old one. Set it for one start only. (true or false)
     leave_ensemble: false
+    # The id of the ensemble that this server's data replaces; `troupe run --supersede` sets it.
+    # Implies leave_ensemble. Members of that ensemble stop when they reach this server later, if
+    # the peers are authenticated. Set it for one start only. (text)
+    # supersede: 5f0c2a9e4b7d1c36
     # The server starts in this epoch or a later one. After a restore, set it above every epoch
     # used before, so that zxids and fencing tokens of locks keep growing. (number, from 1 to
     # 2000000000)
@@ -194,6 +207,9 @@ components:
     # Whether a TLS client must present a certificate. If left out: required with tls_ca, and none
     # without. (one of none, optional or required)
     # tls_client_certificates: required
+    # The only cipher suites to offer, by their IANA names. If empty: those of TLS 1.3, and those
+    # of TLS 1.2 with ECDHE and AES-GCM or ChaCha20. (list of texts)
+    tls_cipher_suites: []
     # A link on which nothing was sent for this time sends a sign of life. (duration, from 1ms to
     # 1m)
     keep_alive: 200ms
@@ -308,6 +324,9 @@ components:
     # Whether a TLS client must present a certificate. If left out: required with tls_ca, and none
     # without. (one of none, optional or required)
     # tls_client_certificates: required
+    # The only cipher suites to offer, by their IANA names. If empty: those of TLS 1.3, and those
+    # of TLS 1.2 with ECDHE and AES-GCM or ChaCha20. (list of texts)
+    tls_cipher_suites: []
     # Largest packet that a client may send; a larger one ends the connection. ZooKeeper's
     # jute.maxbuffer. (size, from 1KiB to 64MiB)
     max_packet_bytes: 1048575B
@@ -400,6 +419,9 @@ components:
     # Whether a TLS client must present a certificate. If left out: required with tls_ca, and none
     # without. (one of none, optional or required)
     # tls_client_certificates: required
+    # The only cipher suites to offer, by their IANA names. If empty: those of TLS 1.3, and those
+    # of TLS 1.2 with ECDHE and AES-GCM or ChaCha20. (list of texts)
+    tls_cipher_suites: []
     # Largest message that a client may send; a larger one ends the connection. (size, from 64KiB
     # to 64MiB)
     max_message_bytes: 4MiB
@@ -523,6 +545,9 @@ components:
     # Whether a TLS client must present a certificate. If left out: required with tls_ca, and none
     # without. (one of none, optional or required)
     # tls_client_certificates: required
+    # The only cipher suites to offer, by their IANA names. If empty: those of TLS 1.3, and those
+    # of TLS 1.2 with ECDHE and AES-GCM or ChaCha20. (list of texts)
+    tls_cipher_suites: []
 
   # Sessions, operations and watches for actors in the same process.
   # Gives coordinator; needs broadcast, session, tree.

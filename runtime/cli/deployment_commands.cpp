@@ -14,7 +14,8 @@ namespace {
 
 void warn_about_skipped_acls(const compose::plan& deployment, std::ostream& err) {
   for (const auto& component : deployment.components)
-    if (component.type->name == "tree.znode" && component.options.boolean("skip_acl"))
+    if (component.type->name == "tree.znode" && component.options.has("skip_acl") &&
+        component.options.boolean("skip_acl"))
       err << "troupe: warning: " << component.name
           << ".skip_acl is true, so every client can read and change every znode\n";
 }

@@ -192,7 +192,9 @@ TEST_CASE("the options of an argument file read back in every spelling") {
       const auto value = random.awkward_text();
       expected.push_back("-Da\\=" + value);
       const auto quote = random.one_of({"\"", "'"});
-      text += "-Da\\=" + quote + random.one_of({"", "\\\n \t"});
+      text += "-Da\\=" + quote;
+      // A continuation also skips the blanks at the start of the next line.
+      if (value.find_first_not_of(" \t") == 0) text += random.one_of({"", "\\\n \t"});
       for (const char c : value)
         text += c == '\n'                    ? "\\n"
                 : c == quote[0] || c == '\\' ? std::string{'\\', c}

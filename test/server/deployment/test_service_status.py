@@ -69,7 +69,7 @@ class ServiceStatus(unittest.TestCase):
         self.enterContext(socket.create_server(self.ensemble.address(1)))
         self.start(1)
         self.assertRegex(self.receive(1), rf"^STATUS=Failed: .*{self.ensemble.ports[1]}")
-        self.assertEqual(self.ensemble.wait_for_end(1), 1)
+        self.assertEqual(self.ensemble.wait_for_end(1), 5)
 
 
 if __name__ == "__main__":

@@ -202,7 +202,7 @@ class Running(ZooCfgCase):
         components = self.convert(self.write(f"{text}ssl.protocol=TLSv1.3\n"))
         self.assertIn("TLS_AES_256_GCM_SHA384", components["secure_clients"]["tls_cipher_suites"])
         misspelt = troupe("check", self.write(text),
-                          "--set", "secure_clients.tls_cipher_suites=[AES256-SHA]")
+                          "--set", "secure_clients.tls_cipher_suites=AES256-SHA")
         self.assertIn("unknown or weak cipher suite 'AES256-SHA'", misspelt.stderr)
 
 

@@ -32,7 +32,7 @@ class History(BackupCase):
 
     def changes(self, path, *flags, **options):
         lines = self.troupe("--json", "changes", path, *flags, **options).stdout
-        return [json.loads(line) for line in lines.splitlines()]
+        return [json.loads(line) for line in lines.split("\n") if line]
 
     def written(self, *flags, **options):
         return [int(change["data"]) for txn in self.changes("/value", *flags, **options)

@@ -89,12 +89,15 @@ TEST_CASE("a member's lone writer is synced without a worker, after what waits f
     message.alone = true;
     return message;
   };
+  // Each round of the timers also starts a review of the retention, which is one job.
+  home.timers.fire_all();
+  home.run();
   auto jobs = home.workers.ran;
   const auto persisted = [&] { return lines{"persisted " + to_text(zxid::of(1, last))}; };
   CHECK(home.after(alone()).empty());
   home.timers.fire_all();  // the loop has nothing else to do
   CHECK(home.run() == persisted());
-  CHECK(home.workers.ran == jobs + 1);  // The timers have also started a review of the retention.
+  CHECK(home.workers.ran == jobs + 1);
 
   // Two at once: somebody else writes, too, and will for a while.
   CHECK(home.after(alone()).empty());
