@@ -60,6 +60,13 @@ class BackupSource(BackupCase):
         kept = self.json("backup", "save", "b")["kept"]
         self.assertEqual(pathlib.Path(kept).read_bytes(), frozen.read_bytes())
 
+    def test_the_frozen_backup_with_a_source_is_read(self):
+        frozen = servers.ROOT / "test/frozen/backup/with-source.backup"
+        verified = self.json("backup", "verify", frozen)
+        self.assertEqual([verified[key] for key in ("zxid", "time", "ensemble")],
+                         ["0x100000006", "2026-12-28T23:25:31Z", "5e35d2405144caee"])
+        self.assertIn("value", self.troupe("tree-export", "/kept", "--from", frozen).stdout)
+
     def test_standard_output(self):
         self.serve()
         self.troupe("create", "/kept", "value")
