@@ -22,8 +22,7 @@ constexpr std::uint64_t needs_session_id = 0xc81d5e2f7a4b9306;
 constexpr std::uint64_t sessionless_id = 0xc81d5e2f7a4b9307;
 constexpr std::uint64_t required_id = 0xc81d5e2f7a4b9308;
 
-/// A struct that inlines itself, or a generic struct that nests itself, would never end.
-constexpr std::size_t max_inline_depth = 8;
+/// A generic struct that nests itself would never end.
 constexpr std::size_t max_structs = 1000;
 
 template <class Proto>
@@ -114,6 +113,16 @@ std::string snake_case(std::string_view name) {
     result += is_upper(i) ? static_cast<char>(name[i] - 'A' + 'a') : name[i];
   }
   return result;
+}
+
+bool is_inlined(schema_field field) {
+  return field.getType().isStruct() && annotation(field.getProto(), inline_id);
+}
+
+bool is_hidden(schema_field field) { return annotation(field.getProto(), hidden_id).has_value(); }
+
+bool is_error_struct(capnp::StructSchema schema) {
+  return annotation(schema.getProto(), error_id).has_value();
 }
 
 capnp::Type innermost(capnp::Type type) {
@@ -214,7 +223,7 @@ const object_shape& schema_shapes::shape_of(capnp::StructSchema schema) {
   shape.schema = schema;
   shape.name = std::move(name);
   shape.doc = docs_[schema.getProto().getId()].own;
-  shape.is_error = annotation(schema.getProto(), error_id).has_value();
+  shape.is_error = is_error_struct(schema);
   add_properties(shape, schema, {});
   check_keys(shape);
   return shape;
@@ -228,11 +237,11 @@ void schema_shapes::add_properties(object_shape& into, capnp::StructSchema schem
   for (const auto field : schema.getFields()) {
     const auto element = innermost(field.getType());
     if (element.isInterface() || element.isAnyPointer() || is_call_options(element) ||
-        annotation(field.getProto(), hidden_id))
+        is_hidden(field))
       continue;
     auto path = parents;
     path.push_back(field);
-    if (field.getType().isStruct() && annotation(field.getProto(), inline_id))
+    if (is_inlined(field))
       add_properties(into, element.asStruct(), path);
     else
       into.properties.push_back(property_of(std::move(path)));

@@ -55,6 +55,16 @@ struct method_shape {
   bool has_wait = false;  ///< `wait_ms` sets the options; false if a parameter has that name.
 };
 
+/// A struct that inlines itself would never end.
+inline constexpr std::size_t max_inline_depth = 8;
+
+/// Whether the field is a struct that is marked `$jsonInline`.
+bool is_inlined(schema_field field);
+/// Whether the field is marked `$jsonHidden`.
+bool is_hidden(schema_field field);
+/// Whether the struct is marked `$jsonError`.
+bool is_error_struct(capnp::StructSchema schema);
+
 /// Thrown for a schema that has no JSON form.
 class unusable_schema : public std::runtime_error {
   using std::runtime_error::runtime_error;

@@ -7,6 +7,7 @@
 #include <troupe/base/znode_path.hpp>
 #include <troupe/sdk/call_record.hpp>
 
+#include "runtime/sdk/json/error_results.hpp"
 #include "runtime/sdk/typed/legacy_calls.hpp"
 #include "runtime/sdk/typed/mount_hooks.hpp"
 #include "runtime/sdk/typed/timer_store.hpp"
@@ -27,6 +28,11 @@ blob run_handler(const recipe::served& method, txn& in, const blob& params) {
     return method.run(in, params);
   } catch (const bad_call& wrong) {
     txn::refuse(error_code::bad_arguments, wrong.what());
+  } catch (const coded_refusal& refusal) {
+    // The tree passes on the details only of a refusal that has a text.
+    throw decision_refused{refusal.error(),
+                           *refusal.what() != '\0' ? refusal.what() : "the recipe refuses the call",
+                           {.results = json::error_results(method.results, refusal)}};
   }
 }
 
@@ -110,7 +116,10 @@ void typed_actor::ran(std::uint64_t number, const decided<run_result>& outcome) 
   if (found == running_.end()) return;
   auto& running = found->second;
   if (outcome.value == nullptr) {
-    refuse(number, outcome.error, outcome.why);
+    if (outcome.about.results.size() == 0)
+      refuse(number, outcome.error, outcome.why);
+    else
+      answer(number, outcome.about.results);
     return drop(number);
   }
   const auto& result = *outcome.value;

@@ -33,8 +33,8 @@ void define_messages(sdk::recipe& recipe) {
     const std::string text = params.getText();
     txn.require(box, troupe::permission_create);
     txn.check_limit("max_text_bytes", text.size(), max_text_bytes, box);
-    if (params.getDelayMs() != 0)
-      return results.setTimer(txn.set_timer("late", text, {txn.now().ms + params.getDelayMs()}));
+    if (const troupe::milliseconds delay{params.getDelayMs()}; delay.count() != 0)
+      return results.setTimer(txn.set_timer("late", text, txn.now() + delay));
     for (std::uint32_t i = 0; i < params.getCopies(); ++i)
       deliver(txn, box, text);
   });
@@ -68,8 +68,28 @@ void define_messages(sdk::recipe& recipe) {
   });
 }
 
+/// Writes first, and then refuses if the box has more than one message.
+void offer(sdk::txn& txn, capnp::Text::Reader name, const std::string& reason) {
+  const auto box = boxes(txn) / name;
+  deliver(txn, box, "offer");
+  txn.set_timer("late", "offered", txn.now() + troupe::milliseconds{500});
+  if (txn.child_count(box) > 1) txn.refuse(Problem::BOX_FULL, reason);
+}
+
+void define_offers(sdk::recipe& recipe) {
+  recipe.serve(&client::offerRequest, [](sdk::txn& txn, auto params, auto results) {
+    results.setSize(1);
+    offer(txn, params.getBox(), params.getReason());
+  });
+  recipe.serve(&client::offerInlineRequest,
+               [](sdk::txn& txn, auto params, auto) { offer(txn, params.getBox(), "full"); });
+  recipe.serve(&client::offerPlainRequest,
+               [](sdk::txn& txn, auto params, auto) { offer(txn, params.getBox(), "full"); });
+}
+
 void define(sdk::recipe& recipe) {
   define_messages(recipe);
+  define_offers(recipe);
   recipe.serve(&client::countRequest, [](sdk::txn& txn, auto params, auto results) {
     results.setValue(count(txn, txn.mount() / "counters" / params.getName(), params.getAdd()));
   });

@@ -82,6 +82,49 @@ TEST_CASE("names, limits and ACLs are checked, and a refusal changes nothing") {
         error_code::no_auth);
 }
 
+TEST_CASE("a refusal with the recipe's own code discards writes, timers and results") {
+  post_office world{1};
+  const auto offer = [&](const std::string& reason) {
+    return world.call(&calls::offerRequest, {}, [&](auto params) {
+      params.setBox("a");
+      params.setReason(reason);
+    });
+  };
+  CHECK_FALSE(offer("")->hasFailure());
+  for (const std::string reason : {"a is full", ""}) {
+    const auto refused = offer(reason);
+    CHECK(refused->getFailure().getCode() == Problem::BOX_FULL);
+    CHECK(refused->getFailure().getMessage().cStr() == reason);
+    CHECK(refused->getSize() == 0);
+  }
+  const auto to_box = [](auto params) { params.setBox("a"); };
+  const auto inlined = world.call(&calls::offerInlineRequest, {}, to_box);
+  REQUIRE(inlined->getReceipt().isFailure());
+  CHECK(inlined->getReceipt().getFailure().getCode() == Problem::BOX_FULL);
+  const auto plain = world.call(&calls::offerPlainRequest, {}, to_box);
+  CHECK(plain.error == error_code::bad_arguments);
+  CHECK(plain.why == "full");
+  world.run_for(2s);
+  CHECK(world.size("a") == 1);
+  CHECK(world.size("late") == 1);
+}
+
+TEST_CASE("wall times take any duration, round up, and saturate") {
+  using troupe::wall_time;
+  constexpr wall_time start{1000};
+  CHECK((start + 500ms).ms == 1500);
+  CHECK((1min + start).ms == 61'000);
+  CHECK((start + 1ns).ms == 1001);
+  CHECK((start + 0.25s).ms == 1250);
+  CHECK((start - 2s).ms == -1000);
+  CHECK((start - std::chrono::duration<std::uint32_t>{1}).ms == 0);
+  CHECK((wall_time{3000} - start).count() == 2000);
+  auto moved = start;
+  CHECK(((moved += 3s) -= 1s).ms == 3000);
+  CHECK((start + std::chrono::hours::max()).ms == INT64_MAX);
+  CHECK((start - std::chrono::milliseconds::max()).ms == INT64_MIN);
+}
+
 TEST_CASE("a znode that holds no record refuses the call") {
   post_office world{1};
   CHECK(world.count("a", 2) == 2);

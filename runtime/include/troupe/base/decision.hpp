@@ -21,6 +21,8 @@ struct refusal_facts {
   std::string path = {};    ///< The znode or mount that the error is about.
   std::uint64_t limit = 0;  ///< The limit that was exceeded.
   std::uint64_t size = 0;   ///< The value that exceeded it.
+  /// If not empty, the typed SDK answers the call with these results in place of the error.
+  blob results = {};
 };
 
 /// The decision looked at, or did, more than its budget allows. A decision lets it pass; whatever

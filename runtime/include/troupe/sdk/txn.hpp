@@ -10,6 +10,8 @@
 #include <utility>
 #include <vector>
 
+#include <capnp/generated-header-support.h>
+
 #include <troupe/base/decision.hpp>
 #include <troupe/sdk/metrics.hpp>
 
@@ -55,6 +57,16 @@ public:
   std::uint64_t limit, size;
 };
 
+/// A refusal with an error code of the recipe's own schema.
+class coded_refusal : public decision_refused {
+public:
+  coded_refusal(std::uint64_t type_id, std::uint16_t value, const std::string& why)
+      : decision_refused(error_code::bad_arguments, why), enum_id(type_id), code(value) {}
+
+  std::uint64_t enum_id;  ///< Cap'n Proto's id of the enum.
+  std::uint16_t code;
+};
+
 /// Which waiting calls a change runs again.
 enum class wake : std::uint8_t {
   all,
@@ -86,6 +98,13 @@ public:
 
   /// Discards all changes, and answers the call with an error.
   [[noreturn]] static void refuse(error_code error, const std::string& why);
+  /// Discards all changes, and answers with an error code of the recipe's schema. The method's
+  /// results need a `$jsonError` struct whose first enum has this type; only that struct is set.
+  /// Without one, as in a timer, this is a refusal with `bad_arguments`.
+  template <class Code, std::uint64_t EnumId = capnp::schemas::EnumInfo<Code>::typeId>
+  [[noreturn]] static void refuse(Code code, const std::string& why) {
+    throw coded_refusal{EnumId, static_cast<std::uint16_t>(code), why};
+  }
   /// Refuses with `no_auth` unless the caller has the permission at `node`, or at its nearest
   /// existing ancestor, whose ACL it would inherit.
   void require(const znode& node, permission wanted);

@@ -172,6 +172,7 @@ public:
     recipe_method method;
     std::function<call_options(const blob& params)> options;
     std::function<blob(txn&, const blob& params)> run;
+    capnp::StructSchema results = {};
   };
   struct handlers {
     std::vector<served> methods;
@@ -221,7 +222,8 @@ void recipe::serve(request_function<Client, Params, Results> method, Handler han
       return write_params<Results>([&](auto results) { handler(in, root, results); });
     });
   };
-  handlers_.methods.push_back({detail::method_of(method), options, run});
+  handlers_.methods.push_back(
+      {detail::method_of(method), options, run, capnp::Schema::from<Results>()});
 }
 
 }  // namespace troupe::sdk
