@@ -24,6 +24,10 @@ if(TARGET plugin_scheduler)
   troupe_do_not_optimise(parcels)
 endif()
 
+add_subdirectory(unstable)
+set(unstable_plugins "UNSTABLE_PLUGIN=$<TARGET_FILE:plugin_unstable>"
+                     "FIXED_PLUGIN=$<TARGET_FILE:plugin_unstable_fixed>")
+
 troupe_process_test(recipes:configuration test_configuration.py 120)
 troupe_process_test(recipes:discovery test_discovery.py 120)
 troupe_process_test(recipes:groups test_groups.py 120)
