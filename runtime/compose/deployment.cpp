@@ -3,6 +3,7 @@
 #include <utility>
 
 #include <troupe/sdk/fault_board.hpp>
+#include <troupe/sdk/log.hpp>
 #include <troupe/version.hpp>
 
 namespace troupe::compose {
@@ -11,8 +12,12 @@ deployment::deployment(const plan& what, std::vector<place> places, observer own
     : info_{server_id{what.node_id}, what.data_dir, std::string{version},
             std::make_shared<sdk::fault_board>(server_id{what.node_id},
                                                places.front().ports->disk)},
-      supervisor_(sdk::spawn_pinned<supervisor>(*places.front().unit, what, places, info_,
-                                                std::move(owner))) {}
+      supervisor_(sdk::spawn_pinned<supervisor>(*places.front().unit, what, places, info_, archive_,
+                                                std::move(owner))) {
+  if (what.log_level) sdk::log::set_level(*what.log_level);
+}
+
+void deployment::reload(reload_request wanted) { supervisor_.send(std::move(wanted)); }
 
 void deployment::stop() { supervisor_.send(stop_deployment{}); }
 

@@ -35,8 +35,12 @@ public:
 
   [[nodiscard]] sdk::fault_board& faults() const noexcept { return *info_.faults; }
 
+  /// Queues a reload, which begins when the deployment is ready and earlier ones have finished.
+  void reload(reload_request wanted);
+
 private:
   const sdk::deployment_info info_;
+  component_archive archive_;
   supervisor_handle supervisor_;
 };
 

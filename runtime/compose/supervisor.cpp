@@ -7,9 +7,11 @@
 #include <caf/send.hpp>
 #include <caf/system_messages.hpp>
 
+#include <troupe/base/check.hpp>
 #include <troupe/roles/recipe.hpp>
 #include <troupe/sdk/handler_scope.hpp>
 #include <troupe/sdk/log.hpp>
+#include <troupe/sdk/reconfigure.hpp>
 
 namespace troupe::compose {
 
@@ -37,19 +39,28 @@ sdk::component_instance construct(const sdk::component_type& type,
 }  // namespace
 
 supervisor::supervisor(caf::actor_config& config, sdk::reactor_unit& home, const plan& what,
-                       std::vector<place> places, const sdk::deployment_info& info, observer owner)
+                       std::vector<place> places, const sdk::deployment_info& info,
+                       component_archive& archive, observer owner)
     : sdk::pinned_actor(config, home, 0, {}), plan_(what), places_(std::move(places)), info_(info),
-      owner_(std::move(owner)), started_(places_.front().ports->clock.now()) {}
+      archive_(archive), owner_(std::move(owner)), started_(places_.front().ports->clock.now()) {}
 
 caf::behavior supervisor::make_behavior() {
   set_down_handler([this](const caf::down_msg& message) { component_down(message); });
   myself_ = self<component::supervisor>();
   start_all();
   return handlers<component::supervisor, supervisor_handle, role::overview::actor,
-                  role::failures::actor, role::usage::actor, role::members::actor>(
+                  role::failures::actor, role::usage::actor, role::members::actor,
+                  role::reload::actor>(
       [this](const role::members::request& m) { reports_.on(m); },
       [this](const role::members::links& m) { reports_.on(m); },
       [this](role::members::received& m) { reports_.on(m); },
+      [this](reload_request& m) { reloader_.request(std::move(m)); },
+      [this](const role::reload::request& m) {
+        reloader_.request({m.dry_run, "command", [m](reload_report report) {
+                             m.to.send(role::reload::finished{m.token, std::move(report)});
+                           }});
+      },
+      [this](const role::reload::subscribe& m) { mount_listeners_[m.component] = m.listener; },
       [this](role::usage::sample& m) { usage_.update(std::move(m)); },
       [this](const role::usage::request& m) {
         collect([this, m](const auto& all) { m.to.send(usage_.report(overview(0, all))); });
@@ -73,15 +84,31 @@ void supervisor::on_exit() {
   collections_.clear();
   failures_.close();
   reports_.close();
+  reloader_.abandon();
+  mount_listeners_.clear();
   deadline_.reset();
   myself_.reset();
+}
+
+std::optional<std::size_t> supervisor::index_of(std::uint32_t number) const {
+  const auto found = std::ranges::find(members_, number, &member::number);
+  if (found == members_.end()) return std::nullopt;
+  return static_cast<std::size_t>(found - members_.begin());
+}
+
+supervisor::member& supervisor::named(const std::string& component) {
+  const auto* const planned = plan_.find(component);
+  TROUPE_CHECK(planned != nullptr, "a reload names only components of the running plan");
+  return members_[static_cast<std::size_t>(planned - plan_.components.data())];
 }
 
 // ------------------------------------------------------------------- start
 
 void supervisor::start_all() {
+  measure_deployment();
   members_.resize(plan_.components.size());
   for (std::size_t i = 0; i < members_.size(); ++i) {
+    members_[i].number = next_number_++;
     measure(i);
     make(i);
   }
@@ -93,20 +120,17 @@ void supervisor::make(std::size_t index) {
   const auto& planned = plan_.components[index];
   auto& target = members_[index];
   const auto& where = places_.at(planned.reactor);
-  sdk::component_context context{planned.name,    static_cast<std::uint32_t>(index + 1),
-                                 planned.options, *where.ports,
+  if (target.options == nullptr) target.options = &archive_.options.emplace_back(planned.options);
+  sdk::component_context context{planned.name,    target.number,
+                                 *target.options, *where.ports,
                                  *where.unit,     myself_,
                                  info_,           {},
                                  target.metrics,  self<role::overview::actor>()};
   context.plugin = planned.type->plugin;
   context.plugin_version = planned.type->plugin_version;
   context.type = planned.type->name;
-  for (const auto& [wire, giver] : planned.wires) {
-    const auto found = std::find_if(plan_.components.begin(), plan_.components.end(),
-                                    [&](const auto& c) { return c.name == giver; });
-    context.wires[wire] =
-        members_[static_cast<std::size_t>(found - plan_.components.begin())].actor.pointer();
-  }
+  for (const auto& [wire, giver] : planned.wires)
+    context.wires[wire] = named(giver).actor.pointer();
   target.planned = &planned;
   target.ready = target.stopped = target.failed = false;
   try {
@@ -125,26 +149,34 @@ void supervisor::cannot_make(std::size_t index, const std::string& why) {
   auto& target = members_[index];
   target.actor.reset();
   target.stopped = true;
-  myself_.send(component::failed{static_cast<std::uint32_t>(index + 1), "cannot be made: " + why});
+  myself_.send(component::failed{target.number, "cannot be made: " + why});
 }
 
 void supervisor::component_ready(std::uint32_t number) {
-  members_[number - 1].ready = true;
+  const auto index = index_of(number);
+  if (!index) return;
+  auto& target = members_[*index];
+  target.ready = true;
+  target.on_trial = false;
   reports_.deployment_changed();
-  failures_.ready(*members_[number - 1].planned);
+  failures_.ready(*target.planned);
+  if (ready_) return reloader_.started(target.planned->name);
   const bool all = std::all_of(members_.begin(), members_.end(), [](const member& m) {
     return m.ready || m.planned->type->on_failure == sdk::failure_policy::dispensable;
   });
-  if (!all || ready_ || stopping_) return;
+  if (!all || stopping_) return;
   ready_ = true;
   log::info("ready", {{"deployment", plan_.source}, {"components", members_.size()}});
   if (owner_.on_ready) owner_.on_ready();
+  reloader_.open();
 }
 
 // ----------------------------------------------------------------- failure
 
 void supervisor::component_failed(std::uint32_t number, const std::string& reason) {
-  auto& target = members_[number - 1];
+  const auto index = index_of(number);
+  if (!index) return;
+  auto& target = members_[*index];
   log::error("component_failed", {{"component", target.planned->name},
                                   {"type", target.planned->type->name},
                                   {"reason", reason}});
@@ -159,13 +191,15 @@ void supervisor::component_failed(std::uint32_t number, const std::string& reaso
     component_stopped(number);
     return;
   }
+  if (target.retiring) return;  // Its end follows.
   // A component that never worked would fail in the same way again: a port in use, a path. One that
   // nobody waits for may as well try.
   const auto policy = target.planned->type->on_failure;
-  const bool can_restart = policy == sdk::failure_policy::dispensable ||
+  const bool can_restart = policy == sdk::failure_policy::dispensable || target.on_trial ||
                            (policy == sdk::failure_policy::restart && ready_);
   if (can_restart) {
-    restart(number - 1);
+    restart(*index);
+    reloader_.failed(target.planned->name, reason);
   } else {
     target.stopped = true;
     stop({.clean = false, .reason = why});
@@ -176,9 +210,13 @@ void supervisor::component_down(const caf::down_msg& message) {
   for (std::size_t i = 0; i < members_.size(); ++i) {
     auto& one = members_[i];
     if (!one.actor || one.actor.pointer()->address() != message.source) continue;
-    const auto number = static_cast<std::uint32_t>(i + 1);
+    const auto number = one.number;
     if (stopping_) {
       component_stopped(number);
+    } else if (one.retiring) {
+      one.stopped = true;
+      expect_no_status(number);
+      reloader_.stopped(one.planned->name);
     } else if (!one.stopped && message.reason != caf::exit_reason::user_shutdown) {
       component_failed(number, "ended unexpectedly: " + caf::to_string(message.reason));
     }
@@ -215,10 +253,11 @@ void supervisor::restart(std::size_t index) {
                {{"component", target.planned->name},
                 {"in_ms", std::chrono::duration_cast<milliseconds>(delay).count()},
                 {"restarts", target.restarts}});
-  target.timer = places_.front().ports->timers.after(delay, [this, index] {
+  target.timer = places_.front().ports->timers.after(delay, [this, number = target.number] {
     if (stopping_) return;
     // Whatever is wired to the old actor would talk to nobody: it starts anew as well.
-    const auto affected = dependants(index);
+    auto affected = dependants(*index_of(number));
+    std::erase_if(affected, [this](std::size_t i) { return members_[i].retiring; });
     for (const auto i : affected) {
       members_[i].timer.reset();         // whatever waits for a restart of its own has it now
       if (!members_[i].actor) continue;  // it could not be made
@@ -232,6 +271,76 @@ void supervisor::restart(std::size_t index) {
   });
 }
 
+// ------------------------------------------------------------------ reload
+
+bool supervisor::retire(const std::string& component) {
+  auto& target = named(component);
+  target.retiring = true;
+  target.timer.reset();
+  if (!target.stopped) target.actor.send(component::stop{});
+  return !target.stopped;
+}
+
+void supervisor::dismiss(member& retired, bool unmounts) {
+  const auto& planned = *retired.planned;
+  if (!std::exchange(retired.stopped, true)) {
+    log::error("component_stuck", {{"component", planned.name}, {"type", planned.type->name}});
+    caf::anon_send_exit(retired.actor.pointer(), caf::exit_reason::kill);
+  }
+  expect_no_status(retired.number);
+  failures_.ready(planned);  // This forgets its last failure.
+  mount_listeners_.erase(retired.number);
+  metrics_.remove_series("component", planned.name);
+  const auto mount = mount_of(planned);
+  if (!unmounts || mount.empty()) return;
+  removed_mounts_.push_back(mount);
+  for (const auto& [number, listener] : mount_listeners_)
+    listener.send(role::reload::mount_removed{mount, planned.name});
+}
+
+void supervisor::adopt(const reload_steps& steps) {
+  for (const auto& component : steps.stop)
+    dismiss(named(component), std::ranges::count(steps.unmount, component) > 0);
+  std::vector<member> next(steps.next.components.size());
+  for (std::size_t i = 0; i < next.size(); ++i) {
+    const auto& component = steps.next.components[i].name;
+    if (std::ranges::count(steps.start, component) == 0) next[i] = std::move(named(component));
+  }
+  if (steps.next.log_level != plan_.log_level) log::set_level(*steps.next.log_level);
+  members_ = std::move(next);
+  plan_ = steps.next;
+  for (std::size_t i = 0; i < members_.size(); ++i) {
+    auto& planned = plan_.components[i];
+    auto& target = members_[i];
+    target.planned = &planned;
+    if (target.number != 0) continue;
+    planned.type = &archive_.types.emplace_back(*planned.type);
+    target.number = next_number_++;
+    target.on_trial = true;
+    measure(i);
+    make(i);
+  }
+  for (const auto& component : steps.reconfigure) {
+    auto& target = named(component);
+    target.options = nullptr;
+    const handle<sdk::reconfigure> receiver{target.actor.pointer()};
+    receiver.send(sdk::reconfigure{target.planned->options});
+  }
+  for (const auto& component : steps.start)
+    named(component).actor.send(component::start{});
+  reports_.deployment_changed();
+  if (owner_.on_reloaded) owner_.on_reloaded(plan_);
+}
+
+void supervisor::settle(std::function<void()> then) {
+  collect([this, then = std::move(then)](const auto&) {
+    for (const auto& mount : std::exchange(removed_mounts_, {}))
+      if (std::ranges::count(plan_.components, mount, mount_of) == 0)
+        metrics_.remove_series("mount", mount);
+    then();
+  });
+}
+
 // -------------------------------------------------------------------- stop
 
 void supervisor::stop(outcome why) {
@@ -239,6 +348,7 @@ void supervisor::stop(outcome why) {
   stopping_ = true;
   outcome_ = std::move(why);
   log::info("stopping", {{"clean", outcome_.clean}});
+  reloader_.close();
   stop_next();
 }
 
@@ -258,15 +368,14 @@ void supervisor::stop_next() {
   } else {
     next->actor.send(component::stop{});
   }
-  const auto number = static_cast<std::uint32_t>(index + 1);
-  deadline_ = places_.front().ports->timers.after(stop_deadline, [this, number] {
-    const auto& stuck = *members_[number - 1].planned;
+  deadline_ = places_.front().ports->timers.after(stop_deadline, [this, index] {
+    const auto& stuck = *members_[index].planned;
     log::error("component_stuck", {{"component", stuck.name}, {"type", stuck.type->name}});
     outcome_.stuck = true;
     // One that only waits ends by this; one whose thread is blocked never hears it.
-    caf::anon_send_exit(members_[number - 1].actor.pointer(), caf::exit_reason::kill);
+    caf::anon_send_exit(members_[index].actor.pointer(), caf::exit_reason::kill);
     not_clean("component '" + stuck.name + "' did not stop in time");
-    component_stopped(number);
+    component_stopped(members_[index].number);
   });
 }
 
@@ -287,7 +396,7 @@ void supervisor::not_clean(const std::string& why) {
 }
 
 void supervisor::component_stopped(std::uint32_t number) {
-  auto& one = members_[number - 1];
+  auto& one = members_[*index_of(number)];
   if (one.stopped) return;
   one.stopped = true;
   expect_no_status(number);

@@ -2,19 +2,23 @@
 #pragma once
 
 #include <cstdint>
+#include <deque>
 #include <functional>
 #include <map>
+#include <optional>
 #include <set>
 #include <string>
 #include <vector>
 
 #include <troupe/roles/component.hpp>
 #include <troupe/roles/overview.hpp>
+#include <troupe/roles/reload.hpp>
 #include <troupe/sdk/component_context.hpp>
 
 #include "runtime/compose/failure_board.hpp"
 #include "runtime/compose/members/member_board.hpp"
 #include "runtime/compose/plan.hpp"
+#include "runtime/compose/reloader.hpp"
 #include "runtime/compose/usage_board.hpp"
 #include "runtime/observe/metric_registry.hpp"
 
@@ -29,7 +33,7 @@ struct outcome {
 };
 
 /// What the owner of a deployment is told, on the reactor's thread. Each is called at most once,
-/// but for `on_made` and `process_facts`.
+/// but for `on_made`, `process_facts` and those of reloads.
 struct observer {
   std::function<void()> on_ready = {};  ///< every component works
   std::function<void(outcome)> on_stopped = {};
@@ -38,6 +42,10 @@ struct observer {
   /// What `/metrics` says about the process; left out where the process is somebody else's. May be
   /// called again and again.
   std::function<std::vector<observe::sample>()> process_facts = {};
+  /// Reads the deployment's file for a reload, on a worker thread. Empty if there is no file.
+  plan_source read_file = {};
+  /// A reload has changed the running plan. The reference is valid only during the call.
+  std::function<void(const plan&)> on_reloaded = {};
 };
 
 /// A component's name and type with the facts that it reported.
@@ -55,6 +63,13 @@ struct place {
   sdk::reactor_unit* unit = nullptr;
 };
 
+/// What components may refer to after they have ended, for example from a guard or a decision. It
+/// outlives the supervisor, and grows by a few KiB for each component that a reload starts.
+struct component_archive {
+  std::deque<sdk::component_type> types;
+  std::deque<sdk::option_values> options;
+};
+
 /// Asks the supervisor to stop the deployment in stages.
 struct stop_deployment {};
 /// Ends all components at once.
@@ -69,10 +84,11 @@ struct collect_status {
 /// is ended without waiting. A component whose type says `stop_node` ends the deployment when it
 /// fails; one that says `restart` is made anew, later each time, together with all that are wired
 /// to it; one that says `dispensable` also if it never worked, and nobody waits for it.
-class supervisor final : public sdk::pinned_actor {
+class supervisor final : public sdk::pinned_actor, private reload_target {
 public:
   supervisor(caf::actor_config& config, sdk::reactor_unit& home, const plan& what,
-             std::vector<place> places, const sdk::deployment_info& info, observer owner);
+             std::vector<place> places, const sdk::deployment_info& info,
+             component_archive& archive, observer owner);
 
   caf::behavior make_behavior() override;
   void on_exit() override;
@@ -81,6 +97,11 @@ public:
 private:
   struct member {
     const planned_component* planned = nullptr;
+    std::uint32_t number = 0;  ///< In messages. No other component ever gets it.
+    /// For the next instance; in the archive. Null until then, if the options have changed.
+    const sdk::option_values* options = nullptr;
+    bool retiring = false;  ///< A reload is stopping it for good.
+    bool on_trial = false;  ///< A reload has added it, and it has never been ready.
     role::component::actor actor;
     bool ready = false;
     bool stopped = false;
@@ -92,7 +113,12 @@ private:
     sdk::gauge ready_now, answered_in_seconds;
   };
 
+  /// Returns the index in `members_`, or nothing if a reload has removed the component.
+  [[nodiscard]] std::optional<std::size_t> index_of(std::uint32_t number) const;
+  [[nodiscard]] member& named(const std::string& component);
+
   void start_all();
+  void measure_deployment();
   void measure(std::size_t index);
   void make(std::size_t index);
   void cannot_make(std::size_t index, const std::string& why);
@@ -101,6 +127,12 @@ private:
   void component_down(const caf::down_msg& message);
   void restart(std::size_t index);
   [[nodiscard]] std::vector<std::size_t> dependants(std::size_t index) const;
+
+  [[nodiscard]] const plan& running_plan() const override { return plan_; }
+  bool retire(const std::string& component) override;
+  void adopt(const reload_steps& steps) override;
+  void settle(std::function<void()> then) override;
+  void dismiss(member& retired, bool unmounts);
 
   void stop(outcome why);
   void stop_next();
@@ -119,12 +151,14 @@ private:
   void expect_no_status(std::uint32_t number);
   void answer_if_complete(std::uint64_t token);
 
-  const plan& plan_;
+  plan plan_;  ///< With the changes of all reloads.
   const std::vector<place> places_;  ///< by reactor number; the first is the supervisor's own
   const sdk::deployment_info& info_;
+  component_archive& archive_;
   observer owner_;
   role::component::supervisor myself_;
-  std::vector<member> members_;  ///< in wiring order; a component's number is its index plus one
+  std::vector<member> members_;  ///< One for each component of `plan_`, in the same order.
+  std::uint32_t next_number_ = 1;
   bool ready_ = false;
   bool stopping_ = false;
   outcome outcome_;
@@ -137,10 +171,13 @@ private:
                           collect([this](const auto& all) { reports_.on(overview(0, all)); });
                         }};
   const monotonic_time started_;
+  reloader reloader_{*this, *places_.front().ports, owner_.read_file};
+  std::map<std::uint32_t, role::reload::listener> mount_listeners_;  ///< By component number.
+  std::vector<std::string> removed_mounts_;  ///< Their metrics go when the reload has settled.
 
   struct collection {
     std::function<void(std::vector<component_status>)> answer;
-    std::vector<component_status> statuses;
+    std::map<std::uint32_t, role::overview::values> facts;  ///< Of those that have answered.
     std::set<std::uint32_t> waiting;  ///< components that have not answered
     monotonic_time asked_at;
     sdk::timer deadline;
@@ -150,10 +187,12 @@ private:
   std::uint64_t next_token_ = 1;
 };
 
-using supervisor_handle = handle<stop_deployment, abandon_deployment, collect_status>;
+using supervisor_handle =
+    handle<stop_deployment, abandon_deployment, collect_status, reload_request>;
 
 }  // namespace troupe::compose
 
 TROUPE_MESSAGE(troupe::compose::stop_deployment)
 TROUPE_MESSAGE(troupe::compose::abandon_deployment)
 TROUPE_MESSAGE(troupe::compose::collect_status)
+TROUPE_MESSAGE(troupe::compose::reload_request)

@@ -52,19 +52,20 @@ role::overview::values agreed_options_of(const planned_component& from) {
 
 }  // namespace
 
+void supervisor::measure_deployment() {
+  const auto all = metrics_.with_labels({});
+  role::overview::values versions{{"version", info_.version}};
+  for (const auto& [name, value] : library_versions()) {
+    if (name == "CAF") versions.emplace_back("caf", value);
+    if (name == "Cap'n Proto") versions.emplace_back("capnp", value);
+  }
+  all->gauge("troupe_build_info", "Always 1; the labels say what runs.", versions).set(1.0);
+  uptime_ = all->gauge("troupe_uptime_seconds", "Time since the deployment was started.");
+}
+
 void supervisor::measure(std::size_t index) {
   auto& one = members_[index];
   const auto& planned = plan_.components[index];
-  if (index == 0) {
-    const auto all = metrics_.with_labels({});
-    role::overview::values versions{{"version", info_.version}};
-    for (const auto& [name, value] : library_versions()) {
-      if (name == "CAF") versions.emplace_back("caf", value);
-      if (name == "Cap'n Proto") versions.emplace_back("capnp", value);
-    }
-    all->gauge("troupe_build_info", "Always 1; the labels say what runs.", versions).set(1.0);
-    uptime_ = all->gauge("troupe_uptime_seconds", "Time since the deployment was started.");
-  }
   sdk::metric_labels labels{{"component", planned.name}, {"type", planned.type->name}};
   if (!planned.type->plugin.empty()) labels.emplace_back("plugin", planned.type->plugin);
   one.metrics = metrics_.with_labels(std::move(labels));
@@ -85,10 +86,8 @@ void supervisor::collect(std::function<void(std::vector<component_status>)> answ
   made.answer = std::move(answer_with);
   made.asked_at = places_.front().ports->clock.now();
   for (const auto& one : members_) {
-    made.statuses.push_back(
-        {one.planned->name, one.planned->type->name, one.ready, one.restarts, {}});
     if (one.stopped) continue;
-    made.waiting.insert(static_cast<std::uint32_t>(made.statuses.size()));
+    made.waiting.insert(one.number);
     one.actor.send(component::report_status{token});
   }
   made.deadline =
@@ -101,10 +100,8 @@ void supervisor::add_status(const component::status_report& report) {
   if (found == collections_.end()) return;
   auto& target = found->second;
   if (target.waiting.erase(report.component) == 0) return;
-  auto& status = target.statuses[report.component - 1];
-  status.facts = report.facts;
-  status.answered = true;
-  members_[report.component - 1].answered_in_seconds.set(
+  target.facts[report.component] = report.facts;
+  members_[*index_of(report.component)].answered_in_seconds.set(
       seconds(places_.front().ports->clock.now() - target.asked_at));
   answer_if_complete(report.token);
 }
@@ -124,10 +121,14 @@ void supervisor::answer_if_complete(std::uint64_t token) {
 
 void supervisor::answer(std::uint64_t token) {
   auto complete = collections_.extract(token);
-  auto& statuses = complete.mapped().statuses;
-  for (std::size_t i = 0; i < statuses.size(); ++i) {
-    if (!statuses[i].answered)
-      members_[i].answered_in_seconds.set(std::numeric_limits<double>::quiet_NaN());
+  // The list has the components of this moment, because a reload may have come in between.
+  std::vector<component_status> statuses;
+  for (const auto& one : members_) {
+    auto facts = complete.mapped().facts.extract(one.number);
+    if (!facts) one.answered_in_seconds.set(std::numeric_limits<double>::quiet_NaN());
+    statuses.push_back({one.planned->name, one.planned->type->name, one.ready, one.restarts,
+                        facts ? std::move(facts.mapped()) : role::overview::values{},
+                        !facts.empty()});
   }
   complete.mapped().answer(std::move(statuses));
 }
@@ -163,7 +164,7 @@ role::overview::report supervisor::overview(std::uint64_t token,
     const auto& status = statuses[i];
     role::overview::component one;
     one.name = planned.name;
-    one.number = static_cast<std::uint32_t>(i + 1);
+    one.number = members_[i].number;
     one.type = planned.type->name;
     one.plugin = planned.type->plugin;
     one.role = planned.type->gives.name;
@@ -171,7 +172,8 @@ role::overview::report supervisor::overview(std::uint64_t token,
     one.reactor = planned.reactor;
     one.ready = members_[i].ready;
     one.answered = status.answered;
-    one.needed = planned.type->on_failure != sdk::failure_policy::dispensable;
+    one.needed =
+        planned.type->on_failure != sdk::failure_policy::dispensable && !members_[i].on_trial;
     one.restarts = status.restarts;
     one.facts = status.facts;
     if (auto reason = failures_.reason_of(planned); !reason.empty())

@@ -128,6 +128,16 @@ std::shared_ptr<sdk::metrics> metric_registry::with_labels(sdk::metric_labels la
   return std::make_shared<view>(state_, std::move(labels));
 }
 
+void metric_registry::remove_series(const std::string& label, const std::string& value) {
+  const std::lock_guard guard{state_->mutex};
+  for (auto& [name, family] : state_->families) {
+    std::erase_if(family.series, [&](const auto& series) {
+      return std::ranges::count(series.first, std::pair{label, value}) > 0;
+    });
+  }
+  std::erase_if(state_->families, [](const auto& entry) { return entry.second.series.empty(); });
+}
+
 std::string metric_registry::text(const std::vector<sample>& more) const {
   std::vector<prometheus::MetricFamily> all;
   {

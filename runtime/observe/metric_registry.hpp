@@ -28,6 +28,9 @@ public:
   /// Metrics whose series all carry these labels. May outlive the registry.
   std::shared_ptr<sdk::metrics> with_labels(sdk::metric_labels labels);
 
+  /// Removes the series that have this label. Their instruments stay valid, but are not shown.
+  void remove_series(const std::string& label, const std::string& value);
+
   /// Prometheus's text format, version 0.0.4, families sorted by name; `more` are added to them.
   [[nodiscard]] std::string text(const std::vector<sample>& more = {}) const;
 

@@ -56,7 +56,7 @@ struct sim_ensemble::state {
   /// One machine, and what is wrong with it.
   struct member {
     std::unique_ptr<sim_client> client;
-    std::unique_ptr<sim_deployment> deployment;
+    std::vector<std::unique_ptr<sim_deployment>> files;  ///< A process may still use an older one.
     sim_server* server = nullptr;
     bool isolated = false;
     std::optional<monotonic_time> heals;  ///< when a fault of `disturb` ends
@@ -68,12 +68,7 @@ struct sim_ensemble::state {
       member one;
       one.client = std::make_unique<sim_client>(
           [this](const std::function<bool()>& done) { return run(done, settling_limit); });
-      one.deployment =
-          std::make_unique<sim_deployment>(deployment_of(i, options), [&](sdk::catalog& types) {
-            types.add(one.client->type());
-            if (options.host) types.add(host.type());
-            if (options.add) options.add(types);
-          });
+      write_file(one, deployment_of(i, options));
       one.server = &world.add_server(host_of(i));
       members.push_back(std::move(one));
     }
@@ -83,6 +78,14 @@ struct sim_ensemble::state {
     // Their actors know the clients.
     for (auto& one : members)
       if (one.server->running()) one.server->crash();
+  }
+
+  void write_file(member& of, std::string yaml) {
+    of.files.push_back(std::make_unique<sim_deployment>(std::move(yaml), [&](sdk::catalog& types) {
+      types.add(of.client->type());
+      if (options.host) types.add(host.type());
+      if (options.add) options.add(types);
+    }));
   }
 
   member& at(std::uint32_t number) { return members.at(number - 1); }
@@ -103,7 +106,7 @@ struct sim_ensemble::state {
 
   void start(std::uint32_t number) {
     auto& one = at(number);
-    if (!one.server->running()) one.server->start(one.deployment->plan());
+    if (!one.server->running()) one.server->start(one.files.back()->plan());
   }
 
   /// Everything that is wrong with this member is over.
@@ -225,6 +228,20 @@ std::optional<sim_host::answer> sim_ensemble::call(const sim_call& what, nanosec
     run_for(pause);
   }
   return std::nullopt;
+}
+
+std::optional<reload_report> sim_ensemble::reload(std::uint32_t member,
+                                                  const std::string& components) {
+  auto edited = state_->options;
+  edited.components = components;
+  auto& target = state_->at(member);
+  state_->write_file(target, deployment_of(member, edited));
+  if (!target.server->running()) return std::nullopt;
+  const auto result = std::make_shared<std::optional<reload_report>>();
+  target.server->reload(target.files.back()->plan(), false,
+                        [result](reload_report report) { *result = std::move(report); });
+  (void)run_until([&] { return result->has_value() || !target.server->running(); });
+  return *result;
 }
 
 void sim_ensemble::crash(std::uint32_t member) { state_->at(member).server->crash(); }

@@ -111,6 +111,14 @@ public:
     if (running()) process_->deployment->stop();
   }
 
+  void reload(const compose::plan& edited, bool dry_run,
+              std::function<void(reload_report)> done) override {
+    TROUPE_CHECK(running(), "a server reloads when it is running");
+    process_->deployment->reload({dry_run, "command", std::move(done), [&edited](const auto&) {
+                                    return compose::load_result{edited, {}};
+                                  }});
+  }
+
   void crash() override {
     if (!process_) return;
     // The ports go first: whatever the actors still do in their death throes reaches nobody.

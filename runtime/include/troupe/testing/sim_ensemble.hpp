@@ -74,6 +74,12 @@ public:
   std::optional<sim_host::answer> call(const sim_call& what,
                                        nanoseconds limit = std::chrono::minutes{1});
 
+  /// Replaces `sim_ensemble_options::components` in this member's deployment file, also for its
+  /// later starts, and runs `troupe reload` there. Returns nothing if the member is down, or does
+  /// not finish within a minute.
+  /// @throws std::invalid_argument with all errors of the deployment.
+  std::optional<reload_report> reload(std::uint32_t member, const std::string& components);
+
   /// The power of this member goes; it is started again by `restart`, or when faults end.
   void crash(std::uint32_t member);
   void restart(std::uint32_t member);

@@ -7,6 +7,7 @@
 #include <string>
 
 #include <troupe/base/prng.hpp>
+#include <troupe/base/reload_report.hpp>
 #include <troupe/base/time.hpp>
 #include <troupe/testing/sim_disk.hpp>
 #include <troupe/testing/sim_network.hpp>
@@ -33,6 +34,10 @@ public:
   virtual void start(const compose::plan& plan) = 0;
   /// SIGTERM.
   virtual void stop() = 0;
+  /// `troupe reload` with the file of this plan, which outlives the process. The server must be
+  /// running. `done` is not called if the server crashes first.
+  virtual void reload(const compose::plan& edited, bool dry_run,
+                      std::function<void(reload_report)> done) = 0;
   /// The power goes: nothing leaves the server from now on, and what its disk had not synced may be
   /// gone. The process is torn down before this returns.
   virtual void crash() = 0;
