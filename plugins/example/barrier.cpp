@@ -15,6 +15,7 @@ namespace {
 
 namespace sdk = troupe::sdk;
 using methods = api::Barrier::Client;
+constexpr std::string_view cancelled = "/cancelled";  // No member's name has a slash.
 
 /// Makes the caller a member of a group, and returns the group's znode.
 sdk::znode join(sdk::txn& txn, capnp::Text::Reader group_name, capnp::Text::Reader member_name,
@@ -60,11 +61,24 @@ void define(sdk::recipe& recipe) {
     const auto group = join(txn, params.getGroup(), params.getMember(), max_members);
     txn.require(group, troupe::permission_read);
     txn.check_limit("max_members", params.getSize(), max_members, group);
+    if (txn.find(group).value().data.view() == cancelled)
+      txn.refuse(api::Problem::CANCELLED, "the meeting at " + group.path() + " is cancelled");
     const auto members = meeting(txn, group, params.getSize());
     if (members.empty()) return txn.wait_for(group);
     auto list = results.initMembers(static_cast<unsigned>(members.size()));
     for (unsigned i = 0; i < list.size(); ++i)
       list.set(i, members[i]);
+  });
+
+  recipe.serve(&methods::cancelRequest, [](sdk::txn& txn, auto params, auto) {
+    const auto group = txn.mount() / params.getGroup();
+    txn.require(group, troupe::permission_write);
+    txn.require_room();
+    txn.set_timer("cancel", group.name(), txn.now() + troupe::milliseconds{params.getDelayMs()});
+  });
+  recipe.on_timer("cancel", [](sdk::txn& txn, const std::string& name) {
+    const auto group = txn.find(txn.mount() / name);
+    if (!group || group->data.size() == 0) txn.put(txn.mount() / name, cancelled);
   });
 }
 

@@ -45,6 +45,7 @@ TEST_CASE("each method keeps the recipe contract", "[simulation]") {
       {"join", adds, R"({"group": "cooks", "member": "ann"})"},
       {"meet", waits, R"({"group": "cooks", "member": "ann", "size": 2})"},
       {"meet", adds, R"({"group": "cooks", "member": "bob", "size": 2})"},
+      {"cancel", adds, R"({"group": "divers", "delay_ms": 600000})"},
   };
   const troupe::testing::recipe_contract contract{.add_types = barrier_recipe::register_types,
                                                   .mount = "/barrier",
@@ -97,6 +98,18 @@ TEST_CASE("a wait ends in time, or when a ZooKeeper client comes", "[simulation]
   CHECK_FALSE(test.is_answered(waiting));
   REQUIRE(test.ensemble().client(1).create("/barrier/cooks/bob") == error_code::ok);
   CHECK(test.finish(waiting)->getMembers().size() == 2);
+}
+
+TEST_CASE("a cancelled meeting refuses waiting and later callers", "[simulation]") {
+  world test{1};
+  const auto waiting = test.begin_meet(test.session(1), "ann", -1);
+  test.call(&methods::cancelRequest, {}, [](auto params) {
+    params.setGroup("cooks");
+    params.setDelayMs(500);
+  });
+  CHECK(test.finish(waiting)->getFailure().getCode() == barrier_recipe::api::Problem::CANCELLED);
+  CHECK(test.finish(test.begin_meet(test.session(2), "bob", -1))->hasFailure());
+  CHECK(test.join(1, "ann")->getSize() == 1);  // The refusal has undone bob's join.
 }
 
 TEST_CASE("all callers get the same members, whatever fails", "[simulation]") {
