@@ -35,6 +35,14 @@ std::vector<sdk::option_problem> check(const sdk::option_values& values) {
   return {{"path", "the path names no file", "write a path such as /var/log/troupe/audit.log"}};
 }
 
+sdk::declarations declare_audit(const sdk::option_values& values, server_id /*self*/) {
+  const auto writes_file = "writes " + values.text("path");
+  return {.traits = {writes_file},
+          .conflicts = {{writes_file,
+                         {"path", "both write and rotate the same file, which can lose lines",
+                          "give each its own path"}}}};
+}
+
 }  // namespace
 
 sdk::component_type file_type() {
@@ -44,6 +52,7 @@ sdk::component_type file_type() {
   type.gives = {role::audit::name, role::audit::version};
   type.options = options();
   type.check = check;
+  type.declare = declare_audit;
   type.factory = [](sdk::component_context& context) {
     return sdk::component_instance{sdk::spawn_pinned<file_actor>(context.unit, context)};
   };

@@ -40,6 +40,30 @@ void warn_of_downgrade(const sdk::component_context& context) {
                      {"do", "finish the downgrade, or restart without allow_downgrade"}});
 }
 
+sdk::declarations declare_local(const sdk::option_values& options, server_id /*self*/) {
+  // Both options say that this one member is meant to run alone.
+  const bool leaves = options.boolean("leave_ensemble") || options.has("supersede");
+  return {.traits = {sdk::trait::unreplicated},
+          .conflicts = {{sdk::trait::ensemble,
+                         {{},
+                          "it replicates nothing, so each member would lead alone, and two "
+                          "clients could hold one lock",
+                          "for one server, remove the peer component; for an ensemble, use "
+                          "broadcast.zab with election.fast, as configs/ensemble-3.yaml does, and "
+                          "read docs/ensembles.md first if the members have data"},
+                         leaves ? sdk::severity::warning : sdk::severity::error}},
+          .exclusive_wires = {{"tree"}, {"storage"}}};
+}
+
+sdk::declarations declare_zab(const sdk::option_values& /*options*/, server_id /*self*/) {
+  return {.conflicts = {{sdk::trait::volatile_storage,
+                         {{},
+                          "a member that restarts loses the writes that it has acknowledged, so "
+                          "the ensemble stops or loses its data when a majority restarts",
+                          "use storage.wal, unless the data may be lost"}}},
+          .exclusive_wires = {{"tree"}, {"storage"}, {"election"}, {"peer"}}};
+}
+
 }  // namespace
 
 sdk::component_type local_type() {
@@ -82,6 +106,7 @@ sdk::component_type local_type() {
     return {{"supersede", "an ensemble id has 16 hexadecimal digits",
              "copy it from the file `ensemble` in a member's data directory"}};
   };
+  type.declare = declare_local;
   type.on_failure = sdk::failure_policy::stop_node;
   type.factory = [](sdk::component_context& context) {
     warn_of_downgrade(context);
@@ -192,6 +217,7 @@ sdk::component_type zab_type() {
                 {"peer", {role::peer::name, role::peer::version}}};
   type.options = zab_options();
   type.check = check_zab;
+  type.declare = declare_zab;
   type.on_failure = sdk::failure_policy::stop_node;
   type.factory = [](sdk::component_context& context) {
     warn_of_downgrade(context);

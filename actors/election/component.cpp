@@ -42,6 +42,9 @@ sdk::component_type fast_type() {
                           "make repeat.first at most repeat.most"});
     return problems;
   };
+  type.declare = [](const sdk::option_values&, server_id) {
+    return sdk::declarations{.exclusive_wires = {{"peer"}}};
+  };
   type.on_failure = sdk::failure_policy::stop_node;
   type.factory = [](sdk::component_context& context) {
     return sdk::component_instance{sdk::spawn_pinned<fast_actor>(context.unit, context)};
@@ -63,6 +66,16 @@ sdk::component_type fixed_type() {
                                      "sooner than after this time.")
           .by_default(50ms)
           .between(1ms, 1min)};
+  type.declare = [](const sdk::option_values& options, server_id) {
+    const auto leader = options.integer("leader");
+    return sdk::declarations{
+        .roles = {{role::peer::name,
+                   {"leader",
+                    "server " + std::to_string(leader) +
+                        " is not a voting member, so the ensemble would have no leader",
+                    "name the same voter on all members, or use election.fast"},
+                   sdk::trait::voter(leader)}}};
+  };
   type.on_failure = sdk::failure_policy::stop_node;
   type.factory = [](sdk::component_context& context) {
     return sdk::component_instance{sdk::spawn_pinned<fixed_actor>(context.unit, context)};

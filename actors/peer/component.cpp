@@ -15,6 +15,7 @@ sdk::component_type tcp_type() {
   type.options = options();
   type.check = problems_of;
   type.check_for_server = problems_for;
+  type.declare = declare;
   // A port that is taken does not become free by trying, and whoever needs links has to begin anew
   // without them anyway.
   type.on_failure = sdk::failure_policy::stop_node;

@@ -42,10 +42,6 @@ std::vector<std::pair<server_id, std::string>> addresses_of(const sdk::option_va
   return all;
 }
 
-bool is_loopback(const std::string& host) {
-  return host == "localhost" || host == "::1" || host.starts_with("127.");
-}
-
 std::string text_or_empty(const sdk::option_values& options, const char* name) {
   return options.has(name) ? options.text(name) : std::string{};
 }
@@ -96,7 +92,6 @@ void peer_actor::set_routes(const member_list& members) {
     aim(probe->second, channel::broadcast);
     probe->second.is_probe = true;
     if (is_new) probe->second.probed_at = now();
-    all_local_ = all_local_ && is_loopback(entry.host);
   }
   guard_.survey().set_members(identity_.self, identity_.members);
 }
@@ -145,12 +140,8 @@ void peer_actor::start() {
   started_ = true;
   if (!secret_file_.empty()) read_secret();
   if (stopping_) return;
-  if (!authenticates() && !all_local_) {
-    log::warning("peers_without_secret",
-                 {{"component", component_},
-                  {"do", "give all members the same option secret or secret_file, unless nobody "
-                         "else can reach their ports"}});
-  }
+  if (!authenticates() && !sdk::is_loopback(listen_))
+    log::warning("peers_without_secret", {{"component", component_}, {"do", exposed_port_advice}});
   listen();
   start_ticking();
   for (const auto on : role::peer::all_channels)

@@ -151,7 +151,6 @@ private:
   std::array<role::peer::client, role::peer::channels> clients_;
   handle<role::peer::links_withheld> on_withheld_;
 
-  bool all_local_ = true;  ///< the other members are on this machine
   bool started_ = false;
   bool stopping_ = false;
   monotonic_time stopped_at_;

@@ -175,7 +175,8 @@ std::vector<option_spec> options() {
           .for_example("{ 1: 3888 }"),
       option_spec::address("listen",
                            "Where the other servers connect; if left out, the port of the own "
-                           "entry in members, on all addresses.")
+                           "entry in members: on its loopback address if all members have one, "
+                           "otherwise on all addresses.")
           .not_required()
           .for_example("\"0.0.0.0:2888\""),
       option_spec::text("secret",
@@ -278,10 +279,37 @@ std::vector<server_id> observers_of(const option_values& values) {
 
 sdk::address listen_address(const option_values& values, server_id self) {
   if (values.has("listen")) return values.address("listen");
-  const auto& own = values.addresses("members").at(self.value);
+  const auto& members = values.addresses("members");
+  const auto& own = members.at(self.value);
+  const auto is_local = [](const auto& member) { return sdk::is_loopback(member.second); };
+  if (std::ranges::all_of(members, is_local)) {
+    // `localhost` can have two addresses. A dialling member tries both.
+    const bool is_name = own.host.find_first_of(".:") == std::string::npos;
+    return {is_name ? "127.0.0.1" : own.host, own.port};
+  }
   // A host name can resolve to either family.
   const bool is_ipv4 = own.host.find_first_not_of("0123456789.") == std::string::npos;
   return {is_ipv4 ? "0.0.0.0" : "::", own.port};
+}
+
+sdk::declarations declare(const option_values& values, server_id self) {
+  const auto* option = values.has("listen") ? "listen" : "members";
+  const auto where = listen_address(values, self);
+  sdk::declarations declared{.ports = {{option, where}}};
+  if (values.addresses("members").size() > 1) declared.traits.emplace_back(sdk::trait::ensemble);
+  for (const auto id : voter_numbers(values))
+    declared.traits.push_back(sdk::trait::voter(id));
+  const bool authenticates =
+      values.has("secret") || values.has("secret_file") || sdk::tls_options::of(values).is_mutual();
+  if (!authenticates && !sdk::is_loopback(where)) {
+    declared.warnings.push_back({{option,
+                                  "the peer port " + sdk::to_string(where) +
+                                      " has neither a secret nor mutual TLS, so any host that "
+                                      "reaches it can pose as a member",
+                                  exposed_port_advice},
+                                 true});
+  }
+  return declared;
 }
 
 }  // namespace troupe::peer

@@ -7,6 +7,7 @@
 #include <troupe/base/ids.hpp>
 #include <troupe/base/membership.hpp>
 #include <troupe/base/quorum.hpp>
+#include <troupe/sdk/declarations.hpp>
 #include <troupe/sdk/options.hpp>
 
 namespace troupe::peer {
@@ -22,7 +23,15 @@ quorum_system voters_of(const sdk::option_values& values);
 member_list member_list_of(const sdk::option_values& values);
 /// Members that do not vote, by id.
 std::vector<server_id> observers_of(const sdk::option_values& values);
-/// Where to listen: as the options say, or the own member's port on all addresses.
+/// Where to listen: as the options say, or on the own member's port. If all members have loopback
+/// addresses, it listens on its own; otherwise on all addresses.
 sdk::address listen_address(const sdk::option_values& values, server_id self);
+
+/// For a port that other hosts can reach without authentication.
+inline constexpr const char* exposed_port_advice =
+    "give all members the same option secret or secret_file (docs/peers.md), or mutual TLS "
+    "(docs/tls.md), unless a firewall admits only the members";
+
+sdk::declarations declare(const sdk::option_values& values, server_id self);
 
 }  // namespace troupe::peer

@@ -42,6 +42,9 @@ sdk::component_type replicated_type() {
     }
     return problems;
   };
+  type.declare = [](const sdk::option_values&, server_id) {
+    return sdk::declarations{.exclusive_wires = {{"tree"}, {"broadcast"}}};
+  };
   type.on_failure = sdk::failure_policy::stop_node;
   type.factory = [](sdk::component_context& context) {
     return sdk::component_instance{sdk::spawn_pinned<session_actor>(context.unit, context)};

@@ -104,6 +104,18 @@ std::vector<sdk::option_problem> check_wal(const sdk::option_values& options) {
   return problems;
 }
 
+sdk::declarations declare_wal(const sdk::option_values& /*options*/, server_id /*self*/) {
+  constexpr const char* owns_directory = "data_directory";
+  return {.traits = {owns_directory},
+          .conflicts = {{owns_directory,
+                         {{}, "a data directory holds only one log", "remove one of the two"},
+                         sdk::severity::error}}};
+}
+
+sdk::declarations declare_memory(const sdk::option_values& /*options*/, server_id /*self*/) {
+  return {.traits = {sdk::trait::volatile_storage}};
+}
+
 wal_settings settings_of(const sdk::option_values& options) {
   wal_settings settings;
   settings.journal.segment_bytes = options.bytes("segment_bytes");
@@ -141,7 +153,8 @@ sdk::component_type wal_type() {
                     context.unit, context.number, context.supervisor, context.ports,
                     settings_of(context.options), context.deployment.server, context.metrics)};
               },
-          .check = check_wal};
+          .check = check_wal,
+          .declare = declare_wal};
 }
 
 sdk::component_type memory_type() {
@@ -156,7 +169,8 @@ sdk::component_type memory_type() {
                 return sdk::component_instance{sdk::spawn_pinned<memory_actor>(
                     context.unit, context.number, context.supervisor, context.ports)};
               },
-          .check = {}};
+          .check = {},
+          .declare = declare_memory};
 }
 
 }  // namespace troupe::storage

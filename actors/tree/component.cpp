@@ -95,6 +95,17 @@ std::vector<sdk::option_problem> check(const sdk::option_values& values) {
   return problems;
 }
 
+sdk::declarations declare_tree(const sdk::option_values& values, server_id /*self*/) {
+  sdk::declarations declared{.exclusive_wires = {{"storage"}}};
+  if (values.boolean("skip_acl")) {
+    declared.warnings.push_back(
+        {{"skip_acl", "skip_acl is true, so every client can read and change every znode",
+          "give the clients the identities that the ACLs name, then remove skip_acl"},
+         true});
+  }
+  return declared;
+}
+
 }  // namespace
 
 sdk::component_type znode_type() {
@@ -106,6 +117,7 @@ sdk::component_type znode_type() {
   type.options = options();
   type.on_failure = sdk::failure_policy::stop_node;
   type.check = check;
+  type.declare = declare_tree;
   type.factory = [](sdk::component_context& context) {
     return sdk::component_instance{sdk::spawn_pinned<tree_actor>(context.unit, context)};
   };

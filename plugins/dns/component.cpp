@@ -54,6 +54,10 @@ void register_types(sdk::catalog& types) {
           .by_default(1)
           .between(1, 65535)};
   type.check = check_options;
+  type.declare = [](const sdk::option_values& options, troupe::server_id) {
+    return sdk::declarations{.ports = {{"listen", options.address("listen")}},
+                             .mounts = {{"services", "recipe.discovery"}}};
+  };
   type.on_failure = sdk::failure_policy::dispensable;
   type.factory = [](sdk::component_context& context) {
     return sdk::component_instance{sdk::spawn_pinned<dns_actor>(context.unit, context)};

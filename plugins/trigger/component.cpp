@@ -127,6 +127,11 @@ void register_types(sdk::catalog& types) {
        .options = option_specs(),
        .define = define});
   type.check = check_options;
+  type.declare = [](const sdk::option_values&, troupe::server_id) {
+    return sdk::declarations{.mounts = {{"queues", "recipe.queue", true},
+                                        {"topics", "recipe.topic", true},
+                                        {"tasks", "recipe.scheduler", true}}};
+  };
   types.add(std::move(type));
 }
 

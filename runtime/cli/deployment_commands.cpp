@@ -12,12 +12,13 @@ namespace troupe::cli {
 
 namespace {
 
-void warn_about_skipped_acls(const compose::plan& deployment, std::ostream& err) {
-  for (const auto& component : deployment.components)
-    if (component.type->name == "tree.znode" && component.options.has("skip_acl") &&
-        component.options.boolean("skip_acl"))
-      err << "troupe: warning: " << component.name
-          << ".skip_acl is true, so every client can read and change every znode\n";
+/// Unlike an error, a warning does not quote its line: the output of a check that passes ends up in
+/// build logs, and the line may hold a secret.
+void print_warnings(const compose::plan& deployment, std::ostream& err) {
+  for (const auto& warning : deployment.warnings) {
+    err << harmless(warning.location + ": warning: " + warning.message) << '\n';
+    if (!warning.hint.empty()) err << "      = hint: " << harmless(warning.hint) << '\n';
+  }
 }
 
 /// The plan, or nothing after its errors are printed.
@@ -38,7 +39,6 @@ std::optional<compose::plan> load(const deployment_request& request, const surro
     around.err << "troupe: warning: node.data_dir is the existing directory ./"
                << result.value->data_dir
                << ", not one in the home directory; move it there, or write ./ in front\n";
-  if (result.value) warn_about_skipped_acls(*result.value, around.err);
   return std::move(result.value);
 }
 
@@ -64,6 +64,7 @@ std::optional<int> refuse_settings(const deployment_request& request, std::ostre
 int check(const deployment_request& request, const std::optional<compose::plan>& deployment,
           bool json, printer& show, const surroundings& around) {
   if (!deployment) return exit_usage;
+  print_warnings(*deployment, around.err);
   // A rehearsal needs as much memory as the server, which is too much for every check of a file.
   const std::string unchecked = has_pending_import(*deployment)
                                     ? "ZooKeeper's data was not checked; run `troupe migrate "

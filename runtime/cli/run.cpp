@@ -24,7 +24,6 @@
 #include "runtime/cli/port_conflict.hpp"
 #include "runtime/cli/readiness.hpp"
 #include "runtime/cli/service_status.hpp"
-#include "runtime/compose/open_ports.hpp"
 #include "runtime/embed/host.hpp"
 #include "runtime/observe/process_facts.hpp"
 #include <troupe/commands/exit_codes.hpp>
@@ -176,7 +175,6 @@ int run_deployment(const compose::plan& plan) {
   // Whoever reaches the limit of file sizes is told so by the write, and can say it.
   ::signal(SIGXFSZ, SIG_IGN);
   raise_file_limit();
-  compose::warn_about_open_ports(plan);
 
   system_config config;
   caf::actor_system system{config};

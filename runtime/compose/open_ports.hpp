@@ -8,10 +8,14 @@
 
 namespace troupe::compose {
 
+inline constexpr const char* open_port_advice =
+    "listen on 127.0.0.1, or require client certificates, or set require_authentication (and "
+    "admins on gateway.http)";
+
+/// Whether `port`, which `component` has declared, is such a port.
+bool is_open(const plan& deployment, const planned_component& component, const sdk::port_use& port);
+
 /// Returns `COMPONENT (ADDRESS)` for each such port.
 std::vector<std::string> open_ports(const plan& deployment);
-
-/// Logs one warning if there are any.
-void warn_about_open_ports(const plan& deployment);
 
 }  // namespace troupe::compose

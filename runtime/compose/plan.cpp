@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "runtime/compose/plan_mounts.hpp"
+#include "runtime/compose/composition.hpp"
 #include "runtime/compose/plan_order.hpp"
 #include "runtime/compose/plan_wires.hpp"
 #include "runtime/config/option_reader.hpp"
@@ -34,6 +34,10 @@ const sdk::component_type* find_type(const config::component_entry& entry,
 }
 
 }  // namespace
+
+bool planned_component::has_trait(std::string_view trait) const {
+  return std::ranges::find(declared.traits, trait) != declared.traits.end();
+}
 
 const planned_component* plan::find_type(std::string_view type) const {
   const auto found = std::ranges::find_if(
@@ -80,7 +84,7 @@ plan make_plan(const config::deployment_file& file, const sdk::catalog& types,
     }
     result.components.push_back(std::move(component));
   }
-  check_mounts(result, file, errors);
+  check_composition(result, file, errors);
   return result;
 }
 

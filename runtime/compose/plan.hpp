@@ -25,6 +25,23 @@ struct planned_component {
   std::size_t reactor = 0;                    ///< Below `plan::reactors`.
   /// By option, a hash of the contents of the file that it names. `hash_named_files` fills it.
   std::map<std::string, std::size_t> file_hashes = {};
+  sdk::declarations declared = {};            ///< What its type declares for these options.
+
+  [[nodiscard]] bool has_trait(std::string_view trait) const;
+  /// Whether the server is ready without the component.
+  [[nodiscard]] bool is_dispensable() const {
+    return type->on_failure == sdk::failure_policy::dispensable;
+  }
+};
+
+/// A finding that does not keep the deployment from starting.
+struct plan_warning {
+  std::string location;  ///< `FILE:LINE:COLUMN`, or `--set #N`.
+  std::string component;
+  std::string message;
+  std::string hint;  ///< What to do.
+  /// Another log event reports it at the start, so `deployment_warning` does not.
+  bool has_own_event = false;
 };
 
 /// A deployment that passed every check that needs no I/O but for loading plugins. The catalog that
@@ -50,6 +67,7 @@ struct plan {
   /// In wiring order: every component stands after all it is wired to, and otherwise where the
   /// file has it. Start in this order, stop in reverse.
   std::vector<planned_component> components;
+  std::vector<plan_warning> warnings;
 
   /// The component of this name, or null.
   const planned_component* find(std::string_view name) const;

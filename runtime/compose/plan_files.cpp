@@ -11,6 +11,8 @@
 #include <troupe/sdk/file_option.hpp>
 #include <troupe/sdk/tls_options.hpp>
 
+#include "runtime/compose/findings.hpp"
+
 namespace troupe::compose {
 namespace {
 
@@ -32,11 +34,6 @@ void examine_file(const std::string& option, const std::filesystem::path& path,
   }
   contents.resize(static_cast<std::size_t>(input.gcount()));
   values.set(option + sdk::file_contents_suffix, std::move(contents));
-}
-
-config::place place_of_option(const config::component_entry& entry, const std::string& option) {
-  const auto* found = entry.options.find(option);
-  return found != nullptr ? found->value.where : entry.name.where;
 }
 
 /// Loads the TLS files as a listener would at its start.
@@ -70,34 +67,55 @@ bool has_listener_options(const sdk::component_type& type) {
                      [](const auto& spec) { return spec.name == "tls_client_certificates"; });
 }
 
+/// Returns the component's options together with the outcome of reading each file.
+sdk::option_values with_examined_files(const planned_component& component,
+                                       const std::filesystem::path& data_dir) {
+  // Built-in components read through the disk port, whose root is the data directory.
+  const auto base = component.type->plugin.empty() ? data_dir : std::filesystem::path{};
+  auto values = component.options;
+  for (const auto& spec : component.type->options) {
+    if (spec.kind != sdk::option_kind::text || !values.has(spec.name)) continue;
+    const auto path = base / values.text(spec.name);
+    if (spec.name.ends_with("_keytab"))
+      values.set(spec.name + sdk::keytab_path_suffix, path.string());
+    if (spec.name.ends_with("_file")) examine_file(spec.name, path, values);
+  }
+  return values;
+}
+
+void warn_about_unreadable_files(const planned_component& component,
+                                 const sdk::option_values& values, findings& found) {
+  for (const auto& spec : component.type->options) {
+    const auto contents = sdk::examined_file(values, spec.name);
+    if (!contents || contents->ok()) continue;
+    found.add(sdk::severity::warning, component,
+              {spec.name, component.name + '.' + spec.name + ": " + contents->error().message,
+               "name a file that the server's user can read"});
+  }
+}
+
 }  // namespace
 
-void check_files(const plan& checked, const config::deployment_file& file, config::report& errors) {
-  for (const auto& entry : file.components) {
-    const auto& component = *checked.find(entry.name.text);
+void check_files(plan& checked, const config::deployment_file& file, named_files mode,
+                 config::report& errors) {
+  if (mode == named_files::ignore) return;
+  findings found{file, errors, checked.warnings};
+  const auto level = mode == named_files::check ? sdk::severity::error : sdk::severity::warning;
+  for (const auto& component : checked.components) {
+    if (mode == named_files::warn && !component.is_dispensable()) continue;
     const auto& type = *component.type;
-    if (!type.check) continue;
-    // Built-in components read through the disk port, whose root is the data directory.
-    const std::filesystem::path base = type.plugin.empty() ? checked.data_dir : std::string{};
-    auto values = component.options;
-    for (const auto& spec : type.options) {
-      if (spec.kind == sdk::option_kind::text && spec.name.ends_with("_keytab") &&
-          values.has(spec.name))
-        values.set(spec.name + sdk::keytab_path_suffix, (base / values.text(spec.name)).string());
-      if (spec.kind == sdk::option_kind::text && spec.name.ends_with("_file") &&
-          values.has(spec.name))
-        examine_file(spec.name, base / values.text(spec.name), values);
-    }
-    auto problems = type.check(values);
+    const auto values = with_examined_files(component, checked.data_dir);
+    std::vector<sdk::option_problem> problems;
+    if (type.check) problems = type.check(values);
     if (has_listener_options(type)) {
       if (auto problem = check_tls_files(values, checked.data_dir))
         problems.push_back(std::move(*problem));
     }
+    if (problems.empty()) warn_about_unreadable_files(component, values, found);
     for (auto& problem : problems) {
-      errors.error(place_of_option(entry, problem.option),
-                   "component " + config::quoted(component.name) +
-                       " cannot start: " + problem.message,
-                   std::move(problem.hint));
+      problem.message =
+          "component " + config::quoted(component.name) + " cannot start: " + problem.message;
+      found.add(level, component, std::move(problem));
     }
   }
 }

@@ -117,7 +117,7 @@ load_result load_tree(const std::string& name, config::located_value root, confi
   const auto& known = brought.types ? *brought.types : types;
   report_missing_plugins(file, where, known, errors);
   auto result = make_plan(file, known, errors);
-  if (errors.empty() && files == named_files::check) check_files(result, file, errors);
+  if (errors.empty()) check_files(result, file, files, errors);
   if (!errors.empty()) return {std::nullopt, errors.text()};
   result.source = name;
   result.plugins = std::move(brought.plugins);
@@ -148,7 +148,8 @@ load_result load_file(const std::string& path, const std::vector<std::string>& s
     return refuse(path, std::string{"the file cannot be read: "} + std::strerror(errno), {});
   }
   text.resize(static_cast<std::size_t>(file.gcount()));
-  return load_text(path, std::move(text), settings, variables, types, plugin_path);
+  return load_text(path, std::move(text), settings, variables, types, plugin_path,
+                   named_files::warn);
 }
 
 }  // namespace troupe::compose

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "runtime/compose/plan.hpp"
+#include "runtime/compose/plan_files.hpp"
 #include "runtime/config/environment.hpp"
 
 namespace troupe::compose {
@@ -14,10 +15,6 @@ struct load_result {
   std::optional<plan> value;
   std::string errors;
 };
-
-/// Whether loading also reads the files that options name. A server does not: it starts without a
-/// recipe whose file is missing, and starts the recipe when the file appears.
-enum class named_files { ignore, check };
 
 /// Reads a deployment from text: YAML, `--set` values, environment variables, plugins, all checks,
 /// plan.
@@ -32,6 +29,7 @@ load_result load_text(const std::string& name, std::string text,
                       named_files files = named_files::ignore);
 
 /// The same from a file. A file that is missing, unreadable or a directory is an error like others.
+/// It treats the files that options name as `named_files::warn` does.
 load_result load_file(const std::string& path, const std::vector<std::string>& settings,
                       const config::environment& variables, const sdk::catalog& types,
                       const std::vector<std::string>& plugin_path = {});

@@ -1,3 +1,7 @@
+#include <arpa/inet.h>
+#include <netinet/in.h>
+#include <strings.h>
+
 #include <algorithm>
 
 #include <troupe/config/diagnostic.hpp>
@@ -71,3 +75,12 @@ parsed<sdk::address> parse_address(std::string_view text) {
 }
 
 }  // namespace troupe::config
+
+bool troupe::sdk::is_loopback(const address& value) {
+  const auto* host = value.host.c_str();
+  in_addr v4{};
+  if (inet_pton(AF_INET, host, &v4) == 1) return ntohl(v4.s_addr) >> 24U == IN_LOOPBACKNET;
+  in6_addr v6{};
+  if (inet_pton(AF_INET6, host, &v6) == 1) return IN6_IS_ADDR_LOOPBACK(&v6);
+  return strcasecmp(host, "localhost") == 0;
+}

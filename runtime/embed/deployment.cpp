@@ -10,7 +10,8 @@ namespace {
 compose::plan read(const yaml& what, const settings& added) {
   const auto variables = added.variables ? added.variables : config::process_environment();
   auto result = what.content() ? compose::load_text(what.name(), *what.content(), added.overrides,
-                                                    variables, added.types, added.plugin_path)
+                                                    variables, added.types, added.plugin_path,
+                                                    compose::named_files::warn)
                                : compose::load_file(what.name(), added.overrides, variables,
                                                     added.types, added.plugin_path);
   if (!result.value) throw invalid_deployment{result.errors};

@@ -4,6 +4,8 @@
 
 #include <troupe/sdk/fault_board.hpp>
 
+#include "runtime/compose/findings.hpp"
+
 namespace troupe::embed {
 namespace {
 
@@ -21,6 +23,7 @@ reactor::reactor_settings settings_of(const compose::plan& what) {
 host::host(caf::actor_system& system, const compose::plan& what, compose::observer owner)
     : disk_(what.data_dir), loop_(system, disk_, settings_of(what)),
       finished_(kj::newPromiseAndFulfiller<void>()) {
+  compose::log_warnings(what);
   owner.on_stopped = [this, tell = std::move(owner.on_stopped)](compose::outcome how) {
     outcome_ = std::move(how);
     if (tell) tell(outcome_);

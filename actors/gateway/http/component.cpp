@@ -67,6 +67,22 @@ std::vector<option_spec> options() {
           .between(1 << 10, 32 << 20)};
 }
 
+sdk::declarations declare_http(const sdk::option_values& values, server_id /*self*/) {
+  sdk::port_use port{"listen", values.address("listen")};
+  if (!sdk::tls_options::of(values).is_mutual()) {
+    port.anonymous = values.list("admins").empty();
+    if (values.boolean("api")) port.forwards_to = "recipes";
+  }
+  sdk::declarations declared{.ports = {port}};
+  if (values.boolean("api")) {
+    declared.roles.push_back(
+        {role::recipe::host_name,
+         {"api", "the API needs a gateway.rpc; without one, it answers with 501",
+          "add `native: { type: gateway.rpc, listen: \"127.0.0.1:2190\" }`, or remove api"}});
+  }
+  return declared;
+}
+
 }  // namespace
 
 sdk::component_type gateway_type() {
@@ -87,6 +103,7 @@ sdk::component_type gateway_type() {
     sdk::tls_options::check(values, problems);
     return problems;
   };
+  type.declare = declare_http;
   type.on_failure = sdk::failure_policy::dispensable;
   type.factory = [](sdk::component_context& context) {
     return sdk::component_instance{sdk::spawn_pinned<http_actor>(context.unit, context)};

@@ -161,6 +161,18 @@ std::vector<sdk::option_problem> check(const sdk::option_values& values) {
   return problems;
 }
 
+sdk::declarations declare_host(const sdk::option_values& values, server_id /*self*/) {
+  // Of two gateways, only the last to start forwards calls to the leader.
+  sdk::declarations declared{.exclusive_wires = {{"peer", sdk::severity::warning}}};
+  const bool requires_login = values.boolean("require_authentication");
+  if (requires_login) declared.traits.emplace_back(sdk::trait::authentication);
+  if (values.boolean("accept_connections")) {
+    declared.ports.push_back({"listen", values.address("listen"),
+                              !requires_login && !sdk::tls_options::of(values).is_mutual()});
+  }
+  return declared;
+}
+
 }  // namespace
 
 sdk::component_type gateway_type() {
@@ -179,6 +191,7 @@ sdk::component_type gateway_type() {
     return sdk::component_instance{sdk::spawn_pinned<gateway_actor>(context.unit, context)};
   };
   type.check = check;
+  type.declare = declare_host;
   return type;
 }
 

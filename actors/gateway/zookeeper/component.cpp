@@ -139,6 +139,12 @@ std::vector<sdk::option_problem> check(const sdk::option_values& values) {
   return problems;
 }
 
+sdk::declarations declare_port(const sdk::option_values& values, server_id /*self*/) {
+  const bool anonymous =
+      !values.boolean("require_authentication") && !sdk::tls_options::of(values).is_mutual();
+  return {.ports = {{"listen", values.address("listen"), anonymous}}};
+}
+
 }  // namespace
 
 sdk::component_type gateway_type() {
@@ -156,6 +162,7 @@ sdk::component_type gateway_type() {
     return sdk::component_instance{sdk::spawn_pinned<gateway_actor>(context.unit, context)};
   };
   type.check = check;
+  type.declare = declare_port;
   return type;
 }
 

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include <troupe/base/ids.hpp>
+#include <troupe/sdk/declarations.hpp>
 #include <troupe/sdk/options.hpp>
 
 namespace troupe::sdk {
@@ -66,6 +67,8 @@ struct component_type {
   std::string plugin = {};
   server_check check_for_server = {};  ///< May be empty.
   std::string plugin_version = {};     ///< Of `plugin`. The loader sets it.
+  /// What the component requires of the rest of the deployment. May be empty.
+  declare_function declare = {};
 };
 
 /// "did you mean": the candidate nearest to a mistyped word, or an empty string if none is near.

@@ -39,6 +39,10 @@ struct address {
 /// The `host:port` form of an address, with brackets around an IPv6 literal.
 std::string to_string(const address& value);
 
+/// Whether only this machine reaches the address. No name is resolved, so every name but
+/// `localhost` counts as reachable.
+bool is_loopback(const address& value);
+
 /// A checked value. Integers are `int64_t`, sizes are bytes in `uint64_t`, text and choices are
 /// strings. `monostate` is the value of an optional option that the file does not name.
 using option_value =
