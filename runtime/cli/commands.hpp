@@ -55,6 +55,7 @@ struct describe_request {
   std::string type;             ///< Empty for an overview of all types.
   std::string format = "text";  ///< Or `yaml`.
   bool all_options = false;     ///< Print the text of configs/all-options.yaml instead.
+  bool json_schema = false;     ///< Print the JSON Schema of deployment files instead.
   plugin_request plugins;       ///< Whose types are shown as well.
 };
 

@@ -1,6 +1,7 @@
 #include <ostream>
 
 #include "runtime/cli/commands.hpp"
+#include "runtime/cli/deployment_schema.hpp"
 #include "runtime/cli/plugin_arguments.hpp"
 #include "runtime/compose/describe.hpp"
 
@@ -8,9 +9,29 @@ namespace troupe::cli {
 
 namespace {
 
+/// Adds every plugin of the search path. A faulty one must not keep the others from the schema.
+sdk::catalog with_installed_plugins(const plugin_request& request, const surroundings& around) {
+  auto types = around.types;
+  const auto where = plugin::search_path::of_program(request.directories, around.variables);
+  for (const auto& name : where.names()) {
+    config::report errors;
+    plugin::load_plugins({{{name, {}}, false}}, {}, where, types, errors);
+    for (const auto& error : errors.sorted()) {
+      around.err << harmless("troupe describe: warning: the schema lacks the plugin " + name +
+                             ": " + error.message)
+                 << '\n';
+    }
+  }
+  return types;
+}
+
 int describe_of(const describe_request& request, const sdk::catalog& types,
                 const surroundings& around) {
   const bool yaml = request.format == "yaml";
+  if (request.json_schema) {
+    around.out << deployment_schema(types);
+    return exit_ok;
+  }
   if (request.all_options) {
     around.out << compose::all_options(types, around.preferred);
     return exit_ok;
@@ -36,6 +57,14 @@ int describe_of(const describe_request& request, const sdk::catalog& types,
 }  // namespace
 
 int describe(const describe_request& request, const surroundings& around) {
+  if (request.json_schema &&
+      (request.all_options || !request.type.empty() || request.format != "text")) {
+    around.err << "troupe describe: --json-schema covers all types, in JSON; leave out TYPE, "
+                  "--format and --all-options\n";
+    return exit_usage;
+  }
+  if (request.json_schema && request.plugins.plugins.empty())
+    return describe_of(request, with_installed_plugins(request.plugins, around), around);
   if (request.plugins.plugins.empty()) return describe_of(request, around.types, around);
   const auto known = load_plugins(request.plugins, around);
   return known ? describe_of(request, known->types, around) : exit_usage;

@@ -98,6 +98,9 @@ void add_describe(command_spec& app, describe_request& request, const surroundin
   command.add_option("--format", request.format, "text or yaml")->one_of({"text", "yaml"});
   command.add_flag("--all-options", request.all_options,
                    "Print a deployment file with every option of every type");
+  command.add_flag("--json-schema", request.json_schema,
+                   "Print the JSON Schema of deployment files, for editors; without --plugin, it "
+                   "covers every plugin in the search path");
   add_plugins(command, request.plugins);
   command.callback([&] {
     refuse_tree_options(app, "describe");
