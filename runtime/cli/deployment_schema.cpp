@@ -174,7 +174,10 @@ schema_json runtime_schema() {
            .by_default(true),
        option_spec::duration("busy_poll", "How long reactors wait for a message before they sleep.")
            .between(0ms, 1ms)
-           .by_default(0ms)});
+           .by_default(0ms),
+       option_spec::choice("log_level", {"debug", "info", "warning", "error"},
+                           "The lowest level of events that the server logs.")
+           .not_required()});
 }
 
 schema_json plugins_schema(const sdk::catalog& types) {

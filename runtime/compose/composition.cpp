@@ -30,6 +30,11 @@ std::string name_and_type(const planned_component& component) {
   return quoted(component.name) + " (" + component.type->name + ")";
 }
 
+/// Whether these are two components with one role.
+bool share_role(const planned_component& first, const planned_component& second) {
+  return &first != &second && first.type->gives.name == second.type->gives.name;
+}
+
 enum class port_overlap : std::uint8_t { none, possible, certain };
 
 /// Resolves no name. Whether `::` includes IPv4 depends on the kernel's settings.
@@ -163,6 +168,11 @@ private:
     const auto count = component.has_trait(conflict.trait) ? index : all_.size();
     for (const auto* other : std::span{all_}.first(count)) {
       if (!other->has_trait(conflict.trait)) continue;
+      // A process may hold two independent trees, each with its own storage and broadcast.
+      const auto is_other_owner = [&](const auto* candidate) {
+        return share_role(*candidate, component) && owns(*candidate, *other);
+      };
+      if (std::ranges::any_of(all_, is_other_owner)) continue;
       auto problem = conflict.problem;
       problem.message = name_and_type(component) + " conflicts with " + name_and_type(*other) +
                         ": " + problem.message;
@@ -182,12 +192,27 @@ private:
                                [&](const auto& wire) { return wire.second == target.name; });
   }
 
+  [[nodiscard]] bool owns(const planned_component& user, const planned_component& target) const {
+    return std::ranges::any_of(user.declared.exclusive_wires, [&](const auto& exclusive) {
+      return target_of(user, exclusive.wire) == &target;
+    });
+  }
+
+  /// A component that gives the role of one of its own targets is a proxy. Returns the component
+  /// behind all such proxies.
+  [[nodiscard]] const planned_component* behind_proxies(const planned_component* component) const {
+    for (const auto& [wire, name] : component->wires) {
+      const auto* target = plan_.find(name);
+      if (share_role(*component, *target)) return behind_proxies(target);
+    }
+    return component;
+  }
+
   void check_shared_targets(const planned_component& component, const planned_component& earlier) {
     for (const auto& exclusive : component.declared.exclusive_wires) {
       const auto* target = target_of(component, exclusive.wire);
       const auto& role = component.type->gives.name;
-      if (target == nullptr || earlier.type->gives.name != role || !uses(earlier, *target))
-        continue;
+      if (target == nullptr || !share_role(component, earlier) || !owns(earlier, *target)) continue;
       found_.add(exclusive.level, component,
                  {{},
                   name_and_type(component) + " and " + name_and_type(earlier) + " both use " +
@@ -204,7 +229,8 @@ private:
     for (const auto* user : all_) {
       if (!uses(*user, component) || uses(*user, *target)) continue;
       for (const auto& [wire, name] : user->wires) {
-        if (plan_.find(name)->type->gives.name != target->type->gives.name) continue;
+        const auto* used = plan_.find(name);
+        if (!share_role(*used, *target) || behind_proxies(used) == behind_proxies(target)) continue;
         found_.add(exclusive.level, *user,
                    {{},
                     quoted(user->name) + " uses " + quoted(name) + " and " +

@@ -69,7 +69,8 @@ struct required_role {
 };
 
 /// A trait that no other component of the deployment may have. A component that requires
-/// replication, for example, conflicts with `trait::unreplicated`.
+/// replication, for example, conflicts with `trait::unreplicated`. A component does not count if
+/// it is the target of an `exclusive_wire` of another component with the declaring one's role.
 struct trait_conflict {
   std::string trait;
   option_problem problem;  ///< Its message is printed after the names of both components.
