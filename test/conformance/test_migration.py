@@ -3,7 +3,6 @@
 
 import json
 import pathlib
-import select
 import shutil
 import subprocess
 import tempfile
@@ -15,7 +14,7 @@ from kazoo.retry import KazooRetry
 
 from support import servers, wire
 from support.case import Worker, main
-from support.curator import CURATOR, compile_java, curator_installed
+from support.curator import CuratorLock, curator_installed
 from support.java_shell import Shell
 from support.kazoo_case import Writer
 from support.ports import free_port
@@ -139,8 +138,6 @@ class Migration(unittest.TestCase):
         for member in self.members:
             member.configure(self.members)
             member.start_zookeeper()
-        source = pathlib.Path(__file__).with_name("CuratorLock.java")
-        compile_java(source, self.folder)
         self.wait_for_leader()
 
     def kazoo(self, hosts):
@@ -152,27 +149,16 @@ class Migration(unittest.TestCase):
         self.addCleanup(client.stop)
         return client
 
-    def ask_curator(self, command):
-        print(command, file=self.curator.stdin, flush=True)
-        self.assertTrue(select.select([self.curator.stdout], [], [], DEADLINE_S)[0], command)
-        session, state = self.curator.stdout.readline().split()
-        self.assertEqual(state, "kept")
-        return int(session)
-
     def take_locks(self):
         hosts = ",".join("{}:{}".format(*member.address) for member in self.members)
-        self.curator = self.enterContext(subprocess.Popen(
-            [*JAVA, "-Dorg.slf4j.simpleLogger.defaultLogLevel=off", "-cp",
-             f"{CURATOR}:{self.folder}", "CuratorLock", hosts, "/locks/curator"],
-            stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True))
-        self.addCleanup(self.curator.kill)
+        self.curator = self.enterContext(CuratorLock(hosts, "/locks/curator", self.folder))
         self.kazoo_states = []
         self.holder, self.waiter = self.kazoo(hosts), self.kazoo(hosts)
         self.held = self.holder.Lock("/locks/kazoo", "holder")
         self.held.acquire()
         self.waiting = Worker(self.waiter.Lock("/locks/kazoo", "waiter").acquire)
         wait_until(lambda: self.held.contenders() == ["holder", "waiter"], "the second contender")
-        self.sessions = (self.holder.client_id, self.waiter.client_id, self.ask_curator("acquire"))
+        self.sessions = (self.holder.client_id, self.waiter.client_id, self.curator.ask("acquire"))
 
     def write_data(self):
         """Enough writes for fuzzy snapshots. Member 1 misses the last ones."""
@@ -218,7 +204,7 @@ class Migration(unittest.TestCase):
 
     def check_clients_and_tree(self):
         wait_until(lambda: self.holder.connected and self.waiter.connected, "kazoo", DEADLINE_S)
-        self.assertEqual((self.holder.client_id, self.waiter.client_id, self.ask_curator("status")),
+        self.assertEqual((self.holder.client_id, self.waiter.client_id, self.curator.ask("status")),
                          self.sessions)
         self.assertNotIn(KazooState.LOST, self.kazoo_states)
         for member in self.members:
@@ -231,8 +217,8 @@ class Migration(unittest.TestCase):
         self.assertTrue(self.waiting.is_alive())
         self.held.release()
         self.assertTrue(self.waiting.finish())
-        self.ask_curator("release")
-        self.ask_curator("acquire")
+        self.curator.ask("release")
+        self.curator.ask("acquire")
         self.assertEqual(self.next_item(), "/queue/item-0000000301")
 
     def grow_to_five_and_shrink_to_three(self):
@@ -269,7 +255,7 @@ class Migration(unittest.TestCase):
         writer.client.remove_listener(self.kazoo_states.append)
         writer.client.stop()
         wait_until(lambda: self.holder.connected and self.waiter.connected, "kazoo", DEADLINE_S)
-        self.assertEqual(self.ask_curator("status"), self.sessions[2])
+        self.assertEqual(self.curator.ask("status"), self.sessions[2])
 
     def replace_troupe_with_zookeeper(self):
         leader = self.wait_for_leader()

@@ -212,6 +212,20 @@ def tree_lines():
     write("tree_lines", "orphan", b'{"path":"/","data":"x"}\n{"path":"/a/b"}')
 
 
+def plugin_file():
+    """A library of one loaded segment, which needs libc."""
+    names = b"\0libc.so.6\0"
+    dynamic = struct.pack("<6Q", 5, 224, 1, 1, 0, 0)
+    size = 224 + len(names)
+    library = (b"\x7fELF\2\1\1".ljust(16, b"\0")
+               + struct.pack("<2HI3QI6H", 3, 62, 1, 0, 64, size, 0, 64, 56, 2, 64, 2, 1)
+               + struct.pack("<2I6Q", 1, 4, 0, 0, 0, size, size, 4096)
+               + struct.pack("<2I6Q", 2, 4, 176, 176, 176, len(dynamic), len(dynamic), 8)
+               + dynamic + names + bytes(64) + struct.pack("<2I", 0, 3).ljust(64, b"\0"))
+    write("plugin_file", "whole", library)
+    write("plugin_file", "half", library[:200])
+
+
 def tokens_file():
     write("tokens_file", "valid", b"\xef\xbb\xbf# ci\r\n0123456789abcdef sasl:ci\r\nsha256:"
           + b"ab" * 32 + b" x509:CN=A B")
@@ -418,5 +432,5 @@ if __name__ == "__main__":
     zookeeper_files()
     for make in (jute, frames, connection, journal, snapshot, transaction, server_files,
                  peer_greeting, peer_link, zab_message, election_notification, recipe_message,
-                 native, deployment, tokens_file, packed_storage, tree_lines):
+                 native, deployment, tokens_file, packed_storage, tree_lines, plugin_file):
         make()

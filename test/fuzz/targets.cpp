@@ -16,6 +16,7 @@ std::span<const target> targets() noexcept {
       {"packed_storage", packed_storage},
       {"peer_greeting", peer_greeting},
       {"peer_link", peer_link},
+      {"plugin_file", plugin_file},
       {"recipe_message", recipe_message},
       {"sasl_config", sasl_config},
       {"server_files", server_files},

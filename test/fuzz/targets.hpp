@@ -35,6 +35,8 @@ void deployment(std::string_view input);
 void sasl_config(std::string_view input);
 /// A zoo.cfg, and after zero bytes its myid, java.env, JAAS file and dynamic file.
 void zoo_cfg(std::string_view input);
+/// A shared library, as the loader reads it before the dynamic linker does.
+void plugin_file(std::string_view input);
 /// A line of `troupe shell`.
 void shell_line(std::string_view input);
 /// A request to the HTTP API: lines with the method, the target and eight header values; the body.

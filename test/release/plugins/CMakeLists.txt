@@ -39,6 +39,13 @@ toy_library(same_type variant.cpp "TYPE=\"toy.two\"")
 toy_library(same_name variant.cpp "NAME=\"good\"")
 toy_library(renamed variant.cpp)
 
+# A plugin that needs a library beside it. The search for plugins by name does not find it.
+add_library(toy_neighbour SHARED libraries/neighbour.cpp)
+set_target_properties(toy_neighbour PROPERTIES LIBRARY_OUTPUT_DIRECTORY "${folder}")
+toy_library(needy variant.cpp NEEDS_NEIGHBOUR)
+target_link_libraries(toy_plugin_needy PRIVATE toy_neighbour)
+set_target_properties(toy_plugin_needy PROPERTIES OUTPUT_NAME needy BUILD_RPATH_USE_ORIGIN ON)
+
 # A third-party plugin with commands, for test/clients.
 block()
   set(TROUPE_PLUGIN_DIR "${CMAKE_CURRENT_BINARY_DIR}/commands")

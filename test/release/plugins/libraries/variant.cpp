@@ -37,6 +37,10 @@
 #ifndef NAME
 #define NAME "variant"
 #endif
+#ifdef NEEDS_NEIGHBOUR
+extern "C" const char* neighbour_type();
+#define TYPE neighbour_type()
+#endif
 #ifndef TYPE
 #define TYPE "variant.one"
 #endif
