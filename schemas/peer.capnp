@@ -30,6 +30,7 @@ struct PeerHello {
   origin @14 :PeerOrigin;
   probe @15 :Bool;             # The handshake only compares histories, and makes no link.
   fault @16 :Data;             # Of a probe: a HandlerFault of the sender, which the proof covers.
+  takesReports @17 :Bool;      # The sender understands report frames.
 }
 
 struct PeerOrigin {
@@ -79,4 +80,31 @@ struct HandlerFault {
   session @10 :UInt64;
   request @11 :UInt64;
   cause @12 :Data;
+}
+
+struct MemberReport {
+  # What a member runs. The fields are those of `member_report` in troupe/base/member_report.hpp.
+  version @0 :Text;
+  plugins @1 :List(Value);
+  components @2 :List(Component);
+  status @3 :List(Value);
+  truncated @4 :Bool;
+
+  struct Value {
+    name @0 :Text;
+    value @1 :Text;
+  }
+  struct Component {
+    name @0 :Text;
+    type @1 :Text;
+    role @2 :Text;
+    plugin @3 :Text;
+    mount @4 :Text;
+    schemaHash @5 :Text;
+    options @6 :List(Value);
+    ready @7 :Bool;
+    answered @8 :Bool;
+    restarts @9 :UInt32;
+    status @10 :List(Value);
+  }
 }

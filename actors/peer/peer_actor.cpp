@@ -64,6 +64,7 @@ peer_actor::peer_actor(caf::actor_config& config, sdk::reactor_unit& home,
       // process never gives a number that its predecessor gave.
       last_number_(static_cast<std::uint64_t>(ports_.clock.now().since_start.count()) + 1),
       metrics_(context.metrics), guard_(ports_, *context.metrics),
+      reports_(role::members::actor{context.overview.pointer()}),
       listener_(context, {.protocol = "peer",
                           .where = listen_,
                           .handshake_timeout = limits_.periods.silence,
@@ -94,6 +95,7 @@ void peer_actor::set_routes(const member_list& members) {
     if (is_new) probe->second.probed_at = now();
   }
   guard_.survey().set_members(identity_.self, identity_.members);
+  reports_.set_members(identity_.self, identity_.members);
 }
 
 void peer_actor::change_members(const role::peer::membership& members) {
@@ -114,10 +116,11 @@ void peer_actor::change_members(const role::peer::membership& members) {
 }
 
 caf::behavior peer_actor::make_behavior() {
-  return handlers<role::component::actor, role::peer::actor>(
+  return handlers<role::component::actor, role::peer::actor, role::members::carrier>(
       [this](const turn_due&) { take_turn(); }, [this](const role::peer::send& m) { send(m); },
       [this](const peer::read_again& m) { read_again(m.link); },
       [this](const role::peer::attach& m) { attach(m); },
+      [this](const role::members::send& m) { send_report(m); },
       [this](const listening_failed& m) { fail(m.reason); },
       [this](const role::component::start&) { start(); },
       [this](const role::component::stop&) { stop(); },
@@ -129,6 +132,7 @@ void peer_actor::on_exit() {
   routes_.clear();
   probes_.clear();
   on_withheld_.reset();
+  reports_.close();
   streams_.clear();
   listener_.stop();
   clients_ = {};
@@ -142,6 +146,7 @@ void peer_actor::start() {
   if (stopping_) return;
   if (!authenticates() && !sdk::is_loopback(listen_))
     log::warning("peers_without_secret", {{"component", component_}, {"do", exposed_port_advice}});
+  reports_.start(self<role::members::carrier>());
   listen();
   start_ticking();
   for (const auto on : role::peer::all_channels)
@@ -265,6 +270,13 @@ void peer_actor::send(const role::peer::send& m) {
   auto& stream = *to->link;
   stream.state().send(m.messages, now());
   changed(stream);
+}
+
+void peer_actor::send_report(const role::members::send& m) {
+  auto* const to = find(m.to, report_relay::carrying_channel);
+  if (!to || !to->link) return;
+  to->link->state().send_report(m.report);
+  changed(*to->link);
 }
 
 void peer_actor::read_again(std::uint64_t link) {

@@ -24,6 +24,7 @@
 #include "actors/peer/history_guard.hpp"
 #include "actors/peer/link_stream.hpp"
 #include "actors/peer/peer_metrics.hpp"
+#include "actors/peer/report_relay.hpp"
 
 namespace troupe::peer {
 
@@ -86,6 +87,7 @@ private:
   void set_routes(const member_list& members);
   void change_members(const role::peer::membership& members);
   void send(const role::peer::send& m);
+  void send_report(const role::members::send& m);
   void read_again(std::uint64_t link);
   void schedule_turn();
   void take_turn();
@@ -160,6 +162,7 @@ private:
   link_counters counted_;
   peer_metrics metrics_;
   history_guard guard_;
+  report_relay reports_;
   // What strangers can cause at will is logged with measure, apart from what members cause.
   sdk::log_budget strangers_{1, std::chrono::seconds{10}};
   sdk::log_budget refusals_{5, std::chrono::seconds{10}};

@@ -28,6 +28,7 @@ hello peer_actor::own_hello() {
   first.instance = identity_.instance;
   first.nonce = ports_.entropy.secret(nonce_bytes);
   first.has_ensemble_ids = true;
+  first.takes_reports = true;
   return first;
 }
 
@@ -76,6 +77,7 @@ void peer_actor::changed(link_stream& stream) {
   counted_.bytes_in += counts.bytes_in;
   counted_.bytes_out += counts.bytes_out;
   deliver(stream);
+  if (!stream.told_gone) reports_.deliver(state);
   if (state.where() >= connection::phase::closing && !std::exchange(stream.told_gone, true)) {
     link_has_ended(stream);
   }
@@ -119,6 +121,7 @@ void peer_actor::link_is_up(link_stream& stream) {
                              {"link", state.number()},
                              {"address", stream.address}});
   clients_[static_cast<std::size_t>(state.on())].send(role::peer::link_up{server, state.number()});
+  reports_.link_up(state);
   // Where one channel gets through, the others do as well.
   dial_now(server);
   // Until its broadcast starts, a server calls itself empty on the other channels.
@@ -168,6 +171,7 @@ void peer_actor::link_has_ended(link_stream& stream) {
     clients_[static_cast<std::size_t>(state.on())].send(
         role::peer::link_down{state.server(), state.number(), state.why()});
     if (to->link == &stream) to->link = nullptr;
+    reports_.link_down(state);
     // A link that ends as soon as it is up is not dialed again at once.
     if (now() - to->up_since >= dial_retry_) to->pause.succeeded();
     note_lost_link(state.server());

@@ -84,6 +84,7 @@ std::string encode(const hello& what) {
     root.setHasEnsembleIds(what.has_ensemble_ids);
     write_history(what.history, root);
     root.setProbe(what.probe);
+    root.setTakesReports(what.takes_reports);
   });
 }
 
@@ -109,7 +110,7 @@ std::optional<hello> decode_hello(std::string_view bytes) {
         static_cast<channel>(number), root.getHasSecret(),
         root.getInstance(),           {reinterpret_cast<const char*>(nonce.begin()), nonce.size()},
         root.getHasEnsembleIds(),     read_history(root),
-        root.getProbe()};
+        root.getProbe(),              root.getTakesReports()};
   });
 }
 

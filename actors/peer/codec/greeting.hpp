@@ -33,6 +33,7 @@ struct hello {
   bool has_ensemble_ids = false;  ///< False from release 0.1.0, which lacks the following fields.
   history_info history = {};
   bool probe = false;  ///< The handshake makes no link. Releases before 0.3.0 ignore this field.
+  bool takes_reports = false;  ///< False from releases before 0.3.0, which get no report frames.
   bool operator==(const hello&) const = default;
 };
 

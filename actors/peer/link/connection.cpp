@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "actors/peer/codec/report_codec.hpp"
+
 namespace troupe::peer {
 namespace {
 
@@ -47,6 +49,11 @@ void connection::take_frame(frame_kind kind, std::string_view payload) {
   if (kind == frame_kind::message) {
     ++counts_.messages_in;
     messages_.emplace_back(payload);
+  } else if (kind == frame_kind::report && payload.empty()) {
+    report_wanted_ = true;
+  } else if (kind == frame_kind::report) {
+    // The member then counts as one without a new report; replication must not suffer for that.
+    if (auto report = decode_report(payload)) report_ = std::move(report);
   } else if (kind != frame_kind::keep_alive) {
     fail("it sent a greeting on a link that was up");
   }
@@ -92,13 +99,23 @@ void connection::send(std::span<const blob> messages, monotonic_time now) {
     }
     put(frame_kind::message, one.view());
     ++counts_.messages_out;
-    longest_ = std::max(longest_, one.size());
-    if (output().size() > limits_.unsent_bytes + longest_) {
-      return fail("it does not take its bytes: " + std::to_string(output().size()) +
-                  " wait, and max_unsent_bytes is " + std::to_string(limits_.unsent_bytes));
-    }
+    bound_output(one.size());
   }
   if (!messages.empty()) alive_.said(now);
+}
+
+void connection::send_report(const std::optional<member_report>& report) {
+  if (phase_ != phase::up || !other().takes_reports) return;
+  const auto payload = report ? encode_report(*report) : std::string{};
+  put(frame_kind::report, payload);
+  bound_output(payload.size());
+}
+
+void connection::bound_output(std::size_t appended) {
+  longest_ = std::max(longest_, appended);
+  if (output().size() <= limits_.unsent_bytes + longest_) return;
+  fail("it does not take its bytes: " + std::to_string(output().size()) +
+       " wait, and max_unsent_bytes is " + std::to_string(limits_.unsent_bytes));
 }
 
 void connection::tick(monotonic_time now, bool listens) {

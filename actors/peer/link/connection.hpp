@@ -12,6 +12,7 @@
 #include <vector>
 
 #include <troupe/base/blob.hpp>
+#include <troupe/base/member_report.hpp>
 #include <troupe/base/time.hpp>
 
 #include "actors/peer/core/keep_alive.hpp"
@@ -64,6 +65,8 @@ public:
 
   /// Appends messages to the output. Only while it is up; may end it.
   void send(std::span<const blob> messages, monotonic_time now);
+  /// Sends a report, or without one a request. Does nothing if the other end takes no reports.
+  void send_report(const std::optional<member_report>& report);
   /// Called regularly. @param listens whether this end reads at all now.
   void tick(monotonic_time now, bool listens);
   /// What is in the output may still leave.
@@ -82,6 +85,9 @@ public:
 
   /// The messages that have arrived since the last call.
   [[nodiscard]] std::vector<blob> take_messages();
+  /// The newest report that has arrived since the last call.
+  [[nodiscard]] std::optional<member_report> take_report() { return std::exchange(report_, {}); }
+  [[nodiscard]] bool take_report_request() noexcept { return std::exchange(report_wanted_, false); }
   /// Why it is closing or closed, for people.
   [[nodiscard]] const std::string& why() const noexcept { return why_; }
   /// Set if it was the greeting that failed.
@@ -100,6 +106,8 @@ private:
   void take_frame(frame_kind kind, std::string_view payload);
   void greet(frame_kind kind, std::string_view payload);
   void put(frame_kind kind, std::string_view payload);
+  /// Ends the link if too many bytes wait after a payload of this size.
+  void bound_output(std::size_t appended);
   /// Of a message to the other end.
   [[nodiscard]] std::size_t most_bytes() const noexcept;
   void fail(std::string why);
@@ -121,6 +129,8 @@ private:
   std::size_t sent_ = 0;     ///< of output_
   std::size_t longest_ = 0;  ///< message in output_
   std::vector<blob> messages_;
+  std::optional<member_report> report_;
+  bool report_wanted_ = false;
   counts counts_;
 };
 

@@ -1,0 +1,106 @@
+#include "actors/peer/codec/report_codec.hpp"
+
+#include <cstring>
+
+#include <capnp/message.h>
+#include <capnp/serialize.h>
+#include <kj/exception.h>
+#include <peer.capnp.h>
+
+namespace troupe::peer {
+namespace {
+
+using wire_values = capnp::List<wire::MemberReport::Value>;
+
+capnp::Text::Reader as_wire_text(const std::string& text) { return {text.c_str(), text.size()}; }
+
+std::string from_wire_text(capnp::Text::Reader text) { return {text.begin(), text.size()}; }
+
+template <class List>
+unsigned wire_size(const List& list) {
+  return static_cast<unsigned>(list.size());
+}
+
+void write_values(wire_values::Builder into, const member_report::values& values) {
+  for (unsigned i = 0; i < into.size(); ++i) {
+    into[i].setName(as_wire_text(values[i].first));
+    into[i].setValue(as_wire_text(values[i].second));
+  }
+}
+
+member_report::values read_values(wire_values::Reader from) {
+  member_report::values values;
+  for (const auto entry : from)
+    values.emplace_back(from_wire_text(entry.getName()), from_wire_text(entry.getValue()));
+  return values;
+}
+
+void write_component(wire::MemberReport::Component::Builder into,
+                     const member_report::component& from) {
+  into.setName(as_wire_text(from.name));
+  into.setType(as_wire_text(from.type));
+  into.setRole(as_wire_text(from.role));
+  into.setPlugin(as_wire_text(from.plugin));
+  into.setMount(as_wire_text(from.mount));
+  into.setSchemaHash(as_wire_text(from.schema_hash));
+  write_values(into.initOptions(wire_size(from.options)), from.options);
+  into.setReady(from.ready);
+  into.setAnswered(from.answered);
+  into.setRestarts(from.restarts);
+  write_values(into.initStatus(wire_size(from.status)), from.status);
+}
+
+member_report::component read_component(wire::MemberReport::Component::Reader from) {
+  return {from_wire_text(from.getName()),
+          from_wire_text(from.getType()),
+          from_wire_text(from.getRole()),
+          from_wire_text(from.getPlugin()),
+          from_wire_text(from.getMount()),
+          from_wire_text(from.getSchemaHash()),
+          read_values(from.getOptions()),
+          from.getReady(),
+          from.getAnswered(),
+          from.getRestarts(),
+          read_values(from.getStatus())};
+}
+
+}  // namespace
+
+std::string encode_report(const member_report& report) {
+  // One segment holds any report, so far pointers add nothing to its size.
+  capnp::MallocMessageBuilder message{member_report::max_bytes / sizeof(capnp::word)};
+  auto root = message.initRoot<wire::MemberReport>();
+  root.setVersion(as_wire_text(report.version));
+  write_values(root.initPlugins(wire_size(report.plugins)), report.plugins);
+  auto components = root.initComponents(wire_size(report.components));
+  for (unsigned i = 0; i < components.size(); ++i)
+    write_component(components[i], report.components[i]);
+  write_values(root.initStatus(wire_size(report.status)), report.status);
+  root.setTruncated(report.truncated);
+  const auto words = capnp::messageToFlatArray(message);
+  return {words.asChars().begin(), words.asChars().size()};
+}
+
+std::optional<member_report> decode_report(std::string_view bytes) {
+  if (bytes.empty() || bytes.size() > member_report::max_bytes ||
+      bytes.size() % sizeof(capnp::word) != 0)
+    return std::nullopt;
+  auto words = kj::heapArray<capnp::word>(bytes.size() / sizeof(capnp::word));
+  std::memcpy(words.begin(), bytes.data(), bytes.size());
+  member_report report;
+  const auto failure = kj::runCatchingExceptions([&] {
+    // Each word is read once, so pointers that share a target cannot multiply the size.
+    capnp::FlatArrayMessageReader message{words, {words.size(), 8}};
+    const auto root = message.getRoot<wire::MemberReport>();
+    report.version = from_wire_text(root.getVersion());
+    report.plugins = read_values(root.getPlugins());
+    for (const auto component : root.getComponents())
+      report.components.push_back(read_component(component));
+    report.status = read_values(root.getStatus());
+    report.truncated = root.getTruncated();
+  });
+  if (failure != nullptr) return std::nullopt;
+  return report;
+}
+
+}  // namespace troupe::peer

@@ -1,0 +1,63 @@
+#include "actors/peer/report_relay.hpp"
+
+#include <string>
+
+namespace troupe::peer {
+namespace {
+
+/// No release sends its version in the hello, but each has added fields to it.
+std::string older_release_of(const hello& other) {
+  if (other.takes_reports) return {};
+  return other.has_ensemble_ids ? "0.2.0" : "0.1.0";
+}
+
+}  // namespace
+
+void report_relay::start(role::members::carrier carrier) {
+  carrier_ = std::move(carrier);
+  publish();
+}
+
+void report_relay::close() {
+  supervisor_.reset();
+  carrier_.reset();
+}
+
+void report_relay::set_members(server_id self, const std::set<server_id>& members) {
+  std::erase_if(links_, [&](const auto& entry) { return !members.contains(entry.first); });
+  for (const auto member : members) {
+    if (member != self) links_.try_emplace(member, role::members::link{member});
+  }
+  publish();
+}
+
+void report_relay::link_up(const connection& link) {
+  const auto found = links_.find(link.server());
+  if (link.on() != carrying_channel || found == links_.end()) return;
+  found->second = {link.server(), link.number(), older_release_of(link.other())};
+  publish();
+}
+
+void report_relay::link_down(const connection& link) {
+  const auto found = links_.find(link.server());
+  if (found == links_.end() || found->second.number != link.number()) return;
+  found->second = {link.server()};
+  publish();
+}
+
+void report_relay::deliver(connection& link) const {
+  if (auto report = link.take_report())
+    supervisor_.send(role::members::received{link.server(), std::move(report)});
+  if (link.take_report_request())
+    supervisor_.send(role::members::received{link.server(), std::nullopt});
+}
+
+void report_relay::publish() const {
+  if (!carrier_) return;
+  role::members::links message{carrier_, {}};
+  for (const auto& [member, link] : links_)
+    message.all.push_back(link);
+  supervisor_.send(std::move(message));
+}
+
+}  // namespace troupe::peer
