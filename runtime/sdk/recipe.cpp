@@ -8,6 +8,7 @@
 #include <troupe/sdk/reconfigure.hpp>
 
 #include "runtime/sdk/acl_inheritance.hpp"
+#include "runtime/sdk/schema/served_schemas.hpp"
 
 namespace troupe::sdk {
 
@@ -43,6 +44,7 @@ recipe_actor::counters::counters(sdk::metrics& made_by, const std::string& mount
     : not_led(refused_calls(made_by, mount, "not_leader")),
       throttled(refused_calls(made_by, mount, "throttled")),
       unknown_method(refused_calls(made_by, mount, "unknown_method")),
+      unknown_field(refused_calls(made_by, mount, "unknown_field")),
       done(decisions(made_by, mount, "done")), refused(decisions(made_by, mount, "refused")),
       broken(decisions(made_by, mount, "failed")), unsure(decisions(made_by, mount, "unknown")),
       calls_open(made_by.gauge("troupe_recipe_calls_open", "Calls of a recipe that have no answer.",
@@ -61,6 +63,7 @@ recipe_actor::recipe_actor(caf::actor_config& config, reactor_unit& home,
       coordinator_(context.wire<coordinator::actor>("coordinator")),
       broadcast_(context.wire<role::broadcast::actor>("broadcast")),
       host_(context.wire<role::recipe::host>("host")), schema_(std::move(schema)),
+      served_schemas_(std::make_shared<served_schemas>(schema_)),
       console_page_(std::move(console_page)), counters_(*context.metrics, mount_),
       throttled_lines_(5, 1s),
       owner_(make_handler_owner(context, context.options.duration("watchdog"))) {}
@@ -287,6 +290,8 @@ void recipe_actor::report_status(std::uint64_t token) {
       {"calls_open", std::to_string(calls_.size() + early_.size())},
       {"decisions_open", std::to_string(deciding_.size())}};
   if (methods_.contains({role::recipe::page_interface, 0})) facts.emplace_back("page", mount_);
+  if (const auto& hash = served_schemas_->hash(); !hash.empty())
+    facts.emplace_back("schema_hash", hash);
   counters_.calls_open.set(calls_.size() + early_.size());
   counters_.decisions_open.set(deciding_.size());
   guarded(handler_kind::message, "add_facts", [&] { add_facts(facts); });

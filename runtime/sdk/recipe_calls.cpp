@@ -12,6 +12,7 @@
 #include <troupe/sdk/recipe.hpp>
 
 #include "runtime/sdk/faults/scoped_guard.hpp"
+#include "runtime/sdk/schema/served_schemas.hpp"
 
 namespace troupe::sdk {
 namespace {
@@ -81,14 +82,15 @@ void recipe_actor::serve(recipe_method what, handler how) {
   auto failed =
       context_.metrics->counter("troupe_recipe_calls_failed_total",
                                 "Calls whose handler threw: mistakes in the recipe.", labels);
+  served_schemas_->add(what);
   methods_[{what.interface_id, what.ordinal}] = {std::move(what.name), std::move(how),
                                                  std::move(calls), std::move(failed)};
 }
 
 void recipe_actor::take(const role::recipe::call& message) {
-  const auto refused = [&](const sdk::counter& counter, error_code error, const char* why) {
+  const auto refused = [&](const sdk::counter& counter, error_code error, std::string why) {
     counter.add();
-    tell(message.from, {message.number, error, why, {}, {}});
+    tell(message.from, {message.number, error, std::move(why), {}, {}});
   };
   if (!server_leads_ || stopping_)
     return refused(counters_.not_led, error_code::not_leader, "this server does not lead");
@@ -98,7 +100,14 @@ void recipe_actor::take(const role::recipe::call& message) {
   const bool client_wants_page = is_page && message.session.value != 0;
   if (client_wants_page || !methods_.contains({message.interface_id, message.method}))
     return refused(counters_.unknown_method, error_code::unimplemented,
-                   "what is mounted here has no such method");
+                   "what is mounted here has no such method" +
+                       newer_caller_advice(*owner_, context_.deployment.server));
+  if (const auto problem = served_schemas_->check(message)) {
+    if (problem->error != error_code::unimplemented)
+      return tell(message.from, {message.number, problem->error, problem->reason, {}, {}});
+    return refused(counters_.unknown_field, problem->error,
+                   problem->reason + newer_caller_advice(*owner_, context_.deployment.server));
+  }
   auto& waiting = of_session_[session.value];
   if (is_page && waiting >= most_pages)
     return refuse_throttled(message, {"too many ask for its pages at once", most_pages});

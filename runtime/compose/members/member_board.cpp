@@ -29,10 +29,10 @@ member_report compared_part(member_report report) {
   return report;
 }
 
-/// An overview lacks the hashes if the recipes' host was too busy to answer.
+/// An overview lacks the hash of a recipe that was too busy to answer.
 void keep_schema_hashes(member_report& report, const member_report& previous) {
   for (auto& component : report.components) {
-    if (component.mount.empty() || !component.schema_hash.empty()) continue;
+    if (component.mount.empty() || component.answered) continue;
     const auto same =
         std::ranges::find(previous.components, component.mount, &member_report::component::mount);
     if (same != previous.components.end() && same->type == component.type)

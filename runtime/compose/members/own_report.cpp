@@ -54,22 +54,12 @@ std::string value_named(const role::overview::values& values, const std::string&
   return found == values.end() ? std::string{} : found->second;
 }
 
-/// The recipes' host reports the hash of each schema that it was given.
-std::string schema_hash_of(const role::overview::report& overview, const std::string& mount) {
-  for (const auto& reporter : overview.components) {
-    if (auto hash = value_named(reporter.facts, "schema_hash:" + mount); !hash.empty()) return hash;
-  }
-  return {};
-}
-
-member_report::component summary_of(const role::overview::component& from,
-                                    const role::overview::report& overview) {
+member_report::component summary_of(const role::overview::component& from) {
   member_report::component summary{bounded_text(from.name), bounded_text(from.type),
                                    bounded_text(from.role), bounded_text(from.plugin)};
   if (from.role == "recipe") {
-    const auto mount = value_named(from.options, "mount");
-    summary.mount = bounded_text(mount);
-    summary.schema_hash = bounded_text(schema_hash_of(overview, mount));
+    summary.mount = bounded_text(value_named(from.options, "mount"));
+    summary.schema_hash = bounded_text(value_named(from.facts, "schema_hash"));
   }
   summary.ready = from.ready;
   summary.answered = from.answered;
@@ -84,7 +74,7 @@ member_report report_from(const role::overview::report& overview) {
   report_budget budget;
   report.truncated = !budget.append(report.plugins, overview.plugins);
   for (const auto& from : overview.components) {
-    auto summary = summary_of(from, overview);
+    auto summary = summary_of(from);
     if (!budget.take({summary.name, summary.type, summary.role, summary.plugin, summary.mount,
                       summary.schema_hash},
                      component_overhead_bytes)) {

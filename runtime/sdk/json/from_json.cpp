@@ -126,6 +126,15 @@ private:
   std::optional<unsigned> index_;  ///< Set for an element.
 };
 
+/// Such a field stays unset, because a leader that does not know it does not know its default.
+bool repeats_default_text(const schema_field& field, const input& value) {
+  if (!value.is_string() || !field.getType().isText()) return false;
+  const auto proto = field.getProto();
+  const auto text = proto.getSlot().getDefaultValue().getText();
+  return text.size() > 0 && value.get_ref<const std::string&>() == text.cStr() &&
+         proto.getDiscriminantValue() == capnp::schema::Field::NO_DISCRIMINANT;
+}
+
 /// Fills one message. Throws `json_error` at the first mistake.
 class message_filler {
 public:
@@ -156,7 +165,9 @@ public:
         if (exclude_each_other(*found, *other))
           invalid("\"" + other->name + "\" is given already; remove one of the two");
       given.push_back(found);
-      put({owner_of(into, *found), found->path.back()}, found->type(), *found, *entry, is_base64);
+      const target field{owner_of(into, *found), found->path.back()};
+      if (!repeats_default_text(found->path.back(), *entry))
+        put(field, found->type(), *found, *entry, is_base64);
       where_ = outer;
     }
     for (const auto& one : shape.properties) {

@@ -7,6 +7,8 @@
 
 #include <capnp/serialize.h>
 
+#include "runtime/sdk/schema/compiled_schemas.hpp"
+
 namespace troupe::sdk::json {
 namespace {
 
@@ -146,11 +148,7 @@ schema_shapes::schema_shapes(std::string_view compiled,
 }
 
 void schema_shapes::load(std::string_view compiled) {
-  auto words = kj::heapArray<capnp::word>(compiled.size() / sizeof(capnp::word));
-  std::copy_n(compiled.data(), words.asChars().size(), words.asChars().begin());
-  for (const capnp::word* next = words.begin(); next != words.end();) {
-    capnp::FlatArrayMessageReader message{kj::arrayPtr(next, std::as_const(words).end())};
-    const auto request = message.getRoot<capnp::schema::CodeGeneratorRequest>();
+  for_each_compiled_schema(compiled, [this](capnp::schema::CodeGeneratorRequest::Reader request) {
     for (const auto node : request.getNodes())
       loader_.load(node);
     for (const auto source : request.getSourceInfo()) {
@@ -158,8 +156,7 @@ void schema_shapes::load(std::string_view compiled) {
       for (const auto member : source.getMembers())
         docs.members.push_back(unwrapped(member.getDocComment().cStr()));
     }
-    next = message.getEnd();
-  }
+  });
 }
 
 std::string schema_shapes::member_doc(capnp::Schema owner, std::size_t index) const {

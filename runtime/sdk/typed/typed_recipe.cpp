@@ -43,8 +43,7 @@ recipe_method detail::method_with_params(capnp::InterfaceSchema interface,
   std::vector<recipe_method> found;
   for (const auto method : interface.getMethods()) {
     if (method.getProto().getParamStructType() != params_id) continue;
-    found.push_back(
-        {interface.getProto().getId(), method.getOrdinal(), method.getProto().getName().cStr()});
+    found.push_back(method_from(method));
     for (const auto field : method.getParamType().getFields()) {
       if (field.getType().isStruct() &&
           field.getType().asStruct().getProto().getId() == call_options_id)

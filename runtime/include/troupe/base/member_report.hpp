@@ -24,7 +24,7 @@ struct member_report {
     std::string role = {};
     std::string plugin = {};       ///< Empty for a built-in type.
     std::string mount = {};        ///< Empty unless the component is a recipe.
-    std::string schema_hash = {};  ///< Empty until the recipe has mounted, or if it has no schema.
+    std::string schema_hash = {};  ///< Empty until the recipe has started, or if it has no schema.
     values options = {};           ///< Only those declared with `option_spec::must_agree`.
     bool ready = false;
     bool answered = false;  ///< The component has reported its status in time.

@@ -54,6 +54,9 @@ struct recipe_call {
   std::optional<retry_scope> scope = {};  ///< As in `role::recipe::call`.
 };
 
+struct method_schema;
+class served_schemas;
+
 /// A method of a Cap'n Proto interface. <troupe/sdk/recipe_codec.hpp> makes it of the interface and
 /// the name: `method_of<Counter>("add")`.
 struct recipe_method {
@@ -62,6 +65,8 @@ struct recipe_method {
   std::string name;  ///< for logs and metrics
   /// The index of `CallOptions` among the pointers of the parameters, for `call_record`.
   std::optional<std::uint32_t> options_pointer = {};
+  /// Null: the recipe looks the method up in its embedded schema.
+  std::shared_ptr<const method_schema> schema = {};
 };
 
 /// What became of a decision. `value` is what the function returned; null unless the error is `ok`,
@@ -185,6 +190,7 @@ private:
   struct counters {
     counters(sdk::metrics& made_by, const std::string& mount);
     sdk::counter not_led, throttled, unknown_method;  ///< calls that no handler saw
+    sdk::counter unknown_field;
     sdk::counter done, refused, broken, unsure;       ///< decisions
     sdk::gauge calls_open, decisions_open;
   };
@@ -240,6 +246,7 @@ private:
   const role::broadcast::actor broadcast_;
   const role::recipe::host host_;
   const blob schema_;
+  const std::shared_ptr<served_schemas> served_schemas_;
   const blob console_page_;
   std::shared_ptr<const mount_guard> guard_;
 

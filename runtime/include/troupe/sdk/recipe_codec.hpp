@@ -22,12 +22,14 @@
 
 namespace troupe::sdk {
 
+/// Describes a method together with its schema, which must outlive the recipe.
+recipe_method method_from(capnp::InterfaceSchema::Method method);
+
 /// The method of an interface that the schema calls `name`.
 /// @throws kj::Exception if there is none: a mistake in the recipe.
 template <class Interface>
 recipe_method method_of(const char* name) {
-  const auto found = capnp::Schema::from<Interface>().getMethodByName(name);
-  return {capnp::typeId<Interface>(), found.getOrdinal(), name};
+  return method_from(capnp::Schema::from<Interface>().getMethodByName(name));
 }
 
 namespace detail {
