@@ -30,6 +30,7 @@ sdk::option_spec downgrade_option() {
              "release does, and each server logs downgrade_allowed when its data is ready. "
              "Meanwhile a write to the tree takes only a session's growing numbers as its "
              "Idempotency-Key. Setting it on one member is enough.")
+      .must_agree()
       .by_default(false);
 }
 
@@ -128,6 +129,7 @@ std::vector<sdk::option_spec> zab_options() {
       spec::duration("sync_limit",
                      "A leader that a follower has not heard of for so long is given up, and so is "
                      "a follower by its leader, and leading by a leader without a quorum.")
+          .must_agree()
           .by_default(2s)
           .between(10ms, 1h),
       spec::duration("ping_interval", "How often the leader pings those who follow it.")
@@ -137,6 +139,7 @@ std::vector<sdk::option_spec> zab_options() {
                      "If not 0s: a leader that a quorum has answered answers syncs and refusals "
                      "for almost so long without asking again, and a new leader waits until that "
                      "is over. The same on all members; see docs/ensembles.md.")
+          .must_agree()
           .by_default(0s)
           .between(0s, 1h),
       spec::duration("commit_delay",
@@ -148,6 +151,7 @@ std::vector<sdk::option_spec> zab_options() {
       spec::boolean("reconfig",
                     "Allows `troupe member` and ZooKeeper's reconfig to change the members while "
                     "they run, and publishes the members in /zookeeper/config.")
+          .must_agree()
           .by_default(false),
       spec::bytes("keep_bytes",
                   "So much of the newest transactions is kept in memory for members that come "

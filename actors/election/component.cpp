@@ -60,6 +60,7 @@ sdk::component_type fixed_type() {
   type.gives = {role::election::name, role::election::version};
   type.options = {
       option_spec::integer("leader", "Id of the server that leads, the same on all servers.")
+          .must_agree()
           .between(1, 254)
           .for_example("1"),
       option_spec::duration("retry", "A leader that could not be followed is tried again no "

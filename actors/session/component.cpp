@@ -23,9 +23,11 @@ sdk::component_type replicated_type() {
                 {"tree", {role::tree::name, role::tree::version}}};
   type.options = {
       option_spec::duration("timeout.min", "Shortest session timeout that a client can get.")
+          .must_agree()
           .by_default(4s)
           .between(1ms, 24h),
       option_spec::duration("timeout.max", "Longest session timeout that a client can get.")
+          .must_agree()
           .by_default(40s)
           .between(1ms, 24h),
       option_spec::duration("tick",

@@ -19,6 +19,7 @@ using namespace std::chrono_literals;
 std::vector<sdk::option_spec> options() {
   return {
       sdk::option_spec::boolean("extended_types", "Allow nodes with a time to live.")
+          .must_agree()
           .by_default(false),
       sdk::option_spec::bytes("max_bytes",
                               "Memory that znodes and ACLs may take. Beyond it, writes that make "
@@ -29,15 +30,18 @@ std::vector<sdk::option_spec> options() {
           .for_example("4GiB"),
       sdk::option_spec::boolean("enforce_quota",
                                 "Refuse writes that would exceed the hard limits of a quota.")
+          .must_agree()
           .by_default(false),
       sdk::option_spec::boolean("skip_acl",
                                 "Store ACLs, but do not enforce them, as ZooKeeper's skipACL does: "
                                 "every client can read and change every znode. Set it equally on "
                                 "all members.")
+          .must_agree()
           .by_default(false),
       sdk::option_spec::list("acl_schemes",
                              "Schemes that access control lists may use beside world and auth: "
                              "digest, ip, x509, sasl.")
+          .must_agree()
           .by_default(std::vector<std::string>{"digest", "ip", "x509", "sasl"}),
       sdk::option_spec::duration("reap_interval",
                                  "How often unused containers and aged nodes are looked for.")
@@ -51,11 +55,13 @@ std::vector<sdk::option_spec> options() {
       sdk::option_spec::duration(
           "container_never_used",
           "After this time a container that never had a child is removed too; 0s: never.")
+          .must_agree()
           .by_default(0s)
           .between(0s, 8760h),
       sdk::option_spec::integer("decision_accesses",
                                 "How often one decision of a recipe, or one script of a native "
                                 "client, may look at the tree or change it.")
+          .must_agree()
           .counted_in("accesses")
           .by_default(20'000)
           .between(1, 100'000'000),
@@ -67,6 +73,7 @@ std::vector<sdk::option_spec> options() {
       sdk::option_spec::duration("retry_window",
                                  "For at least this long, a request that is repeated with the same "
                                  "idempotency key takes no second effect.")
+          .must_agree()
           .by_default(2min)
           .between(1s, 168h),
       sdk::option_spec::bytes("max_retry_bytes",

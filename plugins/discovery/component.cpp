@@ -18,28 +18,35 @@ std::vector<sdk::option_spec> option_specs() {
   using sdk::option_spec;
   return {
       option_spec::integer("max_services", "Services of this mount.")
+          .must_agree()
           .by_default(1000)
           .between(1, 1000),
       option_spec::integer("max_instances", "Instances of one service.")
+          .must_agree()
           .by_default(10'000)
           .between(1, 10'000),
       option_spec::list("check_ranges",
                         "The only addresses that TCP and HTTP checks reach, each as ADDRESS/BITS.")
+          .must_agree()
           .by_default(std::vector<std::string>{"127.0.0.0/8", "::1/128"}),
       option_spec::duration("check_timeout", "A check without an answer fails after this time.")
           .by_default(2s)
           .between(10ms, 1min),
       option_spec::integer("check_fall", "Failed checks in a row that take an instance out.")
+          .must_agree()
           .by_default(3)
           .between(1, 100),
       option_spec::integer("check_rise", "Passed checks in a row that bring an instance back.")
+          .must_agree()
           .by_default(2)
           .between(1, 100),
       option_spec::integer("eject_after",
                            "Failure reports within eject_time that eject an instance.")
+          .must_agree()
           .by_default(3)
           .between(1, 1000),
       option_spec::duration("eject_time", "The first ejection of an instance lasts so long.")
+          .must_agree()
           .by_default(30s)
           .between(100ms, 1h)};
 }

@@ -41,14 +41,17 @@ troupe::sdk::component_type component_type() {
       option_spec::choice("dialect", {"curator", "kazoo", "native"},
                           "Whose names the nodes of locks have: the clients of this make take part "
                           "in them, all others are refused. `native`: only callers of the recipe.")
+          .must_agree()
           .by_default("curator"));
   options.push_back(option_spec::integer("max_claims",
                                          "Holders and waiters of one lock together, over which "
                                          "further calls are refused.")
+                        .must_agree()
                         .by_default(5'000)
                         .between(1, 5'000)
                         .counted_in("claims"));
   options.push_back(option_spec::integer("max_permits", "Permits that a semaphore may have.")
+                        .must_agree()
                         .by_default(1'000)
                         .between(1, 5'000)
                         .counted_in("permits"));
@@ -57,12 +60,14 @@ troupe::sdk::component_type component_type() {
       option_spec::duration("lock_delay",
                             "When the session of a holder expires, nobody else gets what it held "
                             "for so long, so that a holder that was paused has time to notice.")
+          .must_agree()
           .by_default(0s)
           .between(0s, 1h));
   options.push_back(
       option_spec::list("guards",
                         "Subtrees outside of the mount that only the holder of a lock may "
                         "write, as `SUBTREE=LOCK`, such as `/data/orders=/locks/orders`.")
+          .must_agree()
           .by_default(std::vector<std::string>{}));
   options.push_back(
       option_spec::text("token_key_file",

@@ -19,25 +19,32 @@ std::vector<sdk::option_spec> option_specs() {
       option_spec::choice(
           "format", {"kazoo", "curator"},
           "The clients that share the queues: kazoo's LockingQueue, or Curator's DistributedQueue.")
+          .must_agree()
           .by_default("kazoo"),
       option_spec::integer("max_queues", "Queues of this mount.")
+          .must_agree()
           .by_default(10'000)
           .between(1, 1'000'000),
       option_spec::integer("max_messages", "Messages in one queue, including dead letters.")
+          .must_agree()
           .by_default(2'000'000)
           .between(1, 1'000'000'000),
       option_spec::bytes("max_message_bytes", "The size of one message's data.")
+          .must_agree()
           .by_default(std::int64_t{256} << 10U)
           .between(1, std::int64_t{max_data_bytes}),
       option_spec::integer(
           "max_deliveries",
           "Failed deliveries after which a message becomes a dead letter; 0: no limit.")
+          .must_agree()
           .by_default(10)
           .between(0, 1'000'000),
       option_spec::duration("visibility", "The visibility timeout of a take that names none.")
+          .must_agree()
           .by_default(30s)
           .between(1ms, 24h),
       option_spec::duration("dedup_window", "How long a put's dedup_id is remembered.")
+          .must_agree()
           .by_default(5min)
           .between(1s, 168h)};
 }

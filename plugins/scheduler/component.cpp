@@ -42,10 +42,12 @@ troupe::sdk::component_type component_type() {
   options.push_back(option_spec::duration("ageing",
                                           "How long a task waits until it matters as "
                                           "much as one of the next priority; 0: for ever.")
+                        .must_agree()
                         .by_default(1min)
                         .between(0s, 24h));
   options.push_back(option_spec::duration("keep_runs", "How long after its end a run stays with "
                                                        "all its tasks, before it becomes history.")
+                        .must_agree()
                         .by_default(1h)
                         .between(0s, 30 * 24h));
   options.push_back(option_spec::duration("rebalance",
@@ -56,9 +58,11 @@ troupe::sdk::component_type component_type() {
   options.push_back(option_spec::boolean("preempt",
                                          "Tasks that fit no worker get the place of others with a "
                                          "lower priority, whose work begins anew.")
+                        .must_agree()
                         .by_default(false));
   options.push_back(option_spec::boolean("protect", "Plain clients may write only their workers' "
                                                     "nodes and reports below the mount.")
+                        .must_agree()
                         .by_default(true));
   options.push_back(option_spec::text("alerts",
                                       "Where runs and tasks that are later than promised are told "

@@ -16,24 +16,31 @@ using namespace std::chrono_literals;
 std::vector<sdk::option_spec> option_specs() {
   using sdk::option_spec;
   return {option_spec::integer("max_topics", "Topics of this mount.")
+              .must_agree()
               .by_default(10'000)
               .between(1, 1'000'000),
           option_spec::integer("max_groups", "Consumer groups of one topic.")
+              .must_agree()
               .by_default(100)
               .between(1, 500),
           option_spec::bytes("max_message_bytes", "The size of one message's data.")
+              .must_agree()
               .by_default(std::int64_t{256} << 10U)
               .between(1, std::int64_t{max_data_bytes}),
           option_spec::integer("max_messages", "Each topic keeps at most so many messages.")
+              .must_agree()
               .by_default(100'000)
               .between(1, 1'000'000'000),
           option_spec::bytes("max_bytes", "Each topic keeps at most so much data.")
+              .must_agree()
               .by_default(std::int64_t{64} << 20U)
               .between(1, std::int64_t{1} << 40U),
           option_spec::duration("max_age", "Each topic keeps a message at most so long.")
+              .must_agree()
               .by_default(168h)
               .between(1s, 87600h),
           option_spec::duration("dedup_window", "How long a publish's dedup_id is remembered.")
+              .must_agree()
               .by_default(5min)
               .between(1s, 168h)};
 }

@@ -19,13 +19,17 @@ using namespace std::chrono_literals;
 std::vector<sdk::option_spec> option_specs() {
   using sdk::option_spec;
   return {option_spec::text("queues", "The mount of the queues that rules put into.")
+              .must_agree()
               .by_default("/troupe/queues"),
           option_spec::text("topics", "The mount of the topics that rules publish to.")
+              .must_agree()
               .by_default("/troupe/topics"),
           option_spec::text("tasks", "The mount of the scheduler whose jobs rules start.")
+              .must_agree()
               .by_default("/troupe/tasks"),
           option_spec::list("webhook_hosts",
                             "The only hosts that webhooks may name, each as HOST or HOST:PORT.")
+              .must_agree()
               .by_default(std::vector<std::string>{}),
           option_spec::text("webhook_ca_file",
                             "The CAs to trust for https:// webhooks, instead of the system's.")
@@ -42,6 +46,7 @@ std::vector<sdk::option_spec> option_specs() {
           option_spec::integer(
               "max_pending",
               "Events of one rule that wait. Further ones are dropped, and reported as a gap.")
+              .must_agree()
               .by_default(100'000)
               .between(1, 100'000'000)};
 }

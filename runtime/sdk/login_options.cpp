@@ -14,6 +14,7 @@ void add_login_options(std::vector<option_spec>& options) {
                                          "Serve only super users and clients with a sasl or x509 "
                                          "identity. A digest identity does not count, because any "
                                          "client can make one up.")
+                        .must_agree()
                         .by_default(false));
 }
 

@@ -47,10 +47,12 @@ std::vector<option_spec> recipe_options() {
           option_spec::boolean("inherit_acl",
                                "Znodes that the recipe creates get the ACL of their parent instead "
                                "of the open ACL, so that a closed mount stays closed.")
+              .must_agree()
               .by_default(false),
           option_spec::bytes("max_mount_bytes",
                              "Memory that the znodes of the mount may take. Beyond it, new work is "
                              "refused. 0 for no limit.")
+              .must_agree()
               .by_default(std::int64_t{0})
               .between(0, std::int64_t{1} << 44)
               .reloadable()};

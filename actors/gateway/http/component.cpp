@@ -63,6 +63,7 @@ std::vector<option_spec> options() {
           .between(1 << 20, std::int64_t{1} << 40)
           .for_example("64MiB"),
       option_spec::bytes("max_data_bytes", "Largest data of one znode that the API writes.")
+          .must_agree()
           .by_default(0xfffff)
           .between(1 << 10, 32 << 20)};
 }

@@ -38,6 +38,7 @@ std::vector<option_spec> refusals() {
           option_spec::bytes("max_data_bytes",
                              "Largest data of one znode that is taken here. Clients of ZooKeeper's "
                              "protocol cannot read more than their own limit, mostly 1 MiB.")
+              .must_agree()
               .by_default(0xfffff)
               .between(kib, 32 * mib),
           option_spec::bytes("max_reply_bytes",

@@ -31,6 +31,7 @@ std::vector<option_spec> limits() {
       option_spec::bytes("max_packet_bytes",
                          "Largest packet that a client may send; a larger one ends the connection. "
                          "ZooKeeper's jute.maxbuffer.")
+          .must_agree()
           .by_default(0xfffff)
           .between(kib, 64 * mib),
       option_spec::integer("max_connections",
