@@ -11,6 +11,7 @@
 #include <troupe/roles/storage.hpp>
 #include <troupe/roles/tree.hpp>
 #include <troupe/sdk/component_context.hpp>
+#include <troupe/sdk/fault_board.hpp>
 #include <troupe/sdk/log.hpp>
 
 #include "actors/broadcast/codec/txn_origin.hpp"
@@ -174,6 +175,9 @@ zab::settings settings_of(const sdk::component_context& context) {
   settings.init_limit = context.options.duration("init_limit");
   settings.sync_limit = context.options.duration("sync_limit");
   settings.ping_interval = context.options.duration("ping_interval");
+  // The notice of a slow handler must reach the followers before they give up their leader.
+  if (const auto& faults = context.deployment.faults)
+    faults->limit_stalls((settings.sync_limit - settings.ping_interval) / 3);
   settings.lease = context.options.duration("lease");
   // A few hundred transactions of usual size are worth a message and a sync of their own.
   settings.most_gathered = 512;

@@ -65,12 +65,14 @@ peer_actor::peer_actor(caf::actor_config& config, sdk::reactor_unit& home,
       last_number_(static_cast<std::uint64_t>(ports_.clock.now().since_start.count()) + 1),
       metrics_(context.metrics), guard_(ports_, *context.metrics),
       reports_(role::members::actor{context.overview.pointer()}),
+      faults_(context.deployment.faults),
       listener_(context, {.protocol = "peer",
                           .where = listen_,
                           .handshake_timeout = limits_.periods.silence,
                           .all_addresses =
                               !context.options.has("listen") && listen_.host == "::"}) {
   set_routes(membership_.list);
+  faults_.limit_stalls((limits_.periods.silence - limits_.periods.keep_alive) / 3);
 }
 
 /// The route to a former member stays, unused: a name may still be being resolved for it.
@@ -101,6 +103,7 @@ void peer_actor::set_routes(const member_list& members) {
 void peer_actor::change_members(const role::peer::membership& members) {
   membership_ = members;
   set_routes(members.list);
+  update_courier();
   for (const auto& [number, stream] : streams_) {
     const auto server = stream->state().server();
     if (stream->state().is_probe()) continue;
@@ -148,6 +151,7 @@ void peer_actor::start() {
     log::warning("peers_without_secret", {{"component", component_}, {"do", exposed_port_advice}});
   reports_.start(self<role::members::carrier>());
   listen();
+  update_courier();
   start_ticking();
   for (const auto on : role::peer::all_channels)
     dial_all(on);
@@ -203,6 +207,7 @@ bool peer_actor::may_finish() const {
 
 void peer_actor::affiliate(const role::peer::affiliation& own) {
   identity_.affiliation = own;
+  update_courier();
   const bool knew_history = std::exchange(identity_.knows_history, !own.pending);
   for (const auto& [number, stream] : streams_) {
     if (own.pending) end_link(*stream, "this server is still reading its history");
@@ -314,6 +319,7 @@ void peer_actor::tick() {
     stream->tick(now());
   if (guard_.survey().forget_visitors(now() - 3 * limits_.periods.silence)) review_history();
   guard_.log_alarm();
+  if (listener_.tls_context() != courier_context_) update_courier();
   probe_members();
   if (stopping_) schedule_turn();
   start_ticking();

@@ -21,6 +21,7 @@
 #include <troupe/sdk/log_budget.hpp>
 
 #include "actors/peer/core/starts.hpp"
+#include "actors/peer/fault_exchange.hpp"
 #include "actors/peer/history_guard.hpp"
 #include "actors/peer/link_stream.hpp"
 #include "actors/peer/peer_metrics.hpp"
@@ -58,6 +59,7 @@ private:
     peer::channel on = peer::channel::election;
     bool is_probe = false;        ///< Its connections only ask for the server's history.
     monotonic_time probed_at;     ///< When its last probe or the server's last link ended.
+    std::string fault;            ///< The notice that the running probe carries, if any.
     link_stream* link = nullptr;  ///< that is up
     monotonic_time up_since;
     // Of a server that is dialed from here:
@@ -113,6 +115,9 @@ private:
   void dialed(route& to, std::uint64_t attempt, kj::Own<kj::AsyncIoStream> socket);
   void dial_failed(route& to, std::uint64_t attempt, const std::string& why);
   void probe_members();
+  void send_stored_fault(server_id server);
+  /// Call after a change of the members, the identity or the certificate.
+  void update_courier();
   void probe_ended(route& to, const member_survey::sighting& seen);
 
   // peer_links.cpp: the links
@@ -163,6 +168,8 @@ private:
   peer_metrics metrics_;
   history_guard guard_;
   report_relay reports_;
+  fault_exchange faults_;
+  tls::shared_context courier_context_;  ///< That which the last `update_courier` found.
   // What strangers can cause at will is logged with measure, apart from what members cause.
   sdk::log_budget strangers_{1, std::chrono::seconds{10}};
   sdk::log_budget refusals_{5, std::chrono::seconds{10}};

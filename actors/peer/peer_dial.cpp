@@ -78,6 +78,7 @@ void peer_actor::dialed(route& to, std::uint64_t attempt, kj::Own<kj::AsyncIoStr
   first.to = to.server;
   first.channel = to.on;
   first.probe = to.is_probe;
+  first.fault = to.fault;
   add_stream(kj::mv(socket), side::dialed, std::move(first), attempt, sdk::to_string(to.address));
 }
 
@@ -106,7 +107,31 @@ void peer_actor::probe_members() {
     if (probe.dial == 0 && now() - probe.probed_at >= interval &&
         identity_.members.contains(server) && !guard_.survey().is_linked(server))
       dial(probe);
+    if (guard_.survey().is_linked(server)) send_stored_fault(server);
   }
+}
+
+void peer_actor::send_stored_fault(server_id server) {
+  auto& probe = probes_.at(server);
+  if (stopping_ || probe.dial != 0) return;
+  if (auto notice = faults_.next_for(server)) {
+    probe.fault = *std::move(notice);
+    dial(probe);
+  }
+}
+
+void peer_actor::update_courier() {
+  if (!started_ || stopping_) return;
+  fault_courier courier{identity_, {}, listener_.tls().mode, listener_.tls_context()};
+  courier_context_ = courier.tls_context;
+  if (courier.tls_mode != sdk::tls_mode::off && !courier.tls_context) return;
+  for (const auto& [server, probe] : probes_) {
+    if (!identity_.members.contains(server)) continue;
+    courier.members[server] = {probe.address};
+    if (probe.other_address != probe.address)
+      courier.members[server].push_back(probe.other_address);
+  }
+  faults_.set_courier(std::move(courier));
 }
 
 void peer_actor::probe_ended(route& to, const member_survey::sighting& seen) {
@@ -115,6 +140,7 @@ void peer_actor::probe_ended(route& to, const member_survey::sighting& seen) {
   to.timer.reset();
   if (seen.member.contact == evidence::contact::unreachable)
     std::swap(to.address, to.other_address);
+  if (!std::exchange(to.fault, {}).empty()) return;  // The member's link tells its history.
   guard_.survey().record(seen);
   review_history_soon();
 }

@@ -22,14 +22,7 @@ const char* name_of(channel on) noexcept {
 }
 
 hello peer_actor::own_hello() {
-  hello first;
-  first.from = identity_.self;
-  first.has_secret = !identity_.secret.empty();
-  first.instance = identity_.instance;
-  first.nonce = ports_.entropy.secret(nonce_bytes);
-  first.has_ensemble_ids = true;
-  first.takes_reports = true;
-  return first;
+  return hello_of(identity_, ports_.entropy.secret(nonce_bytes));
 }
 
 link_stream& peer_actor::add_stream(kj::Own<kj::AsyncIoStream> socket, side end, hello first,
@@ -124,6 +117,7 @@ void peer_actor::link_is_up(link_stream& stream) {
   reports_.link_up(state);
   // Where one channel gets through, the others do as well.
   dial_now(server);
+  send_stored_fault(server);
   // Until its broadcast starts, a server calls itself empty on the other channels.
   const auto& history = state.other().history;
   if (state.on() == channel::broadcast || !history.empty) {
@@ -136,6 +130,12 @@ void peer_actor::link_is_up(link_stream& stream) {
 
 void peer_actor::probe_has_ended(link_stream& stream) {
   const auto& state = stream.state();
+  if (state.has_passed_fault() && state.end() == side::dialed) faults_.delivered(state.server());
+  if (state.carries_fault() && state.end() == side::accepted) {
+    if (state.has_passed_fault()) return faults_.receive(state.server(), state.other().fault);
+    if (state.refused()) log_refusal(stream, *state.refused());
+    return;
+  }
   member_survey::sighting seen{state.finding(), state.instance()};
   seen.member.authenticated = seen.member.authenticated && authenticates();
   if (state.end() == side::dialed) return probe_ended(probes_.at(state.server()), seen);
@@ -152,6 +152,7 @@ void peer_actor::note_lost_link(server_id server) {
   // A verdict that ends the links must not lose its evidence with them.
   guard_.survey().unlink(server, !guard_.verdict().allows());
   probes_.at(server).probed_at = now();
+  faults_.forget(server);
   review_history_soon();
 }
 

@@ -18,6 +18,7 @@
 #include <caf/actor_system_config.hpp>
 #include <kj/common.h>
 
+#include <troupe/embed/deployment.hpp>
 #include <troupe/sdk/log.hpp>
 
 #include "runtime/cli/migration.hpp"
@@ -133,7 +134,7 @@ void report(const compose::plan& plan, const compose::outcome& outcome) {
   notify_service_manager(status);
 }
 
-/// A leader starts some twenty workers and watchdogs. Their default stacks of 8 MiB count against a
+/// A leader starts some ten workers and watchdogs. Their default stacks of 8 MiB count against a
 /// resource limit, and would take most of the memory that the server's budgets leave.
 void shrink_new_stacks() {
   pthread_attr_t attributes;
@@ -165,7 +166,10 @@ int run_deployment(const compose::plan& plan) {
   ::mallopt(M_TRIM_THRESHOLD, 16 << 20);
   // Otherwise each thread has a heap of its own, and what one of them needed once, as for a
   // snapshot, is of no use to the others. Only reactors allocate all the time.
-  ::mallopt(M_ARENA_MAX, static_cast<int>(plan.reactors));
+  // A handler whose stack overflows inside the allocator leaves its heap locked, so the notice to
+  // the other members needs a second one.
+  ::mallopt(M_ARENA_MAX, std::max(static_cast<int>(plan.reactors), 2));
+  embed::report_plugin_crashes();
   // Before any thread exists, so that all inherit the mask and only the reactor takes the signals.
   kj::UnixEventPort::captureSignal(SIGTERM);
   kj::UnixEventPort::captureSignal(SIGINT);

@@ -3,6 +3,7 @@
 #include "runtime/compose/plan_load.hpp"
 #include "runtime/embed/builtins.hpp"
 #include "runtime/embed/engine.hpp"
+#include "runtime/sdk/faults/fault_signals.hpp"
 
 namespace troupe::embed {
 namespace {
@@ -22,6 +23,8 @@ compose::plan read(const yaml& what, const settings& added) {
 }
 
 }  // namespace
+
+void report_plugin_crashes() { sdk::faults::install_signal_handlers(); }
 
 sdk::catalog builtin_types() {
   sdk::catalog types;

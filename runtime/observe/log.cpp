@@ -1,9 +1,17 @@
 #include <troupe/sdk/log.hpp>
 
+#include <unistd.h>
+
+#include <algorithm>
+#include <cerrno>
+#include <charconv>
+#include <chrono>
 #include <cstdio>
 
 #include <spdlog/sinks/stdout_sinks.h>
 #include <spdlog/spdlog.h>
+
+#include "runtime/observe/raw_log.hpp"
 
 namespace troupe::sdk::log {
 namespace {
@@ -44,7 +52,8 @@ bool needs_quotes(std::string_view value) {
   return false;
 }
 
-void append_quoted(std::string& line, std::string_view value) {
+template <class Line>
+void append_quoted(Line& line, std::string_view value) {
   line += '"';
   for (const unsigned char c : value) {
     if (c == '"' || c == '\\') {
@@ -63,22 +72,26 @@ void append_quoted(std::string& line, std::string_view value) {
   line += '"';
 }
 
+template <class Line>
+void append_field(Line& line, std::string_view key, std::string_view value) {
+  line += ' ';
+  line += key;
+  line += '=';
+  if (needs_quotes(value)) {
+    append_quoted(line, value);
+  } else {
+    line += value;
+  }
+}
+
 }  // namespace
 
 void write(level at, std::string_view event, std::span<const field> fields) {
   auto& logger = sink();
   if (!logger.should_log(to_spdlog(at))) return;
   std::string line{event};
-  for (const auto& one : fields) {
-    line += ' ';
-    line += one.key;
-    line += '=';
-    if (needs_quotes(one.value)) {
-      append_quoted(line, one.value);
-    } else {
-      line += one.value;
-    }
-  }
+  for (const auto& one : fields)
+    append_field(line, one.key, one.value);
   logger.log(to_spdlog(at), "{}", line);
 }
 
@@ -87,3 +100,65 @@ bool writes(level at) { return sink().should_log(to_spdlog(at)); }
 void set_level(level lowest) { sink().set_level(to_spdlog(lowest)); }
 
 }  // namespace troupe::sdk::log
+
+namespace troupe::observe {
+
+raw_event::raw_event(sdk::log::level at, std::string_view event) noexcept : level_(at) {
+  namespace chrono = std::chrono;
+  const auto now = chrono::floor<chrono::milliseconds>(chrono::system_clock::now());
+  const auto midnight = chrono::floor<chrono::days>(now);
+  const chrono::year_month_day date{midnight};
+  const chrono::hh_mm_ss time{now - midnight};
+  const auto append = [this](auto number, std::size_t digits, std::string_view separator) {
+    append_number(static_cast<std::uint64_t>(number), 10, digits);
+    *this += separator;
+  };
+  append(static_cast<int>(date.year()), 4, "-");
+  append(static_cast<unsigned>(date.month()), 2, "-");
+  append(static_cast<unsigned>(date.day()), 2, "T");
+  append(time.hours().count(), 2, ":");
+  append(time.minutes().count(), 2, ":");
+  append(time.seconds().count(), 2, ".");
+  append(time.subseconds().count(), 3, "Z ");
+  const auto level = spdlog::level::to_string_view(sdk::log::to_spdlog(at));
+  *this += std::string_view{level.data(), level.size()};
+  *this += ' ';
+  *this += event;
+}
+
+raw_event& raw_event::add(std::string_view key, std::string_view value) noexcept {
+  sdk::log::append_field(*this, key, value);
+  return *this;
+}
+
+raw_event& raw_event::add(std::string_view key, std::uint64_t value) noexcept {
+  std::array<char, 20> digits{};
+  return add(key, {digits.data(), std::to_chars(digits.begin(), digits.end(), value).ptr});
+}
+
+raw_event& raw_event::add_hex(std::string_view key, std::uint64_t value) noexcept {
+  add(key, "0x").append_number(value, 16);
+  return *this;
+}
+
+void raw_event::write() noexcept {
+  if (!sdk::log::writes(level_)) return;
+  line_[size_] = '\n';
+  while (::write(STDERR_FILENO, line_.data(), size_ + 1) < 0 && errno == EINTR) {
+  }
+}
+
+void raw_event::operator+=(std::string_view text) noexcept {
+  size_ += text.copy(line_.data() + size_, line_.size() - 1 - size_);
+}
+
+void raw_event::append_number(std::uint64_t value, int base, std::size_t min_digits) noexcept {
+  std::array<char, 20> digits{};
+  const std::string_view text{digits.data(),
+                              std::to_chars(digits.begin(), digits.end(), value, base).ptr};
+  for (auto count = text.size(); count < min_digits; ++count)
+    *this += '0';
+  *this += text;
+}
+
+}  // namespace troupe::observe

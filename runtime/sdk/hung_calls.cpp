@@ -1,31 +1,13 @@
 #include <troupe/sdk/hung_calls.hpp>
 
 #include <algorithm>
-#include <cstddef>
-#include <span>
+#include <chrono>
 #include <utility>
-#include <vector>
 
-#include <troupe/sdk/replace_file.hpp>
+#include "runtime/sdk/faults/notice_files.hpp"
 
 namespace troupe::sdk {
 namespace {
-
-constexpr std::size_t most_titles = 100;
-constexpr std::size_t most_bytes = 64 * 1024;
-
-std::vector<std::string> read(disk& disk) {
-  std::vector<std::string> titles;
-  auto file = disk.open(hung_calls::file, disk::mode::read);
-  if (!file) return titles;
-  std::string text(most_bytes, '\0');
-  const auto size = (*file)->read_at(0, std::as_writable_bytes(std::span{text}));
-  text.resize(size ? *size : 0);
-  for (std::size_t begin = 0, end = 0; (end = text.find('\n', begin)) != std::string::npos;
-       begin = end + 1)
-    titles.push_back(text.substr(begin, end - begin));
-  return titles;
-}
 
 class refused_decision final : public decision {
 public:
@@ -53,8 +35,8 @@ std::string title_of(std::string_view name, const call_identity& asked_by) {
 }
 
 hung_calls::hung_calls(disk& disk) {
-  for (auto& one : read(disk))
-    titles_.insert(std::move(one));
+  for (const auto& notice : faults::load_notices(disk))
+    if (notice.call.session) titles_.insert(title_of(notice.name, notice.call));
 }
 
 std::shared_ptr<const decision> hung_calls::refusal_of(const decision& what) const {
@@ -65,14 +47,14 @@ std::shared_ptr<const decision> hung_calls::refusal_of(const decision& what) con
 log::field hung_calls::note(disk& disk, std::string_view name, const call_identity& asked_by) {
   constexpr const char* refused = "refused_from_now_on";
   if (!asked_by.session) return {refused, "no: it was for no call"};
-  auto titles = read(disk);
-  titles.push_back(title_of(name, asked_by));
-  std::string text;
-  for (auto one = titles.rbegin(); one != titles.rend(); ++one) {
-    if (one - titles.rbegin() == most_titles || text.size() + one->size() >= most_bytes) break;
-    text.insert(0, *one + "\n");
-  }
-  const auto failed = replace_file(disk, file, text);
+  const auto now = std::chrono::system_clock::now().time_since_epoch();
+  const auto failed = faults::store_notice(
+      disk, {.id = std::hash<std::string>{}(title_of(name, asked_by)) | 1U,
+             .outcome = fault_outcome::hung,
+             .time = {std::chrono::duration_cast<milliseconds>(now).count()},
+             .kind = handler_kind::message,
+             .name = std::string{name},
+             .call = asked_by});
   return {refused, failed ? "no: " + failed->message : "yes"};
 }
 

@@ -11,7 +11,7 @@ namespace troupe::peer {
 namespace {
 
 /// Far more than a greeting needs.
-constexpr capnp::ReaderOptions small_message{512, 8};
+constexpr capnp::ReaderOptions small_message{2048, 8};
 
 template <class Fill, class Root = wire::PeerHello>
 std::string encoded(Fill fill) {
@@ -85,6 +85,8 @@ std::string encode(const hello& what) {
     write_history(what.history, root);
     root.setProbe(what.probe);
     root.setTakesReports(what.takes_reports);
+    if (!what.fault.empty())
+      root.setFault({reinterpret_cast<const kj::byte*>(what.fault.data()), what.fault.size()});
   });
 }
 
@@ -102,6 +104,7 @@ std::string encode(const refusal& what) {
 std::optional<hello> decode_hello(std::string_view bytes) {
   return decoded<wire::PeerHello>(bytes, [](wire::PeerHello::Reader root) -> std::optional<hello> {
     const auto nonce = root.getNonce();
+    const auto fault = root.getFault().asChars();
     const auto number = static_cast<std::uint16_t>(root.getChannel());
     if (nonce.size() != nonce_bytes || number >= role::peer::channels) return std::nullopt;
     return hello{
@@ -110,7 +113,8 @@ std::optional<hello> decode_hello(std::string_view bytes) {
         static_cast<channel>(number), root.getHasSecret(),
         root.getInstance(),           {reinterpret_cast<const char*>(nonce.begin()), nonce.size()},
         root.getHasEnsembleIds(),     read_history(root),
-        root.getProbe(),              root.getTakesReports()};
+        root.getProbe(),              root.getTakesReports(),
+        {fault.begin(), fault.end()}};
   });
 }
 

@@ -34,6 +34,7 @@ struct hello {
   history_info history = {};
   bool probe = false;  ///< The handshake makes no link. Releases before 0.3.0 ignore this field.
   bool takes_reports = false;  ///< False from releases before 0.3.0, which get no report frames.
+  std::string fault = {};  ///< Of a probe: an encoded `sdk::fault_notice` of the sender, or empty.
   bool operator==(const hello&) const = default;
 };
 

@@ -8,8 +8,8 @@
 namespace troupe::peer {
 namespace {
 
-/// Payloads before the link is up.
-constexpr std::size_t most_greeting_bytes = 1024;
+/// Payloads before the link is up. A probe may carry the notice of a fault.
+constexpr std::size_t most_greeting_bytes = 8 * 1024;
 /// What has been sent of the output is dropped when it is so much, and most of it.
 constexpr std::size_t least_dropped_bytes = 256 * 1024;
 

@@ -53,6 +53,8 @@ public:
   [[nodiscard]] const hello& other() const noexcept { return handshake_.other(); }
   [[nodiscard]] bool is_probe() const noexcept { return handshake_.is_probe(); }
   [[nodiscard]] const evidence::member& finding() const noexcept { return handshake_.finding(); }
+  [[nodiscard]] bool carries_fault() const noexcept { return handshake_.carries_fault(); }
+  [[nodiscard]] bool has_passed_fault() const noexcept { return handshake_.has_passed_fault(); }
   [[nodiscard]] side end() const noexcept { return side_; }
 
   // ------------------------------------------------------------ from the socket

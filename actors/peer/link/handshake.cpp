@@ -75,6 +75,17 @@ std::string told(const refusal& what, const identity& own) {
 
 }  // namespace
 
+hello hello_of(const identity& own, std::string nonce) {
+  hello first;
+  first.from = own.self;
+  first.has_secret = !own.secret.empty();
+  first.instance = own.instance;
+  first.nonce = std::move(nonce);
+  first.has_ensemble_ids = true;
+  first.takes_reports = true;
+  return first;
+}
+
 handshake::handshake(const identity& own, const gate& rules, side end, hello first)
     : identity_(own), gate_(rules), side_(end), own_(std::move(first)) {}
 
@@ -118,7 +129,8 @@ std::string handshake::on_hello(std::string_view payload) {
     own_.channel = other_.channel;
     own_.probe = other_.probe;
   }
-  if (auto found = is_probe() ? objection_to_probe(other_) : objection_to(other_))
+  const bool only_asks = is_probe() && !carries_fault();
+  if (auto found = only_asks ? objection_to_probe(other_) : objection_to(other_))
     return refuse(found->reason, std::move(found->why));
   if (is_probe() && !other_.probe) {
     // An older release would turn the connection into a link once it has the proof.
@@ -175,6 +187,7 @@ void handshake::on_refusal(std::string_view payload) {
 void handshake::end_probe(bool proven) {
   state_ = state::refused;
   failure_ = {"the connection was a probe", false, false};
+  proven_ = proven;
   const bool is_certified = !certified_ || certified_->contains(other_.from);
   finding_ = {other_.from, evidence::contact::answered, other_.history,
               proven && (!identity_.secret.empty() || is_certified)};
@@ -236,7 +249,7 @@ std::optional<handshake::objection> handshake::objection_to(const hello& greetin
                          text_of(greeting.from) + " in members"};
   }
   // The larger id dials; so the two of a pair never dial each other at once.
-  const bool may_dial = side_ == side::dialed || greeting.from > self;
+  const bool may_dial = side_ == side::dialed || greeting.from > self || is_probe();
   if (!may_dial || greeting.channel != own_.channel) {
     return objection{reason::wrong_server, "it greets as no server " + text_of(greeting.from) +
                                                " does that this server expects"};
@@ -246,7 +259,7 @@ std::optional<handshake::objection> handshake::objection_to(const hello& greetin
     return objection{reason::secret_missing, has_secret ? "it has no secret, this server has one"
                                                         : "it has a secret, this server has none"};
   }
-  if (!gate_.is_used(greeting.channel)) {
+  if (!is_probe() && !gate_.is_used(greeting.channel)) {
     return objection{reason::not_ready, "the channel is not in use here yet"};
   }
   return std::nullopt;

@@ -26,6 +26,9 @@ struct identity {
   bool knows_history = false;  ///< The broadcast has set `affiliation`, and it is not pending.
 };
 
+/// Returns the fields of a server's hello that are the same on every connection, and the nonce.
+hello hello_of(const identity& own, std::string nonce);
+
 /// What decides about a link beside identities.
 class gate {
 public:
@@ -49,7 +52,8 @@ protected:
 ///            <--------------------  welcome (its proof)
 ///
 /// Either may send a refusal instead of its next frame. A *probe* takes the same steps, between any
-/// two servers, but ends as `refused`: it only tells each end the other's history.
+/// two servers, but ends as `refused`: it only tells each end the other's history. A probe that
+/// carries the notice of a fault must pass the same checks of the dialer as a link.
 class handshake {
 public:
   /// `own` and `rules` outlive it. `first` is this end's greeting; the one who was dialed fills in
@@ -78,6 +82,11 @@ public:
   [[nodiscard]] channel on() const noexcept { return own_.channel; }
 
   [[nodiscard]] bool is_probe() const noexcept { return own_.probe; }
+  [[nodiscard]] bool carries_fault() const noexcept {
+    return is_probe() && !(side_ == side::dialed ? own_ : other_).fault.empty();
+  }
+  /// Whether such a probe has ended with a valid proof.
+  [[nodiscard]] bool has_passed_fault() const noexcept { return carries_fault() && proven_; }
   /// What a probe has found out so far.
   [[nodiscard]] const evidence::member& finding() const noexcept { return finding_; }
 
@@ -121,6 +130,7 @@ private:
   std::string dialers_hello_, acceptors_hello_;  ///< bytes, for the proofs
   expects expects_ = expects::hello;
   state state_ = state::going_on;
+  bool proven_ = false;  ///< Of a probe.
   failure failure_;
   evidence::member finding_{own_.to, evidence::contact::unreachable, {}};
 };

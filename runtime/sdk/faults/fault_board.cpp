@@ -74,12 +74,7 @@ bool fault_board::add(const fault_notice& notice) {
 
 void fault_board::limit_stalls(nanoseconds limit) {
   const std::lock_guard lock{mutex_};
-  stall_limit_ = std::min(stall_limit_, limit);
-}
-
-nanoseconds fault_board::stall_limit() const {
-  const std::lock_guard lock{mutex_};
-  return stall_limit_;
+  stall_limit_ = std::min(stall_limit(), limit);
 }
 
 void fault_board::set_courier(courier sender) {

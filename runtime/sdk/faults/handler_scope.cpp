@@ -6,8 +6,8 @@
 
 #include <troupe/sdk/component_context.hpp>
 
-#include "runtime/sdk/faults/notice_view.hpp"
-#include "runtime/sdk/faults/thread_slot.hpp"
+#include "runtime/sdk/faults/fault_signals.hpp"
+#include "runtime/sdk/faults/watchdog_thread.hpp"
 
 namespace troupe::sdk {
 namespace {
@@ -23,7 +23,9 @@ thread_slot& take_free_slot() {
     if (!slot->taken.exchange(true)) return *slot;
   auto* const slot = new thread_slot;
   slot->next = all_slots;
-  while (!all_slots.compare_exchange_weak(slot->next, slot)) {}
+  do {
+    slot->index = slot->next != nullptr ? slot->next->index + 1 : 0;
+  } while (!all_slots.compare_exchange_weak(slot->next, slot));
   return *slot;
 }
 
@@ -44,6 +46,7 @@ public:
 
 private:
   thread_slot& slot_;
+  const faults::signal_stack signal_stack_;
 };
 
 const handler_scope* innermost_scope() noexcept {
@@ -95,6 +98,7 @@ void handler_scope::enter() noexcept {
   serial_ = slot.last_serial.load(std::memory_order_relaxed) + 1;
   slot.last_serial.store(serial_, std::memory_order_relaxed);
   slot.innermost = this;
+  if (outer_ == nullptr) handler_.owner->watchdog->wake_if_idle();
 }
 
 handler_scope::~handler_scope() {
@@ -115,6 +119,7 @@ std::shared_ptr<const handler_owner> make_handler_owner(const component_context&
   if (context.options.has("mount")) owner->mount = context.options.text("mount");
   owner->limit = limit;
   owner->board = context.deployment.faults;
+  owner->watchdog = faults::watchdog_thread::shared();
   return owner;
 }
 

@@ -5,6 +5,7 @@
 #include <sys/types.h>
 
 #include <atomic>
+#include <cstddef>
 #include <cstdint>
 
 #include <troupe/sdk/handler_scope.hpp>
@@ -22,7 +23,8 @@ struct thread_slot {
   /// Valid for a reader that has found a scope.
   pid_t thread_id = 0;
   pthread_t thread{};
-  thread_slot* next = nullptr;  ///< Constant once the slot is in the list.
+  thread_slot* next = nullptr;  ///< Constant once the slot is in the list, like `index`.
+  std::size_t index = 0;        ///< The number of older slots.
 };
 
 /// The head of the list of all slots. Slots are never freed.

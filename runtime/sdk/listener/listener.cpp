@@ -35,6 +35,10 @@ public:
   }
   ~running() noexcept {}  // NOLINT: KJ's destructors may throw, and must not here
 
+  [[nodiscard]] tls::shared_context tls_context() const {
+    return credentials_ ? credentials_->shared() : nullptr;
+  }
+
   kj::Promise<kj::Own<kj::AsyncIoStream>> connect_with_tls(kj::NetworkAddress& to,
                                                            std::string host) {
     using stream_promise = kj::Promise<kj::Own<kj::AsyncIoStream>>;
@@ -166,6 +170,10 @@ void listener::start(listener_events events) {
 }
 
 void listener::stop() { running_.reset(); }
+
+tls::shared_context listener::tls_context() const {
+  return running_ ? running_->tls_context() : nullptr;
+}
 
 kj::Promise<kj::Own<kj::AsyncIoStream>> listener::connect(kj::Own<kj::NetworkAddress> to,
                                                           std::string host) {

@@ -21,6 +21,7 @@ public:
                                                        std::string component, tls::settings names);
 
   [[nodiscard]] const tls::context& current() const noexcept { return *current_; }
+  [[nodiscard]] const tls::shared_context& shared() const noexcept { return current_; }
 
 private:
   /// What the polls remember. After `load`, only the worker's jobs use it.

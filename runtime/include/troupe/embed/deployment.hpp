@@ -34,6 +34,11 @@ public:
 /// `auto types = builtin_types(); types.add(my_type());`
 sdk::catalog builtin_types();
 
+/// Installs handlers for SIGSEGV, SIGFPE, SIGBUS, SIGILL and SIGABRT, so that a recipe's crash is
+/// logged and reported to the other members (docs/plugin-faults.md). Each signal then goes to the
+/// action that it had before. Call it before the first deployment starts.
+void report_plugin_crashes();
+
 /// The description of a deployment, in the format of docs/deployment-file.md.
 class yaml {
 public:

@@ -1,6 +1,7 @@
 /// Notices of plugin handlers that crashed, hung or stalled on any member (docs/plugin-faults.md).
 #pragma once
 
+#include <atomic>
 #include <chrono>
 #include <cstdint>
 #include <deque>
@@ -22,7 +23,7 @@ class disk;
 /// The numbers are stored and sent.
 enum class fault_outcome : std::uint8_t {
   crashed = 0,  ///< A fatal signal. The process has ended.
-  hung = 1,     ///< The watchdog's limit. The process has ended; a `slow` notice came before.
+  hung = 1,     ///< The watchdog's limit. The process has ended. Usually `slow` came before.
   slow = 2,     ///< The handler may cost its server the lead. The process goes on.
 };
 
@@ -32,7 +33,7 @@ std::string_view name_of(handler_kind kind) noexcept;
 /// One fault. The fields mean what they do in `handler_owner` and `handler_scope`. A text that is
 /// longer than 1,024 bytes is cut.
 struct fault_notice {
-  std::uint64_t id = 0;  ///< Random and never zero. Every delivery of one notice has the same id.
+  std::uint64_t id = 0;   ///< Random and never zero. Every delivery of one notice has the same id.
   server_id server = {};  ///< The reporter: the server on which the handler ran.
   fault_outcome outcome = fault_outcome::crashed;
   wall_time time = {};  ///< By the reporter's clock.
@@ -95,10 +96,10 @@ public:
 
   /// Lowers the time after which a handler is `slow`.
   void limit_stalls(nanoseconds limit);
-  [[nodiscard]] nanoseconds stall_limit() const;
+  [[nodiscard]] nanoseconds stall_limit() const noexcept { return stall_limit_; }
 
   /// Sends a notice to the other members without any reactor, and returns those that took it.
-  /// It blocks for `timeout` at most, and owns all that it uses.
+  /// It blocks for about `timeout` at most, and owns all that it uses.
   using courier = std::function<std::vector<server_id>(const fault_notice&, nanoseconds timeout)>;
   void set_courier(courier sender);
   [[nodiscard]] courier current_courier() const;
@@ -111,7 +112,7 @@ private:
   std::vector<fault_notice> pending_;
   std::deque<std::uint64_t> acknowledged_;  ///< The newest ids only.
   std::vector<caf::weak_actor_ptr> listeners_;
-  nanoseconds stall_limit_ = std::chrono::seconds{1};
+  std::atomic<nanoseconds> stall_limit_{std::chrono::seconds{1}};  ///< Read without the mutex.
   courier courier_;
 };
 

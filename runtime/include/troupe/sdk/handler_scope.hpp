@@ -14,6 +14,9 @@ namespace troupe::sdk {
 
 class fault_board;
 struct component_context;
+namespace faults {
+class watchdog_thread;
+}  // namespace faults
 
 /// The numbers are stored and sent. The comments say what the handler's name is.
 enum class handler_kind : std::uint8_t {
@@ -37,7 +40,7 @@ struct handler_owner {
   std::shared_ptr<fault_board> board;  ///< Receives the notices. May be null.
   /// For `sdk::watchdog`: called with the handler's name instead of ending the process.
   std::function<void(const std::string&)> on_hang;
-  std::shared_ptr<const void> watchdog;  ///< Keeps the process's watchdog thread running.
+  std::shared_ptr<faults::watchdog_thread> watchdog;  ///< Never null. Keeps that thread running.
 };
 
 /// Returns the owner of a component's handlers, and starts the watchdog thread if none runs.

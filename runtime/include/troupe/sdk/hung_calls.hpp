@@ -15,12 +15,11 @@ namespace troupe::sdk {
 /// What runs, and for which call, as one line for people.
 std::string title_of(std::string_view name, const call_identity& asked_by);
 
-/// A call that hangs its leader is made again at the next one, by a gateway that knows only that
-/// the leader is lost. So each server that ends because of one writes down which, and
-/// refuses that when it is back: one call ends each server at most once.
+/// Reads and writes the stored notices of <troupe/sdk/fault_board.hpp>, for plugins that have an
+/// `sdk::watchdog` of their own. The server does not use it.
 class hung_calls {
 public:
-  static constexpr const char* file = "hung_calls";
+  static constexpr const char* file = "hung_calls";  ///< Of releases before 0.3.0. It is ignored.
 
   /// Reads what was written down. A server without such a file, or a directory, has none.
   explicit hung_calls(disk& disk);

@@ -66,6 +66,8 @@ public:
   /// The bound host and port. The port is 0 until the listener is ready.
   [[nodiscard]] const address& bound() const noexcept { return bound_; }
   [[nodiscard]] const tls_options& tls() const noexcept { return tls_; }
+  /// The current certificate and CA. Null without TLS, and while the listener is stopped.
+  [[nodiscard]] tls::shared_context tls_context() const;
 
   /// Connects to the same port of another server, with this listener's certificate and CA. The
   /// server's certificate must be valid for `host`. In the mode `optional`, a server that does not

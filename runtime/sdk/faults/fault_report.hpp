@@ -1,0 +1,26 @@
+/// What a server logs, stores and sends when a handler fails. A signal handler may call all of it.
+#pragma once
+
+#include <string_view>
+
+#include "runtime/sdk/faults/notice_sender.hpp"
+
+namespace troupe::sdk::faults {
+
+/// Logs a handler that is slow, and has its notice sent. Returns false, and does nothing, while
+/// `sender` is busy. The handler's owner has a board.
+bool report_stall(thread_slot& thread, const handler_scope& handler, notice_sender& sender);
+
+/// Begins the end of the process: SIGKILL follows after a few seconds, unless `cancel_deadline` is
+/// called. Then it stores, logs and sends the notice. Only the first call of a process returns.
+void report_fatal_fault(thread_slot& thread, const handler_scope& handler, fault_outcome outcome,
+                        std::string_view cause, notice_sender& sender);
+/// A sanitizer or the application's crash reporter may take its time.
+void cancel_deadline() noexcept;
+
+/// Loads what `log_backtrace` needs, which a signal handler must not do.
+void prepare_backtraces() noexcept;
+/// Logs the calling thread's frames below the one with the address `after`, or else all of them.
+void log_backtrace(const void* after) noexcept;
+
+}  // namespace troupe::sdk::faults

@@ -1,0 +1,68 @@
+/// The one thread of a process that notices slow and hung handlers.
+#pragma once
+
+#include <array>
+#include <atomic>
+#include <cstddef>
+#include <memory>
+#include <optional>
+#include <span>
+#include <thread>
+
+#include "runtime/sdk/faults/notice_sender.hpp"
+#include "runtime/sdk/faults/stall_meter.hpp"
+#include "runtime/sdk/faults/thread_activity.hpp"
+
+namespace troupe::sdk::faults {
+
+/// Samples the scopes of all threads several times within their limits, and sleeps while no handler
+/// runs. A sample counts for a bounded time, so a process that was stopped as a whole has no slow
+/// handler. The thread neither allocates nor takes a lock, because a handler may hold any of them.
+class watchdog_thread {
+public:
+  /// Returns the process's watchdog. It runs as long as a `handler_owner` refers to it.
+  static std::shared_ptr<watchdog_thread> shared();
+
+  watchdog_thread();
+  ~watchdog_thread();
+
+  /// A thread has entered its outermost scope.
+  void wake_if_idle() noexcept {
+    if (idle_ && idle_.exchange(false)) wakeup_.notify();
+  }
+  /// Reserved for the notice with which the process ends.
+  [[nodiscard]] notice_sender& last_sender() noexcept { return last_sender_; }
+
+private:
+  /// Further threads that run handlers at the same time are not watched.
+  static constexpr std::size_t max_threads = 256;
+
+  struct watched_thread {
+    stall_meter meter;
+    std::optional<thread_activity> activity;  ///< Once the outermost scope has been in two samples.
+    std::uint64_t outermost = 0;    ///< Its serial in the previous sample that had a scope.
+    std::uint64_t last_serial = 0;  ///< Of the slot, in the previous sample.
+  };
+  struct sample {
+    nanoseconds elapsed{0};      ///< Since the previous sample, bounded.
+    nanoseconds next_period{0};  ///< The scopes' limits lower it.
+    bool saw_handler = false;
+  };
+  using scope_stack = std::span<const handler_scope* const>;
+
+  void run();
+  sample sample_all(nanoseconds elapsed);
+  void sample_thread(thread_slot& slot, watched_thread& watched, sample& current);
+  void check_stall(thread_slot& slot, stall_meter& meter, scope_stack scopes, sample& current);
+  void check_hang(thread_slot& slot, stall_meter& meter, scope_stack scopes, sample& current);
+
+  std::array<watched_thread, max_threads> threads_{};  ///< By the index of the slot.
+  std::atomic<bool> idle_{false};
+  std::atomic<bool> stopping_{false};
+  wakeup wakeup_;
+  notice_sender stall_sender_;
+  notice_sender last_sender_;
+  std::thread thread_;
+};
+
+}  // namespace troupe::sdk::faults
