@@ -6,7 +6,10 @@ $Cxx.namespace("troupe::api");
 
 # What a connection begins with.
 interface Coordination {
-  hello @0 (client :Text) -> (server :ServerFacts);
+  # With `diagnose`, it also answers as `Session.memberReports` does for a session with these
+  # credentials. That works while the server can give no session, as without a leader.
+  hello @0 (client :Text, diagnose :Bool, credentials :List(Credential))
+      -> (server :ServerFacts, refused :Error, json :Data);
   openSession @1 (wish :SessionWish) -> (opening :Opening);
   # Goes on with a session in a new connection. `seen` is the newest zxid that the client was told;
   # a server that is behind it refuses with `behind`. A session that is gone, or a wrong password,

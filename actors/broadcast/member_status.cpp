@@ -37,6 +37,7 @@ std::string learners_text(const role::broadcast::inspection& view) {
 }  // namespace
 
 void member_status::show(const role::peer::membership& members) {
+  members_ = members.list;
   voters_.clear();
   observers_.clear();
   for (const auto& [id, address] : members.addresses)
@@ -126,8 +127,19 @@ member_status::entries member_status::report(const role::broadcast::inspection& 
     add("committed_zxid", to_string(view.committed));
     add("lag", std::to_string(view.lag));
     add("learners", learners_text(view));
+    for (const auto& learner : view.learners) {
+      const auto id = std::to_string(learner.server.value);
+      all.emplace_back("learner_synced:" + id, bool_text(learner.synced));
+      all.emplace_back("learner_lag:" + id, std::to_string(learner.lag));
+    }
   }
   add("unresolved_writes", std::to_string(unresolved_writes));
+  for (const auto& [server, entry] : members_.members) {
+    const auto id = std::to_string(server.value);
+    all.emplace_back("member_address:" + id, entry.address());
+    all.emplace_back("member_weight:" + id, std::to_string(entry.observer ? 0 : entry.weight));
+    if (entry.group != 0) all.emplace_back("member_group:" + id, std::to_string(entry.group));
+  }
   return all;
 }
 

@@ -45,6 +45,7 @@ private:
   std::string obstacle_;
   zxid version_;  ///< Of `voters_` and `observers_`; 0 for the deployment file's members.
   std::vector<std::pair<server_id, std::string>> voters_, observers_;  ///< With their addresses.
+  member_list members_;  ///< The same members, with their weights and groups.
 };
 
 }  // namespace troupe::broadcast

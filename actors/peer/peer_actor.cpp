@@ -364,6 +364,8 @@ void peer_actor::report_status(std::uint64_t token) {
        {"refusals", std::to_string(counted_.refusals)},
        {"dials_failed", std::to_string(counted_.dials_failed)},
        {"accepts_failed", std::to_string(counted_.accepts_failed)}}};
+  if (!authenticates() && !sdk::is_loopback(listen_))
+    report.facts.emplace_back("open_port", sdk::to_string(listen_));
   if (guard_.has_alarm()) report.facts.emplace_back("alarm", guard_.verdict().reason);
   supervisor_.send(std::move(report));
 }

@@ -40,6 +40,8 @@ void size_monitor::report(const tree& of,
   set("troupe_tree_bulk_bytes", "Estimated memory of the mounts that hold messages.", bulk.bytes);
   set("troupe_tree_bulk_max_bytes", "Limit of troupe_tree_bulk_bytes; 0 if there is none.",
       bulk.limit);
+  facts.emplace_back("bulk_bytes", std::to_string(bulk.bytes));
+  facts.emplace_back("bulk_max_bytes", std::to_string(bulk.limit));
   if (bulk.bytes > 0)
     warn("messages take", bulk.bytes, bulk.limit,
          "(their share of max_bytes); at the limit, new messages are refused");
@@ -50,6 +52,8 @@ void size_monitor::report(const tree& of,
     set("troupe_mount_max_bytes", "Limit of troupe_mount_bytes; 0 if there is none.",
         mount.limits.max_bytes, labels);
     facts.emplace_back("mount_bytes:" + mount.path, std::to_string(mount.bytes));
+    if (mount.limits.max_bytes != 0)
+      facts.emplace_back("mount_max_bytes:" + mount.path, std::to_string(mount.limits.max_bytes));
     warn("the mount " + mount.path + " takes", mount.bytes, mount.limits.max_bytes,
          "(max_mount_bytes); at the limit, new work is refused");
   }

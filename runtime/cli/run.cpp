@@ -19,6 +19,7 @@
 #include <kj/common.h>
 
 #include <troupe/embed/deployment.hpp>
+#include <troupe/sdk/available_memory.hpp>
 #include <troupe/sdk/log.hpp>
 
 #include "runtime/cli/migration.hpp"
@@ -27,6 +28,7 @@
 #include "runtime/cli/service_status.hpp"
 #include "runtime/embed/host.hpp"
 #include "runtime/observe/process_facts.hpp"
+#include "runtime/reactor/posix_disk.hpp"
 #include <troupe/commands/exit_codes.hpp>
 
 namespace troupe::cli {
@@ -180,6 +182,8 @@ int run_deployment(const compose::plan& plan) {
   ::signal(SIGXFSZ, SIG_IGN);
   raise_file_limit();
 
+  reactor::posix_disk root{"/"};
+  const auto memory = sdk::available_memory(root);
   system_config config;
   caf::actor_system system{config};
   compose::outcome outcome;
@@ -194,7 +198,8 @@ int run_deployment(const compose::plan& plan) {
                             notify_service_manager("READY=1");
                             notifier.emplace(host.deployment(), host.loop().ports().timers);
                           },
-                      .process_facts = observe::process_facts}};
+                      .process_facts = observe::process_facts,
+                      .process_status = [memory] { return observe::memory_status(memory); }}};
     shrink_new_stacks();  // The reactors, which run the recipes, exist already.
     // The notifier's timer must end before the host's reactor.
     KJ_DEFER(if (notifier) notifier->stop());

@@ -115,7 +115,7 @@ kj::Promise<void> session::state_machine::open(kj::Own<kj::AsyncIoStream> stream
   if (over()) return kj::READY_NOW;  // since it began to connect
   connection_ = codec::new_connection(kj::mv(stream), *this);
   const auto sent = now();
-  auto facts = connection_->hello();
+  auto facts = connection_->hello(how_);
   // Both leave at once, unless it matters who this is.
   kj::Promise<std::variant<codec::granted_session, problem>> opening = nullptr;
   const bool only_a_leader = leader_tries_ > 0;

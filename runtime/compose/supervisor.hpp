@@ -33,7 +33,7 @@ struct outcome {
 };
 
 /// What the owner of a deployment is told, on the reactor's thread. Each is called at most once,
-/// but for `on_made`, `process_facts` and those of reloads.
+/// but for `on_made`, `process_facts`, `process_status` and those of reloads.
 struct observer {
   std::function<void()> on_ready = {};  ///< every component works
   std::function<void(outcome)> on_stopped = {};
@@ -46,6 +46,8 @@ struct observer {
   plan_source read_file = {};
   /// A reload has changed the running plan. The reference is valid only during the call.
   std::function<void(const plan&)> on_reloaded = {};
+  /// The `status` of each overview, so it must be cheap. Left out as `process_facts` is.
+  std::function<role::overview::values()> process_status = {};
 };
 
 /// A component's name and type with the facts that it reported.

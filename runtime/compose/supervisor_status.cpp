@@ -5,6 +5,7 @@
 #include <variant>
 
 #include "runtime/compose/describe.hpp"
+#include "runtime/compose/port_status.hpp"
 #include "runtime/compose/supervisor.hpp"
 #include "runtime/compose/versions.hpp"
 #include "runtime/config/option_scalar.hpp"
@@ -183,6 +184,8 @@ role::overview::report supervisor::overview(std::uint64_t token,
     one.wires = {planned.wires.begin(), planned.wires.end()};
     all.components.push_back(std::move(one));
   }
+  add_port_status(all, plan_, metrics_);
+  if (owner_.process_status) all.status = owner_.process_status();
   return all;
 }
 

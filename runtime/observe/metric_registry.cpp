@@ -138,6 +138,20 @@ void metric_registry::remove_series(const std::string& label, const std::string&
   std::erase_if(state_->families, [](const auto& entry) { return entry.second.series.empty(); });
 }
 
+std::map<std::string, double> metric_registry::gauges(const std::string& name,
+                                                      const std::string& label) const {
+  std::map<std::string, double> values;
+  const std::lock_guard guard{state_->mutex};
+  const auto family = state_->families.find(name);
+  if (family == state_->families.end()) return values;
+  for (const auto& [labels, series] : family->second.series) {
+    const auto* const gauge = std::get_if<sdk::gauge>(&series);
+    for (const auto& [key, value] : labels)
+      if (gauge != nullptr && key == label) values.emplace(value, gauge->value());
+  }
+  return values;
+}
+
 std::string metric_registry::text(const std::vector<sample>& more) const {
   std::vector<prometheus::MetricFamily> all;
   {

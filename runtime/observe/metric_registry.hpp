@@ -1,6 +1,7 @@
 /// All metrics of one deployment, and their text for Prometheus.
 #pragma once
 
+#include <map>
 #include <memory>
 #include <string>
 #include <utility>
@@ -33,6 +34,10 @@ public:
 
   /// Prometheus's text format, version 0.0.4, families sorted by name; `more` are added to them.
   [[nodiscard]] std::string text(const std::vector<sample>& more = {}) const;
+
+  /// Returns the values of the gauge `name`, by the value of their label `label`.
+  [[nodiscard]] std::map<std::string, double> gauges(const std::string& name,
+                                                     const std::string& label) const;
 
 private:
   struct state;

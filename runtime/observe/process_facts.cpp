@@ -78,4 +78,15 @@ std::vector<sample> process_facts() {
   return all;
 }
 
+std::vector<std::pair<std::string, std::string>> memory_status(std::optional<std::uint64_t> limit) {
+  std::vector<std::pair<std::string, std::string>> status;
+  std::ifstream pages{"/proc/self/statm"};
+  if (long mapped = 0, resident = 0; pages >> mapped >> resident) {
+    const auto bytes = resident * ::sysconf(_SC_PAGESIZE);
+    status.emplace_back("memory_resident_bytes", std::to_string(bytes));
+  }
+  if (limit) status.emplace_back("memory_limit_bytes", std::to_string(*limit));
+  return status;
+}
+
 }  // namespace troupe::observe

@@ -1,5 +1,9 @@
 #pragma once
 
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <utility>
 #include <vector>
 
 #include "runtime/observe/metric_registry.hpp"
@@ -9,5 +13,9 @@ namespace troupe::observe {
 /// Memory, CPU time, threads and open files of this process, named as Prometheus's client libraries
 /// name them. What the system does not tell is left out.
 std::vector<sample> process_facts();
+
+/// Returns the status values `memory_resident_bytes` and `memory_limit_bytes`, as far as they are
+/// known. It reads one small file in /proc.
+std::vector<std::pair<std::string, std::string>> memory_status(std::optional<std::uint64_t> limit);
 
 }  // namespace troupe::observe

@@ -64,6 +64,9 @@ session_admin::session_admin(desk& sessions, const link_limits& limits, const sd
 void session_admin::execute(role::api::manage_sessions action, identities caller, completion done) {
   if (action.what == session_task::list_ended)
     return done(report_reply({.recently_ended = {ended_.begin(), ended_.end()}}));
+  // It reads no ACL, so it also works without a leader.
+  if (action.what == session_task::member_reports)
+    return member_reports({action, std::move(caller), std::move(done), false});
   using gateways::admin_access;
   const auto access = desk_.policy().decide(gateways::admin_action::control_session, caller);
   task request{action, std::move(caller), std::move(done), access == admin_access::granted};
@@ -78,7 +81,6 @@ void session_admin::execute(role::api::manage_sessions action, identities caller
 void session_admin::run(const task& request) {
   if (request.action.what == session_task::list) return list(request);
   if (request.action.what == session_task::top) return top(request);
-  if (request.action.what == session_task::member_reports) return member_reports(request);
   const bool closes = request.action.what == session_task::close;
   if (limits_.audit && (closes || !request.privileged)) {
     limits_.audit->admin(audit_protocol::http, request.caller, request.action.session,

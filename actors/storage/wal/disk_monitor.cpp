@@ -49,6 +49,7 @@ void disk_monitor::publish() {
       lane::files, [&disk = context_.ports.disk] { return disk.free_bytes(); },
       [this](std::uint64_t free) {
         measuring_free_space_ = false;
+        free_space_ = {free, context_.ports.clock.now()};
         context_.metrics.free_bytes.set(free);
       });
 }
@@ -59,6 +60,11 @@ void disk_monitor::report_usage(status_fields& fields) const {
   fields.emplace_back("snapshots", std::to_string(usage_.snapshots));
   fields.emplace_back("snapshot_zxid", to_text(usage_.newest_snapshot));
   if (usage_.oldest) fields.emplace_back("history_start_zxid", to_text(usage_.oldest->at));
+  fields.emplace_back("log_reserve_bytes", std::to_string(context_.settings.retention.log_reserve));
+  if (!free_space_) return;
+  const auto age = context_.ports.clock.now() - free_space_->measured_at;
+  fields.emplace_back("free_bytes", std::to_string(free_space_->bytes));
+  fields.emplace_back("free_bytes_age_ms", std::to_string(age / milliseconds{1}));
 }
 
 void disk_monitor::report_encryption(status_fields& fields) const {

@@ -25,6 +25,11 @@ public:
   void report_encryption(status_fields& fields) const;
 
 private:
+  struct free_space {
+    std::uint64_t bytes = 0;
+    monotonic_time measured_at;
+  };
+
   /// Notices that the operator has deleted outdated files.
   void refresh_encryption();
 
@@ -32,6 +37,7 @@ private:
   std::shared_ptr<housekeeper> keeper_;  ///< Null until `open`.
   file_format format_;
   disk_usage usage_;
+  std::optional<free_space> free_space_;  ///< Empty until the first measurement has ended.
   encryption_status encryption_;
   bool inventory_running_ = false;
   bool measuring_free_space_ = false;

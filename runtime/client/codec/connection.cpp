@@ -103,10 +103,22 @@ public:
         coordination_(client_.bootstrap().castAs<api::Coordination>()) {}
   ~rpc_connection() noexcept override { *host_ = nullptr; }
 
-  kj::Promise<server_facts> hello() override {
+  kj::Promise<server_facts> hello(const settings& options) override {
     auto request = coordination_.helloRequest();
     request.setClient("troupe::client");
-    return request.send().then([](auto&& response) { return facts_of(response.getServer()); });
+    if (options.diagnose) {
+      request.setDiagnose(true);
+      auto credentials = request.initCredentials(static_cast<unsigned>(options.credentials.size()));
+      for (unsigned i = 0; i < credentials.size(); ++i)
+        put(credentials[i], options.credentials[i]);
+    }
+    return request.send().then([](auto&& response) {
+      auto facts = facts_of(response.getServer());
+      if (response.hasJson()) facts.all.emplace_back("member_reports", text_of(response.getJson()));
+      if (response.hasRefused())
+        facts.all.emplace_back("member_reports_refused", decode(response.getRefused()).text);
+      return facts;
+    });
   }
 
   kj::Promise<opening> open(wanted_session wanted, const std::vector<credential>& who) override {

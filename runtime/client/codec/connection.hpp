@@ -69,7 +69,8 @@ class connection {
 public:
   virtual ~connection() = default;
 
-  virtual kj::Promise<server_facts> hello() = 0;
+  /// Uses `diagnose`, and with it `credentials`.
+  virtual kj::Promise<server_facts> hello(const settings& options) = 0;
   virtual kj::Promise<std::variant<granted_session, problem>>
   open(wanted_session wanted, const std::vector<credential>& who) = 0;
   /// `batch` has to stay until the promise is settled. Only after `open` has granted a session, as

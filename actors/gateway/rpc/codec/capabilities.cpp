@@ -8,6 +8,7 @@
 #include <troupe/base/check.hpp>
 #include <troupe/version.hpp>
 
+#include "actors/gateway/rpc/codec/administer.hpp"
 #include "actors/gateway/rpc/codec/session_server.hpp"
 #include "actors/gateway/rpc/codec/values.hpp"
 
@@ -120,6 +121,7 @@ public:
       mounts[i].setComponent(mounted[i].component.c_str());
       mounts[i].setType(mounted[i].type.c_str());
     }
+    if (context.getParams().getDiagnose()) return add_reports(context);
     return kj::READY_NOW;
   }
 
@@ -139,6 +141,18 @@ public:
   }
 
 private:
+  kj::Promise<void> add_reports(HelloContext context) {
+    if (link_->administration == nullptr) return kj::READY_NOW;
+    identity_set caller{link_->address};
+    caller.add_certificate(link_->certificate_subject);
+    if (const auto error = log_in(context.getParams().getCredentials(), caller)) {
+      put(context.getResults().initRefused(), *error, {});
+      return kj::READY_NOW;
+    }
+    return administer(*link_, {role::api::manage_sessions::kind::member_reports}, {},
+                      caller.current(), "member_reports", context);
+  }
+
   template <class Context>
   kj::Promise<void> open(session_wish wish, Context context) {
     auto& board = link_->live();
@@ -187,7 +201,13 @@ private:
       why.text = "max_sessions_per_connection is the limit of one connection";
       return why;
     }
-    for (const auto credential : asked.getCredentials()) {
+    return log_in(asked.getCredentials(), who);
+  }
+
+  /// Adds the credentials to `who`. Returns an error unless the port admits the caller.
+  std::optional<problem> log_in(capnp::List<api::Credential>::Reader credentials,
+                                identity_set& who) const {
+    for (const auto credential : credentials) {
       auto refused = take_credential(who, credential, link_->limits->super_digest);
       if (const auto& audit = link_->limits->audit)
         audit->credential(audit_protocol::native, who.current(), {},

@@ -28,6 +28,8 @@ constexpr std::size_t most_drained_bytes = 256 * 1024;
 constexpr auto farewell_time = 5s;
 /// How long a connection that is turned away may take to call `hello`.
 constexpr auto hello_time = 500ms;
+/// The same for a connection whose `hello` waits for the members' reports.
+constexpr auto diagnosis_time = 5s;
 
 kj::Exception failure(const std::string& why) {
   return {kj::Exception::Type::FAILED, __FILE__, __LINE__, kj::heapString(why.c_str())};
@@ -393,7 +395,8 @@ void rpc_link::finish_sending() {
 void rpc_link::tick(monotonic_time now) {
   direct_.give_back();
   if (!output_.empty()) changed();  // Its share of a chunk grows as other links send theirs.
-  if (admission_ != admission::normal && now - turned_away_at_ >= hello_time)
+  if (admission_ != admission::normal &&
+      now - turned_away_at_ >= (admission_ == admission::over ? diagnosis_time : hello_time))
     end(sdk::leader_wait::reason, false);
   if (sums_.sessions > 0) idle_since_ = now;
   if (why_.empty() && now - idle_since_ > limits_.handshake_timeout) {

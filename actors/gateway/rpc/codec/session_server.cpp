@@ -4,6 +4,7 @@
 #include <utility>
 #include <variant>
 
+#include "actors/gateway/rpc/codec/administer.hpp"
 #include "actors/gateway/rpc/codec/operations.hpp"
 #include "actors/gateway/rpc/codec/outcomes.hpp"
 #include "actors/gateway/rpc/codec/recipe_server.hpp"
@@ -184,23 +185,7 @@ kj::Promise<void> session_server::answer_in_json(Context context, role::api::man
     put(context.getResults().initRefused(), as_problem(error), {});
     return kj::READY_NOW;
   }
-  auto pair = kj::newPromiseAndFulfiller<role::api::reply>();
-  link_->administration->execute(
-      action, client->second,
-      [to = std::make_shared<decltype(pair.fulfiller)>(kj::mv(pair.fulfiller)), client,
-       audit = link_->limits->audit, audited_as](role::api::reply&& reply) {
-        if (audit)
-          audit->admin(audit_protocol::native, client->second, client->first, audited_as, "",
-                       reply.error == error_code::ok);
-        (*to)->fulfill(std::move(reply));
-      });
-  return pair.promise.then([context](role::api::reply&& reply) mutable {
-    if (reply.error == error_code::ok)
-      return context.getResults().setJson(bytes_of(std::get<blob>(reply.value).view()));
-    auto error = as_problem(reply.error);
-    error.text = reply.reason;
-    put(context.getResults().initRefused(), error, {});
-  });
+  return administer(*link_, action, client->first, client->second, audited_as, context);
 }
 
 kj::Promise<void> session_server::top(TopContext context) {

@@ -49,6 +49,9 @@ struct settings {
   /// If set, every connection uses TLS, and the server's certificate must be valid for the host in
   /// `servers`. The files are read for each connection, so renewed ones need no restart.
   std::optional<troupe::tls::settings> tls = {};
+  /// Asks for the members' reports in the handshake, which needs no session. `server_facts` then
+  /// has their JSON as `member_reports`, or the reason for a refusal as `member_reports_refused`.
+  bool diagnose = false;
 };
 
 /// A recipe that a server has mounted.
