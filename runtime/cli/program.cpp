@@ -7,6 +7,8 @@
 
 #include "runtime/cli/backup/commands.hpp"
 #include "runtime/cli/commands.hpp"
+#include "runtime/cli/doctor/doctor_command.hpp"
+#include "runtime/cli/doctor/recipe_command.hpp"
 #include "runtime/cli/history/changes_command.hpp"
 #include "runtime/cli/migrate/command.hpp"
 #include "runtime/cli/migration.hpp"
@@ -243,6 +245,8 @@ int parse_and_do(int argc, const char* const* argv, const surroundings& around) 
     add_top_verb(app, host.take);
     history::add_changes_verb(app, host.take);
     undo::declare_undo(app, host.take);
+    doctor::declare_doctor(host);
+    doctor::declare_recipe(host);
     migrate::declare_migrate(app, around, [&](const standalone_job& wanted) {
       refuse_tree_options(app, "migrate", true);
       code = work_standalone(tree, wanted, around);

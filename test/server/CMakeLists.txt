@@ -71,6 +71,8 @@ troupe_process_test(server:slow_writes ensemble/test_slow_writes.py 120
 troupe_process_test(server:http monitoring/test_http.py 120)
 troupe_process_test(server:http_faults monitoring/test_http_faults.py 180)
 troupe_process_test(server:http_metrics monitoring/test_http_metrics.py 120)
+troupe_process_test(server:doctor monitoring/test_doctor.py 180
+                    ENVIRONMENT "UNSTABLE_PLUGIN=$<TARGET_FILE:plugin_unstable>")
 troupe_process_test(server:top monitoring/test_top.py 180)
 troupe_process_test(server:zookeeper_alerts monitoring/test_zookeeper_alerts.py 120)
 if(TARGET plugin_scheduler)

@@ -2,12 +2,12 @@
 
 #include <unistd.h>
 
-#include <array>
 #include <map>
 #include <memory>
 #include <sstream>
 
 #include "runtime/cli/backup/support.hpp"
+#include "runtime/cli/doctor/core/wording.hpp"
 #include "runtime/cli/interrupt.hpp"
 #include "runtime/cli/shell/printer.hpp"
 
@@ -32,16 +32,7 @@ void rank_rows(backup::json& rows, const std::string& sort, std::size_t limit) {
 }
 
 std::string size_cell(const backup::json& row, const char* key) {
-  if (!row.contains(key)) return "-";
-  constexpr std::array units{"B", "KiB", "MiB", "GiB"};
-  auto value = row.value(key, 0.0);
-  std::size_t unit = 0;
-  for (; value >= 1024 && unit + 1 < units.size(); ++unit)
-    value /= 1024;
-  std::ostringstream text;
-  text.precision(unit == 0 ? 0 : 1);
-  text << std::fixed << value << units[unit];
-  return text.str();
+  return row.contains(key) ? doctor::size_text(row.value(key, 0.0)) : "-";
 }
 
 std::string top_tables(const backup::json& report) {

@@ -49,11 +49,14 @@ class ThirdPartyCommands(CommandCase):
         for done in (self.troupe("top", "/top"), self.troupe("shell", stdin="top /top\n")):
             self.assertEqual((done.stdout, done.stderr), ("hello plugin\n", ""))
 
-    def test_a_plugins_migrate_replaces_the_built_in_one(self):
-        self.environment["GREETER_NAME"] = "migrate"
-        self.troupe("create", "/migrate", "plugin")
-        done = self.troupe("migrate", "/migrate")
-        self.assertEqual((done.stdout, done.stderr), ("hello plugin\n", ""))
+    def test_a_plugins_command_replaces_a_built_in_one_of_a_later_release(self):
+        self.troupe("create", "/later", "plugin")
+        for name in ("changes", "doctor", "migrate", "recipe", "reload", "undo"):
+            with self.subTest(name):
+                self.environment["GREETER_NAME"] = name
+                for done in (self.troupe(name, "/later"),
+                             self.troupe("shell", stdin=f"{name} /later\n")):
+                    self.assertEqual((done.stdout, done.stderr), ("hello plugin\n", ""))
 
     def test_a_file_that_is_no_module_is_reported(self):
         (self.home / "troupe_broken_commands.so").write_text("not a library")

@@ -14,6 +14,7 @@ from support import servers
 from support.accidents import TRIMMED_LOG, AccidentCase
 from support.api import Api
 from support.case import main
+from support.doctor import DoctorCase
 from support.ensemble import Ensemble
 from support.ports import free_port
 from support.recipe_load import Caller, RecipeLoad, expect_same_result
@@ -290,6 +291,22 @@ class UpgradeUnderLoad(unittest.TestCase):
         except Exception:
             print(self.ensemble.tails(), file=sys.stderr)
             raise
+
+
+class DoctorDuringUpgrade(DoctorCase):
+
+    @unittest.skipUnless(PREVIOUS_PROGRAM, "./dev upgrade-test runs this case")
+    def test_a_member_of_the_previous_release(self):
+        ensemble = self.ensemble()
+        ensemble.programs[3] = PREVIOUS_PROGRAM
+        ensemble.start_all()
+        self.assertIn("0.2.0", self.expect(["warning difference", "unknown report 3"])["report"])
+        self.native = f"127.0.0.1:{ensemble.native_ports[3]}"
+        self.expect(["unknown quarantine", "unknown report"])
+        self.assertIsNone(self.recipes()["locks"]["bytes"])
+        ensemble.end(1)
+        ensemble.end(2)
+        servers.wait_until(lambda: self.troupe("doctor", code=None).returncode == 2, "CRITICAL")
 
 
 if __name__ == "__main__":

@@ -1,0 +1,181 @@
+#include "runtime/cli/doctor/core/diagnosis.hpp"
+
+#include <algorithm>
+#include <array>
+#include <cstddef>
+#include <tuple>
+#include <utility>
+
+#include "runtime/cli/doctor/core/quorum_checks.hpp"
+#include "runtime/cli/doctor/core/report_checks.hpp"
+#include "runtime/cli/doctor/core/wording.hpp"
+
+namespace troupe::cli::doctor {
+namespace {
+
+constexpr const char* report_contents =
+    "disk, memory, certificates, open ports, components and budgets";
+constexpr const char* credentials_advice =
+    "pass an administrator's identity with --auth, TROUPE_AUTH or --tls-certificate. See "
+    "docs/security.md#administrators";
+
+finding unchecked(check source, const std::string& subject, const gap& missing) {
+  constexpr std::array advice_by_cause{
+      "ask a member of release 0.3.0 or newer with --server, or read this one's /health",
+      credentials_advice, "run `troupe doctor` again when the server serves",
+      "run `troupe doctor` again, or ask another member with --server"};
+  return {severity::unknown,
+          source,
+          {},
+          "not checked: " + subject + " (" + missing.reason + ")",
+          advice_by_cause.at(static_cast<std::size_t>(missing.why))};
+}
+
+finding no_session(const gap& missing) {
+  if (missing.why == gap::cause::not_permitted) {
+    return {severity::unknown,
+            check::connection,
+            {},
+            "nothing was checked: " + missing.reason,
+            credentials_advice};
+  }
+  return {severity::critical,
+          check::connection,
+          {},
+          missing.reason,
+          "check that the server runs, and that --server and the TLS options match its "
+          "`gateway.rpc`. List all members in --server, so that another one can answer"};
+}
+
+finding missing_report(const member_state& member) {
+  const auto subject = std::string{", so its "} + report_contents + " were not checked";
+  if (member.sends_reports || member.version.empty()) {
+    return {severity::unknown,
+            check::report,
+            {member.id},
+            "has sent no current report" + subject,
+            "run `troupe doctor` again. If this stays, read the member's /health and its log"};
+  }
+  return {severity::unknown,
+          check::report,
+          {member.id},
+          "runs release " + member.version + ", which sends no reports" + subject,
+          "read its /health until it is upgraded"};
+}
+
+finding quarantine_finding(const quarantine& entry) {
+  const auto handler = "the " + entry.kind + " " + entry.handler + " of " + entry.mount;
+  const auto fault = " after a " + entry.cause + " on " + members_text({entry.member});
+  const auto effect = entry.state == "call_refused" ? "one call to " + handler + " is refused"
+                                                    : handler + " is " + entry.state;
+  const auto plugin =
+      entry.plugin.empty() ? "the recipe" : "plugin " + entry.plugin + " " + entry.version;
+  return {entry.state == "quarantined" ? severity::critical : severity::warning,
+          check::quarantine,
+          {},
+          effect + fault,
+          "send the log of " + members_text({entry.member}) + " to the author of " + plugin +
+              ", and get a fixed version. Resuming the same version can end a member again. See "
+              "docs/plugin-faults.md"};
+}
+
+/// Returns whether it is safe to restart a member.
+bool check_ensemble(const ensemble_state& state, std::vector<finding>& findings) {
+  const auto& asked = *state.asked;
+  const bool may_restart = check_quorum(state, findings);
+  if (asked.waiting_for.empty()) {
+    if (asked.mode == "standalone" && !asked.writable)
+      findings.push_back(unwritable_log(asked.id));
+    else if (state.session_gap)
+      findings.push_back(no_session(*state.session_gap));
+  }
+  if (state.members_gap) {
+    findings.push_back(unchecked(check::report,
+                                 std::string{"members, differences, "} + report_contents,
+                                 *state.members_gap));
+  }
+  for (const auto& member : state.members) {
+    if (member.report)
+      check_report(member, findings);
+    else if (member.connected)
+      findings.push_back(missing_report(member));
+  }
+  for (const auto& [message, advice] : state.differences)
+    findings.push_back({severity::warning, check::difference, {}, message, advice, true});
+  if (state.quarantines_gap)
+    findings.push_back(unchecked(check::quarantine, "quarantines", *state.quarantines_gap));
+  for (const auto& entry : state.quarantines)
+    findings.push_back(quarantine_finding(entry));
+  return may_restart;
+}
+
+std::vector<finding> merge_members(std::vector<finding> findings) {
+  std::vector<finding> merged;
+  for (auto& next : findings) {
+    const auto same = std::ranges::find_if(merged, [&](const finding& earlier) {
+      return std::tie(earlier.level, earlier.source, earlier.message, earlier.advice) ==
+             std::tie(next.level, next.source, next.message, next.advice);
+    });
+    if (same == merged.end())
+      merged.push_back(std::move(next));
+    else
+      same->members.insert(same->members.end(), next.members.begin(), next.members.end());
+  }
+  return merged;
+}
+
+std::string summary_without_findings(const ensemble_state& state,
+                                     const std::vector<std::string>& ignored) {
+  std::string summary = "no findings";
+  if (state.members.size() > 1) summary += " on " + count_text(std::ssize(state.members), "member");
+  if (const auto* const leader = state.leader()) {
+    summary += state.members.size() > 1 ? "; " + members_text({leader->id}) + " leads"
+                                        : " on the single server";
+  }
+  for (const auto& name : ignored)
+    summary += (&name == &ignored.front() ? "; ignored: " : ", ") + name;
+  return summary;
+}
+
+}  // namespace
+
+diagnosis diagnose(const ensemble_state& state, const std::vector<std::string>& ignored) {
+  std::vector<finding> findings;
+  if (!state.asked) {
+    findings.push_back(no_session(state.session_gap.value_or(gap{})));
+  } else if (!check_ensemble(state, findings)) {
+    for (auto& problem : findings)
+      if (problem.needs_restart) problem.advice.insert(0, "wait until all voters work. Then ");
+  }
+  std::erase_if(findings, [&](const finding& problem) {
+    return std::ranges::find(ignored, name_of(problem.source)) != ignored.end();
+  });
+  findings = merge_members(std::move(findings));
+  std::ranges::stable_sort(findings, [](const finding& a, const finding& b) {
+    return a.level != b.level ? a.level > b.level : a.source < b.source;
+  });
+  if (findings.empty()) return {severity::ok, summary_without_findings(state, ignored), {}};
+  auto summary = headline_of(findings.front());
+  if (findings.size() > 1)
+    summary += " (and " + count_text(std::ssize(findings) - 1, "more finding") + ")";
+  const auto level = findings.front().level;
+  return {level, std::move(summary), std::move(findings)};
+}
+
+std::string_view name_of(severity level) {
+  constexpr std::array names{"ok", "unknown", "warning", "critical"};
+  return names.at(static_cast<std::size_t>(level));
+}
+
+std::string_view name_of(check source) { return check_names.at(static_cast<std::size_t>(source)); }
+
+int exit_code_of(severity level) {
+  constexpr std::array codes{0, 3, 1, 2};
+  return codes.at(static_cast<std::size_t>(level));
+}
+
+std::string headline_of(const finding& problem) {
+  return (problem.members.empty() ? "" : members_text(problem.members) + ": ") + problem.message;
+}
+
+}  // namespace troupe::cli::doctor

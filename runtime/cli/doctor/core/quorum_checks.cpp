@@ -1,0 +1,186 @@
+#include "runtime/cli/doctor/core/quorum_checks.hpp"
+
+#include <algorithm>
+#include <iterator>
+#include <string>
+#include <utility>
+
+#include <troupe/base/membership.hpp>
+
+#include "runtime/cli/doctor/core/wording.hpp"
+
+namespace troupe::cli::doctor {
+namespace {
+
+/// The threshold of the alert rule `TroupeMemberLagging`.
+constexpr std::int64_t max_lag_transactions = 100'000;
+
+class quorum_judge {
+public:
+  quorum_judge(const ensemble_state& state, std::vector<finding>& findings)
+      : state_(state), findings_(findings), leader_(state.leader()) {
+    // The leader's list of members is the one in force.
+    const auto* const source = leader_ != nullptr ? leader_ : state.find(state.asked->id);
+    if (const auto* const broadcast = source != nullptr ? source->component("broadcast") : nullptr)
+      view_ = broadcast->status;
+  }
+
+  bool run() {
+    const auto& asked = *state_.asked;
+    const bool has_leader = leader_ != nullptr || asked.waiting_for.empty();
+    if (!has_leader) add_no_leader();
+    if (asked.mode == "standalone") return true;
+    if (state_.members.empty()) return false;
+
+    const auto quorum = listed_members().voters();
+    std::vector<server_id> working;
+    for (const auto& member : state_.members)
+      if (check_member(member, has_leader) && quorum.is_voter(member.id))
+        working.push_back(member.id);
+    if (!has_leader) return false;
+    if (quorum.voters().empty()) {
+      add(severity::unknown, check::quorum, {},
+          "the margin of the quorum was not checked: no member has reported the voters",
+          "ask another member with --server");
+      return false;
+    }
+    if (working.size() == quorum.voters().size()) {
+      check_voters(quorum);
+      return true;
+    }
+    check_margin(quorum, working);
+    return false;
+  }
+
+private:
+  void add(severity level, check source, std::vector<server_id> members, std::string message,
+           std::string advice) {
+    findings_.push_back({level, source, std::move(members), std::move(message), std::move(advice)});
+  }
+
+  static std::string key_of(const char* name, server_id member) {
+    return name + (":" + std::to_string(member.value));
+  }
+
+  [[nodiscard]] member_list listed_members() const {
+    member_list list;
+    for (const auto& member : state_.members) {
+      const auto number = [&](const char* name) {
+        return static_cast<std::uint32_t>(number_in(view_, key_of(name, member.id)).value_or(0));
+      };
+      list.members[member.id] = {.weight = number("member_weight"),
+                                 .group = number("member_group")};
+    }
+    return list;
+  }
+
+  void add_no_leader() {
+    add(severity::critical, check::quorum, {state_.asked->id},
+        "serves no client, and waits for " + state_.asked->waiting_for,
+        "start the members that are down. If all run, ask each with --server, and read `no_leader` "
+        "in their logs. Delete no data directory. See docs/troubleshooting.md#no-leader");
+  }
+
+  /// Returns whether the member acknowledges writes, as far as is known.
+  bool check_member(const member_state& member, bool has_leader) {
+    const bool is_synced = text_in(view_, key_of("learner_synced", member.id)) == "true";
+    if (!member.connected) {
+      add_unreachable(member, is_synced);
+      return is_synced;
+    }
+    if (!has_leader) return false;
+    check_lag(member);
+    const bool reports = member.component("broadcast") != nullptr;
+    // Only the leader knows about a member without a report.
+    if (reports ? member.status("broadcast", "serving") == "true" : is_synced || leader_ == nullptr)
+      return member.status("broadcast", "logging") != "false";
+    const auto awaited = member.status("broadcast", "waiting_for");
+    add(severity::warning, check::member, {member.id},
+        "runs, but does not serve" + (awaited.empty() ? "" : ", and waits for " + awaited),
+        "let it catch up. If this lasts, read its log");
+    return false;
+  }
+
+  void add_unreachable(const member_state& member, bool follows_leader) {
+    const auto address = text_in(view_, key_of("member_address", member.id));
+    const auto link = members_text({state_.asked->id}) + " has no link to it" +
+                      (address.empty() ? "" : " at " + address);
+    if (follows_leader) {
+      add(severity::warning, check::member, {member.id}, "follows the leader, but " + link,
+          "check the network between these two members; an election may need that link");
+      add(severity::unknown, check::report, {member.id}, "was not checked, for lack of that link",
+          "ask the leader with --server");
+      return;
+    }
+    add(severity::warning, check::member, {member.id}, "is down or cut off: " + link,
+        "start it with its own data directory. If it runs, check the network, and look for "
+        "`peer_not_reached` and `peer_refused` in its log");
+  }
+
+  void check_lag(const member_state& member) {
+    const auto lag = number_in(view_, key_of("learner_lag", member.id)).value_or(0);
+    if (lag <= max_lag_transactions) return;
+    add(severity::warning, check::lag, {member.id},
+        "is " + count_text(lag, "transaction") + " behind the leader",
+        "check its disk and its network; `slow_sync` in its log points to the disk");
+  }
+
+  /// Returns the members of `working` without which the others are no quorum.
+  static std::vector<server_id> indispensable(const quorum_system& quorum,
+                                              const std::vector<server_id>& working) {
+    std::vector<server_id> needed;
+    for (const auto member : working) {
+      auto others = working;
+      std::erase(others, member);
+      if (!quorum.is_quorum(others)) needed.push_back(member);
+    }
+    return needed;
+  }
+
+  void check_margin(const quorum_system& quorum, const std::vector<server_id>& working) {
+    std::vector<server_id> missing;
+    std::ranges::copy_if(quorum.voters(), std::back_inserter(missing), [&](server_id voter) {
+      return std::ranges::find(working, voter) == working.end();
+    });
+    const auto share = "only " + std::to_string(working.size()) + " of " +
+                       std::to_string(quorum.voters().size()) + " voters can acknowledge writes";
+    const auto advice = "bring back " + members_text(missing) + " before you stop any other member";
+    if (!quorum.is_quorum(working)) {
+      add(severity::critical, check::quorum, {}, share + ", which is no quorum", advice);
+    } else if (!indispensable(quorum, working).empty()) {
+      add(severity::warning, check::quorum, {},
+          share + " (not " + members_text(missing) + "); one more failure can stop the ensemble",
+          advice);
+    }
+  }
+
+  /// Judges the configuration. One voter is a choice that promises no redundancy.
+  void check_voters(const quorum_system& quorum) {
+    const auto& voters = quorum.voters();
+    if (voters.size() == 1) return;
+    const std::string procedure = "; see docs/ensembles.md#add-remove-or-move-a-member";
+    const auto count = std::to_string(voters.size());
+    if (auto needed = indispensable(quorum, voters); !needed.empty()) {
+      add(severity::warning, check::voters, std::move(needed),
+          "the ensemble stops without any one of these, although it has " + count + " voters",
+          "add a voter, so that the others are a quorum" + procedure);
+    } else if (voters.size() % 2 == 0 && quorum == quorum_system::majority(voters)) {
+      add(severity::warning, check::voters, {},
+          count + " voters tolerate no more failures than " + std::to_string(voters.size() - 1),
+          "add a voter, or make one an observer" + procedure);
+    }
+  }
+
+  const ensemble_state& state_;
+  std::vector<finding>& findings_;
+  const member_state* const leader_;  ///< Null also if the leader's release sends no reports.
+  member_report::values view_;  ///< The broadcast's status on `leader_`, else on the asked member.
+};
+
+}  // namespace
+
+bool check_quorum(const ensemble_state& state, std::vector<finding>& findings) {
+  return quorum_judge{state, findings}.run();
+}
+
+}  // namespace troupe::cli::doctor

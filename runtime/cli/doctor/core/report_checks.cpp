@@ -1,0 +1,198 @@
+#include "runtime/cli/doctor/core/report_checks.hpp"
+
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "runtime/cli/doctor/core/wording.hpp"
+
+namespace troupe::cli::doctor {
+namespace {
+
+// The warnings have the thresholds of configs/monitoring/alerts.yaml.
+constexpr double warning_share = 0.8, critical_share = 0.95;
+constexpr double disk_margin_bytes = 1e9;
+constexpr std::int64_t critical_expiry_seconds = 86'400, warning_expiry_seconds = 7 * 86'400;
+
+constexpr const char* free_space_advice =
+    "free space on the file system of its data directory, or enlarge it. Remove nothing from that "
+    "directory. See docs/troubleshooting.md#full-disk";
+
+/// Returns 0 for a missing value.
+double bytes_in(const member_report::values& values, std::string_view name) {
+  return static_cast<double>(number_in(values, name).value_or(0));
+}
+
+class report_judge {
+public:
+  report_judge(const member_state& member, std::vector<finding>& findings)
+      : member_(member), report_(*member.report), findings_(findings) {}
+
+  void run() {
+    if (report_.truncated) {
+      add(severity::unknown, check::report, "has too many components for one report",
+          "check the remaining ones in its /health and /status");
+    }
+    check_disk();
+    check_memory();
+    check_budgets();
+    for (const auto& component : report_.components) {
+      check_component(component);
+      check_certificate(component);
+    }
+    check_open_ports();
+  }
+
+private:
+  void add(severity level, check source, std::string message, std::string advice,
+           bool needs_restart = false) {
+    findings_.push_back(
+        {level, source, {member_.id}, std::move(message), std::move(advice), needs_restart});
+  }
+
+  void check_disk() {
+    if (member_.status("broadcast", "logging") == "false" &&
+        member_.component("storage") != nullptr) {
+      findings_.push_back(unwritable_log(member_.id));
+      return;
+    }
+    if (member_.lacks_disk_measurement()) {
+      add(severity::unknown, check::disk, "has no current measurement of its free disk space",
+          "run `troupe doctor` again. If this stays, the disk hangs: read the kernel's log");
+      return;
+    }
+    const auto* const storage = member_.component("storage");
+    if (storage == nullptr || !number_in(storage->status, "free_bytes")) return;
+    const auto* const tree = member_.component("tree");
+    // A snapshot is no larger than the tree's estimate of its memory.
+    const auto needed = bytes_in(storage->status, "log_reserve_bytes") +
+                        (tree != nullptr ? bytes_in(tree->status, "size_bytes") : 0);
+    const auto free = bytes_in(storage->status, "free_bytes");
+    if (free >= needed + disk_margin_bytes) return;
+    add(free < needed ? severity::critical : severity::warning, check::disk,
+        "has " + size_text(free) +
+            " of free disk space; the log and the next snapshot need up to " + size_text(needed),
+        free_space_advice);
+  }
+
+  /// A `limit` of 0 is none.
+  void check_share(check source, const std::string& subject, double bytes, double limit,
+                   const std::string& effect, std::string advice) {
+    if (limit <= 0 || bytes < limit * warning_share) return;
+    add(bytes < limit * critical_share ? severity::warning : severity::critical, source,
+        subject + " " + size_text(bytes) + " of " + size_text(limit) + "; at the limit, " + effect,
+        std::move(advice));
+  }
+
+  void check_memory() {
+    const auto resident = bytes_in(report_.status, "memory_resident_bytes");
+    const auto limit = bytes_in(report_.status, "memory_limit_bytes");
+    if (resident <= 0 || limit <= 0) {
+      add(severity::unknown, check::memory, "does not report its memory, as in an embedded server",
+          "monitor the process's memory in another way, and pass --ignore memory");
+      return;
+    }
+    check_share(check::memory, "the process takes", resident, limit, "it is killed or stalls",
+                "raise its memory limit. `troupe top` shows the busiest clients and the largest "
+                "mounts");
+  }
+
+  void check_budgets() {
+    const auto* const tree = member_.component("tree");
+    if (tree == nullptr) return;
+    const auto& status = tree->status;
+    const std::string more_room = "plan more memory and a higher `tree.max_bytes` for all members. "
+                                  "See docs/troubleshooting.md#full-tree";
+    check_share(check::budget, "the tree takes", bytes_in(status, "size_bytes"),
+                bytes_in(status, "max_bytes"), "writes that make it grow are refused",
+                "ask the owners of large subtrees to delete unused znodes, or " + more_room);
+    check_share(check::budget, "the messages of all mounts take", bytes_in(status, "bulk_bytes"),
+                bytes_in(status, "bulk_max_bytes"), "new messages are refused",
+                "check the consumers of the largest mounts in `troupe recipe list`, or " +
+                    more_room);
+    for (const auto& component : report_.components) {
+      const auto& mount = component.mount;
+      if (mount.empty()) continue;
+      check_share(check::budget, "the mount " + mount + " takes",
+                  bytes_in(status, "mount_bytes:" + mount),
+                  bytes_in(status, "mount_max_bytes:" + mount), "new work is refused",
+                  "check the mount's consumers, or raise `" + component.name +
+                      ".max_mount_bytes` on all members and run `troupe reload` on each");
+    }
+  }
+
+  void check_component(const member_report::component& component) {
+    const auto subject = "component " + component.name + " (" + component.type + ")";
+    if (const auto alarm = text_in(component.status, "alarm"); !alarm.empty()) {
+      add(severity::critical, check::history, alarm,
+          "delete no data directory before you know which history is right. See "
+          "docs/history-checks.md#between-members");
+    }
+    const auto failure = text_in(component.status, "last_failure");
+    if (!component.ready && !failure.empty()) {
+      add(severity::critical, check::component, subject + " has failed: " + failure,
+          "remove that cause; the server keeps restarting the component. `component_failed` in its "
+          "log has the details");
+    } else if (!component.answered) {
+      add(severity::warning, check::component, subject + " does not answer",
+          "check the machine for swapping and processor load. See "
+          "docs/troubleshooting.md#slow-server");
+    } else if (!component.ready && member_.status("broadcast", "waiting_for").empty()) {
+      // Without a leader, components wait for a reason that has its own finding.
+      const auto reason = text_in(component.status, "warning");
+      add(severity::warning, check::component,
+          subject + " is not ready" + (reason.empty() ? "" : ": " + reason),
+          "let it start. If this lasts, read the member's log");
+    }
+  }
+
+  void check_certificate(const member_report::component& component) {
+    if (text_in(component.status, "tls_reload_failing") == "true") {
+      add(severity::warning, check::certificate,
+          "component " + component.name + " cannot load its TLS files, and uses the previous ones",
+          "correct the files before the member restarts; `tls_reload_failed` in its log has the "
+          "reason");
+    }
+    const auto left = number_in(component.status, "tls_expiry_seconds");
+    if (!left || *left >= warning_expiry_seconds) return;
+    add(*left < critical_expiry_seconds ? severity::critical : severity::warning,
+        check::certificate,
+        "the certificate, CA or revocation list of component " + component.name +
+            (*left > 0 ? " expires in " + period_text(*left) : " has expired"),
+        "renew the file; the server loads it without a restart. See docs/security.md#rotation");
+  }
+
+  void check_open_ports() {
+    for (const auto& component : report_.components) {
+      const auto address = text_in(component.status, "open_port");
+      if (address.empty()) continue;
+      add(severity::warning, check::open_port,
+          "other hosts can use " + address + " (" + component.name + ") without authentication",
+          component.role == "peer"
+              ? "let only the members reach the port, and plan a secret or TLS: see docs/peers.md"
+              : "give the port's clients credentials, and only then require them: see "
+                "docs/security.md. If a firewall protects the port, pass --ignore open_port",
+          true);
+    }
+  }
+
+  const member_state& member_;
+  const member_report& report_;
+  std::vector<finding>& findings_;
+};
+
+}  // namespace
+
+void check_report(const member_state& member, std::vector<finding>& findings) {
+  report_judge{member, findings}.run();
+}
+
+finding unwritable_log(server_id member) {
+  return {severity::critical,
+          check::disk,
+          {member},
+          "cannot write its log, because the disk is full or hangs",
+          std::string{"if there is space, read the kernel's log. Otherwise "} + free_space_advice};
+}
+
+}  // namespace troupe::cli::doctor

@@ -1,0 +1,18 @@
+/// Judges the resources and the components of one member.
+#pragma once
+
+#include <vector>
+
+#include "runtime/cli/doctor/core/ensemble_state.hpp"
+#include "runtime/cli/doctor/core/finding.hpp"
+
+namespace troupe::cli::doctor {
+
+/// Appends the findings.
+/// @pre `member.report` is set.
+void check_report(const member_state& member, std::vector<finding>& findings);
+
+/// The finding about a server whose log cannot be written.
+finding unwritable_log(server_id member);
+
+}  // namespace troupe::cli::doctor

@@ -1,0 +1,66 @@
+#include "runtime/cli/doctor/doctor_command.hpp"
+
+#include <algorithm>
+#include <cctype>
+#include <memory>
+
+#include "runtime/cli/backup/support.hpp"
+#include "runtime/cli/doctor/core/diagnosis.hpp"
+#include "runtime/cli/doctor/examination.hpp"
+
+namespace troupe::cli::doctor {
+namespace {
+
+std::string diagnosis_text(const diagnosis& result) {
+  std::string text{name_of(result.level)};
+  std::ranges::transform(text, text.begin(),
+                         [](unsigned char letter) { return std::toupper(letter); });
+  text += ": " + harmless(result.summary) + "\n";
+  for (const auto& problem : result.findings) {
+    text += "\n" + std::string{name_of(problem.level)} + " [" +
+            std::string{name_of(problem.source)} + "] " + harmless(headline_of(problem)) +
+            "\n  do: " + harmless(problem.advice) + "\n";
+  }
+  return text;
+}
+
+std::string diagnosis_json(const diagnosis& result) {
+  using backup::json;
+  auto findings = json::array();
+  for (const auto& problem : result.findings) {
+    auto members = json::array();
+    for (const auto member : problem.members)
+      members.push_back(member.value);
+    findings.push_back({{"severity", name_of(problem.level)},
+                        {"check", name_of(problem.source)},
+                        {"members", members},
+                        {"message", problem.message},
+                        {"advice", problem.advice}});
+  }
+  return backup::json_line(
+      {{"status", name_of(result.level)}, {"summary", result.summary}, {"findings", findings}});
+}
+
+}  // namespace
+
+void declare_doctor(command_host& host) {
+  if (host.root.find_subcommand("doctor") != nullptr) return;
+  const auto ignored = std::make_shared<std::vector<std::string>>();
+  auto& command =
+      *host.root.add_subcommand("doctor", "Check the whole ensemble, and say what to do");
+  // Without the check `connection`, a server that is down would be ok.
+  command.add_option("--ignore", *ignored, "Leave out the findings of this check; may be repeated")
+      ->one_of({check_names.begin() + 1, check_names.end()})
+      ->type_name("CHECK");
+  command.footer("The first line is the summary. The exit code is that of a Nagios plugin: 0 ok, "
+                 "1 warning, 2 critical, 3 unknown.");
+  command.callback([take = host.take_standalone, ignored] {
+    take([ignored](standalone_workplace& at) {
+      const auto result = diagnose(examine(at.connection()).state, *ignored);
+      at.show.record(diagnosis_json(result), diagnosis_text(result));
+      return exit_code_of(result.level);
+    });
+  });
+}
+
+}  // namespace troupe::cli::doctor

@@ -1,0 +1,15 @@
+/// Reads the server's JSON documents into an `ensemble_state`.
+#pragma once
+
+#include <string_view>
+
+#include "runtime/cli/doctor/core/ensemble_state.hpp"
+
+namespace troupe::cli::doctor {
+
+/// Sets `members` and `differences` from a `role::members::document`, or else `members_gap`.
+void read_member_reports(std::string_view document, ensemble_state& state);
+/// Sets `quarantines` from the result of `client::session::quarantines`, or else `quarantines_gap`.
+void read_quarantines(std::string_view document, ensemble_state& state);
+
+}  // namespace troupe::cli::doctor

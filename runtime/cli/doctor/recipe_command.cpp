@@ -1,0 +1,117 @@
+#include "runtime/cli/doctor/recipe_command.hpp"
+
+#include <memory>
+#include <ostream>
+#include <sstream>
+
+#include "runtime/cli/backup/support.hpp"
+#include "runtime/cli/doctor/core/recipe_table.hpp"
+#include "runtime/cli/doctor/core/wording.hpp"
+#include "runtime/cli/doctor/examination.hpp"
+#include "runtime/cli/shell/printer.hpp"
+
+namespace troupe::cli::doctor {
+namespace {
+
+using backup::json;
+
+json recipe_json(const recipe_row& row, bool knows_quarantines) {
+  auto versions = json::object();
+  for (const auto& [member, version] : row.versions)
+    versions[std::to_string(member.value)] = version;
+  auto quarantines = knows_quarantines ? json::array() : json{};
+  for (const auto& entry : row.quarantines) {
+    quarantines.push_back({{"kind", entry.kind},
+                           {"handler", entry.handler},
+                           {"state", entry.state},
+                           {"cause", entry.cause},
+                           {"member", entry.member.value}});
+  }
+  return {{"mount", row.mount},
+          {"name", row.name},
+          {"type", row.type},
+          {"plugin", row.plugin.empty() ? json{} : json(row.plugin)},
+          {"versions", versions},
+          {"bytes", row.bytes ? json(*row.bytes) : json{}},
+          {"max_bytes", row.max_bytes ? json(*row.max_bytes) : json{}},
+          {"quarantines", quarantines}};
+}
+
+std::vector<std::string> recipe_cells(const recipe_row& row, bool knows_quarantines) {
+  auto stored = row.bytes ? size_text(static_cast<double>(*row.bytes)) : "unknown";
+  if (row.max_bytes) stored += " of " + size_text(static_cast<double>(*row.max_bytes));
+  std::string quarantines;
+  for (const auto& entry : row.quarantines)
+    quarantines += (quarantines.empty() ? "" : ", ") + entry.handler + " (" + entry.state + ")";
+  if (quarantines.empty()) quarantines = knows_quarantines ? "none" : "unknown";
+  const auto plugin = row.plugin.empty() ? "" : row.plugin + " ";
+  return {row.mount, row.name, row.type, plugin + versions_text(row), stored, quarantines};
+}
+
+int list_recipes(standalone_workplace& at) {
+  const auto [state, mounts] = examine(at.connection());
+  if (state.session_gap && state.members.empty()) {
+    if (state.session_gap->why == gap::cause::not_permitted)
+      throw not_admitted(harmless(state.session_gap->reason));
+    if (!state.asked) throw not_connected(harmless(state.session_gap->reason));
+  }
+  const auto warn = [&](const char* subject, const std::optional<gap>& missing) {
+    if (missing)
+      at.err << "troupe: " << subject << " are unknown: " << harmless(missing->reason) << '\n';
+  };
+  warn("the versions, the sizes and other members' mounts", state.members_gap);
+  warn("the quarantines", state.quarantines_gap);
+
+  std::vector<recipe_row> known;
+  known.reserve(mounts.size());
+  for (const auto& mount : mounts)
+    known.push_back({mount.path, mount.component, mount.type});
+  auto recipes = json::array();
+  std::vector<std::vector<std::string>> cells;
+  for (const auto& row : recipe_rows(state, std::move(known))) {
+    recipes.push_back(recipe_json(row, !state.quarantines_gap));
+    cells.push_back(recipe_cells(row, !state.quarantines_gap));
+  }
+  std::ostringstream text;
+  text_printer{text}.lines("", {"mount", "name", "type", "plugin", "stored", "quarantines"}, cells);
+  at.show.record(backup::json_line({{"recipes", recipes}}), text.str());
+  return exit_ok;
+}
+
+int resume_recipe(const std::string& name, workplace& at) {
+  const auto answer =
+      at.with.native().call([&](client::session& native) { return native.resume_recipe(name); });
+  if (!answer.ok()) return backup::report_problem(at, name, answer.why);
+  const auto document = json::parse(answer.read.data.view());
+  std::string text;
+  for (const auto& entry : document.at("resumed")) {
+    const auto field = [&](const char* key) { return backup::value_text(entry.at(key)); };
+    text +=
+        "Resumed the " + field("kind") + " " + field("handler") + " of " + field("mount") + "\n";
+  }
+  at.show.record(backup::json_line(document),
+                 text.empty() ? harmless(name) + " has no quarantine\n" : text);
+  return exit_ok;
+}
+
+}  // namespace
+
+void declare_recipe(command_host& host) {
+  if (host.root.find_subcommand("recipe") != nullptr) return;
+  auto& group =
+      *host.root.add_subcommand("recipe", "List the mounted recipes, or end a quarantine");
+  group.require_subcommand();
+  group.add_subcommand("list", "Show each mount's plugin versions, size and quarantines")
+      ->callback([take = host.take_standalone] { take(list_recipes); });
+
+  const auto name = std::make_shared<std::string>();
+  auto& resume = *group.add_subcommand("resume", "End the quarantines of a recipe on all members");
+  resume.add_option("NAME", *name, "The component's name, or its mount")->required();
+  resume.footer(
+      "Only for administrators. If the cause remains, the handler can end a member again.");
+  resume.callback([take = host.take, name] {
+    take([name](workplace& at) { return resume_recipe(*name, at); });
+  });
+}
+
+}  // namespace troupe::cli::doctor
