@@ -181,8 +181,8 @@ components:
     # Ports to publish in /zookeeper/config, whose syntax demands them. Troupe does not use them.
     # (mapping from server id to number, from 1 to 65535)
     # election_ports: { 1: 3888 }
-    # Where the other servers connect; if left out, the port of the own entry in members, on all
-    # addresses. (host:port)
+    # Where the other servers connect; if left out, the port of the own entry in members: on its
+    # loopback address if all members have one, otherwise on all addresses. (host:port)
     # listen: "0.0.0.0:2888"
     # Known to all members and to nobody else. Without one, whoever reaches the port may say that
     # it is a member. (text)

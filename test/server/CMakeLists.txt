@@ -20,6 +20,7 @@ if(NOT TARGET troupe_program)
 endif()
 
 troupe_process_test(server:addresses deployment/test_addresses.py 120)
+troupe_process_test(server:composition deployment/test_composition.py 60)
 troupe_process_test(server:configs deployment/test_configs.py 180)
 troupe_process_test(server:debugging deployment/test_debugging.py 60)
 troupe_process_test(server:failed_recipe deployment/test_failed_recipe.py 120)

@@ -83,6 +83,11 @@ TEST_CASE("peer options: who listens where") {
   CHECK(peer::listen_address(values, server_id{3}) == sdk::address{"::", 7});
   CHECK(peer::listen_address(values, server_id{1}) == sdk::address{"0.0.0.0", 5});
   CHECK(peer::listen_address(values, server_id{2}) == sdk::address{"::", 6});
+  values.set("members", std::map<std::int64_t, sdk::address>{
+                            {1, {"127.0.0.2", 5}}, {2, {"::1", 6}}, {3, {"localhost", 7}}});
+  CHECK(peer::listen_address(values, server_id{1}) == sdk::address{"127.0.0.2", 5});
+  CHECK(peer::listen_address(values, server_id{2}) == sdk::address{"::1", 6});
+  CHECK(peer::listen_address(values, server_id{3}) == sdk::address{"127.0.0.1", 7});
   values.set("listen", sdk::address{"10.0.0.1", 7});
   CHECK(peer::listen_address(values, server_id{1}) == sdk::address{"10.0.0.1", 7});
 }

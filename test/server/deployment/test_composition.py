@@ -1,0 +1,208 @@
+#!/usr/bin/python3
+"""`troupe check` and `troupe run` judge the components of a deployment together."""
+
+import pathlib
+import re
+import socket
+import subprocess
+import tempfile
+import unittest
+
+from support import servers
+from support.case import main
+from support.ports import free_port
+
+SINGLE = {"log": "storage.wal", "tree": "tree.znode", "broadcast": "broadcast.local",
+          "sessions": "session.replicated"}
+MEMBERS = '{ 1: "127.0.0.1:2881", 2: "127.0.0.1:2882", 3: "127.0.0.1:2883" }'
+ENSEMBLE = {"broadcast": "broadcast.zab", "election": "election.fast",
+            "peers": f"peer.tcp, members: {MEMBERS}"}
+RECIPE_HOST = {"native": "gateway.rpc, listen: '127.0.0.1:0'", "local": "gateway.local"}
+
+
+class CompositionCase(unittest.TestCase):
+
+    def setUp(self):
+        self.folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        self.file = self.folder / "server.yaml"
+        self.lines = {}
+
+    def write(self, **changes):
+        """Writes a single server with these components added or replaced."""
+        components = {**SINGLE, **changes}
+        text = "".join(f"  {name}: {{ type: {rest} }}\n" for name, rest in components.items())
+        plugins = sorted(set(re.findall(r"(?:recipe\.|gateway\.(?=dns))(\w+)", text)))
+        self.file.write_text("troupe: 1\nnode: { id: 1, data_dir: ./data }\n"
+                             f"plugins: [ {', '.join(plugins)} ]\ncomponents:\n{text}")
+        self.lines = {name: line for line, name in enumerate(components, 5)}
+
+    def troupe(self, verb, *words, code=0):
+        done = subprocess.run([servers.troupe_program(), verb, self.file.name, *words],
+                              cwd=self.folder, capture_output=True, text=True, check=False,
+                              timeout=servers.START_DEADLINE_S)
+        self.assertEqual(done.returncode, code, done.stderr)
+        return done.stderr
+
+    def expect(self, level, component, pattern, **changes):
+        """Requires exactly one finding, at the component's line and with a hint."""
+        self.write(**changes)
+        text = self.troupe("check", code=2 if level == "error" else 0)
+        self.assertEqual(len(re.findall(r": (?:error|warning): ", text)), 1, text)
+        self.assertRegex(text, rf"^server.yaml:{self.lines[component]}:\d+: {level}: .*{pattern}")
+        self.assertIn("= hint: ", text)
+        return text
+
+    def expect_nothing(self, **changes):
+        self.write(**changes)
+        self.assertEqual(self.troupe("check"), "")
+
+    def start(self, **changes):
+        """Returns a running server that has logged `ready`."""
+        self.write(**changes)
+        return self.enterContext(servers.TlsDeployment(self.file))
+
+
+class Replication(CompositionCase):
+
+    def test_members_that_would_lead_alone_are_refused(self):
+        self.expect("error", "broadcast", "each member would lead alone", peers=ENSEMBLE["peers"])
+        self.assertIn("each member would lead alone", self.troupe("run", code=2))
+        self.assertFalse((self.folder / "data").exists())
+
+    def test_one_member_may_run_alone(self):
+        self.expect_nothing(peers='peer.tcp, members: { 1: "127.0.0.1:2881" }')
+        self.expect("warning", "broadcast", "lead alone", peers=ENSEMBLE["peers"],
+                    broadcast="broadcast.local, leave_ensemble: true")
+
+    def test_an_ensemble_without_a_disk_gets_a_warning(self):
+        self.expect_nothing(**ENSEMBLE)
+        self.expect("warning", "broadcast", r"storage.memory\): a member that restarts loses",
+                    log="storage.memory", **ENSEMBLE)
+
+    def test_a_fixed_leader_must_vote(self):
+        def with_leader(leader):
+            return {**ENSEMBLE, "election": f"election.fixed, leader: {leader}",
+                    "peers": ENSEMBLE["peers"] + ", observers: [ 3 ]"}
+        self.expect_nothing(**with_leader(2))
+        for leader in (3, 4):
+            self.expect("warning", "election", f"server {leader} is not a voting member",
+                        **with_leader(leader))
+
+
+class SharedState(CompositionCase):
+
+    def test_two_owners_of_one_state_are_refused(self):
+        self.expect("error", "second", "serves only one broadcast", second="broadcast.local",
+                    sessions="session.replicated, wires: { broadcast: broadcast }")
+        self.expect("error", "second", "serves only one session", second="session.replicated")
+        self.expect("error", "second", "serves only one tree", second="tree.znode",
+                    broadcast="broadcast.local, wires: { tree: tree }",
+                    sessions="session.replicated, wires: { tree: tree }")
+        self.expect("error", "second", "holds only one log", second="storage.wal",
+                    tree="tree.znode, wires: { storage: log }",
+                    broadcast="broadcast.local, wires: { storage: log }")
+
+    def test_a_tree_and_its_broadcast_need_the_same_storage(self):
+        self.expect("error", "broadcast", 'uses "memory" and "tree", but "tree" uses "log"',
+                    memory="storage.memory", tree="tree.znode, wires: { storage: log }",
+                    broadcast="broadcast.local, wires: { storage: memory }")
+
+    def test_a_local_tree_may_run_beside_a_replicated_one(self):
+        self.expect_nothing(**{
+            **ENSEMBLE,
+            "tree": "tree.znode, wires: { storage: log }",
+            "broadcast": "broadcast.zab, wires: { storage: log, tree: tree }",
+            "sessions": "session.replicated, wires: { broadcast: broadcast, tree: tree }",
+            "memory": "storage.memory",
+            "scratch": "tree.znode, wires: { storage: memory }",
+            "alone": "broadcast.local, wires: { storage: memory, tree: scratch }"})
+
+    def test_shared_links_and_audit_files_get_a_warning(self):
+        self.expect("warning", "second", 'both use "peers"', **ENSEMBLE,
+                    native=RECIPE_HOST["native"], second=RECIPE_HOST["native"])
+        self.expect("warning", "second", "the same file", first="audit.file", second="audit.file")
+        self.expect_nothing(first="audit.file", second="audit.file, path: other.log")
+
+
+class References(CompositionCase):
+
+    def test_dns_needs_the_mount_of_discovery(self):
+        self.expect("warning", "dns", 'dns.services is "/troupe/services", which is not the mount',
+                    dns="gateway.dns")
+        recipes = {**RECIPE_HOST, "services": "recipe.discovery, mount: /found"}
+        text = self.expect("warning", "dns", "not the mount", dns="gateway.dns", **recipes)
+        self.assertIn('set services to "/found"', text)
+        self.expect_nothing(dns="gateway.dns, services: /found", **recipes)
+
+    def test_triggers_need_only_the_recipes_that_they_name(self):
+        triggers = "recipe.trigger, mount: /rules"
+        self.expect_nothing(rules=triggers, **RECIPE_HOST)
+        self.expect("warning", "rules", "not the mount of a recipe.queue", **RECIPE_HOST,
+                    rules=triggers, queues="recipe.queue, mount: /elsewhere")
+        self.expect("warning", "rules", r'recipe.topic, but of "rules" \(recipe.trigger\)',
+                    **RECIPE_HOST, rules=triggers + ", topics: /rules")
+
+    def test_the_api_needs_the_native_gateway(self):
+        self.expect("warning", "http", "needs a gateway.rpc", http="gateway.http, api: true")
+        self.expect_nothing(http="gateway.http")
+        self.assertRegex(self.troupe("check", "--set", "http.api=true"), "^--set #1: warning: ")
+
+    def test_the_start_logs_warnings_and_missing_files(self):
+        server = self.start(http="gateway.http, listen: '127.0.0.1:0', api: true, tokens_file: no")
+        start = rf"warning deployment_warning at=\S*server.yaml:{self.lines['http']}:\d+ "
+        for reason in ("the API needs", "tokens_file: cannot read"):
+            self.assertRegex(server.log(), f"{start}component=http reason=.*{reason}.* do=")
+
+
+class Ports(CompositionCase):
+
+    def test_one_port_twice(self):
+        def gateways(first, second):
+            login = "require_authentication: true"
+            return {"clients": f"gateway.zookeeper, listen: '{first}', {login}",
+                    "native": f"gateway.rpc, listen: '{second}', {login}"}
+        for level, first, second in (("error", "127.0.0.1:7000", "127.0.0.1:7000"),
+                                     ("error", "0.0.0.0:7000", "127.0.0.1:7000"),
+                                     ("error", "[::1]:7000", "[::]:7000"),
+                                     ("warning", "localhost:7000", "127.0.0.1:7000"),
+                                     ("warning", "[::]:7000", "0.0.0.0:7000")):
+            with self.subTest(first=first, second=second):
+                self.expect(level, "native", "only one of them", **gateways(first, second))
+        for first, second in (("127.0.0.1:7000", "127.0.0.2:7000"), ("0.0.0.0:0", "0.0.0.0:0"),
+                              ("0.0.0.0:7000", "[::1]:7000")):
+            self.expect_nothing(**gateways(first, second))
+
+    def test_the_peer_port_and_ports_of_plugins_count(self):
+        self.expect("error", "clients", '"peers" on 127.0.0.1:2881', **ENSEMBLE,
+                    clients="gateway.zookeeper, listen: '127.0.0.1:2881'")
+        # The server runs without either of these components.
+        self.expect("warning", "dns", '"http" on 127.0.0.1:2180', **RECIPE_HOST,
+                    services="recipe.discovery, mount: /troupe/services", http="gateway.http",
+                    dns="gateway.dns, listen: '127.0.0.1:2180'")
+
+    def test_a_warning_does_not_quote_the_secret_in_its_line(self):
+        text = self.expect("warning", "clients", "without authentication",
+                           clients="gateway.zookeeper, super_digest: 'super:hunter2'")
+        self.assertNotIn("hunter2", text)
+
+    def test_an_exposed_peer_port_needs_a_secret(self):
+        remote = 'peer.tcp, members: { 1: "a.example:2888", 2: "b.example:2888" }'
+        for peers in (remote, ENSEMBLE["peers"] + ", listen: '0.0.0.0:2881'"):
+            self.expect("warning", "peers", "pose as a member", **{**ENSEMBLE, "peers": peers})
+        for addition in ("secret: s", "listen: '127.0.0.1:2888'"):
+            self.expect_nothing(**{**ENSEMBLE, "peers": f"{remote}, {addition}"})
+
+    def test_loopback_members_listen_only_on_their_address(self):
+        for host in ("127.0.0.1", "localhost"):
+            with self.subTest(host):
+                port = free_port()
+                server = self.start(**{**ENSEMBLE, "peers": "peer.tcp, members: "
+                                       f'{{ 1: "{host}:{port}", 2: "{host}:{free_port()}" }}'})
+                socket.create_connection((host, port)).close()
+                with self.assertRaises(ConnectionRefusedError):
+                    socket.create_connection(("127.0.0.2", port)).close()
+                self.assertNotIn("peers_without_secret", server.log())
+
+
+if __name__ == "__main__":
+    main()
