@@ -34,11 +34,15 @@ std::string last_failure_of(const client::blocking_session& session) {
   return session.call([](client::session& inner) { return inner.last_failure(); });
 }
 
+/// Every attempt to connect ends within a third of the session's timeout.
+bool is_first_attempt(const client::blocking_session& session) {
+  return session.state() == client::session_state::connecting && last_failure_of(session).empty();
+}
+
 /// Waits for the outcome of the first attempt. Returns nothing if it has given a session.
 std::optional<gap> await_session(client::blocking_session& session, client::settings connection) {
-  // Every attempt ends within a third of the session's timeout.
-  while (last_failure_of(session).empty())
-    if (session.wait_until_connected(connection_poll)) return std::nullopt;
+  while (is_first_attempt(session))
+    session.wait_until_connected(connection_poll);
   connection.session_timeout = connection_poll;
   std::string reason;
   try {
@@ -57,7 +61,7 @@ void ask_without_session(client::settings connection, ensemble_state& state) {
   connection.diagnose = true;
   connection.session_timeout = std::max(connection.session_timeout, diagnosis_timeout);
   client::blocking_session probe{connection};
-  while (probe.server_facts().empty() && last_failure_of(probe).empty())
+  while (probe.server_facts().empty() && is_first_attempt(probe))
     probe.wait_until_connected(connection_poll);
   const auto handshake = probe.server_facts();
   if (probe.state() == client::session_state::connected) probe.close();
