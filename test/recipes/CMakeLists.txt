@@ -31,6 +31,8 @@ set(unstable_plugins "UNSTABLE_PLUGIN=$<TARGET_FILE:plugin_unstable>"
 troupe_process_test(recipes:configuration test_configuration.py 120)
 troupe_process_test(recipes:discovery test_discovery.py 120)
 troupe_process_test(recipes:groups test_groups.py 120)
+troupe_process_test(recipes:handler_faults test_handler_faults.py 120
+                    ENVIRONMENT ${unstable_plugins})
 troupe_process_test(recipes:locks test_locks.py 120)
 troupe_process_test(recipes:messaging_failover test_messaging_failover.py 240 SERIAL)
 troupe_process_test(recipes:mixed_http_locks test_mixed_http_locks.py 180)

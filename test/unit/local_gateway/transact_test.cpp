@@ -137,8 +137,7 @@ TEST_CASE("transact: a decision that hangs is named, and ends its process", "[lo
   INFO(child.said);
   CHECK(child.aborted);
   CHECK(child.says("decision_hangs"));
-  CHECK(child.says("test decision (session 0x7, request 5)"));
-  CHECK(child.says("refused_from_now_on=yes"));
+  CHECK(child.says("kind=decision handler=\"test decision\" session=0x7 request=5"));
 }
 
 }  // namespace troupe::local::test

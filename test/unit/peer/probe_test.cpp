@@ -19,15 +19,19 @@ struct probe_pair {
     auto first = prober.hello('d');
     first.to = target.own.self;
     first.probe = true;
+    first.fault = fault;
     prober.made = std::make_unique<peer::connection>(7, prober.own, prober.rules, prober.limits,
                                                      peer::side::dialed, first, prober.now);
     target.accept();
+    if (certified) target->restrict_to(*certified);
     talk(prober, target);
     REQUIRE((prober.has_ended() && target.has_ended()));
     CHECK_FALSE((prober->was_up() || target->was_up()));
   }
 
   link_end prober{1}, target{3};
+  std::string fault;
+  std::optional<std::set<server_id>> certified;
 };
 
 }  // namespace
@@ -59,6 +63,27 @@ TEST_CASE("peer probes: a server that reads its history says so", "[peer_probe]"
   pair.target.own.knows_history = false;
   pair.run();
   CHECK(pair.prober->finding().contact == evidence::contact::loading);
+}
+
+TEST_CASE("peer probes: only a member that could have a link passes a fault", "[peer_probe]") {
+  probe_pair pair;
+  pair.target.own.affiliation = pair.prober.own.affiliation;
+  pair.fault = std::string(7000, 'f');
+  bool passes = false;
+  SECTION("a member") { passes = true; }
+  SECTION("with its certificate") {
+    pair.certified = {server_id{1}};
+    passes = true;
+  }
+  SECTION("another member's certificate") { pair.certified = {server_id{2}}; }
+  SECTION("another secret") { pair.prober.own.secret = "other"; }
+  SECTION("no secret") { pair.prober.own.secret.clear(); }
+  SECTION("a former member") { pair.target.own.members = {server_id{3}}; }
+  SECTION("another ensemble") { pair.target.own.affiliation = {.ensemble = 0xb}; }
+  pair.run();
+  CHECK(pair.target->has_passed_fault() == passes);
+  CHECK(pair.prober->has_passed_fault() == passes);
+  CHECK(pair.target->other().fault == pair.fault);
 }
 
 }  // namespace troupe::test

@@ -4,6 +4,7 @@
 
 #include <troupe/testing/sim_disk.hpp>
 
+#include <troupe/sdk/fault_board.hpp>
 #include <troupe/sdk/hung_calls.hpp>
 
 using namespace troupe;
@@ -40,13 +41,14 @@ TEST_CASE("hung calls: are refused after a crash, for the same call only", "[sdk
   CHECK_FALSE(hung_calls{disk}.refusal_of(small_decision{{}}));
 }
 
-TEST_CASE("hung calls: the newest are kept, and garbage is none", "[sdk]") {
+TEST_CASE("hung calls: their number is bounded, and an old file is ignored", "[sdk]") {
   testing::sim_disk disk{1};
   disk.put(hung_calls::file, std::string(100'000, 'x') + "\n");
   for (std::uint64_t i = 0; i < 150; ++i)
     CHECK(hung_calls::note(disk, "m at /m: do", {{7}, i}).value == "yes");
   const hung_calls known{disk};
-  CHECK_FALSE(known.refusal_of(small_decision{{{7}, 49}}));
-  CHECK(known.refusal_of(small_decision{{{7}, 50}}));
-  CHECK(known.refusal_of(small_decision{{{7}, 149}}));
+  std::size_t refused = 0;
+  for (std::uint64_t i = 0; i < 150; ++i)
+    refused += known.refusal_of(small_decision{{{7}, i}}) ? 1U : 0U;
+  CHECK(refused == sdk::fault_board::max_pending);
 }

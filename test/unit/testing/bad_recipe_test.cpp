@@ -334,21 +334,19 @@ TEST_CASE("bad recipe: the log says where it failed, and for whom", "[recipe]") 
 
 TEST_CASE("bad recipe: one that hangs outside of a decision is named, and ends its process",
           "[recipe]") {
-  const auto named = [](const recipe_script& script, const std::string& where,
-                        const char* refused) {
+  const auto named = [](const recipe_script& script, const std::string& where) {
     const auto child = log_of(script, ", watchdog: 200ms");
     INFO(child.said);
     CHECK(child.aborted);
     CHECK(child.says("recipe_hangs plugin="));
-    CHECK(child.says("component=odd mount=/odd in=" + where));
-    CHECK(child.says(std::string{"refused_from_now_on="} + refused));
+    CHECK(child.says("component=odd mount=/odd kind=" + where));
   };
-  named(with([](auto&, const auto&) { hang_for_ever(); }), "\"method1 (session 0x1, ", "yes");
+  named(with([](auto&, const auto&) { hang_for_ever(); }), "call handler=method1 session=0x1 ");
   named(with([](auto& self, const auto&) { self.kept = self.after(1ms, hang_for_ever); }),
-        "\"a timer (session 0x1, ", "yes");
+        "message handler=\"a timer\" session=0x1 ");
   auto listens = deciding([](auto& tree, const auto& mount) { return grow(tree, mount); });
   listens.on_change = [](const auto&) { hang_for_ever(); };
-  named(listens, "on_change", "\"no");
+  named(listens, "hook handler=on_change notice=");
   std::function<void()> rest;
   auto puts_off = with([&](auto& self, const auto& call) {
     rest = [&self, number = call.number] { self.go_on_with(number, hang_for_ever); };
@@ -357,7 +355,7 @@ TEST_CASE("bad recipe: one that hangs outside of a decision is named, and ends i
         [](const auto&) {});
   });
   puts_off.on_change = [&](const auto&) { rest(); };
-  named(puts_off, "\"on_change (session 0x1, ", "yes");
+  named(puts_off, "hook handler=on_change session=0x1 ");
 }
 
 TEST_CASE("bad recipe: one that hangs in its constructor or its guard is named, too", "[recipe]") {
@@ -375,8 +373,8 @@ TEST_CASE("bad recipe: one that hangs in its constructor or its guard is named, 
   INFO(child.said);
   CHECK(child.aborted);
   CHECK(child.says("recipe_hangs plugin="));
-  CHECK(child.says(std::string{"component=odd mount=/odd in="} +
-                   (in_guard ? "\"its guard's objection\"" : "\"its constructor\"")));
+  CHECK(child.says(std::string{"component=odd mount=/odd kind="} +
+                   (in_guard ? "guard handler=objection" : "message handler=\"its constructor\"")));
 }
 
 TEST_CASE("bad recipe: a server that is back refuses the call for which it hung", "[recipe]") {
