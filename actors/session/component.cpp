@@ -29,7 +29,8 @@ sdk::component_type replicated_type() {
       option_spec::duration("timeout.max", "Longest session timeout that a client can get.")
           .must_agree()
           .by_default(40s)
-          .between(1ms, 24h),
+          .between(1ms, 24h)
+          .reloadable(),
       option_spec::duration("tick",
                             "How exactly expiry is timed: a session ends at most this much after "
                             "its timeout (three times as much if it is at another server of an "

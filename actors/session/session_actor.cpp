@@ -4,6 +4,7 @@
 #include <utility>
 
 #include <troupe/sdk/log.hpp>
+#include <troupe/sdk/reconfigure.hpp>
 
 namespace troupe::session {
 
@@ -56,6 +57,7 @@ caf::behavior session_actor::make_behavior() {
       [this](const role::broadcast::claims_answered& m) { claims_answered(m); },
       [this](const role::broadcast::sessions_moved& m) { sessions_moved(m); },
       [this](const role::broadcast::inspection& m) { expire_unheard(m); },
+      [this](const sdk::reconfigure& m) { longest_ = m.options.milliseconds("timeout.max"); },
       [this](const role::component::start&) { start(); },
       [this](const role::component::stop&) {
         // Once this server is back, the leader takes its word for everything before.

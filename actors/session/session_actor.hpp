@@ -86,7 +86,8 @@ private:
   sdk::timers& timers_;
   const server_id server_;
   const nanoseconds tick_;
-  const milliseconds shortest_, longest_;
+  const milliseconds shortest_;
+  milliseconds longest_;
   /// For so long a member that is cut off may go on answering its clients.
   nanoseconds unnoticed_{0};
 

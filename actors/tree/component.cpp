@@ -27,11 +27,13 @@ std::vector<sdk::option_spec> options() {
                               "memory that the process may use; 0 for no limit.")
           .not_required()
           .between(0, std::int64_t{1} << 44)
-          .for_example("4GiB"),
+          .for_example("4GiB")
+          .reloadable(),
       sdk::option_spec::boolean("enforce_quota",
                                 "Refuse writes that would exceed the hard limits of a quota.")
           .must_agree()
-          .by_default(false),
+          .by_default(false)
+          .reloadable(),
       sdk::option_spec::boolean("skip_acl",
                                 "Store ACLs, but do not enforce them, as ZooKeeper's skipACL does: "
                                 "every client can read and change every znode. Set it equally on "
@@ -64,7 +66,8 @@ std::vector<sdk::option_spec> options() {
           .must_agree()
           .counted_in("accesses")
           .by_default(20'000)
-          .between(1, 100'000'000),
+          .between(1, 100'000'000)
+          .reloadable(),
       sdk::option_spec::bytes("change_window",
                               "Memory for recent changes, which lets a watch or a rule fall behind "
                               "or reconnect. Each mount and each watched subtree has its own.")
@@ -82,7 +85,8 @@ std::vector<sdk::option_spec> options() {
                               "max_bytes, and at least 8MiB.")
           .not_required()
           .between(std::int64_t{64} << 10, std::int64_t{1} << 40)
-          .for_example("256MiB"),
+          .for_example("256MiB")
+          .reloadable(),
       sdk::option_spec::duration(
           "decision_watchdog",
           "A decision that takes longer is named in the log, and the process ends, so that another "

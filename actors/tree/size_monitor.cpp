@@ -47,6 +47,7 @@ void size_monitor::report(const tree& of,
          "(their share of max_bytes); at the limit, new messages are refused");
 
   for (const auto& mount : of.committed().mounts().all()) {
+    if (mount.removed) continue;
     const sdk::metric_labels labels{{"mount", mount.path}};
     set("troupe_mount_bytes", "Estimated memory of a mount's znodes.", mount.bytes, labels);
     set("troupe_mount_max_bytes", "Limit of troupe_mount_bytes; 0 if there is none.",

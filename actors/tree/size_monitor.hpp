@@ -18,6 +18,7 @@ public:
   /// `limit` in bytes. Zero: none.
   size_monitor(std::uint64_t limit, sdk::metrics& metrics);
 
+  void set_limit(std::uint64_t limit) noexcept { limit_ = limit; }
   /// Call whenever the size may have changed. Logs when it passes 80 % of the limit.
   void observe(std::uint64_t size);
   /// Sets the metrics, and adds status facts. Those named `warning` appear on the health page.

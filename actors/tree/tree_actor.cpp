@@ -6,6 +6,7 @@
 #include <vector>
 
 #include <troupe/sdk/log.hpp>
+#include <troupe/sdk/reconfigure.hpp>
 
 #include "actors/tree/codec/txn_codec.hpp"
 #include "actors/tree/memory_limit.hpp"
@@ -64,7 +65,8 @@ constexpr std::size_t most_of_a_batch = 4096;
 tree_actor::tree_actor(caf::actor_config& config, sdk::reactor_unit& home,
                        sdk::component_context& context)
     : sdk::pinned_actor(config, home, context.number, context.supervisor),
-      storage_(context.wire<storage::actor>("storage")), clock_(context.ports.clock),
+      storage_(context.wire<storage::actor>("storage")),
+      reloader_(context.overview.pointer()), disk_(context.ports.disk), clock_(context.ports.clock),
       timers_(context.ports.timers), reap_interval_(context.options.duration("reap_interval")),
       reap_limit_(reap_limit(context.options)),
       tree_(options_of(context.options, context.ports.disk)),
@@ -116,7 +118,16 @@ caf::behavior tree_actor::make_behavior() {
         if (m.limits) tree_.committed().set_mount(m.mount, *m.limits);
         tree_.preparing().guards().set(std::move(m.mount), std::move(m.guard));
       },
+      [this](const role::reload::mount_removed& m) {
+        tree_.committed().remove_mount(m.mount);
+        tree_.preparing().guards().set(m.mount, nullptr);
+      },
+      [this](const sdk::reconfigure& m) {
+        tree_.set_limits(options_of(m.options, disk_));
+        size_.set_limit(tree_.options().max_bytes);
+      },
       [this](const role::component::start&) {
+        reloader_.send(role::reload::subscribe{number_, self<role::reload::listener>()});
         storage_.send(storage::attach_snapshots{self<storage::snapshot_client>()});
       },
       [this](const role::component::stop&) { finish(); },

@@ -11,6 +11,7 @@
 #include <variant>
 
 #include <troupe/roles/backup.hpp>
+#include <troupe/roles/reload.hpp>
 #include <troupe/roles/storage.hpp>
 #include <troupe/roles/tree.hpp>
 #include <troupe/sdk/component_context.hpp>
@@ -99,6 +100,8 @@ private:
   void report_status(std::uint64_t token);
 
   const role::storage::actor storage_;
+  const role::reload::actor reloader_;
+  sdk::disk& disk_;
   sdk::clock& clock_;
   sdk::timers& timers_;
   const nanoseconds reap_interval_;

@@ -49,12 +49,14 @@ troupe::sdk::component_type component_type() {
                         .must_agree()
                         .by_default(5'000)
                         .between(1, 5'000)
-                        .counted_in("claims"));
+                        .counted_in("claims")
+                        .reloadable());
   options.push_back(option_spec::integer("max_permits", "Permits that a semaphore may have.")
                         .must_agree()
                         .by_default(1'000)
                         .between(1, 5'000)
-                        .counted_in("permits"));
+                        .counted_in("permits")
+                        .reloadable());
   using namespace std::chrono_literals;
   options.push_back(
       option_spec::duration("lock_delay",
@@ -62,19 +64,22 @@ troupe::sdk::component_type component_type() {
                             "for so long, so that a holder that was paused has time to notice.")
           .must_agree()
           .by_default(0s)
-          .between(0s, 1h));
+          .between(0s, 1h)
+          .reloadable());
   options.push_back(
       option_spec::list("guards",
                         "Subtrees outside of the mount that only the holder of a lock may "
                         "write, as `SUBTREE=LOCK`, such as `/data/orders=/locks/orders`.")
           .must_agree()
-          .by_default(std::vector<std::string>{}));
+          .by_default(std::vector<std::string>{})
+          .reloadable());
   options.push_back(
       option_spec::text("token_key_file",
                         "A file with the key by which tokens are signed, so that a store elsewhere "
                         "can check them by itself. The same on all members.")
           .not_required()
-          .for_example("/etc/troupe/lock.key"));
+          .for_example("/etc/troupe/lock.key")
+          .reloadable());
   return {.name = "recipe.lock",
           .summary =
               "Locks, semaphores and elections, decided on the leader, beside other clients.",

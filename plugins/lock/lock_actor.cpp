@@ -5,6 +5,7 @@
 #include <variant>
 
 #include "core/guard.hpp"
+#include "token_key.hpp"
 
 namespace locks {
 
@@ -75,6 +76,13 @@ lock_actor::lock_actor(caf::actor_config& config, troupe::sdk::reactor_unit& hom
       waits_(context.metrics->gauge("lock_calls_waiting", "Calls that wait for their turn.")) {
   serve_all();
   guard(std::make_shared<const dialect_guard>(rules_, subtrees_of(context.options)));
+}
+
+void lock_actor::on_reconfigure(const troupe::sdk::option_values& options) {
+  token_key_ = options.has("token_key_file") ? read_token_key(options.text("token_key_file")) : "";
+  rules_ = rules_of(options);
+  desk_.use(rules_);
+  guard(std::make_shared<const dialect_guard>(rules_, subtrees_of(options)));
 }
 
 void lock_actor::on_exit() {

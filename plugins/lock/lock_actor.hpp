@@ -34,6 +34,7 @@ public:
 
 protected:
   void on_leader(bool leading) override;
+  void on_reconfigure(const troupe::sdk::option_values& options) override;
   void on_change(const troupe::sdk::recipe_change& change) override;
   void on_cancel(std::uint64_t call) override;
   void on_forget(std::uint64_t call) override;
@@ -107,8 +108,8 @@ private:
   std::uint64_t new_lease(lease what);
   void pin_reentered(lease& what);
 
-  const mount_rules rules_;
-  const std::string token_key_;
+  mount_rules rules_;
+  std::string token_key_;
   desk desk_;
   observers observers_;
   std::map<std::uint64_t, waiting_call> waiting_;

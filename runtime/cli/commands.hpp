@@ -42,6 +42,7 @@ struct deployment_request {
   std::vector<std::string> settings;     ///< The values of `--set`, in order.
   std::vector<std::string> plugin_path;  ///< Directories of `--plugin-path`, in order.
   std::string supersede = {};            ///< The ensemble id of `run --supersede`, or empty.
+  compose::running_plugins running = nullptr;  ///< Set while a server reloads the file.
 };
 
 /// Plugins named on the command line.

@@ -1,11 +1,14 @@
 #include <algorithm>
+#include <filesystem>
 #include <fstream>
 #include <ostream>
+#include <sstream>
 
 #include "runtime/cli/commands.hpp"
 #include "runtime/cli/migration.hpp"
 #include "runtime/cli/run.hpp"
 #include "runtime/cli/zoo_cfg/commands.hpp"
+#include "runtime/compose/file_hashes.hpp"
 #include "runtime/compose/graph.hpp"
 
 namespace troupe::cli {
@@ -31,7 +34,7 @@ std::optional<compose::plan> load(const deployment_request& request, const surro
   }
   auto result = contents ? compose::load_text(request.path, *contents, request.settings,
                                               around.variables, around.types, request.plugin_path,
-                                              compose::named_files::check)
+                                              compose::named_files::check, request.running)
                          : compose::load_file(request.path, request.settings, around.variables,
                                               around.types, request.plugin_path);
   if (!result.value) around.err << result.errors;
@@ -51,6 +54,32 @@ std::optional<std::string> read_contents(const std::string& path) {
   if (!file.is_open() || file.bad()) return std::nullopt;
   contents.resize(static_cast<std::size_t>(file.gcount()));
   return contents;
+}
+
+/// Adds what a running server's plan has beyond the file.
+void prepare_to_run(const deployment_request& request, compose::plan& deployment) {
+  for (auto& component : deployment.components)
+    if (!request.supersede.empty() && component.type->name == "broadcast.local")
+      component.options.set("supersede", request.supersede);
+  compose::hash_named_files(deployment);
+}
+
+/// Loads the file of a running server as `troupe check` does, with the arguments of `troupe run`.
+compose::load_result load_again(deployment_request request, const surroundings& around,
+                                const std::vector<plugin::loaded_plugin>& running) {
+  std::error_code unreadable;
+  // A pipe has been emptied by the start, and reading it again could block for ever.
+  const auto contents = std::filesystem::is_regular_file(request.path, unreadable)
+                            ? read_contents(request.path)
+                            : std::nullopt;
+  if (!contents)
+    return {std::nullopt, request.path + ": error: this is no regular file that the server may "
+                                         "read\n"};
+  request.running = &running;
+  std::ostringstream text;
+  auto edited = load(request, {around.types, {}, {}, around.variables, text, text}, contents);
+  if (edited) prepare_to_run(request, *edited);
+  return {std::move(edited), text.str()};
 }
 
 /// For a plugin's file: returns the exit code if the request has `--set` options.
@@ -106,19 +135,15 @@ std::optional<compose::plan> load_deployment(const deployment_request& request,
 int run(const deployment_request& request, const surroundings& around) {
   auto deployment = load(request, around);
   if (!deployment) return exit_usage;
-  if (!request.supersede.empty()) {
-    const auto single = std::ranges::find_if(deployment->components, [](const auto& component) {
-      return component.type->name == "broadcast.local";
-    });
-    if (single == deployment->components.end()) {
-      around.err << "troupe: --supersede needs the deployment file of a single server, such as "
-                    "configs/single.yaml; see docs/ensembles.md, \"Recover from the loss of a "
-                    "majority\"\n";
-      return exit_usage;
-    }
-    single->options.set("supersede", request.supersede);
+  if (!request.supersede.empty() && deployment->find_type("broadcast.local") == nullptr) {
+    around.err << "troupe: --supersede needs the deployment file of a single server, such as "
+                  "configs/single.yaml; see docs/ensembles.md, \"Recover from the loss of a "
+                  "majority\"\n";
+    return exit_usage;
   }
-  return run_deployment(*deployment);
+  prepare_to_run(request, *deployment);
+  return run_deployment(*deployment,
+                        [&](const auto& running) { return load_again(request, around, running); });
 }
 
 int check_file(const deployment_request& request, const std::vector<file_checker>& checkers,

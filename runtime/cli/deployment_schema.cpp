@@ -177,7 +177,8 @@ schema_json runtime_schema() {
            .by_default(0ms),
        option_spec::choice("log_level", {"debug", "info", "warning", "error"},
                            "The lowest level of events that the server logs.")
-           .not_required()});
+           .not_required()
+           .reloadable()});
 }
 
 schema_json plugins_schema(const sdk::catalog& types) {

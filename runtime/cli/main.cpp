@@ -3,9 +3,11 @@
 
 #include <exception>
 #include <iostream>
+#include <string_view>
 
 #include "runtime/cli/commands.hpp"
 #include "runtime/cli/prompt.hpp"
+#include "runtime/cli/reload_signal.hpp"
 #include "runtime/embed/builtins.hpp"
 
 namespace {
@@ -30,6 +32,8 @@ void reserve_standard_descriptors() {
 
 /// The program: the list of built-in types, and the commands on top.
 int main(int argc, char** argv) {
+  // Checking the file and loading its plugins take time, in which a reload may be requested.
+  if (argc > 1 && std::string_view{argv[1]} == "run") troupe::cli::block_reload_signal();
   reserve_standard_descriptors();
   try {
     troupe::sdk::catalog types;

@@ -13,6 +13,7 @@
 #include "runtime/cli/migrate/command.hpp"
 #include "runtime/cli/migration.hpp"
 #include "runtime/cli/parser.hpp"
+#include "runtime/cli/reload_command.hpp"
 #include "runtime/cli/security/init_security.hpp"
 #include "runtime/cli/shell/top_verb.hpp"
 #include "runtime/cli/supersede_option.hpp"
@@ -243,6 +244,7 @@ int parse_and_do(int argc, const char* const* argv, const surroundings& around) 
     for (const auto& declare : modules)
       declare(host);
     add_top_verb(app, host.take);
+    declare_reload(app, host.take_standalone);
     history::add_changes_verb(app, host.take);
     undo::declare_undo(app, host.take);
     doctor::declare_doctor(host);

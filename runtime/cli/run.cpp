@@ -25,6 +25,7 @@
 #include "runtime/cli/migration.hpp"
 #include "runtime/cli/port_conflict.hpp"
 #include "runtime/cli/readiness.hpp"
+#include "runtime/cli/reload_signal.hpp"
 #include "runtime/cli/service_status.hpp"
 #include "runtime/embed/host.hpp"
 #include "runtime/observe/process_facts.hpp"
@@ -72,7 +73,7 @@ private:
 };
 
 /// Writes the state of every component to the log at each SIGUSR2: what a person looks at first
-/// when nothing else answers. (KJ keeps SIGUSR1 for itself.)
+/// when nothing else answers.
 class status_watch {
 public:
   status_watch(kj::UnixEventPort& port, compose::deployment& target)
@@ -107,7 +108,7 @@ private:
 /// Log rotation and service managers send SIGHUP to request a reload. It must not end the server.
 kj::Promise<void> ignore_hangups(kj::UnixEventPort& port) {
   return port.onSignal(SIGHUP).then([&port](siginfo_t) {
-    log::warning("reload_not_supported", {{"hint", "restart the server to apply a changed file"}});
+    log::warning("reload_not_supported", {{"hint", "`troupe reload` or SIGUSR1 applies the file"}});
     return ignore_hangups(port);
   });
 }
@@ -116,6 +117,7 @@ compose::outcome run_with_signals(embed::host& host, const std::function<void()>
   const signal_watch terminate{host.loop().event_port(), SIGTERM, stop};
   const signal_watch interrupt{host.loop().event_port(), SIGINT, stop};
   const status_watch status{host.loop().event_port(), host.deployment()};
+  const reload_signal_watch reloads{host.loop().event_port(), host.deployment()};
   const auto hangups = ignore_hangups(host.loop().event_port()).eagerlyEvaluate(nullptr);
   return host.run();
 }
@@ -148,7 +150,8 @@ void shrink_new_stacks() {
 
 }  // namespace
 
-int run_deployment(const compose::plan& plan) {
+int run_deployment(const compose::plan& plan, compose::plan_source read_again) {
+  block_reload_signal();
   if (const auto conflict = check_port_conflict(plan)) {
     compose::outcome refused;
     refused.reason = conflict->message;
@@ -199,6 +202,7 @@ int run_deployment(const compose::plan& plan) {
                             notifier.emplace(host.deployment(), host.loop().ports().timers);
                           },
                       .process_facts = observe::process_facts,
+                      .read_file = std::move(read_again),
                       .process_status = [memory] { return observe::memory_status(memory); }}};
     shrink_new_stacks();  // The reactors, which run the recipes, exist already.
     // The notifier's timer must end before the host's reactor.

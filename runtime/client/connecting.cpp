@@ -6,17 +6,15 @@
 
 #include <kj/debug.h>
 
-#include <troupe/client/tls_stream.hpp>
 #include <troupe/sdk/sockets.hpp>
 
 #include "runtime/client/core/watch_parts.hpp"
-#include "runtime/client/host_name.hpp"
+#include "runtime/client/dial.hpp"
 #include "runtime/client/state_machine.hpp"
 
 namespace troupe::client {
 namespace {
 
-constexpr kj::uint usual_port = 2190;
 /// Of the paths in one operation that sets watches again.
 constexpr std::size_t most_watch_bytes = 64 * 1024;
 /// An attempt to connect takes no longer than this part of the timeout.
@@ -31,25 +29,6 @@ std::string reason_of(const kj::Exception& error, bool is_reached) {
     return "it takes connections, but answers nothing: it has no leader, or is no native gateway";
   if (error.getDescription().startsWith("TLS: ")) return error.getDescription().cStr();
   return sdk::reason_of(error);
-}
-
-kj::Exception tls_error(const std::string& reason) {
-  return {kj::Exception::Type::FAILED, __FILE__, __LINE__, kj::str("TLS: ", reason.c_str())};
-}
-
-kj::Promise<kj::Own<kj::AsyncIoStream>> with_tls(kj::Own<kj::AsyncIoStream> socket,
-                                                 const tls::settings& files,
-                                                 const std::string& server) {
-  const auto context = tls::context::load_for_client(files);
-  if (!context) return tls_error(context.error().message);
-  using connection = kj::Promise<kj::Own<kj::AsyncIoStream>>;
-  return tls::handshake(kj::mv(socket), tls::engine::client(**context, host_name_of(server)))
-      .then([](kj::Own<tls::stream>&& secured)
-                -> connection { return kj::Own<kj::AsyncIoStream>{kj::mv(secured)}; },
-            [](kj::Exception&& error) -> connection {
-              if (error.getDescription().startsWith("TLS: ")) return kj::mv(error);
-              return tls_error(sdk::reason_of(error) + " in the handshake; does the port use TLS?");
-            });
 }
 
 }  // namespace
@@ -97,17 +76,9 @@ kj::Promise<void> session::state_machine::attempt() {
   server_ = how_.servers[next_server_ % how_.servers.size()];
   next_server_ = (next_server_ + 1) % how_.servers.size();
   auto opening =
-      around_.network.parseAddress(server_.c_str(), usual_port)
-          .then([](kj::Own<kj::NetworkAddress>&& address) {
-            auto connected = address->connect();
-            return connected.attach(kj::mv(address));
-          })
-          .then([this](kj::Own<kj::AsyncIoStream>&& socket)
-                    -> kj::Promise<kj::Own<kj::AsyncIoStream>> {
-            if (!how_.tls) return kj::mv(socket);
-            return with_tls(kj::mv(socket), *how_.tls, server_);
-          })
-          .then([this](kj::Own<kj::AsyncIoStream>&& stream) { return open(kj::mv(stream)); });
+      dial(around_.network, server_, how_.tls).then([this](kj::Own<kj::AsyncIoStream>&& stream) {
+        return open(kj::mv(stream));
+      });
   return around_.timer.timeoutAfter(to_kj(wanted_.timeout / attempts_per_timeout), kj::mv(opening));
 }
 

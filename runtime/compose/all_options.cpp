@@ -31,6 +31,7 @@ runtime:
   scheduling: auto        # SCHED_BATCH for many local clients; batch: for any; normal: never
   io_uring: true          # many clients' messages in one system call, where Linux allows it
   busy_poll: 0us          # how long reactors wait for a message before they sleep; at most 1ms
+  log_level: info         # debug, info, warning or error; reloadable
 
 plugins: @plugins@# shared libraries with more component types
 
@@ -175,7 +176,9 @@ private:
 
   static std::string option(const option_spec& spec, const std::string& indent,
                             const std::string& key) {
-    auto out = comment(spec.doc + " (" + describe_option(spec) + ')', indent);
+    auto out = comment(spec.doc + " (" + describe_option(spec) +
+                           (spec.is_reloadable ? "; reloadable)" : ")"),
+                       indent);
     auto value = config::format_option(spec.default_value);
     if (spec.required) value = spec.example;
     if (value.empty()) return out + indent + "# " + key + ": " + spec.example + '\n';

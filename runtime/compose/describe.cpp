@@ -95,6 +95,7 @@ std::string option_yaml(const option_spec& spec, const std::string& indent) {
   line("doc", yaml_text(spec.doc));
   line("takes", yaml_text(describe_option(spec)));
   line("required", spec.required ? "true" : "false");
+  if (spec.is_reloadable) line("reloadable", "true");
   if (has_default) line("default", config::format_option(spec.default_value));
   return out;
 }
@@ -164,7 +165,8 @@ std::string describe_type(const component_type& type) {
   if (type.options.empty()) return out + "options     none\n";
   out += "options\n";
   for (const auto& spec : type.options) {
-    out += "  " + spec.name + "  (" + describe_option(spec) + "; " + default_of(spec) + ")\n";
+    out += "  " + spec.name + "  (" + describe_option(spec) + "; " + default_of(spec) +
+           (spec.is_reloadable ? "; reloadable)\n" : ")\n");
     out += "      " + spec.doc + '\n';
   }
   return out;

@@ -17,6 +17,7 @@ bool is_zoo_cfg(const std::string& text);
 load_result load_tree(const std::string& name, config::located_value root, config::report& errors,
                       const std::vector<std::string>& settings,
                       const config::environment& variables, const sdk::catalog& types,
-                      const std::vector<std::string>& plugin_path, named_files files);
+                      const std::vector<std::string>& plugin_path, named_files files,
+                      running_plugins running = nullptr);
 
 }  // namespace troupe::compose

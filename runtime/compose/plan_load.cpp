@@ -1,5 +1,6 @@
 #include "runtime/compose/plan_load.hpp"
 
+#include <algorithm>
 #include <cerrno>
 #include <cstring>
 #include <filesystem>
@@ -32,11 +33,11 @@ struct additions {
 
 additions load_plugins(config::deployment_file& file, const std::string& name,
                        const plugin::search_path& where, const sdk::catalog& known,
-                       config::report& errors) {
+                       config::report& errors, running_plugins running) {
   if (file.plugins.empty()) return {};
   const auto types = std::make_shared<sdk::catalog>(known);
   const auto base = std::filesystem::path{name}.parent_path().string();
-  auto plugins = plugin::load_plugins(file.plugins, base, where, *types, errors);
+  auto plugins = plugin::load_plugins(file.plugins, base, where, *types, errors, running);
   if (plugins.size() != file.plugins.size()) file.plugins_broken = true;
   return {types, std::move(plugins)};
 }
@@ -53,14 +54,24 @@ std::string plugin_with_type(const std::string& type, const plugin::search_path&
   return {};
 }
 
+/// The same by names alone, for a running server, which must load only the plugins of its file.
+std::string plugin_named_like(const std::string& type, const plugin::search_path& where,
+                              const config::deployment_file& file) {
+  const auto name = type.substr(type.find('.') + 1);
+  const bool is_listed = std::ranges::any_of(
+      file.plugins, [&](const auto& listed) { return listed.what.text == name; });
+  return !is_listed && std::ranges::count(where.names(), name) > 0 ? name : std::string{};
+}
+
 /// Reports each type whose plugin the file does not list, and clears it to avoid a second error.
 void report_missing_plugins(config::deployment_file& file, const plugin::search_path& where,
-                            const sdk::catalog& known, config::report& errors) {
+                            const sdk::catalog& known, config::report& errors, bool is_reload) {
   if (file.plugins_broken) return;
   for (auto& component : file.components) {
     const auto& type = component.type;
     if (type.text.empty() || known.find(type.text) != nullptr) continue;
-    const auto name = plugin_with_type(type.text, where);
+    const auto name =
+        is_reload ? plugin_named_like(type.text, where, file) : plugin_with_type(type.text, where);
     if (name.empty()) continue;
     errors.error(type.where,
                  "the component type " + config::quoted(type.text) + " needs the plugin " +
@@ -89,7 +100,8 @@ bool is_zoo_cfg(const std::string& text) {
 load_result load_text(const std::string& name, std::string text,
                       const std::vector<std::string>& settings,
                       const config::environment& variables, const sdk::catalog& types,
-                      const std::vector<std::string>& plugin_path, named_files files) {
+                      const std::vector<std::string>& plugin_path, named_files files,
+                      running_plugins running) {
   config::report errors;
   const auto source = errors.add_source({name, std::move(text)});
   if (is_zoo_cfg(errors.source_at(source).text)) {
@@ -100,22 +112,24 @@ load_result load_text(const std::string& name, std::string text,
   if (!root) return {std::nullopt, errors.text()};
   // As in Docker Compose, these keys only hold anchors.
   std::erase_if(root->entries, [](const auto& entry) { return entry.key.text.starts_with("x-"); });
-  return load_tree(name, std::move(*root), errors, settings, variables, types, plugin_path, files);
+  return load_tree(name, std::move(*root), errors, settings, variables, types, plugin_path, files,
+                   running);
 }
 
 load_result load_tree(const std::string& name, config::located_value root, config::report& errors,
                       const std::vector<std::string>& settings,
                       const config::environment& variables, const sdk::catalog& types,
-                      const std::vector<std::string>& plugin_path, named_files files) {
+                      const std::vector<std::string>& plugin_path, named_files files,
+                      running_plugins running) {
   config::apply_overlays(root, settings, errors);
   config::expand_environment(root, variables, errors);
   config::refuse_pasted_secrets(root, errors);
   config::expand_home_paths(root, variables, errors);
   auto file = config::read_deployment(root, errors);
   const auto where = plugin::search_path::of_program(plugin_path, variables);
-  auto brought = load_plugins(file, name, where, types, errors);
+  auto brought = load_plugins(file, name, where, types, errors, running);
   const auto& known = brought.types ? *brought.types : types;
-  report_missing_plugins(file, where, known, errors);
+  report_missing_plugins(file, where, known, errors, running != nullptr);
   auto result = make_plan(file, known, errors);
   if (errors.empty()) check_files(result, file, files, errors);
   if (!errors.empty()) return {std::nullopt, errors.text()};
@@ -127,7 +141,8 @@ load_result load_tree(const std::string& name, config::located_value root, confi
 
 load_result load_file(const std::string& path, const std::vector<std::string>& settings,
                       const config::environment& variables, const sdk::catalog& types,
-                      const std::vector<std::string>& plugin_path) {
+                      const std::vector<std::string>& plugin_path, named_files files,
+                      running_plugins running) {
   std::error_code ignored;  // what matters is told by opening and reading the file
   const auto status = std::filesystem::status(path, ignored);
   if (std::filesystem::is_directory(status)) {
@@ -148,8 +163,7 @@ load_result load_file(const std::string& path, const std::vector<std::string>& s
     return refuse(path, std::string{"the file cannot be read: "} + std::strerror(errno), {});
   }
   text.resize(static_cast<std::size_t>(file.gcount()));
-  return load_text(path, std::move(text), settings, variables, types, plugin_path,
-                   named_files::warn);
+  return load_text(path, std::move(text), settings, variables, types, plugin_path, files, running);
 }
 
 }  // namespace troupe::compose

@@ -16,6 +16,9 @@ struct load_result {
   std::string errors;
 };
 
+/// For a reload, the plugins of the running server; else null. See `plugin::load_plugins`.
+using running_plugins = const std::vector<plugin::loaded_plugin>*;
+
 /// Reads a deployment from text: YAML, `--set` values, environment variables, plugins, all checks,
 /// plan.
 /// @param name how errors call the text, usually the path of its file; paths of plugins are
@@ -26,12 +29,12 @@ load_result load_text(const std::string& name, std::string text,
                       const std::vector<std::string>& settings,
                       const config::environment& variables, const sdk::catalog& types,
                       const std::vector<std::string>& plugin_path = {},
-                      named_files files = named_files::ignore);
+                      named_files files = named_files::ignore, running_plugins running = nullptr);
 
 /// The same from a file. A file that is missing, unreadable or a directory is an error like others.
-/// It treats the files that options name as `named_files::warn` does.
 load_result load_file(const std::string& path, const std::vector<std::string>& settings,
                       const config::environment& variables, const sdk::catalog& types,
-                      const std::vector<std::string>& plugin_path = {});
+                      const std::vector<std::string>& plugin_path = {},
+                      named_files files = named_files::warn, running_plugins running = nullptr);
 
 }  // namespace troupe::compose

@@ -87,6 +87,7 @@ public:
   reload_steps run() && {
     steps_.next = running_;
     steps_.next.components.clear();
+    steps_.next.warnings = edited_.warnings;
     compare_frames();
     find_obstacles();
     for (const auto& component : running_.components)
@@ -240,6 +241,7 @@ private:
         note(change_kind::needs_restart, from.name + '.' + key, with_obstacle(from.name, detail));
     }
     if (changes) steps_.reconfigure.push_back(from.name);
+    if (!obstacles_.contains(from.name)) merged.declared = to.declared;
     steps_.next.components.push_back(changes ? merged : from);
   }
 

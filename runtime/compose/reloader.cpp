@@ -8,6 +8,8 @@
 
 #include <troupe/sdk/log.hpp>
 
+#include "runtime/compose/findings.hpp"
+
 namespace troupe::compose {
 namespace {
 
@@ -23,6 +25,11 @@ load_result read_edited_plan(const plan_source& source,
   } catch (const std::exception& problem) {
     return {std::nullopt, std::string{"the file cannot be checked: "} + problem.what() + '\n'};
   }
+}
+
+std::string warning_lines(const plan_warning& warning) {
+  return warning.location + ": warning: " + warning.message + '\n' +
+         (warning.hint.empty() ? "" : "      = hint: " + warning.hint + '\n');
 }
 
 /// An excerpt of the file could put a password into the log.
@@ -139,7 +146,10 @@ void reloader::compare(load_result edited) {
   reload.steps = plan_reload(target_.running_plan(), *reload.edited.value);
   reload.report.file = reload.edited.value->source;
   reload.report.changes = reload.steps.changes;
+  for (const auto& warning : reload.edited.value->warnings)
+    reload.report.diagnostics += warning_lines(warning);
   if (reload.wanted.dry_run) return finish();
+  log_warnings(*reload.edited.value);
   reload.stage = stage::stopping;
   for (const auto& component : reload.steps.stop)
     if (target_.retire(component)) reload.awaited.insert(component);
@@ -167,9 +177,10 @@ void reloader::started(const std::string& component) {
 }
 
 void reloader::failed(const std::string& component, const std::string& reason) {
-  if (!current_ || current_->stage != stage::starting || !current_->awaited.contains(component))
-    return;
-  current_->report.changes.push_back({reload_change::kind::failed, component, reason});
+  if (!current_ || current_->stage < stage::starting) return;
+  auto& reload = *current_;
+  if (reload.awaited.contains(component) || std::erase(reload.steps.reconfigure, component) > 0)
+    reload.report.changes.push_back({reload_change::kind::failed, component, reason});
   started(component);
 }
 
@@ -177,7 +188,7 @@ void reloader::settle() {
   auto& reload = *current_;
   reload.stage = stage::settling;
   reload.deadline.reset();
-  for (const auto& late : reload.awaited) {
+  for (const auto& late : std::exchange(reload.awaited, {})) {
     reload.report.changes.push_back(
         {reload_change::kind::failed, late,
          "it has not started within " + std::to_string(reload_stage_deadline.count()) + " s"});

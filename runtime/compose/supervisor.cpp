@@ -180,9 +180,10 @@ void supervisor::component_failed(std::uint32_t number, const std::string& reaso
   log::error("component_failed", {{"component", target.planned->name},
                                   {"type", target.planned->type->name},
                                   {"reason", reason}});
-  expect_no_status(number);
   target.failed = true;
   failures_.failed(*target.planned, reason, target.ready);
+  reloader_.failed(target.planned->name, reason);
+  expect_no_status(number);
   const auto why =
       "component '" + target.planned->name + "' (" + target.planned->type->name + "): " + reason;
   if (stopping_) {
@@ -199,7 +200,6 @@ void supervisor::component_failed(std::uint32_t number, const std::string& reaso
                            (policy == sdk::failure_policy::restart && ready_);
   if (can_restart) {
     restart(*index);
-    reloader_.failed(target.planned->name, reason);
   } else {
     target.stopped = true;
     stop({.clean = false, .reason = why});

@@ -1,28 +1,10 @@
 #include <troupe/embed/deployment.hpp>
 
-#include "runtime/compose/plan_load.hpp"
 #include "runtime/embed/builtins.hpp"
 #include "runtime/embed/engine.hpp"
 #include "runtime/sdk/faults/fault_signals.hpp"
 
 namespace troupe::embed {
-namespace {
-
-compose::plan read(const yaml& what, const settings& added) {
-  const auto variables = added.variables ? added.variables : config::process_environment();
-  auto result = what.content() ? compose::load_text(what.name(), *what.content(), added.overrides,
-                                                    variables, added.types, added.plugin_path,
-                                                    compose::named_files::warn)
-                               : compose::load_file(what.name(), added.overrides, variables,
-                                                    added.types, added.plugin_path);
-  if (!result.value) throw invalid_deployment{result.errors};
-  if (!result.value->zookeeper_data_dir.empty())
-    throw invalid_deployment{"an embedded server does not import node.zookeeper_data_dir; run "
-                             "`troupe import` first, and remove the key\n"};
-  return *std::move(result.value);
-}
-
-}  // namespace
 
 void report_plugin_crashes() { sdk::faults::install_signal_handlers(); }
 
@@ -33,8 +15,11 @@ sdk::catalog builtin_types() {
 }
 
 deployment::deployment(caf::actor_system& system, const yaml& what, settings added) {
-  auto plan = read(what, added);  // points into the catalog, also when that has moved
-  engine_ = std::make_shared<engine>(system, std::move(added), std::move(plan));
+  // The plan points into the catalog, also when that has moved.
+  auto loaded = engine::load(what, added, nullptr);
+  if (!loaded.value) throw invalid_deployment{loaded.errors};
+  engine_ = std::make_shared<engine>(system, std::move(added), *std::move(loaded.value),
+                                     !what.content().has_value());
   engine_->start();
 }
 
@@ -66,5 +51,13 @@ role::coordinator::actor deployment::coordinator(const std::string& name) const 
 }
 
 std::future<std::vector<component_status>> deployment::status() const { return engine_->status(); }
+
+std::future<reload_report> deployment::reload(bool dry_run) {
+  return engine_->reload(std::nullopt, dry_run);
+}
+
+std::future<reload_report> deployment::reload(const yaml& edited, bool dry_run) {
+  return engine_->reload(edited, dry_run);
+}
 
 }  // namespace troupe::embed

@@ -11,6 +11,7 @@
 #include <troupe/sdk/log.hpp>
 
 #include "runtime/client/signals.hpp"
+#include "runtime/compose/file_hashes.hpp"
 
 namespace troupe::embed {
 
@@ -54,6 +55,14 @@ struct status_answer {
   }
 };
 
+/// The result of a reload: `unavailable` if the deployment ends before it answers.
+struct reload_promise {
+  std::promise<reload_report> promise;
+  reload_report report;
+
+  ~reload_promise() { promise.set_value(std::move(report)); }
+};
+
 bool is_coordinator(const compose::planned_component& what) {
   return what.type->gives.name == role::coordinator::name &&
          what.type->gives.version == role::coordinator::version;
@@ -88,8 +97,44 @@ private:
   engine& owner_;
 };
 
-engine::engine(caf::actor_system& system, settings added, compose::plan what)
-    : system_(system), added_(std::move(added)), plan_(std::move(what)) {}
+engine::engine(caf::actor_system& system, settings added, compose::plan what, bool has_file)
+    : system_(system), added_(std::move(added)), plan_(std::move(what)), has_file_(has_file) {
+  list_components(plan_);
+}
+
+compose::load_result engine::load(const yaml& what, const settings& added,
+                                  compose::running_plugins running) {
+  const auto variables = added.variables ? added.variables : config::process_environment();
+  const auto files = running ? compose::named_files::check : compose::named_files::warn;
+  auto result = what.content()
+                    ? compose::load_text(what.name(), *what.content(), added.overrides, variables,
+                                         added.types, added.plugin_path, files, running)
+                    : compose::load_file(what.name(), added.overrides, variables, added.types,
+                                         added.plugin_path, files, running);
+  if (!result.value) return result;
+  if (!result.value->zookeeper_data_dir.empty()) {
+    return {std::nullopt, "an embedded server does not import node.zookeeper_data_dir; run "
+                          "`troupe import` first, and remove the key\n"};
+  }
+  compose::hash_named_files(*result.value);
+  return result;
+}
+
+compose::plan_source engine::source_of(const yaml& what) const {
+  return [this, what](const auto& running) { return load(what, added_, &running); };
+}
+
+void engine::list_components(const compose::plan& running) {
+  const std::lock_guard guard{mutex_};
+  coordinator_names_.clear();
+  recipes_.clear();
+  for (const auto& one : running.components) {
+    if (is_coordinator(one)) coordinator_names_.push_back(one.name);
+    if (one.type->gives.name != role::recipe::name) continue;
+    recipes_.emplace_back(one.name, one.wires.contains("host") ? one.wires.at("host") : "");
+  }
+  ++plan_version_;
+}
 
 bool engine::is_current_thread() noexcept { return current != nullptr; }
 
@@ -135,6 +180,8 @@ outcome engine::run() {
 compose::observer engine::observer() {
   compose::observer result;
   result.on_made = [this](const auto& what, const auto& actor) { component_made(what, actor); };
+  result.on_reloaded = [this](const compose::plan& running) { list_components(running); };
+  if (has_file_) result.read_file = source_of(yaml::file(plan_.source));
   result.on_ready = [this] {
     ready_told_ = true;
     tell_made();  // also where one that is dispensable cannot be made
@@ -226,10 +273,8 @@ void engine::system_ends() {
 // ------------------------------------------------------------------ its use
 
 std::string engine::coordinator_named(const std::string& name) const {
-  std::vector<std::string> names;
-  for (const auto& one : plan_.components) {
-    if (is_coordinator(one)) names.push_back(one.name);
-  }
+  const std::lock_guard guard{mutex_};
+  const auto& names = coordinator_names_;
   if (names.empty()) {
     throw std::invalid_argument{plan_.source +
                                 ": no component has the role coordinator; add one of type "
@@ -261,16 +306,14 @@ role::coordinator::actor engine::coordinator(const std::string& name) {
 
 result<role::recipe::local_host> engine::host_of(const std::string& component) {
   std::string host_name, known;
-  for (const auto& one : plan_.components) {
-    if (one.type->gives.name != role::recipe::name) continue;
-    known += (known.empty() ? "" : ", ") + one.name;
-    for (const auto& [wire, giver] : one.wires)
-      if (one.name == component && wire == "host") host_name = giver;
+  const std::lock_guard guard{mutex_};
+  for (const auto& [name, host] : recipes_) {
+    known += (known.empty() ? "" : ", ") + name;
+    if (name == component) host_name = host;
   }
   if (host_name.empty())
     return failure{plan_.source + " has no recipe of that name" +
                    (known.empty() ? "" : "; it has " + known)};
-  const std::lock_guard guard{mutex_};
   const auto found = recipe_hosts_.find(host_name);
   if (found == recipe_hosts_.end()) return failure{"its host is no running gateway.rpc"};
   return found->second;
@@ -284,6 +327,22 @@ std::future<std::vector<component_status>> engine::status() {
         [answer](std::vector<compose::component_status> all) { answer->give(std::move(all)); });
   }
   return answer->promise.get_future();
+}
+
+std::future<reload_report> engine::reload(const std::optional<yaml>& edited, bool dry_run) {
+  const auto answer = std::make_shared<reload_promise>();
+  answer->report = {reload_report::status::unavailable, server_id{plan_.node_id}, plan_.source,
+                    dry_run, {}, "the deployment has ended\n"};
+  auto result = answer->promise.get_future();
+  if (!on_own_thread()) made_future_.wait();
+  const std::lock_guard guard{mutex_};
+  if (host_) {
+    host_->deployment().reload(
+        {dry_run, "application",
+         [answer](reload_report report) { answer->report = std::move(report); },
+         edited ? source_of(*edited) : compose::plan_source{}});
+  }
+  return result;
 }
 
 bool engine::spawn(const std::function<caf::strong_actor_ptr(sdk::reactor_unit&)>& make) {

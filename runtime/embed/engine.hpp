@@ -2,6 +2,8 @@
 /// handle, the thread itself, its clients.
 #pragma once
 
+#include <atomic>
+#include <cstdint>
 #include <functional>
 #include <future>
 #include <map>
@@ -25,7 +27,12 @@ namespace troupe::embed {
 /// to an actor there. The mutex guards what exists only while the reactor runs.
 class engine : public std::enable_shared_from_this<engine> {
 public:
-  engine(caf::actor_system& system, settings added, compose::plan what);
+  /// @param has_file the plan's source is a file, which a reload can read again.
+  engine(caf::actor_system& system, settings added, compose::plan what, bool has_file);
+
+  /// Reads and checks a description, for the start or for a reload.
+  static compose::load_result load(const yaml& what, const settings& added,
+                                   compose::running_plugins running);
 
   engine(const engine&) = delete;
   engine& operator=(const engine&) = delete;
@@ -51,6 +58,10 @@ public:
   /// Returns the host of the recipe `component`, or why there is none.
   result<role::recipe::local_host> host_of(const std::string& component);
   std::future<std::vector<component_status>> status();
+  /// Changes with every reload.
+  [[nodiscard]] std::uint64_t plan_version() const noexcept { return plan_version_; }
+  /// Without `edited`, it reads the deployment's file.
+  std::future<reload_report> reload(const std::optional<yaml>& edited, bool dry_run);
 
   /// Makes an actor on the first reactor by `make`; it is ended before the reactor is. False if the
   /// deployment has ended.
@@ -60,6 +71,8 @@ private:
   void work();
   outcome run();
   compose::observer observer();
+  [[nodiscard]] compose::plan_source source_of(const yaml& what) const;
+  void list_components(const compose::plan& running);
   class room;
   void component_made(const compose::planned_component& what, const caf::strong_actor_ptr& actor);
   void tell_made();
@@ -70,7 +83,8 @@ private:
 
   caf::actor_system& system_;
   const settings added_;
-  const compose::plan plan_;
+  const compose::plan plan_;  ///< Of the start.
+  const bool has_file_;
   std::optional<system_guard> guard_;
 
   std::promise<std::optional<failure>> ready_;
@@ -90,7 +104,10 @@ private:
   bool ready_told_ = false;
   bool published_ = false;
 
-  std::mutex mutex_;
+  mutable std::mutex mutex_;
+  std::vector<std::string> coordinator_names_;  ///< Of the running plan, as is `recipes_`.
+  std::vector<std::pair<std::string, std::string>> recipes_;  ///< Each with its host's name.
+  std::atomic<std::uint64_t> plan_version_ = 0;
   host* host_ = nullptr;
   bool stop_wanted_ = false;
   std::map<std::string, role::coordinator::actor> coordinators_;

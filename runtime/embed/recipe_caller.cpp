@@ -116,6 +116,8 @@ answer<recipe_caller::known_recipe> recipe_caller::find(engine& deployment,
                                                         const role::recipe::local_host& host,
                                                         const std::string& component) {
   const std::lock_guard guard{mutex_};
+  const auto version = deployment.plan_version();
+  if (std::exchange(plan_version_, version) != version) known_.clear();
   if (const auto found = known_.find(component); found != known_.end()) return found->second;
   const auto mounts = ask_host<role::recipe::mounts_listed>(
       deployment, host, [&](const auto& from) { host.send(role::recipe::list_mounts{from}); });

@@ -43,6 +43,7 @@ private:
   std::mutex mutex_;
   /// By component. A deployment never changes a recipe's mount or schema while it runs.
   std::map<std::string, known_recipe> known_;
+  std::uint64_t plan_version_ = 0;  ///< Of the engine, for which `known_` is valid.
 };
 
 }  // namespace troupe::embed

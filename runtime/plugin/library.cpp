@@ -2,6 +2,8 @@
 
 #include <dlfcn.h>
 #include <elf.h>
+#include <sys/mman.h>
+#include <unistd.h>
 
 #include <algorithm>
 #include <cerrno>
@@ -108,13 +110,6 @@ result<const troupe_plugin_info*, refusal> find_constant(void* library, const st
   return static_cast<const troupe_plugin_info*>(info);
 }
 
-std::string digest_of_file(const std::string& path) {
-  std::error_code unreadable;
-  if (!fs::is_regular_file(path, unreadable)) return {};
-  std::ifstream file(path, std::ios::binary);
-  return code_digest(file);
-}
-
 /// Whether the library is in the directory of the C library.
 bool is_system_library(const mapped_library& library, const std::vector<mapped_library>& all) {
   return std::ranges::any_of(all, [&](const mapped_library& other) {
@@ -143,6 +138,13 @@ void copy_new_libraries(const std::string& path, const std::vector<mapped_librar
 }
 
 }  // namespace
+
+std::string digest_of_file(const std::string& path) {
+  std::error_code unreadable;
+  if (!fs::is_regular_file(path, unreadable)) return {};
+  std::ifstream file(path, std::ios::binary);
+  return code_digest(file);
+}
 
 result<const troupe_plugin_info*, refusal>
 open_library(const std::string& path, const std::string& shown, const char* symbol) {
@@ -176,6 +178,31 @@ result<plugin_library, refusal> open_plugin(const std::string& path, const std::
   const auto info = find_constant(*library, shown, TROUPE_PLUGIN_SYMBOL);
   if (!info) return code_differs(path, digest) ? replaced_after_load(shown) : info.error();
   return plugin_library{*info, digest};
+}
+
+/// The dynamic linker knows a library by its path and its inode, so new code needs another file.
+result<plugin_library, refusal> open_present_code(const std::string& path,
+                                                  const std::string& shown) {
+  if (auto wrong = look_at(path, shown)) return *std::move(wrong);
+  auto first = open_plugin(path, shown);
+  const auto digest = digest_of_file(path);
+  const bool is_loaded = ::dlopen(path.c_str(), RTLD_NOW | RTLD_NOLOAD) != nullptr;
+  if (!is_loaded || (first && first->digest == digest)) return first;
+  static std::mutex copying;
+  static std::map<std::string, std::string> copies;  // By digest. Their descriptors stay open.
+  const std::lock_guard lock{copying};
+  if (!copies.contains(digest)) {
+    const int copy = ::memfd_create("troupe-plugin", MFD_CLOEXEC);
+    const auto copy_path = "/proc/self/fd/" + std::to_string(copy);
+    std::ofstream output{copy_path, std::ios::binary};
+    if (!(output << std::ifstream{path, std::ios::binary}.rdbuf() << std::flush)) {
+      const std::string reason = std::strerror(errno);
+      ::close(copy);
+      return refusal{shown + " cannot be copied into memory: " + reason, "restart the server"};
+    }
+    copies[digest] = copy_path;
+  }
+  return open_plugin(copies[digest], shown);
 }
 
 bool code_differs(const std::string& path, const std::string& digest) {

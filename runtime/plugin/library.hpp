@@ -28,6 +28,14 @@ struct plugin_library {
 /// the libraries that the plugin brings in, except the system's, which are replaced by renaming.
 result<plugin_library, refusal> open_plugin(const std::string& path, const std::string& shown);
 
+/// Like `open_plugin`, but loads the present code even if the process has loaded other code from
+/// this path. The earlier code stays in the process.
+result<plugin_library, refusal> open_present_code(const std::string& path,
+                                                  const std::string& shown);
+
+/// Returns the `code_digest` of the file, or an empty text if it is no complete library.
+std::string digest_of_file(const std::string& path);
+
 /// Whether the file at `path` is gone, or its code has another digest.
 bool code_differs(const std::string& path, const std::string& digest);
 

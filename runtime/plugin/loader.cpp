@@ -24,8 +24,8 @@ std::string printable(std::string path) {
 class loader {
 public:
   loader(const std::string& base, const search_path& where, sdk::catalog& types,
-         config::report& errors)
-      : base_(base), where_(where), types_(types), errors_(errors) {}
+         config::report& errors, const std::vector<loaded_plugin>* running)
+      : base_(base), where_(where), types_(types), errors_(errors), running_(running) {}
 
   void load(const config::plugin_entry& entry) {
     entry_ = &entry;
@@ -77,7 +77,8 @@ private:
   }
 
   void open(const std::string& path) {
-    const auto opened = open_plugin(path, shown_);
+    if (keep_running(entry_->is_path ? "" : entry_->what.text, path)) return;
+    const auto opened = running_ ? open_present_code(path, shown_) : open_plugin(path, shown_);
     if (!opened) return refuse(opened.error());
     const auto& info = *opened->info;
     const auto wrong = examine(info, own_fingerprint(), shown_);
@@ -85,7 +86,19 @@ private:
       return refuse(replaced_after_load(shown_));
     for (const auto& why : wrong)
       refuse(why);
-    if (wrong.empty()) admit({info.name, info.version, info.summary, path, opened->digest}, info);
+    if (!wrong.empty() || keep_running(info.name, path)) return;
+    admit({info.name, info.version, info.summary, path, opened->digest, &info}, info);
+  }
+
+  /// Admits the code of the running plugin with this name or path. False if there is none.
+  bool keep_running(const std::string& name, const std::string& path) {
+    if (running_ == nullptr) return false;
+    const auto found = std::ranges::find_if(
+        *running_, [&](const auto& plugin) { return plugin.name == name || plugin.path == path; });
+    if (found == running_->end()) return false;
+    admit({found->name, found->version, found->summary, path, digest_of_file(path), found->info},
+          *found->info);
+    return true;
   }
 
   /// The constant is sound; what remains is whether the plugin fits beside the others.
@@ -152,6 +165,7 @@ private:
   const search_path& where_;
   sdk::catalog& types_;
   config::report& errors_;
+  const std::vector<loaded_plugin>* const running_;
   const config::plugin_entry* entry_ = nullptr;
   std::string shown_;  ///< the current file, for messages
   std::vector<std::string> seen_;
@@ -166,8 +180,9 @@ bool file_has_changed(const loaded_plugin& plugin) {
 
 std::vector<loaded_plugin> load_plugins(const std::vector<config::plugin_entry>& wanted,
                                         const std::string& base, const search_path& where,
-                                        sdk::catalog& types, config::report& errors) {
-  loader all{base, where, types, errors};
+                                        sdk::catalog& types, config::report& errors,
+                                        const std::vector<loaded_plugin>* running) {
+  loader all{base, where, types, errors, running};
   for (const auto& entry : wanted)
     all.load(entry);
   return std::move(all).take();

@@ -156,8 +156,8 @@ void recipe_actor::take_options(const option_values& options) {
   max_calls_per_session_ = static_cast<std::size_t>(options.integer("max_calls_per_session"));
   max_decisions_ = static_cast<std::size_t>(options.integer("max_decisions"));
   max_mount_bytes_ = options.bytes("max_mount_bytes");
-  if (client_ != 0) claim_mount();
   guarded(handler_kind::hook, "on_reconfigure", [&] { on_reconfigure(options); });
+  if (client_ != 0) claim_mount();
 }
 
 void recipe_actor::serving_changed(const role::broadcast::serving_changed& message) {

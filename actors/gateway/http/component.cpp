@@ -30,7 +30,8 @@ std::vector<option_spec> options() {
                            "for longest. Watches and waiting calls may use three quarters.")
           .counted_in("connections")
           .by_default(1024)
-          .between(1, 10'000),
+          .between(1, 10'000)
+          .reloadable(),
       option_spec::duration("request_timeout",
                             "A client that takes longer to send the head or the body of a request, "
                             "or to take an answer, is disconnected.")
@@ -44,7 +45,8 @@ std::vector<option_spec> options() {
                            "answer says so with \"truncated\".")
           .counted_in("entries")
           .by_default(1000)
-          .between(1, 100'000),
+          .between(1, 100'000)
+          .reloadable(),
       option_spec::boolean("api", "Serve the JSON API below /v1, through which callers read and "
                                   "write znodes and call recipes. It needs a gateway.rpc.")
           .by_default(false),
@@ -54,7 +56,8 @@ std::vector<option_spec> options() {
           .by_default(std::vector<std::string>{}),
       option_spec::bytes("max_body_bytes", "Largest body of a request to the API.")
           .by_default(2 << 20)
-          .between(1 << 10, 64 << 20),
+          .between(1 << 10, 64 << 20)
+          .reloadable(),
       option_spec::bytes("max_held_bytes",
                          "Memory of the API: half for request bodies, which wait for room, and "
                          "half for unsent output, whose slowest readers are disconnected. If left "
@@ -65,7 +68,8 @@ std::vector<option_spec> options() {
       option_spec::bytes("max_data_bytes", "Largest data of one znode that the API writes.")
           .must_agree()
           .by_default(0xfffff)
-          .between(1 << 10, 32 << 20)};
+          .between(1 << 10, 32 << 20)
+          .reloadable()};
 }
 
 sdk::declarations declare_http(const sdk::option_values& values, server_id /*self*/) {

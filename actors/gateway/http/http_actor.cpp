@@ -4,9 +4,11 @@
 #include <chrono>
 #include <utility>
 
+#include <troupe/roles/reload.hpp>
 #include <troupe/sdk/available_memory.hpp>
 #include <troupe/sdk/gateway_auditor.hpp>
 #include <troupe/sdk/log.hpp>
+#include <troupe/sdk/reconfigure.hpp>
 #include <troupe/sdk/sockets.hpp>
 
 namespace troupe::http {
@@ -99,6 +101,8 @@ caf::behavior http_actor::make_behavior() {
         clients_.erase(m.number);
         finish_if_silent();
       },
+      [this](const sdk::reconfigure& m) { take_options(m.options); },
+      [this](const role::reload::mount_removed& m) { api_->recipes.remove(m.component); },
       [this](const listening_failed& m) { fail(m.reason); },
       [this](const role::component::start&) { start(); },
       [this](const role::component::stop&) { stop(); },
@@ -153,11 +157,29 @@ void http_actor::start() {
     host_calls host{
         role::api::host{recipes_.pointer()}, self<role::api::client>(), {number_, first}};
     api_.emplace(*api_settings_, ports_, std::move(host), access_.bearer_challenge(), *metrics_);
+    role::reload::actor{overview_.pointer()}.send(
+        role::reload::subscribe{number_, self<role::reload::listener>()});
   }
   if (broadcast_) {
     broadcast_.send(role::broadcast::attach{self<role::broadcast::listener>()});
   }
   listen();
+}
+
+void http_actor::take_options(const sdk::option_values& options) {
+  access_control changed{options, audit_};
+  if (changed.admins() != access_.admins())
+    role::api::host{recipes_.pointer()}.send(role::api::set_admins{changed.admins()});
+  // The file was valid a moment ago. Keeping the old tokens could keep a revoked one.
+  if (auto error = changed.load_tokens(ports_.disk)) return fail(std::move(error->message));
+  access_ = std::move(changed);
+  most_clients_ = static_cast<std::size_t>(options.integer("max_connections"));
+  most_entries_ = static_cast<std::size_t>(options.integer("max_list_entries"));
+  if (!api_) return;
+  const auto settings = api_settings_of(options, ports_.disk);
+  api_->settings.limits = settings->limits;
+  api_->settings.max_waiting = settings->max_waiting;
+  api_->bearer_challenge = access_.bearer_challenge();
 }
 
 void http_actor::stop() {

@@ -66,6 +66,7 @@ private:
   void make_server();
   void start();
   void stop();
+  void take_options(const sdk::option_values& options);
   void finish_if_silent();
   void listen();
   void log_console_address() const;
@@ -108,9 +109,9 @@ private:
   sdk::ports& ports_;
   const std::string component_;
   const sdk::address address_;
-  const std::size_t most_clients_;
+  std::size_t most_clients_;
   const nanoseconds request_timeout_, idle_timeout_;
-  const std::size_t most_entries_;
+  std::size_t most_entries_;
   const std::uint64_t file_limit_;
   const std::optional<api_settings> api_settings_;  ///< Empty unless the option `api` is set.
   /// Exists from the start to the exit, if the API is switched on. It outlives `clients_`.

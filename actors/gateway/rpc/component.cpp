@@ -34,13 +34,15 @@ std::vector<option_spec> refusals() {
           option_spec::integer("max_batch_operations", "Operations in one submit, multi or page.")
               .counted_in("operations")
               .by_default(4096)
-              .between(1, 1'000'000),
+              .between(1, 1'000'000)
+              .reloadable(),
           option_spec::bytes("max_data_bytes",
                              "Largest data of one znode that is taken here. Clients of ZooKeeper's "
                              "protocol cannot read more than their own limit, mostly 1 MiB.")
               .must_agree()
               .by_default(0xfffff)
-              .between(kib, 32 * mib),
+              .between(kib, 32 * mib)
+              .reloadable(),
           option_spec::bytes("max_reply_bytes",
                              "Largest reply, and largest initial contents of a stream. A reply "
                              "never exceeds 60MiB, so that Cap'n Proto clients can read it.")
@@ -49,12 +51,14 @@ std::vector<option_spec> refusals() {
           option_spec::integer("max_sessions_per_connection", "Sessions in one connection.")
               .counted_in("sessions")
               .by_default(64)
-              .between(1, 100'000),
+              .between(1, 100'000)
+              .reloadable(),
           option_spec::integer("max_streams_per_connection",
                                "Streams of changes that one connection may follow.")
               .counted_in("streams")
               .by_default(64)
-              .between(1, 100'000)};
+              .between(1, 100'000)
+              .reloadable()};
 }
 
 /// What holds a client up, or ends its connection.
@@ -64,38 +68,45 @@ std::vector<option_spec> bounds() {
                            "Connections at a time; 0 for as many as there are file descriptors.")
           .counted_in("connections")
           .by_default(0)
-          .between(0, 1'000'000),
+          .between(0, 1'000'000)
+          .reloadable(),
       option_spec::integer("max_connections_per_address",
                            "Connections at a time from one address; 0 for no such limit.")
           .counted_in("connections")
           .by_default(0)
-          .between(0, 1'000'000),
+          .between(0, 1'000'000)
+          .reloadable(),
       option_spec::integer("max_open_calls",
                            "Calls of a connection that are not answered, or that the client has "
                            "not finished; more end it.")
           .counted_in("calls")
           .by_default(4096)
-          .between(16, 1'000'000),
+          .between(16, 1'000'000)
+          .reloadable(),
       option_spec::integer("max_outstanding_operations",
                            "Operations of a connection without an outcome from which on it is not "
                            "read, until it is below half of it.")
           .counted_in("operations")
           .by_default(16384)
-          .between(2, 10'000'000),
+          .between(2, 10'000'000)
+          .reloadable(),
       option_spec::bytes("max_outstanding_bytes",
                          "Bytes of a connection's calls from which on it is not read.")
           .by_default(16 * mib)
-          .between(kib, 1024 * mib),
+          .between(kib, 1024 * mib)
+          .reloadable(),
       option_spec::bytes("max_unsent_bytes",
                          "Bytes that a connection has not taken yet from which on it is not read, "
                          "and gets no further answers.")
           .by_default(4 * mib)
-          .between(kib, 1024 * mib),
+          .between(kib, 1024 * mib)
+          .reloadable(),
       option_spec::bytes("max_unsent_event_bytes",
                          "Bytes of events that a client has not taken yet from which on the "
                          "connection ends.")
           .by_default(32 * mib)
-          .between(kib, 4096 * mib),
+          .between(kib, 4096 * mib)
+          .reloadable(),
       option_spec::bytes("max_untaken_stream_bytes",
                          "Bytes of changes that the receiver of one stream has not taken yet from "
                          "which on the stream waits; the tree keeps what comes meanwhile, as far "
@@ -109,7 +120,8 @@ std::vector<option_spec> bounds() {
                          "memory, from 32MiB to 512MiB.")
           .not_required()
           .for_example("512MiB")
-          .between(mib, 1024 * 1024 * mib),
+          .between(mib, 1024 * 1024 * mib)
+          .reloadable(),
       option_spec::duration("handshake_timeout",
                             "A connection without a session is closed after this time.")
           .by_default(10s)
@@ -131,7 +143,8 @@ std::vector<option_spec> options() {
                                   "super:BASE64(SHA1(\"super:password\")).")
                     .not_required()
                     .secret()
-                    .for_example("super:D/InIHSb7yEEbrWz8b9l71RjZJU="));
+                    .for_example("super:D/InIHSb7yEEbrWz8b9l71RjZJU=")
+                    .reloadable());
   sdk::add_login_options(all);
   all.push_back(
       option_spec::boolean("tcp_keepalive", "Let the kernel probe silent connections as well.")

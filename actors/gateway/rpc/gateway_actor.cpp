@@ -7,6 +7,7 @@
 
 #include <troupe/sdk/log.hpp>
 #include <troupe/sdk/login_options.hpp>
+#include <troupe/sdk/reconfigure.hpp>
 #include <troupe/sdk/sockets.hpp>
 
 #include "actors/gateway/sessions/held_bytes.hpp"
@@ -28,8 +29,8 @@ constexpr std::size_t most_read_bytes = 64 * 1024;
 /// Cap'n Proto readers accept messages of 64 MiB. The rest is for errors and the results of writes.
 constexpr std::uint64_t max_readable_reply_bytes = 60 << 20;
 
-link_limits limits_of(const sdk::component_context& context, std::shared_ptr<sdk::auditor> audit) {
-  const auto& options = context.options;
+link_limits limits_of(const sdk::option_values& options, sdk::disk& disk,
+                      std::shared_ptr<sdk::auditor> audit) {
   link_limits limits;
   limits.audit = std::move(audit);
   limits.message_bytes = options.bytes("max_message_bytes");
@@ -45,7 +46,7 @@ link_limits limits_of(const sdk::component_context& context, std::shared_ptr<sdk
   limits.outstanding_bytes = options.bytes("max_outstanding_bytes");
   limits.unsent_bytes = options.bytes("max_unsent_bytes");
   limits.unsent_event_bytes = options.bytes("max_unsent_event_bytes");
-  limits.held_bytes = gateways::max_held_bytes_of(context);
+  limits.held_bytes = gateways::max_held_bytes_of(options, disk);
   limits.handshake_timeout = options.duration("handshake_timeout");
   if (options.has("super_digest")) limits.super_digest = options.text("super_digest");
   limits.logins = sdk::login_policy_of(options);
@@ -68,7 +69,8 @@ gateway_actor::gateway_actor(caf::actor_config& config, sdk::reactor_unit& home,
       max_connections_(static_cast<std::size_t>(context.options.integer("max_connections"))),
       max_connections_per_address_(
           static_cast<std::size_t>(context.options.integer("max_connections_per_address"))),
-      audit_(sdk::gateway_auditor::create(context)), limits_(limits_of(context, audit_)),
+      audit_(sdk::gateway_auditor::create(context)),
+      limits_(limits_of(context.options, ports_.disk, audit_)),
       // Requests are slower than one a nanosecond, so a restarted gateway, which has the same lane,
       // never takes an outcome of its predecessor for one of its own.
       desk_({context.number, limits_.reply_bytes, limits_.stream_bytes,
@@ -131,6 +133,9 @@ caf::behavior gateway_actor::make_behavior() {
       [this](const role::api::changes_sent& m) { api_.on(m); },
       [this](const role::members::document& m) { session_admin_.on(m); },
       [this](const role::usage::report& m) { session_admin_.on(m); },
+      [this](role::reload::finished& m) { reloads_.on(m); },
+      [this](const role::reload::mount_removed& m) { unmounted(m.mount); },
+      [this](const sdk::reconfigure& m) { take_options(m.options); },
       [this](const recipes_again&) { recipes_->retry(); },
       [this](role::recipe::answered& m) { recipes_->on(m); },
       [this](const listening_failed& m) { fail(m.reason); },
@@ -150,6 +155,7 @@ void gateway_actor::on_exit() {
   api_.abort_all("the gateway has stopped");
   backups_.stop();
   session_admin_.stop();
+  reloads_.stop();
   recipes_->close();
   pacer_.reset();
   stream_slice_.reset();
@@ -163,6 +169,9 @@ void gateway_actor::start() {
   sessions_.send(role::session::attach_lane{number_, self<role::session::lane>()});
   broadcast_.send(role::broadcast::attach{self<role::broadcast::listener>()});
   failures_.send(role::failures::subscribe{number_, self<role::failures::listener>()});
+  const role::reload::actor reloader{failures_.pointer()};
+  reloader.send(role::reload::subscribe{number_, self<role::reload::listener>()});
+  reloads_.start(reloader, self<role::reload::asker>());
   backups_.start(self<role::backup::client>(),
                  role::backup::receiver<role::backup::open>(tree_.pointer()));
   // Also without recipes: members that have some must hear that this one has none.
@@ -181,6 +190,14 @@ void gateway_actor::stop() {
     one->drain();
   quorum_probe_.start(broadcast_, self<role::broadcast::asker>());
   schedule_turn();
+}
+
+void gateway_actor::take_options(const sdk::option_values& options) {
+  limits_ = limits_of(options, ports_.disk, audit_);
+  max_connections_ = static_cast<std::size_t>(options.integer("max_connections"));
+  max_connections_per_address_ =
+      static_cast<std::size_t>(options.integer("max_connections_per_address"));
+  all_links_changed();  // A paused link may be below its limits now.
 }
 
 void gateway_actor::serving_changed(const role::broadcast::serving_changed& message) {

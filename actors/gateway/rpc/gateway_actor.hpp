@@ -30,6 +30,7 @@
 #include "actors/gateway/rpc/gateway_metrics.hpp"
 #include "actors/gateway/rpc/link.hpp"
 #include "actors/gateway/rpc/recipe_desk.hpp"
+#include "actors/gateway/rpc/reload_relay.hpp"
 #include "actors/gateway/sessions/quorum_probe.hpp"
 #include "actors/gateway/sessions/turn_sender.hpp"
 
@@ -63,6 +64,7 @@ public:
 private:
   void start();
   void stop();
+  void take_options(const sdk::option_values& options);
   void turn_clients_away();
   void ask_why_not_serving();
   void inspected(const role::broadcast::inspection& message);
@@ -84,6 +86,7 @@ private:
   }
   backup_service* backups() override { return &backups_; }
   session_admin* administration() override { return &session_admin_; }
+  reload_relay* reloads() override { return &reloads_; }
   sdk::pacer* result_pacer() override { return &*pacer_; }
 
   void schedule_turn();
@@ -105,6 +108,7 @@ private:
   [[nodiscard]] recipe_desk::actor recipe_surroundings();
   void attach_to_peers();
   void mounted(const role::recipe::mounted& message);
+  void unmounted(const std::string& mount);
   void find_leader();
   void all_links_changed();
   void leader_told(const role::broadcast::inspection& message);
@@ -128,15 +132,16 @@ private:
   const bool accepts_connections_;
   const std::string component_;
   const std::uint64_t file_limit_;
-  const std::size_t max_connections_;
-  const std::size_t max_connections_per_address_;
+  std::size_t max_connections_;
+  std::size_t max_connections_per_address_;
   const std::shared_ptr<sdk::gateway_auditor> audit_;  ///< Null without an audit log.
-  const link_limits limits_;
+  link_limits limits_;
 
   desk desk_;
   std::shared_ptr<recipe_desk> recipes_ = std::make_shared<recipe_desk>(recipe_surroundings());
   session_admin session_admin_{desk_, limits_, ports_.clock, [this] { request_usage(); },
                                [this] { request_members(); }};
+  reload_relay reloads_{session_admin_, limits_};
   api_host api_{desk_, *recipes_, limits_, session_admin_};
   backup_relay backups_{desk_, limits_,
                         static_cast<std::uint64_t>(ports_.clock.now().since_start.count())};

@@ -47,6 +47,12 @@ void gateway_actor::mounted(const role::recipe::mounted& message) {
   attach_to_peers();
 }
 
+void gateway_actor::unmounted(const std::string& mount) {
+  const auto era = recipes_->era();
+  recipes_->unmount(mount);
+  if (recipes_->era() != era) all_links_changed();
+}
+
 void gateway_actor::all_links_changed() {
   for (const auto& [number, one] : links_)
     link_changed(*one);

@@ -22,6 +22,7 @@ namespace troupe::rpc {
 
 class backup_service;
 class link;
+class reload_relay;
 class session_admin;
 
 /// Whom a link tells that it has something to do in the next turn. Called from the event loop; a
@@ -42,6 +43,8 @@ public:
   virtual backup_service* backups() { return nullptr; }
   /// Null if the owner does not serve `Session.top`.
   virtual session_admin* administration() { return nullptr; }
+  /// Null if the owner does not serve `Coordination.reload`.
+  virtual reload_relay* reloads() { return nullptr; }
   /// Paces the large results of recipe calls. Null if they are sent at once.
   virtual sdk::pacer* result_pacer() { return nullptr; }
 
@@ -80,7 +83,7 @@ public:
   /// see it.
   virtual void end(std::string why, bool warn) = 0;
   /// For a connection that came while the server does not serve: answers a first call of `hello`
-  /// with `waiting_for`, and then ends with the reason of `leader_wait`.
+  /// with `waiting_for`, or one of `reload`, and then ends with the reason of `leader_wait`.
   virtual void turn_away(const std::string& waiting_for) = 0;
   /// Takes no more calls; ends when those taken are answered.
   virtual void drain() = 0;

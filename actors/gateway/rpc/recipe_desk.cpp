@@ -269,15 +269,30 @@ std::vector<role::recipe::mounted> recipe_desk::mounts() const {
 }
 
 void recipe_desk::on(const role::recipe::mounted& message) {
-  failed_.started(message.mount);
-  if (mounts_.contains(message.mount)) ++era_;
+  forget_instance(message.mount);
   mounts_[message.mount] = {message.recipe, around_.random(),   message.component,   message.type,
                             message.schema, message.interfaces, message.console_page,
                             message.uses_retry_store};
   // One that was made anew knows nothing of the calls before.
+  repeat_calls(message.mount);
+}
+
+void recipe_desk::unmount(const std::string& mount) {
+  forget_instance(mount);
+  repeat_calls(mount);
+}
+
+void recipe_desk::forget_instance(const std::string& mount) {
+  failed_.started(mount);
+  const auto former = mounts_.extract(mount);
+  // A new era ends every connection that has a capability, also one of another recipe.
+  if (former && former.mapped().gave_capabilities && leads_) ++era_;
+}
+
+void recipe_desk::repeat_calls(const std::string& mount) {
   std::vector<std::uint64_t> lost;
   for (const auto& [number, one] : guests_)
-    if (one.mount == message.mount) lost.push_back(number);
+    if (one.mount == mount) lost.push_back(number);
   for (const auto number : lost) {
     role::recipe::answered again;
     again.call = number;
@@ -286,7 +301,7 @@ void recipe_desk::on(const role::recipe::mounted& message) {
   }
   for (auto one = calls_.begin(); one != calls_.end();) {
     const auto next = std::next(one);
-    if (one->second.mount == message.mount && one->second.where == place::here) {
+    if (one->second.mount == mount && one->second.where == place::here) {
       leave(one->second);
       one->second.is_release ? lose(one) : route(one);
     }
@@ -306,7 +321,9 @@ void recipe_desk::on(role::recipe::answered& message) {
   }
   const auto found = calls_.find(message.call);
   if (found == calls_.end() || found->second.where != place::here) return;
-  finish(found, std::move(message), mounts_.at(found->second.mount).generation);
+  auto& giver = mounts_.at(found->second.mount);
+  if (!message.capabilities.empty()) giver.gave_capabilities = true;
+  finish(found, std::move(message), giver.generation);
 }
 
 void recipe_desk::finish(calls::iterator found, role::recipe::answered&& with,

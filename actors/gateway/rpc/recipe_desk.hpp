@@ -88,6 +88,8 @@ public:
 
   // --------------------------------------------------------- from other rooms
   void on(const role::recipe::mounted& message);
+  /// A reload has removed the recipe. Its open calls fail as new ones do.
+  void unmount(const std::string& mount);
   void on(role::recipe::answered& message);
   /// Everything up to here is in this server's tree, and its events were told: answers that show
   /// more wait for that, so that a client which reads next sees what it was told.
@@ -119,6 +121,7 @@ private:
     std::vector<std::uint64_t> interfaces = {};
     blob console_page = {};
     bool uses_retry_store = false;
+    bool gave_capabilities = false;  ///< To clients of this gateway.
   };
   enum class place : std::uint8_t { nowhere, here, elsewhere };
   /// Of a client of this gateway. A release is a call without a method.
@@ -149,6 +152,8 @@ private:
   // Calls of own clients.
   void route(calls::iterator one);
   void route_all(place lost);
+  void forget_instance(const std::string& mount);
+  void repeat_calls(const std::string& mount);
   void leave(own_call& one);
   void abandon(own_call& one);
   void refuse_answer(role::recipe::answered& message, const std::string& mount);

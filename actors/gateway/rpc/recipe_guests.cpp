@@ -26,7 +26,9 @@ std::optional<role::recipe::answered> recipe_desk::refusal(const std::string& mo
   const auto found = mounts_.find(mount);
   if (found == mounts_.end())
     return refused(error_code::no_node,
-                   "nothing is mounted at " + mount + " on the server that leads");
+                   "nothing is mounted at " + mount +
+                       " on the server that leads; if the recipe is new, add it to the deployment "
+                       "file of every member, and run `troupe reload` on each");
   if (target.number != 0 && target.generation != found->second.generation)
     return refused(error_code::operation_timeout,
                    "the capability was given by a recipe that has begun anew; make the call that "

@@ -67,14 +67,20 @@ void session_admin::execute(role::api::manage_sessions action, identities caller
   // It reads no ACL, so it also works without a leader.
   if (action.what == session_task::member_reports)
     return member_reports({action, std::move(caller), std::move(done), false});
+  authorize(gateways::admin_action::control_session, caller,
+            [this, action, caller, done = std::move(done)](bool privileged) {
+              run({action, caller, done, privileged});
+            });
+}
+
+void session_admin::authorize(gateways::admin_action action, const identities& caller,
+                              std::function<void(bool)> decided) {
   using gateways::admin_access;
-  const auto access = desk_.policy().decide(gateways::admin_action::control_session, caller);
-  task request{action, std::move(caller), std::move(done), access == admin_access::granted};
-  if (access != admin_access::if_root_is_open) return run(request);
-  submit(request.caller, {}, {local_read(get_acl_op{"/"})},
-         [this, request](std::vector<outcome>& outcomes) mutable {
-           request.privileged = is_open_to_everybody(outcomes.front());
-           run(request);
+  const auto access = desk_.policy().decide(action, caller);
+  if (access != admin_access::if_root_is_open) return decided(access == admin_access::granted);
+  submit(caller, {}, {local_read(get_acl_op{"/"})},
+         [decided = std::move(decided)](std::vector<outcome>& outcomes) {
+           decided(is_open_to_everybody(outcomes.front()));
          });
 }
 

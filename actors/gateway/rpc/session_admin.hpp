@@ -31,6 +31,10 @@ public:
 
   /// Calls `done` once, perhaps before it returns; never if the desk releases the API's link first.
   void execute(role::api::manage_sessions action, identities caller, completion done);
+  /// Decides about an action that has the rule of `control_session`. It reads the local tree, so it
+  /// needs no quorum. `decided` is called as the `done` of `execute` is.
+  void authorize(gateways::admin_action action, const identities& caller,
+                 std::function<void(bool)> decided);
   void on(const role::usage::report& report);
   void on(const role::members::document& document);
   /// Drops the requests that wait for a report.

@@ -38,35 +38,41 @@ std::vector<option_spec> limits() {
                            "Connections at a time; 0 for as many as there are file descriptors.")
           .counted_in("connections")
           .by_default(0)
-          .between(0, 1'000'000),
+          .between(0, 1'000'000)
+          .reloadable(),
       option_spec::integer("max_connections_per_address",
                            "Connections at a time from one address; 0 for no such limit. ZooKeeper "
                            "has 60, which surprises clients behind one address more often than it "
                            "protects the server.")
           .counted_in("connections")
           .by_default(0)
-          .between(0, 1'000'000),
+          .between(0, 1'000'000)
+          .reloadable(),
       option_spec::integer(
           "max_outstanding_requests",
           "Unanswered requests of a connection from which on it is not read, until "
           "it is below half of it.")
           .counted_in("requests")
           .by_default(1000)
-          .between(2, 1'000'000),
+          .between(2, 1'000'000)
+          .reloadable(),
       option_spec::bytes(
           "max_outstanding_bytes",
           "Bytes of a connection's unanswered requests from which on it is not read.")
           .by_default(16 * mib)
-          .between(kib, 1024 * mib),
+          .between(kib, 1024 * mib)
+          .reloadable(),
       option_spec::bytes("max_unsent_bytes",
                          "Bytes that a connection has not taken yet from which on it is not read.")
           .by_default(4 * mib)
-          .between(kib, 1024 * mib),
+          .between(kib, 1024 * mib)
+          .reloadable(),
       option_spec::bytes("max_unsent_event_bytes",
                          "Bytes that a connection has not taken yet from which on an event for it "
                          "ends it, because it does not read its events.")
           .by_default(32 * mib)
-          .between(kib, 4096 * mib),
+          .between(kib, 4096 * mib)
+          .reloadable(),
       option_spec::bytes("max_held_bytes",
                          "Bytes that all connections together may hold: unanswered requests, "
                          "replies and events that were not taken, halves of packets. From half of "
@@ -75,7 +81,8 @@ std::vector<option_spec> limits() {
                          "memory, from 32MiB to 512MiB.")
           .not_required()
           .for_example("512MiB")
-          .between(mib, 1024 * 1024 * mib),
+          .between(mib, 1024 * 1024 * mib)
+          .reloadable(),
       option_spec::duration("handshake_timeout",
                             "A connection without a session, or with an unanswered four-letter "
                             "word, is closed after this time.")
@@ -102,7 +109,8 @@ std::vector<option_spec> options() {
                                   "super:BASE64(SHA1(\"super:password\")).")
                     .not_required()
                     .secret()
-                    .for_example("super:D/InIHSb7yEEbrWz8b9l71RjZJU="));
+                    .for_example("super:D/InIHSb7yEEbrWz8b9l71RjZJU=")
+                    .reloadable());
   sdk::add_login_options(all);
   add_sasl_options(all);
   all.push_back(option_spec::boolean("read_only_mode",

@@ -6,6 +6,7 @@
 
 #include <troupe/sdk/log.hpp>
 #include <troupe/sdk/login_options.hpp>
+#include <troupe/sdk/reconfigure.hpp>
 #include <troupe/sdk/sockets.hpp>
 
 #include "actors/gateway/sessions/held_bytes.hpp"
@@ -69,6 +70,16 @@ gateway_settings gateway_actor::settings_of(sdk::component_context& context) {
   const auto& options = context.options;
   gateway_settings settings;
   settings.lane = context.number;
+  read_limits(options, settings);
+  settings.four_letter_words = options.list("four_letter_words");
+  if (options.boolean("read_only_mode")) settings.read_only_secret = ports_.entropy.secret(32);
+  settings.version = full_version(context.deployment.version);
+  settings.environment = [version = settings.version] { return environment_of_process(version); };
+  settings.open_and_most_files = open_and_most_files;
+  return settings;
+}
+
+void gateway_actor::read_limits(const sdk::option_values& options, gateway_settings& settings) {
   settings.limits.audit = audit_.get();
   settings.limits.packet_bytes = options.bytes("max_packet_bytes");
   settings.limits.outstanding_requests =
@@ -76,25 +87,31 @@ gateway_settings gateway_actor::settings_of(sdk::component_context& context) {
   settings.limits.outstanding_bytes = options.bytes("max_outstanding_bytes");
   settings.limits.unsent_bytes = options.bytes("max_unsent_bytes");
   settings.limits.unsent_event_bytes = options.bytes("max_unsent_event_bytes");
-  settings.limits.held_bytes = gateways::max_held_bytes_of(context);
+  settings.limits.held_bytes = gateways::max_held_bytes_of(options, ports_.disk);
   settings.limits.handshake_timeout = options.duration("handshake_timeout");
   if (options.has("super_digest")) settings.limits.super_digest = options.text("super_digest");
   settings.limits.logins = sdk::login_policy_of(options);
-  settings.limits.offers_sasl = sasl_ != nullptr;
+  settings.limits.offers_sasl = sasl_settings_of(options).has_value();
   settings.max_connections = static_cast<std::size_t>(options.integer("max_connections"));
   settings.max_connections_per_address =
       static_cast<std::size_t>(options.integer("max_connections_per_address"));
-  settings.four_letter_words = options.list("four_letter_words");
-  if (options.boolean("read_only_mode")) settings.read_only_secret = ports_.entropy.secret(32);
-  settings.version = full_version(context.deployment.version);
-  settings.environment = [version = settings.version] { return environment_of_process(version); };
   settings.configuration = [this, most = options.integer("max_connections_per_address")] {
     auto values = configuration();
     values.emplace_back("maxClientCnxns", std::to_string(most));
     return values;
   };
-  settings.open_and_most_files = open_and_most_files;
-  return settings;
+}
+
+void gateway_actor::take_options(const sdk::option_values& options) {
+  // A service stays when SASL is switched off, because logins may be waiting for it.
+  if (!sasl_)
+    sasl_ = sasl_service::create(options, ports_);
+  else if (auto changed = sasl_settings_of(options))
+    sasl_->use(*std::move(changed));
+  auto settings = board_.settings();
+  read_limits(options, settings);
+  board_.use(std::move(settings));
+  schedule_turn();
 }
 
 named_values gateway_actor::configuration() const {
@@ -136,6 +153,7 @@ caf::behavior gateway_actor::make_behavior() {
         take(m);
       },
       [this](role::admin::command& m) { take(m); },
+      [this](const sdk::reconfigure& m) { take_options(m.options); },
       [this](const listening_failed& m) { fail(m.reason); },
       [this](const role::component::start&) { start(); },
       [this](const role::component::stop&) { stop(); },

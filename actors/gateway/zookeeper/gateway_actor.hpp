@@ -55,6 +55,8 @@ public:
 
 private:
   gateway_settings settings_of(sdk::component_context& context);
+  void read_limits(const sdk::option_values& options, gateway_settings& settings);
+  void take_options(const sdk::option_values& options);
   [[nodiscard]] named_values configuration() const;
 
   void start();

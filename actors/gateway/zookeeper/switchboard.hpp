@@ -69,6 +69,10 @@ public:
   switchboard(gateway_settings settings, std::uint64_t first_number, monotonic_time now,
               wall_time wall);
 
+  [[nodiscard]] const gateway_settings& settings() const noexcept { return settings_; }
+  /// Applies other limits, also to the open connections. None is closed for their number.
+  void use(gateway_settings changed) { settings_ = std::move(changed); }
+
   /// Why a connection from `address` cannot be taken, naming the limit; nothing if it can.
   [[nodiscard]] std::optional<refusal> refuses(const std::string& address) const;
   void refused() noexcept { ++counters_.connections_refused; }
@@ -205,7 +209,7 @@ private:
   [[nodiscard]] document admin_answer(const question& asked, bounded& room) const;
   [[nodiscard]] document dump_document(const question& asked, bounded& room) const;
 
-  const gateway_settings settings_;
+  gateway_settings settings_;
   const word_list words_;
   gateways::session_core core_;
   monotonic_time now_;

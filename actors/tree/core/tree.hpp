@@ -39,6 +39,15 @@ public:
   tree(const tree&) = delete;
   tree& operator=(const tree&) = delete;
 
+  /// Takes the limits from `changed`. Data that is beyond a lowered limit stays.
+  void set_limits(const tree_options& changed) {
+    options_.max_bytes = changed.max_bytes;
+    options_.max_retry_bytes = changed.max_retry_bytes;
+    options_.decision_accesses = changed.decision_accesses;
+    options_.enforce_quota = changed.enforce_quota;
+    state_.retries().set_max_bytes(changed.max_retry_bytes);
+    preparer_.budget().set_limit(changed.max_bytes);
+  }
   /// Outcomes with an origin of this server and start are ours to answer.
   void set_server(server_id server, std::uint32_t start);
 
@@ -116,7 +125,7 @@ private:
   void write_resolved(const origin& from);
   void run_now(std::uint32_t lane, const read_request& request);
 
-  const tree_options options_;
+  tree_options options_;
   state state_;
   watch_table watches_;
   watch_table nobody_;  ///< who watches while history is replayed

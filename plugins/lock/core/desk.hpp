@@ -67,6 +67,8 @@ public:
   };
 
   explicit desk(mount_rules rules) : rules_(std::move(rules)) {}
+  /// Only the limits may differ from those of the present rules.
+  void use(mount_rules rules) { rules_ = std::move(rules); }
 
   /// New calls; numbers grow. Each is answered once, unless it is forgotten.
   void acquire(call_number call, acquire_ask ask);
@@ -192,7 +194,7 @@ private:
   void break_ring(const std::string& path, call_number newcomer = 0);
   void stay(call_number number);
 
-  const mount_rules rules_;
+  mount_rules rules_;
   effects effects_;
   std::map<call_number, call> calls_;
   std::map<std::string, watched> locks_;                  ///< by path

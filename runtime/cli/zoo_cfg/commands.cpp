@@ -41,7 +41,7 @@ compose::load_result load_contents(const deployment_request& request, const std:
   if (!translated) return {std::nullopt, report.errors().text()};
   return compose::load_tree(request.path, std::move(translated->deployment), report.errors(),
                             request.settings, around.variables, around.types, request.plugin_path,
-                            compose::named_files::check);
+                            compose::named_files::check, request.running);
 }
 
 /// Creates the files that do not yet exist with the same contents.

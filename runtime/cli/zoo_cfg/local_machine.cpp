@@ -6,6 +6,8 @@
 #include <cerrno>
 #include <filesystem>
 #include <fstream>
+#include <map>
+#include <mutex>
 #include <system_error>
 #include <utility>
 
@@ -60,12 +62,19 @@ bool local_machine::is_dual_stack() const {
 std::string local_machine::add_secret_file(const std::string& name, const std::string& contents) {
   secrets_[name] = contents;
   if (secrets_dir_) return absolute(*secrets_dir_ + '/' + name);
-  // The descriptor stays open, because the server reads the file again while it runs.
+  // The descriptor stays open, because the server reads the file again while it runs. A reload gets
+  // the same path for the same contents, and so finds no change.
+  static std::mutex mutex;
+  static std::map<std::pair<std::string, std::string>, std::string> paths;
+  const std::lock_guard lock{mutex};
+  auto& path = paths[{name, contents}];
+  if (!path.empty()) return path;
   const int descriptor = ::memfd_create(name.c_str(), MFD_CLOEXEC);
   if (descriptor < 0 || ::write(descriptor, contents.data(), contents.size()) !=
                             static_cast<ssize_t>(contents.size()))
     throw std::system_error(errno, std::generic_category(), "cannot keep " + name + " in memory");
-  return "/proc/self/fd/" + std::to_string(descriptor);
+  path = "/proc/self/fd/" + std::to_string(descriptor);
+  return path;
 }
 
 }  // namespace troupe::cli::zoo_cfg

@@ -77,11 +77,6 @@ server_facts facts_of(api::ServerFacts::Reader from) {
           std::move(mounts)};
 }
 
-void put(api::Credential::Builder into, const credential& from) {
-  into.setScheme(from.scheme.c_str());
-  into.setSecret(bytes_of(from.secret));
-}
-
 using opening = std::variant<granted_session, problem>;
 
 /// Sends a request whose results are `refused` and `json`.
@@ -110,7 +105,7 @@ public:
       request.setDiagnose(true);
       auto credentials = request.initCredentials(static_cast<unsigned>(options.credentials.size()));
       for (unsigned i = 0; i < credentials.size(); ++i)
-        put(credentials[i], options.credentials[i]);
+        encode(credentials[i], options.credentials[i]);
     }
     return request.send().then([](auto&& response) {
       auto facts = facts_of(response.getServer());
@@ -156,7 +151,7 @@ public:
   }
   kj::Promise<problem> authenticate(const credential& who) override {
     auto request = session_.authenticateRequest();
-    put(request.initCredential(), who);
+    encode(request.initCredential(), who);
     return request.send().then([](auto&& response) {
       return response.hasRefused() ? decode(response.getRefused()) : problem{};
     });
@@ -216,7 +211,7 @@ private:
     into.setWatcher(kj::heap<watcher>(host_));
     auto credentials = into.initCredentials(static_cast<unsigned>(who.size()));
     for (unsigned i = 0; i < who.size(); ++i)
-      put(credentials[i], who[i]);
+      encode(credentials[i], who[i]);
   }
   opening take(api::Opening::Reader from) {
     if (from.isRefused()) return decode(from.getRefused());

@@ -282,4 +282,9 @@ void encode(builder into, const operation& what, const freshness& how_new,
 
 std::size_t size_of(const operation& what) { return std::visit(measure{}, what); }
 
+void encode(api::Credential::Builder into, const credential& from) {
+  into.setScheme(from.scheme.c_str());
+  into.setSecret(bytes_of(from.secret));
+}
+
 }  // namespace troupe::client::codec

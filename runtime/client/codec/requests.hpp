@@ -6,6 +6,7 @@
 #include <coordination.capnp.h>
 
 #include <troupe/client/operations.hpp>
+#include <troupe/client/session.hpp>
 
 namespace troupe::client::codec {
 
@@ -13,5 +14,6 @@ namespace troupe::client::codec {
 /// `request_id`: of a write that may be asked again; else zero.
 void encode(api::Operation::Builder into, const operation& what, const freshness& how_new,
             std::uint64_t request_id);
+void encode(api::Credential::Builder into, const credential& from);
 
 }  // namespace troupe::client::codec

@@ -426,6 +426,22 @@ TEST_CASE("recipe calls: an era ends with the epoch, and with a recipe that is m
   CHECK(second != first);
   m.desk.on(role::recipe::mounted{"/other", {}});
   CHECK(m.desk.era() == second);
+  m.desk.leader_is(std::nullopt, true);
+  role::recipe::answered lease{m.call("acquire"), error_code::ok, {}, {}, {1}};
+  m.desk.on(lease);
+  m.desk.on(role::recipe::mounted{"/other", {}});
+  m.desk.unmount("/other");
+  CHECK(m.desk.era() == second);  // That recipe has given no capability.
   m.desk.on(role::recipe::mounted{"/locks", {}});
   CHECK(m.desk.era() != second);
+}
+
+TEST_CASE("recipe calls: the open calls of a removed recipe fail") {
+  member m{1};
+  m.desk.leader_is(std::nullopt, true);
+  m.call("waits");
+  m.desk.unmount("/locks");
+  CHECK(m.answers == strings{std::to_string(static_cast<int>(error_code::no_node)) + " "});
+  CHECK(m.desk.open_calls() == 0);
+  CHECK(m.desk.mounts().empty());
 }

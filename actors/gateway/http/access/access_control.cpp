@@ -61,13 +61,15 @@ std::vector<sdk::option_spec> access_options() {
                             "hash, and then the SCHEME:ID that the token stands for. A relative "
                             "path starts at node.data_dir.")
               .not_required()
-              .for_example("/etc/troupe/tokens"),
+              .for_example("/etc/troupe/tokens")
+              .reloadable(),
           option_spec::list("admins",
                             "Identities, as SCHEME:ID, that may use /status, /commands and the "
                             "pages of recipes, and list sessions on the native port. If the list "
                             "is empty, every client may.")
               .by_default(std::vector<std::string>{})
-              .secret(),
+              .secret()
+              .reloadable(),
           option_spec::boolean("admin_routes", "Serve /status, /commands and the pages of recipes. "
                                                "Health, metrics and the API do not depend on it.")
               .by_default(true)};

@@ -62,9 +62,9 @@ public:
 private:
   void record_login(client_identity& client, const api_caller& caller, const char* method) const;
 
-  const std::string tokens_file_;  ///< Empty if the option is not set.
-  const bool serves_admin_routes_;
-  const std::shared_ptr<sdk::auditor> audit_;
+  std::string tokens_file_;  ///< Empty if the option is not set.
+  bool serves_admin_routes_;
+  std::shared_ptr<sdk::auditor> audit_;
   gateways::admin_policy policy_;
   token_table tokens_;
 };

@@ -54,13 +54,18 @@ bool recipe_catalog::lacks_component(const api_request& request) const {
 }
 
 void recipe_catalog::update(const std::vector<role::recipe::mounted>& mounts) {
+  // A list that crossed a removal has left a stale entry.
+  std::erase_if(components_, [&](const auto& known) {
+    return std::ranges::none_of(mounts, [&](const auto& recipe) {
+      return recipe.component == known.first && recipe.mount == known.second->mount;
+    });
+  });
   for (const auto& recipe : mounts) {
     // A recipe that has failed to start is listed without its schema.
     if (!recipe.recipe || components_.contains(recipe.component)) continue;
-    components_.emplace(recipe.component,
-                        entry{recipe.type, recipe.mount,
-                              sdk::recipe_schema::load(recipe.schema, recipe.interfaces),
-                              recipe.console_page, recipe.uses_retry_store});
+    components_[recipe.component] = std::make_shared<const entry>(
+        entry{recipe.type, recipe.mount, sdk::recipe_schema::load(recipe.schema, recipe.interfaces),
+              recipe.console_page, recipe.uses_retry_store});
   }
 }
 
@@ -83,7 +88,7 @@ api_plan recipe_catalog::plan_call(const api_request& request, std::uint64_t ran
                     "no running recipe is called '" + std::string{component} +
                         "'; /v1/recipes lists them, and /health names those that have failed"};
   }
-  const auto& recipe = found->second;
+  const auto& recipe = *found->second;
   if (!recipe.schema) throw api_error{501, "unimplemented", recipe.schema.error().message};
   const auto& schema = *recipe.schema;
   const auto lookup = schema.find(name);
@@ -114,10 +119,10 @@ api_plan recipe_catalog::plan_call(const api_request& request, std::uint64_t ran
                           method.has_options || recipe.uses_retry_store ? request_id : 0,
                           temporary_session,
                           recipe.uses_retry_store ? std::optional{scope} : std::nullopt},
-          [&schema, &method](const role::api::reply& reply) {
+          [owner = found->second, &schema, &method](const role::api::reply& reply) {
             api_response response;
             response.source = std::get<blob>(reply.value);
-            response.encode = [&schema, &method](const blob& message) {
+            response.encode = [owner, &schema, &method](const blob& message) {
               const auto results = schema.decode(method, message);
               if (!results) throw mapping_error(results.error());
               return *results + "\n";
@@ -130,8 +135,8 @@ api_plan recipe_catalog::plan_call(const api_request& request, std::uint64_t ran
 
 api_response recipe_catalog::console_page(const api_request& request) const {
   for (const auto& [component, recipe] : components_) {
-    if (recipe.console_page.size() > 0 && request.target.path == console_page_path(component))
-      return console_file(request, recipe.console_page.view(), javascript_type);
+    if (recipe->console_page.size() > 0 && request.target.path == console_page_path(component))
+      return console_file(request, recipe->console_page.view(), javascript_type);
   }
   throw api_error{404, "unknown_route", "no running recipe has this page; /v1/recipes lists them"};
 }
@@ -141,11 +146,11 @@ api_response recipe_catalog::listing() const {
   for (const auto& [component, recipe] : components_) {
     recipes.push_back(
         {{"component", component},
-         {"type", recipe.type},
-         {"mount", recipe.mount},
-         {"doc", recipe.schema ? recipe.schema->doc() : recipe.schema.error().message},
-         {"methods", json::parse(recipe.schema ? recipe.schema->methods_json() : "[]")}});
-    if (recipe.console_page.size() > 0) recipes.back()["page"] = console_page_path(component);
+         {"type", recipe->type},
+         {"mount", recipe->mount},
+         {"doc", recipe->schema ? recipe->schema->doc() : recipe->schema.error().message},
+         {"methods", json::parse(recipe->schema ? recipe->schema->methods_json() : "[]")}});
+    if (recipe->console_page.size() > 0) recipes.back()["page"] = console_page_path(component);
   }
   return json_response({{"recipes", std::move(recipes)}});
 }
@@ -154,7 +159,7 @@ api_response recipe_catalog::openapi() const {
   auto document = builtin_openapi();
   document["info"]["version"] = troupe::version;
   for (const auto& [component, recipe] : components_)
-    if (recipe.schema) document.update(json::parse(recipe.schema->openapi(component)), true);
+    if (recipe->schema) document.update(json::parse(recipe->schema->openapi(component)), true);
   return json_response(document);
 }
 

@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <map>
+#include <memory>
 #include <string>
 #include <vector>
 
@@ -12,14 +13,15 @@
 
 namespace troupe::http {
 
-/// Plans `/v1/recipes`, `/v1/openapi.json` and `/ui/pages`. It keeps the loaded schemas, which do
-/// not change while the process runs.
+/// Plans `/v1/recipes`, `/v1/openapi.json` and `/ui/pages`. It keeps the loaded schema of each
+/// recipe until a reload removes that recipe.
 class recipe_catalog {
 public:
   [[nodiscard]] static bool serves(const api_request& request);
   /// Whether `update` must come before `plan`, because the request names an unknown component.
   [[nodiscard]] bool lacks_component(const api_request& request) const;
   void update(const std::vector<role::recipe::mounted>& mounts);
+  void remove(const std::string& component) { components_.erase(component); }
 
   /// `random` becomes the request id of a call without an Idempotency-Key. The plan must not
   /// outlive the catalog or the request. Throws `api_error`.
@@ -39,7 +41,8 @@ private:
   [[nodiscard]] api_response listing() const;
   [[nodiscard]] api_response openapi() const;
 
-  std::map<std::string, entry, std::less<>> components_;
+  /// An open call shares the entry of its recipe.
+  std::map<std::string, std::shared_ptr<const entry>, std::less<>> components_;
 };
 
 }  // namespace troupe::http

@@ -9,6 +9,7 @@
 #include <troupe/version.hpp>
 
 #include "actors/gateway/rpc/codec/administer.hpp"
+#include "actors/gateway/rpc/codec/reload_server.hpp"
 #include "actors/gateway/rpc/codec/session_server.hpp"
 #include "actors/gateway/rpc/codec/values.hpp"
 
@@ -140,6 +141,17 @@ public:
     return kj::READY_NOW;
   }
 
+  kj::Promise<void> reload(ReloadContext context) override {
+    link_->live();
+    identity_set who{link_->address};
+    who.add_certificate(link_->certificate_subject);
+    if (auto why = log_in(context.getParams().getCredentials(), who)) {
+      put(context.getResults().initRefused(), *why, {});
+      return kj::READY_NOW;
+    }
+    return serve_reload(link_, who.current(), context);
+  }
+
 private:
   kj::Promise<void> add_reports(HelloContext context) {
     if (link_->administration == nullptr) return kj::READY_NOW;
@@ -229,11 +241,12 @@ private:
 
 }  // namespace
 
-bool is_hello(capnp::rpc::Message::Reader message) {
-  constexpr std::uint16_t hello_method = 0;
+bool needs_no_leader(capnp::rpc::Message::Reader message) {
+  constexpr std::uint16_t hello_method = 0, reload_method = 3;
   return message.isCall() &&
          message.getCall().getInterfaceId() == capnp::typeId<api::Coordination>() &&
-         message.getCall().getMethodId() == hello_method;
+         (message.getCall().getMethodId() == hello_method ||
+          message.getCall().getMethodId() == reload_method);
 }
 
 capnp::Capability::Client new_coordination(std::shared_ptr<link_context> link) {

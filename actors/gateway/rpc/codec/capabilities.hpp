@@ -13,7 +13,7 @@ namespace troupe::rpc::codec {
 /// What a connection begins with: a Coordination.
 capnp::Capability::Client new_coordination(std::shared_ptr<link_context> link);
 
-/// Whether `message` calls `Coordination.hello`.
-bool is_hello(capnp::rpc::Message::Reader message);
+/// Whether `message` calls `Coordination.hello` or `Coordination.reload`.
+bool needs_no_leader(capnp::rpc::Message::Reader message);
 
 }  // namespace troupe::rpc::codec

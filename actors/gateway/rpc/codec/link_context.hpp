@@ -21,6 +21,7 @@
 
 namespace troupe::rpc {
 class backup_service;
+class reload_relay;
 class session_admin;
 }  // namespace troupe::rpc
 
@@ -73,6 +74,8 @@ struct link_context : std::enable_shared_from_this<link_context> {
   std::shared_ptr<recipe_desk> recipes;
   backup_service* backups = nullptr;  ///< May be null. Valid as long as `board` is.
   session_admin* administration = nullptr;  ///< May be null. Valid as long as `board` is.
+  reload_relay* reloads = nullptr;          ///< May be null. Valid as long as `board` is.
+  std::uint32_t open_reloads = 0;           ///< They keep a connection without a session open.
   traffic_counts unreported;                ///< The traffic that `troupe top` does not show yet.
   session_id newest_session;                ///< All traffic of the connection counts for it.
   identities newest_login;

@@ -52,6 +52,7 @@ rpc_link::rpc_link(const sdk::ports& ports, kj::Own<kj::AsyncIoStream> socket, l
   context_->limits = &limits_;
   context_->backups = owner.backups();
   context_->administration = owner.administration();
+  context_->reloads = owner.reloads();
   context_->pacer = owner.result_pacer();
   context_->answer_buffer = owner.answer_buffer();
   context_->number = peer_.number;
@@ -139,7 +140,7 @@ kj::Own<capnp::MessageReader> rpc_link::take_if_hello(message_words message) {
   if (!root.isBootstrap() && !root.isFinish()) {
     admission_ = admission::over;
     changed();
-    if (!is_hello(root)) return {};
+    if (!needs_no_leader(root)) return {};
   }
   count_call(*kept);
   return kept;
@@ -395,10 +396,10 @@ void rpc_link::finish_sending() {
 void rpc_link::tick(monotonic_time now) {
   direct_.give_back();
   if (!output_.empty()) changed();  // Its share of a chunk grows as other links send theirs.
-  if (admission_ != admission::normal &&
+  if (admission_ != admission::normal && context_->open_reloads == 0 &&
       now - turned_away_at_ >= (admission_ == admission::over ? diagnosis_time : hello_time))
     end(sdk::leader_wait::reason, false);
-  if (sums_.sessions > 0) idle_since_ = now;
+  if (sums_.sessions > 0 || context_->open_reloads > 0) idle_since_ = now;
   if (why_.empty() && now - idle_since_ > limits_.handshake_timeout) {
     end("no session within handshake_timeout (" +
             std::to_string(limits_.handshake_timeout / milliseconds{1}) + " ms)",

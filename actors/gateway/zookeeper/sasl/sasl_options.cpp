@@ -36,7 +36,8 @@ void add_sasl_options(std::vector<sdk::option_spec>& options) {
       {option_spec::text("sasl_users_file", "Enables SASL logins with DIGEST-MD5 for the users in "
                                             "this file, one USER:PASSWORD per line.")
            .not_required()
-           .for_example("/etc/troupe/sasl-users"),
+           .for_example("/etc/troupe/sasl-users")
+           .reloadable(),
        option_spec::text("sasl_keytab",
                          "Enables SASL logins with Kerberos, using the keys in this file.")
            .not_required()

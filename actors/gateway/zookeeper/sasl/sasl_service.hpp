@@ -6,6 +6,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <utility>
 
 #include <troupe/base/result.hpp>
 #include <troupe/sdk/options.hpp>
@@ -29,6 +30,11 @@ public:
 
   sasl_service(sasl_settings settings, const sdk::ports& ports);
 
+  /// Later steps of logins use these settings.
+  void use(sasl_settings changed) {
+    settings_ = std::make_shared<const sasl_settings>(std::move(changed));
+  }
+
   /// Finds out whether the files are valid and the mechanisms are installed.
   void verify(std::function<void(std::optional<failure>)> done);
 
@@ -41,7 +47,7 @@ private:
   template <class Job, class Done>
   void run(Job job, Done done);
 
-  const std::shared_ptr<const sasl_settings> settings_;
+  std::shared_ptr<const sasl_settings> settings_;
   sdk::workers& workers_;
   sdk::disk& disk_;
   const std::uint32_t lane_;

@@ -87,6 +87,7 @@ public:
   [[nodiscard]] mount_guards& guards() noexcept { return guards_; }
   [[nodiscard]] prepare_deadline& deadline() noexcept { return deadline_; }
   [[nodiscard]] pending_retries& retries() noexcept { return retries_; }
+  [[nodiscard]] size_budget& budget() noexcept { return budget_; }
   [[nodiscard]] const size_budget& budget() const noexcept { return budget_; }
 
   /// Transactions up to `at` are in the committed state.

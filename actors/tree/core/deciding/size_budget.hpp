@@ -63,6 +63,8 @@ public:
   /// `limit` is that of the tree, in bytes. Zero: none, also for bulk data.
   size_budget(const state& committed, std::uint64_t limit) : committed_(committed), limit_(limit) {}
 
+  void set_limit(std::uint64_t limit) noexcept { limit_ = limit; }
+
   [[nodiscard]] std::optional<excess> check(const tree_growth& growth, writer by) const;
   /// With the transactions in flight.
   [[nodiscard]] bulk_usage bulk() const;
@@ -83,7 +85,7 @@ private:
   void add(pending_growth growth);
 
   const state& committed_;
-  const std::uint64_t limit_;
+  std::uint64_t limit_;
   std::deque<pending_growth> pending_;
   /// The sums of `pending_`: first the tree's, then one for each mount.
   std::vector<std::int64_t> in_flight_ = std::vector<std::int64_t>(1);

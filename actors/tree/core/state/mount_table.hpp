@@ -7,6 +7,7 @@
 #include <deque>
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include <troupe/base/decision.hpp>
 #include <troupe/base/znode_path.hpp>
@@ -21,6 +22,7 @@ public:
     std::string path;
     mount_limits limits = {};
     std::int64_t bytes = 0;  ///< Counted as in `state::size_bytes`, but without ACLs.
+    bool removed = false;    ///< Then it contains no path, and has no bytes and no limits.
   };
 
   /// Adds the mount, or replaces its limits. `measure()` returns the bytes of a new mount.
@@ -29,6 +31,7 @@ public:
     const auto known = std::ranges::find(mounts_, path, &mount::path);
     if (known != mounts_.end()) {
       known->limits = limits;
+      if (std::exchange(known->removed, false)) known->bytes = measure();
       return;
     }
     if (mounts_.empty()) common_prefix_ = path;
@@ -36,11 +39,17 @@ public:
     mounts_.push_back({mounts_.size(), path, limits, measure()});
   }
 
+  /// The entry stays, because transactions in flight and change windows refer to it.
+  void remove(const std::string& path) {
+    const auto known = std::ranges::find(mounts_, path, &mount::path);
+    if (known != mounts_.end()) *known = {known->index, path, {}, 0, true};
+  }
+
   /// Returns the mount that contains `path`, or null.
   [[nodiscard]] const mount* find(std::string_view path) const noexcept {
     if (!path.starts_with(common_prefix_)) return nullptr;
     for (const auto& candidate : mounts_)
-      if (is_at_or_below(path, candidate.path)) return &candidate;
+      if (is_at_or_below(path, candidate.path) && !candidate.removed) return &candidate;
     return nullptr;
   }
   [[nodiscard]] const std::deque<mount>& all() const noexcept { return mounts_; }

@@ -57,6 +57,7 @@ public:
   void remember(session_id session, remembered_request request);
   /// Counts the bytes of a recipe's mount from now on.
   void set_mount(const std::string& path, mount_limits limits);
+  void remove_mount(const std::string& path) { mounts_.remove(path); }
   void stop_enforcing_acls() { acls_.stop_enforcing(); }
   /// The transaction is complete.
   void set_applied(zxid at) noexcept { applied_ = at; }

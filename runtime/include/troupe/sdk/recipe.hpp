@@ -139,7 +139,7 @@ protected:
   /// decisions have ended that this begins, and nothing keeps `releasing()` any more.
   virtual void on_released(std::uint64_t /*capability*/) {}
   /// A reload has changed an option that is `reloadable()`. `context().options` keeps the values of
-  /// the start. A change of any other option restarts the recipe.
+  /// the start. A change of any other option restarts the recipe. It may call `guard` again.
   virtual void on_reconfigure(const option_values& /*options*/) {}
   /// For the status of the component, beside what is told of every recipe.
   virtual void add_facts(std::vector<std::pair<std::string, std::string>>& /*facts*/) {}

@@ -1,0 +1,34 @@
+#include "runtime/compose/file_hashes.hpp"
+
+#include <filesystem>
+#include <fstream>
+#include <functional>
+
+namespace troupe::compose {
+namespace {
+
+constexpr std::size_t max_hashed_bytes = std::size_t{1} << 20;
+
+}  // namespace
+
+void hash_named_files(plan& deployment) {
+  for (auto& component : deployment.components) {
+    // Built-in components read through the disk port, whose root is the data directory.
+    const std::filesystem::path base = component.type->plugin.empty() ? deployment.data_dir : "";
+    for (const auto& spec : component.type->options) {
+      if (spec.kind != sdk::option_kind::text || !spec.name.ends_with("_file") ||
+          spec.name == "tls_password_file" || !component.options.has(spec.name))
+        continue;
+      const auto path = base / component.options.text(spec.name);
+      std::error_code absent;
+      if (!std::filesystem::is_regular_file(path, absent)) continue;
+      std::ifstream file{path, std::ios::binary};
+      std::string contents(max_hashed_bytes, '\0');
+      file.read(contents.data(), static_cast<std::streamsize>(contents.size()));
+      contents.resize(static_cast<std::size_t>(file.gcount()));
+      if (file.is_open()) component.file_hashes[spec.name] = std::hash<std::string>{}(contents);
+    }
+  }
+}
+
+}  // namespace troupe::compose
