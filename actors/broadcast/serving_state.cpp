@@ -49,7 +49,8 @@ role::broadcast::serving_changed serving_state::announcement(const zab::member* 
           .start = start,
           .writable = announced_,
           .valid_until = pauses.serves_until(),
-          .unnoticed = pauses.max_unnoticed()};
+          .unnoticed = pauses.max_unnoticed(),
+          .history_in_doubt = history_in_doubt_};
 }
 
 }  // namespace troupe::broadcast

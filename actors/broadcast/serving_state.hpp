@@ -29,6 +29,11 @@ public:
   [[nodiscard]] bool awaits_barrier() const noexcept { return barriers_ > 0; }
   /// The tree has answered a barrier. Returns true if the gateways must be notified now.
   [[nodiscard]] bool barrier_passed();
+  /// Returns true if the gateways must be notified now. A member that serves loses its links
+  /// because of the doubt, and notifies them then.
+  [[nodiscard]] bool doubt_history(bool in_doubt) noexcept {
+    return std::exchange(history_in_doubt_, in_doubt) != in_doubt && !announced_;
+  }
   void tree_replaced() noexcept { replaced_ = true; }
   /// Returns true once after `tree_replaced`.
   [[nodiscard]] bool take_replaced() noexcept { return std::exchange(replaced_, false); }
@@ -51,6 +56,7 @@ private:
   bool announced_ = false;  ///< The gateways know that the member serves. Implies `serves_`.
   bool began_ = false;
   bool replaced_ = false;
+  bool history_in_doubt_ = false;
   std::size_t barriers_ = 0;  ///< Sent to the tree, and not answered yet.
   monotonic_time since_;
 };

@@ -57,7 +57,7 @@ caf::behavior zab_actor::make_behavior() {
   });
   return handlers<role::component::actor, api::actor, storage::log_client, storage::history_client,
                   role::tree::sequencer, role::peer::client, role::election::client,
-                  handle<role::election::obstacle, zab_tick>>(
+                  handle<role::election::obstacle, role::peer::links_withheld, zab_tick>>(
       [this](role::peer::received& m) { received(m); }, [this](api::submit& m) { submit(m); },
       [this](role::tree::prepared& m) { prepared(m); },
       [this](storage::persisted& m) { step([&] { core_->persisted(m.zxid); }); },
@@ -85,6 +85,9 @@ caf::behavior zab_actor::make_behavior() {
         step([&] { core_->link_up(m.peer); });
       },
       [this](role::peer::link_down& m) { link_down(m); },
+      [this](role::peer::links_withheld& m) {
+        if (serving_.doubt_history(!m.reason.empty())) announce(false);
+      },
       [this](role::election::elected& m) { step([&] { core_->elected(m.leader, m.for_good); }); },
       [this](role::election::obstacle& m) { status_.set_obstacle(std::move(m.reason)); },
       [this](zab_tick&) { tick(); }, [this](api::attach& m) { attach(m.listener); },
@@ -332,7 +335,8 @@ void zab_actor::set_serving(effect::serving now) {
 void zab_actor::attach_to_peers(std::optional<role::peer::affiliation> affiliation,
                                 std::optional<role::peer::membership> members) {
   peers_.send(role::peer::attach{role::peer::channel::broadcast, self<role::peer::client>(),
-                                 affiliation, std::move(members)});
+                                 affiliation, std::move(members),
+                                 self<handle<role::peer::links_withheld>>()});
 }
 
 void zab_actor::link_down(const role::peer::link_down& message) {
@@ -468,10 +472,6 @@ void zab_actor::attach(const api::listener& listener) {
   listeners_.push_back(listener);
   monitor(caf::actor_cast<caf::actor>(listener.pointer()));
   listener.send(announcement());
-}
-
-api::serving_changed zab_actor::announcement() const {
-  return serving_.announcement(core_if_started(), recovery_.end().start_number, pauses_);
 }
 
 void zab_actor::announce(bool replaced) {

@@ -82,7 +82,9 @@ private:
   void prepared(role::tree::prepared& message);
 
   void attach(const role::broadcast::listener& listener);
-  [[nodiscard]] role::broadcast::serving_changed announcement() const;
+  [[nodiscard]] role::broadcast::serving_changed announcement() const {
+    return serving_.announcement(core_if_started(), recovery_.end().start_number, pauses_);
+  }
   void announce(bool replaced = false);
   [[nodiscard]] role::broadcast::inspection inspect(std::uint64_t token);
   void report_status(std::uint64_t token);

@@ -18,9 +18,10 @@ bool history_guard::has_alarm() const noexcept {
   return verdict_.action != history_action::proceed && verdict_.action != history_action::delay;
 }
 
-bool history_guard::review(server_id self, const history_info& own) {
+bool history_guard::review(server_id self, const history_info& own,
+                           const std::vector<server_id>& observers) {
   if (verdict_.action == history_action::refuse) return false;
-  auto next = judge_history(evidence::ensemble{self, own, survey_.findings()});
+  auto next = judge_history(evidence::ensemble{self, own, survey_.findings(), observers});
   if (next == verdict_) return false;
   const bool had_alarm = has_alarm();
   verdict_ = std::move(next);

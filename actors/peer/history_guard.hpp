@@ -4,6 +4,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include <troupe/base/history_verdict.hpp>
 #include <troupe/sdk/log_budget.hpp>
@@ -27,7 +28,7 @@ public:
 
   /// Judges the survey again, and returns whether the verdict has changed. A refusal is final, and
   /// is stored in the data directory for the next start.
-  bool review(server_id self, const history_info& own);
+  bool review(server_id self, const history_info& own, const std::vector<server_id>& observers);
   /// Logs an alarm that the log's budget has held back, and repeats a lasting one.
   void log_alarm();
 

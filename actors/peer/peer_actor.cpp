@@ -134,7 +134,7 @@ void peer_actor::on_exit() {
   timer_.reset();
   routes_.clear();
   probes_.clear();
-  on_withheld_.reset();
+  on_withheld_ = {};
   reports_.close();
   streams_.clear();
   listener_.stop();
@@ -235,9 +235,11 @@ void peer_actor::review_history_soon() {
 void peer_actor::review_history() {
   if (!identity_.knows_history || stopping_) return;
   const bool was_allowed = guard_.verdict().allows();
-  if (!guard_.review(identity_.self, identity_.affiliation.history())) return;
+  if (!guard_.review(identity_.self, identity_.affiliation.history(), membership_.observers))
+    return;
   const auto verdict = guard_.verdict();
-  on_withheld_.send(role::peer::links_withheld{verdict.allows() ? "" : verdict.reason});
+  for (const auto& listener : on_withheld_)
+    listener.send(role::peer::links_withheld{verdict.allows() ? "" : verdict.reason});
   if (verdict.allows()) {
     if (was_allowed) return;
     for (const auto on : role::peer::all_channels)
@@ -255,9 +257,9 @@ void peer_actor::attach(const role::peer::attach& m) {
   if (m.members) change_members(*m.members);
   if (m.affiliation) affiliate(*m.affiliation);
   if (m.on_withheld) {
-    on_withheld_ = m.on_withheld;
+    on_withheld_[static_cast<std::size_t>(m.channel)] = m.on_withheld;
     if (!guard_.verdict().allows())
-      on_withheld_.send(role::peer::links_withheld{guard_.verdict().reason});
+      m.on_withheld.send(role::peer::links_withheld{guard_.verdict().reason});
   }
   auto& client = clients_[static_cast<std::size_t>(m.channel)];
   if (stopping_ || (client && client.pointer() == m.client.pointer())) return;

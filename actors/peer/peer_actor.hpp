@@ -156,7 +156,7 @@ private:
   std::map<std::pair<server_id, peer::channel>, route> routes_;
   std::map<server_id, route> probes_;
   std::array<role::peer::client, role::peer::channels> clients_;
-  handle<role::peer::links_withheld> on_withheld_;
+  std::array<handle<role::peer::links_withheld>, role::peer::channels> on_withheld_;
 
   bool started_ = false;
   bool stopping_ = false;

@@ -157,6 +157,8 @@ schema_json node_schema() {
            .not_required(),
        option_spec::boolean("zookeeper_allow_missing_log",
                             "Imports without a transaction log, which can lose writes.")
+           .by_default(false),
+       option_spec::boolean("zookeeper_has_data", "Never begins with an empty tree.")
            .by_default(false)});
 }
 

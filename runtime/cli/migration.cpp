@@ -141,6 +141,7 @@ result<migration::import_options> import_options_of(const compose::plan& deploym
   options.zookeeper_data_dir = deployment.zookeeper_data_dir;
   options.zookeeper_log_dir = deployment.zookeeper_log_dir;
   options.allow_missing_log = deployment.zookeeper_allow_missing_log;
+  options.expects_data = deployment.zookeeper_has_data;
   options.data_dir = deployment.data_dir;
   options.server = server_id{deployment.node_id};
   options.standalone = deployment.find_type("broadcast.zab") == nullptr;
@@ -159,7 +160,10 @@ bool has_pending_import(const compose::plan& deployment) {
 }
 
 std::optional<failure> import_from_zookeeper(const compose::plan& deployment) {
-  if (deployment.zookeeper_data_dir.empty()) return {};
+  if (deployment.zookeeper_data_dir.empty()) {
+    const auto bad = migration::check_import_source(deployment.data_dir);
+    return bad ? std::optional{failure{harmless(bad->message)}} : std::nullopt;
+  }
   const auto options = import_options_of(deployment);
   if (!options) return options.error();
   const auto outcome = migration::import_at_start(*options, report_to_log());

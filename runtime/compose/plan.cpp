@@ -59,6 +59,7 @@ plan make_plan(const config::deployment_file& file, const sdk::catalog& types,
   result.zookeeper_data_dir = file.zookeeper_data_dir;
   result.zookeeper_log_dir = file.zookeeper_log_dir;
   result.zookeeper_allow_missing_log = file.zookeeper_allow_missing_log;
+  result.zookeeper_has_data = file.zookeeper_has_data;
   result.reactors = static_cast<std::size_t>(file.reactors);
   result.scheduling = file.scheduling;
   result.io_uring = file.io_uring;

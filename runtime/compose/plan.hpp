@@ -55,6 +55,7 @@ struct plan {
   std::string zookeeper_log_dir;  ///< ZooKeeper's `dataLogDir`; empty if it has none.
   /// The import accepts data whose transaction log seems to be missing.
   bool zookeeper_allow_missing_log = false;
+  bool zookeeper_has_data = false;
   std::size_t reactors = 1;
   config::scheduling_mode scheduling = config::scheduling_mode::automatic;
   bool io_uring = true;  ///< Reactors may use it, where the kernel lets them.

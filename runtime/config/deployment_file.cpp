@@ -70,7 +70,7 @@ private:
     if (!expect_shape(node->value, shape::mapping, "node", errors_)) return;
     refuse_unknown_keys(node->value,
                         {"id", "data_dir", "zookeeper_data_dir", "zookeeper_log_dir",
-                         "zookeeper_allow_missing_log"},
+                         "zookeeper_allow_missing_log", "zookeeper_has_data"},
                         "node", errors_);
     read_zookeeper_dirs(node->value);
     const auto* id = node->value.find("id");
@@ -110,6 +110,8 @@ private:
       read_boolean(allow->value, "node.zookeeper_allow_missing_log",
                    file_.zookeeper_allow_missing_log);
     }
+    if (const auto* has_data = node.find("zookeeper_has_data"))
+      read_boolean(has_data->value, "node.zookeeper_has_data", file_.zookeeper_has_data);
   }
 
   void read_runtime() {

@@ -55,6 +55,7 @@ struct deployment_file {
   std::string zookeeper_data_dir;  ///< Empty if there is nothing to import.
   std::string zookeeper_log_dir;   ///< Empty if the logs are in `zookeeper_data_dir`.
   bool zookeeper_allow_missing_log = false;
+  bool zookeeper_has_data = false;
   std::int64_t reactors = 1;
   scheduling_mode scheduling = scheduling_mode::automatic;
   bool io_uring = true;                   ///< `runtime.io_uring`

@@ -3,6 +3,7 @@
 #include <cerrno>
 #include <filesystem>
 #include <optional>
+#include <sstream>
 #include <system_error>
 
 #include <troupe/sdk/origin_file.hpp>
@@ -26,6 +27,9 @@ constexpr const char* marker_file = "troupe-imported";
 constexpr const char* note_title = "troupe-imported";
 /// In ZooKeeper's directory: the path of Troupe's data directory at the last start.
 constexpr const char* location_file = "troupe-location";
+/// In Troupe's directory, from `troupe import` until the first start: two lines with the paths of
+/// ZooKeeper's `dataDir` and `dataLogDir`.
+constexpr const char* source_file = "import-source";
 
 std::vector<storage::fact> note_facts(const evidence::zookeeper_position& position) {
   return {{"zxid", position.newest.value, true}, {"epoch", position.epoch}};
@@ -127,6 +131,39 @@ std::vector<std::pair<std::string, std::string>> import_notes(const import_optio
   return {{note_file, note_text(now)}, {origin_file, encode_origin(origin)}};
 }
 
+std::pair<std::string, std::string> source_note(const import_options& options) {
+  const auto line = [](const std::string& path) {
+    return (path.empty() ? path : std::filesystem::absolute(path).string()) + '\n';
+  };
+  return {source_file, line(options.zookeeper_data_dir) + line(options.zookeeper_log_dir)};
+}
+
+bool read_source_note(import_options& options) {
+  if (!has_identity(options.machine, options.data_dir)) return false;
+  const auto text =
+      storage::read_small_file(*options.machine.directory(options.data_dir), source_file);
+  if (!text || !*text) return false;
+  std::istringstream lines{**text};
+  return std::getline(lines, options.zookeeper_data_dir) &&
+         std::getline(lines, options.zookeeper_log_dir);
+}
+
+std::string source_note_path(const import_options& options) {
+  return options.machine.directory(options.data_dir)->full_path(source_file);
+}
+
+std::optional<failure> remove_source_note(const import_options& options) {
+  const auto bad = options.machine.directory(options.data_dir)->remove(source_file);
+  return bad ? std::optional{failure{bad->message}} : std::nullopt;
+}
+
+sdk::io_status record_marker(const import_options& options, const evidence::migration& found) {
+  const auto note = read_note(*options.machine.directory(options.data_dir), note_file);
+  if (!found.files || found.marker == found.files || !note || *note != found.files) return {};
+  return sdk::replace_file(*options.machine.directory(options.zookeeper_data_dir), marker_file,
+                           note_text(*found.files));
+}
+
 evidence::migration examine_migration(const import_options& options, const data_files& files) {
   const auto own = options.machine.directory(options.data_dir);
   const auto zookeeper = options.machine.directory(options.zookeeper_data_dir);
@@ -135,6 +172,7 @@ evidence::migration examine_migration(const import_options& options, const data_
   found.is_new = !has_identity(options.machine, options.data_dir);
   found.has_history = !found.is_new && storage::has_history(*own);
   found.standalone = options.standalone;
+  found.expects_data = options.expects_data;
   found.newer_directory = find_newer_directory(options, found.has_history);
   std::error_code ignored;
   const auto& log_dir = options.zookeeper_log_dir;
@@ -159,10 +197,7 @@ void record_start(const import_options& options, const evidence::migration& foun
   const auto own = options.machine.directory(options.data_dir);
   if (const auto bad = update_origin(*own, must_join)) throw read_error{bad->message};
   const auto zookeeper = options.machine.directory(options.zookeeper_data_dir);
-  sdk::io_status bad;
-  if (const auto note = read_note(*own, note_file);
-      found.files && found.marker != found.files && note && *note == found.files)
-    bad = sdk::replace_file(*zookeeper, marker_file, note_text(*found.files));
+  auto bad = record_marker(options, found);
   // While a disk is missing, the earlier location is the one to remember.
   const auto location = std::filesystem::absolute(options.data_dir).string();
   if (!bad && !must_join && read_location(*zookeeper) != location)

@@ -1,6 +1,7 @@
 /// The small files that record a migration from ZooKeeper, and the evidence that they give.
 #pragma once
 
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -15,6 +16,16 @@ namespace troupe::offline::zookeeper {
 /// The files that an import at `position` adds to the new data directory, by name and content.
 std::vector<std::pair<std::string, std::string>> import_notes(const import_options& options,
                                                               const directory_position& position);
+
+/// The file in which `troupe import` names ZooKeeper's directories for the first start.
+std::pair<std::string, std::string> source_note(const import_options& options);
+/// Sets ZooKeeper's directories from that file in `options.data_dir`. Returns false without it.
+bool read_source_note(import_options& options);
+std::string source_note_path(const import_options& options);
+std::optional<failure> remove_source_note(const import_options& options);
+
+/// Leaves the marker in ZooKeeper's directory, if the data directory has the import of its files.
+sdk::io_status record_marker(const import_options& options, const evidence::migration& found);
 
 /// Changes nothing. Throws `read_error` if a note that the verdict depends on is corrupt.
 evidence::migration examine_migration(const import_options& options, const data_files& files);

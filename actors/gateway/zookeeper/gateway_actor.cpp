@@ -203,7 +203,8 @@ void gateway_actor::log_read_only_change() {
     log::warning("read_only_started", {{"component", component_}});
     return;
   }
-  const char* const reason = board_.serving() ? "a leader is back" : "the tree is being replaced";
+  const char* const reason =
+      board_.serving() ? "a leader is back" : "the tree is being replaced, or may be outdated";
   log::info("read_only_ended", {{"component", component_}, {"reason", reason}});
 }
 

@@ -271,6 +271,9 @@ void switchboard::close_read_only(std::string_view reason) {
 
 void switchboard::on(const role::broadcast::serving_changed& message) {
   core_.on(message);
+  if (read_only() && message.history_in_doubt)
+    close_read_only("another member may have newer data");
+  read_only_.set_history_in_doubt(message.history_in_doubt);
   if (!message.serving) return;
   turning_away_.clear();
   if (read_only()) close_read_only("this server has a leader again");

@@ -32,6 +32,11 @@ bool is_leftover(const history_info& older, const history_info& newer) {
          std::tie(first.import_epoch, first.last) < std::tie(second.import_epoch, second.last);
 }
 
+/// Whether the history is an import that no ensemble with an id has taken up yet.
+bool is_fresh_import(const history_info& info) {
+  return info.origin.kind == origin_kind::imported && info.ensemble == 0 && !info.founder;
+}
+
 /// Whether every server that has the history of `info` also has its ensemble id.
 bool requires_id(const history_info& info) {
   const auto kind = info.origin.kind;
@@ -77,6 +82,8 @@ std::string describe_history(const std::string& subject, const history_info& inf
     event = "was recovered" + at_time(origin.time) + " from " + source;
   } else if (info.founder) {
     event = "has run as a single server";
+  } else if (is_fresh_import(info)) {
+    return subject + " has imported ZooKeeper's data at zxid " + to_string(origin.last);
   }
   if (info.founder) return subject + " " + event;
   return subject + " " + (event.empty() ? "" : event + " and ") + describe_id(info);
@@ -91,6 +98,11 @@ struct conflict_side {
 std::string rejoin_advice(server_id server) {
   return "stop " + server_name(server) +
          ", move its data directory away, and start it with an empty data directory";
+}
+
+std::string later_writes_note(const history_info& superseding) {
+  return "Keep the old directory: only the old members have their writes after zxid " +
+         to_string(superseding.origin.last) + ", and `troupe tree-export --from` reads them";
 }
 
 history_verdict founder_conflict(const conflict_side& founder, const conflict_side& member) {
@@ -116,7 +128,8 @@ history_verdict explain_conflict(const conflict_side& a, const conflict_side& b)
     if (supersedes(newer.info, older.info)) {
       return {history_action::wait, "superseded_member",
               "That ensemble was superseded: " + rejoin_advice(older.server) +
-                  " and the deployment file of " + server_name(newer.server)};
+                  " and the deployment file of " + server_name(newer.server) + ". " +
+                  later_writes_note(newer.info)};
     }
     if (is_leftover(older.info, newer.info)) {
       return {history_action::wait, "leftover_import",
@@ -124,7 +137,8 @@ history_verdict explain_conflict(const conflict_side& a, const conflict_side& b)
                   "migration, and " + server_name(newer.server) +
                   " has imported ZooKeeper's later data: stop " + server_name(older.server) +
                   ", move its data directory and ZooKeeper's version-2 directories away, and "
-                  "start it again"};
+                  "start it again. Keep that directory: the later import lacks every write that "
+                  "Troupe accepted after the earlier one"};
     }
   }
   if (a.info.founder && b.info.founder) {
@@ -140,6 +154,14 @@ history_verdict explain_conflict(const conflict_side& a, const conflict_side& b)
   }
   if (a.info.founder) return founder_conflict(a, b);
   if (b.info.founder) return founder_conflict(b, a);
+  for (const auto& [fresh, member] : {std::tie(a, b), std::tie(b, a)}) {
+    if (!is_fresh_import(fresh.info) || member.info.ensemble == 0) continue;
+    return {history_action::wait, "import_meets_ensemble",
+            "The import lacks that ensemble's writes. Leave the data of " +
+                server_name(member.server) + " as it is. Stop " + server_name(fresh.server) +
+                ", move its data directory and ZooKeeper's version-2 directories away, and start "
+                "it again"};
+  }
   return {history_action::wait, "two_ensembles",
           "These are two histories, and both may accept writes. Change no data directory. Stop "
           "the servers that clients should not use, and correct their members or node.data_dir; "
@@ -177,6 +199,22 @@ history_verdict delay_for_answers(const evidence::ensemble& found) {
   return {};
 }
 
+/// Empty voters begin a new ensemble without asking observers, which may have the only copy.
+history_verdict judge_observers(const evidence::ensemble& found, const member_pointers& with_data) {
+  const auto observes = [&found](const evidence::member* other) {
+    return std::ranges::find(found.observers, other->server) != found.observers.end();
+  };
+  if (found.observers.empty() || !std::ranges::all_of(with_data, observes)) return {};
+  if (auto delay = delay_for_answers(found); !delay.allows() || with_data.empty()) return delay;
+  const auto name = server_name(with_data.front()->server);
+  return {history_action::wait, "only_observer_has_data",
+          "no reachable voter has data, but the observer " + name +
+              " does. Leave its data as it is. Start the other voters, mount their disks, or "
+              "correct node.data_dir. If their data is lost, follow docs/ensembles.md, \"Recover "
+              "from the loss of a majority\", with " +
+              name};
+}
+
 history_verdict judge_empty_member(const evidence::ensemble& found) {
   member_pointers with_data;
   for (const auto& other : found.others) {
@@ -190,6 +228,7 @@ history_verdict judge_empty_member(const evidence::ensemble& found) {
   // Only a founder can form a quorum with empty members.
   if (std::ranges::any_of(with_data, [](const auto* other) { return other->history->founder; }))
     return delay_for_answers(found);
+  if (auto verdict = judge_observers(found, with_data); !verdict.allows()) return verdict;
   if (!with_data.empty() || found.own.origin.kind != origin_kind::lost) return {};
   if (auto delay = delay_for_answers(found); !delay.allows()) return delay;
   return {history_action::wait, "no_member_has_data",
@@ -197,7 +236,8 @@ history_verdict judge_empty_member(const evidence::ensemble& found) {
           "reachable member has any, and the ensemble would serve an empty tree. Start the other "
           "members, mount the missing disks, or change dataLogDir or node.data_dir back. If the "
           "data is lost, restore a backup. To begin with an empty tree, remove troupe-imported "
-          "from ZooKeeper's dataDir on every member, and restart them"};
+          "from ZooKeeper's dataDir and the option node.zookeeper_has_data on every member, and "
+          "restart them"};
 }
 
 /// A founder also counts a member of an ensemble that has gone away since it answered, because that
@@ -219,6 +259,22 @@ history_verdict judge_founder(const evidence::ensemble& found) {
     }
   }
   return delay_for_answers(found);
+}
+
+/// Members that import ZooKeeper's files again could outvote a member that has every later write.
+/// A member that has gone away since it answered still counts, as for a founder.
+history_verdict judge_fresh_import(const evidence::ensemble& found) {
+  for (const auto& other : found.others) {
+    if (!other.history || other.contact == contact::linked) continue;
+    const auto& theirs = *other.history;
+    if (theirs.ensemble == 0 || theirs.founder || is_leftover(theirs, found.own)) continue;
+    if (are_foreign(found.own, theirs))
+      return conflict(history_action::wait, found.self, {found.self, found.own}, side_of(other));
+  }
+  // Without an id this server may be serving already, so a restarting member must not delay it.
+  const auto is_untried = [](const auto& other) { return other.contact == contact::untried; };
+  return std::ranges::any_of(found.others, is_untried) ? delay_for_answers(found)
+                                                       : history_verdict{};
 }
 
 }  // namespace
@@ -244,7 +300,8 @@ history_verdict judge(const evidence::ensemble& found) {
             describe_history(server_name(other.server), *other.history) +
                 ". It supersedes ensemble " + ensemble_id_text(found.own.ensemble) +
                 ", so this server stops; its data is unchanged. To join the new ensemble, move "
-                "the data directory away, and start with that ensemble's deployment file"};
+                "the data directory away, and start with that ensemble's deployment file. " +
+                later_writes_note(*other.history)};
   }
   for (const auto& other : found.others) {
     // Without an id, a leftover could still win an election among members that never migrated.
@@ -253,6 +310,8 @@ history_verdict judge(const evidence::ensemble& found) {
   }
   if (found.own.founder) {
     if (auto verdict = judge_founder(found); !verdict.allows()) return verdict;
+  } else if (is_fresh_import(found.own)) {
+    if (auto verdict = judge_fresh_import(found); !verdict.allows()) return verdict;
   }
   for (const auto& other : found.others) {
     // A linked member has passed the rule for links, and its answer may be outdated.

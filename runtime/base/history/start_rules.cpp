@@ -36,10 +36,41 @@ history_verdict lost_directory(const evidence::migration& found) {
           finding + ". The server starts empty, and serves only with data from another member"};
 }
 
-/// The files appear older than at the import if their log directory is no longer named.
+/// The marker is lost too if ZooKeeper's `dataDir` is on the missing disk.
+history_verdict missing_data(const evidence::migration& found) {
+  const auto finding = "node.zookeeper_has_data is true, but neither " + found.zookeeper_dirs +
+                       " nor " + found.data_dir + " holds data";
+  if (!found.standalone) {
+    return {history_action::wait, "must_join",
+            finding + ". The server starts empty, and serves only with data from another member"};
+  }
+  return {history_action::refuse, "missing_data",
+          finding + ", so the server would serve an empty tree. Nothing was changed. Mount the "
+                    "disk, correct the paths, or restore a backup. To start empty, remove that "
+                    "option"};
+}
+
+history_verdict zookeeper_has_run(const evidence::migration& found) {
+  const auto at_import = found.imported ? found.imported : found.marker;
+  auto reason = "ZooKeeper's files are now at zxid " + to_string(found.files->newest) +
+                " in epoch " + std::to_string(found.files->epoch) + ", and " + found.data_dir +
+                " was not imported from that state; ZooKeeper has probably run since. Nothing was "
+                "changed. To continue with Troupe's data, disable ZooKeeper's service, and move " +
+                found.zookeeper_dirs + " away";
+  if (at_import && at_import->newest == found.files->newest) {
+    reason += ". ZooKeeper has logged no write since the import, so this loses nothing";
+  } else {
+    reason += "; ZooKeeper's later writes are then missing. Only to give up every write that "
+              "Troupe has accepted, stop all members, and move " +
+              found.data_dir + " away on each";
+  }
+  return {history_action::refuse, "zookeeper_has_run", reason};
+}
+
+/// The files appear older than at the import if their log directory is no longer named. A new epoch
+/// alone adds no data.
 bool was_imported_before(const evidence::migration& found) {
-  return found.files && found.marker && found.files->newest <= found.marker->newest &&
-         found.files->epoch <= found.marker->epoch;
+  return found.files && found.marker && found.files->newest <= found.marker->newest;
 }
 
 /// A directory without an import was restored from a backup, or has started empty.
@@ -55,7 +86,7 @@ history_verdict judge(const evidence::migration& found) {
   if (found.is_new && was_imported_before(found)) {
     return {history_action::refuse, "repeated_import",
             "ZooKeeper's data was imported before, and " + found.data_dir +
-                " has since lost its contents. Another import would bring back old data. Nothing "
+                " does not have that import. Another one would bring back old data. Nothing "
                 "was changed. If dataLogDir or node.data_dir has changed, change it back; if a "
                 "disk is missing, mount it. To rejoin an ensemble that runs Troupe, move " +
                 found.zookeeper_dirs +
@@ -74,17 +105,10 @@ history_verdict judge(const evidence::migration& found) {
                 "move " +
                 found.member_myid + " away"};
   }
-  if (!found.is_new && has_zookeeper_run_since(found)) {
-    return {history_action::refuse, "zookeeper_has_run",
-            "ZooKeeper's files are now at zxid " + to_string(found.files->newest) + " in epoch " +
-                std::to_string(found.files->epoch) + ", and " + found.data_dir +
-                " was not imported from that state; ZooKeeper has probably run since. Nothing was "
-                "changed. To continue with ZooKeeper's data, move " +
-                found.data_dir + " away on every member. To continue with Troupe's data, move " +
-                found.zookeeper_dirs + " away"};
-  }
+  if (!found.is_new && has_zookeeper_run_since(found)) return zookeeper_has_run(found);
   const bool imports = found.is_new && found.files;
   if (found.has_marker && !found.has_history && !imports) return lost_directory(found);
+  if (found.expects_data && !found.has_history && !found.files) return missing_data(found);
   return {};
 }
 

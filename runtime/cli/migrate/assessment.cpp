@@ -182,7 +182,8 @@ void check_completeness(const compose::plan& deployment, assessment& result) {
   } else if (!result.rehearsed) {
     result.findings.push_back(
         {severity::warning, "no_data",
-         deployment.zookeeper_data_dir + " holds no ZooKeeper data, so this server starts empty",
+         deployment.zookeeper_data_dir +
+             " holds no ZooKeeper data, so this server needs another member's",
          std::string{"if it should have data, "} + log_dir_advice});
   }
 }

@@ -62,6 +62,8 @@ translate_into(const std::string& directory, const configuration_input& input,
   auto translated = zoo_cfg::translate(input.zoo_cfg.path, contents, options, host, report);
   if (!translated) return std::nullopt;
   add_administrator(translated->deployment, input.login);
+  auto& node = translated->deployment.find("node")->value;
+  zoo_cfg::put(node, "zookeeper_has_data", zoo_cfg::scalar("true", node.where));
   config::apply_overlays(translated->deployment, overlays, report.errors());
   return translated;
 }

@@ -33,6 +33,13 @@ std::string access_lines(const service& unit) {
   return lines;
 }
 
+std::string mount_lines(const service& unit) {
+  std::string lines;
+  for (const auto& directory : unit.writable)
+    lines += "RequiresMountsFor=" + unit_word(directory) + '\n';
+  return lines;
+}
+
 }  // namespace
 
 std::string service::user_name() const {
@@ -47,7 +54,8 @@ std::string service::group_name() const {
 
 std::string unit_text(const service& unit) {
   const std::map<std::string_view, std::string> replacements{
-      {"Description", "Description=Troupe coordination service, migrated from ZooKeeper\n"},
+      {"Description",
+       "Description=Troupe coordination service, migrated from ZooKeeper\n" + mount_lines(unit)},
       {"User", "User=" + unit.user_name() + '\n'},
       {"Group", "Group=" + unit.group_name() + '\n'},
       {"WorkingDirectory", access_lines(unit)},

@@ -6,6 +6,8 @@
 #include <utility>
 #include <vector>
 
+#include <troupe/sdk/log.hpp>
+
 #include "actors/storage/files/key_file.hpp"
 #include "runtime/offline/import_notes.hpp"
 #include "runtime/offline/new_directory.hpp"
@@ -43,8 +45,9 @@ directory_plan plan_for(const import_options& options, const data_files& files) 
 struct option_names {
   const char* log_dir;
   const char* allow_missing_log;
+  bool is_command = false;
 };
-constexpr option_names command_options{"--log-dir", "--allow-missing-log"};
+constexpr option_names command_options{"--log-dir", "--allow-missing-log", true};
 constexpr option_names server_options{"dataLogDir in zoo.cfg, or node.zookeeper_log_dir",
                                       "--set node.zookeeper_allow_missing_log=true"};
 
@@ -114,6 +117,7 @@ std::optional<import_summary> run_import(const import_options& options, const da
   plan.current_epoch = std::max({position.epoch, recovered.last.epoch(), 1U});
   plan.accepted_epoch = std::max(files.accepted_epoch, plan.current_epoch);
   plan.extra_files = import_notes(options, position);
+  if (names.is_command) plan.extra_files.push_back(source_note(options));
   if (const auto bad = create_directory(options.machine, options.data_dir, plan,
                                         [&] { return content.next_chunk(); }))
     throw read_error{bad->message};
@@ -121,6 +125,15 @@ std::optional<import_summary> run_import(const import_options& options, const da
   summary.server = plan.server;
   summary.is_member = plan.shared;
   return summary;
+}
+
+/// Only the marker counts for the command, which may import one directory for several members.
+history_verdict judge_command(const import_options& options, const data_files& files) {
+  auto found = examine_migration(options, files);
+  if (!found.is_new || !found.files) return {};
+  found.newer_directory.clear();
+  found.member_myid.clear();
+  return judge_history(found);
 }
 
 }  // namespace
@@ -150,11 +163,33 @@ result<std::optional<rehearsal>> rehearse_import(const import_options& options,
 result<import_summary> import_directory(const import_options& options, const reporter& report) {
   try {
     const auto files = find_data_files(options.zookeeper_data_dir, options.zookeeper_log_dir);
+    if (const auto judged = judge_command(options, files); !judged.allows())
+      return failure{judged.reason};
     if (auto summary = run_import(options, files, command_options, report)) return *summary;
     return failure{files.snapshot_dir + " holds no ZooKeeper data; name the dataDir of zoo.cfg"};
   } catch (const read_error& problem) {
     return failure{problem.what()};
   }
+}
+
+std::optional<failure> check_import_source(const std::string& data_dir) {
+  import_options options;
+  options.data_dir = data_dir;
+  if (!read_source_note(options)) return {};
+  try {
+    const auto files = find_data_files(options.zookeeper_data_dir, options.zookeeper_log_dir);
+    auto found = examine_migration(options, files);
+    found.newer_directory.clear();  // Several members may have been imported from one directory.
+    if (found.files && found.imported && found.files->newest > found.imported->newest) {
+      return failure{judge_history(found).reason + ". If this server is only a copy, remove " +
+                     source_note_path(options)};
+    }
+    if (const auto bad = record_marker(options, found)) throw read_error{bad->message};
+  } catch (const read_error& problem) {
+    // The source may be gone, or belong to another user.
+    sdk::log::warning("import_warning", {{"reason", problem.what()}});
+  }
+  return remove_source_note(options);
 }
 
 result<std::optional<import_summary>> import_at_start(const import_options& options,

@@ -27,6 +27,7 @@ struct import_options {
   bool ignore_digest = false;
   /// Only warn if the transaction log, or its start or its end, seems to be missing.
   bool allow_missing_log = false;
+  bool expects_data = false;  ///< A start never begins an empty tree.
   /// For every file that Troupe writes. ZooKeeper's own files are real files.
   machine_ports machine = system_machine();
 };
@@ -52,8 +53,13 @@ struct rehearsal {
 result<std::optional<rehearsal>> rehearse_import(const import_options& options,
                                                  const reporter& report);
 
-/// Only reads ZooKeeper's directories. Fails if they hold no data, or if `data_dir` is in use.
+/// Only reads ZooKeeper's directories. Fails if they hold no data, if a server has already started
+/// from that data, or if `data_dir` is in use.
 result<import_summary> import_directory(const import_options& options, const reporter& report);
+
+/// Prepares the first start after `import_directory`, if its source is still there. Fails if
+/// ZooKeeper has written since, and otherwise leaves `troupe-imported` in ZooKeeper's `dataDir`.
+std::optional<failure> check_import_source(const std::string& data_dir);
 
 /// Prepares a server's start. Imports into an unused `data_dir`, unless ZooKeeper has no data or
 /// the same data was imported before. Otherwise checks that ZooKeeper has not run since the import.

@@ -9,6 +9,7 @@ import signal
 
 from support import wire
 from support.case import main
+from support.ensemble import Ensemble
 from support.restores import HistoryCase
 from support.servers import wait_until
 from support.zookeeper_files import History
@@ -47,6 +48,32 @@ class Restores(HistoryCase):
             pass
         ensemble.start_all()
         self.assertEqual(self.created(ensemble.address(2)), list(range(6)))
+
+    def test_a_blocked_member_does_not_serve_its_backup_read_only(self):
+        ensemble = self.stopped_ensemble(["clients.read_only_mode=true",
+                                          "clients.max_leader_wait=100ms"])
+        ensemble.start_all()
+        self.restore(ensemble, 1, self.outdated_backup(ensemble))
+        ensemble.start(1)
+        self.alarm(ensemble, 1, "from a backup")
+        # Member 3 loses its quorum later than member 1, and shows that the mode has had its time.
+        ensemble.end(2)
+        self.wait_for_log(ensemble, 3, "read_only_started")
+        self.assertIsNone(ensemble.mode(1))
+
+    def test_empty_voters_wait_for_the_data_of_an_observer(self):
+        ensemble = Ensemble("observers.yaml")
+        self.addCleanup(ensemble.remove)
+        ensemble.start_all()
+        self.create(ensemble.address(4), range(3))
+        for number in (1, 2, 3):
+            self.empty(ensemble, number)
+        offsets = {n: len(ensemble.log_path(n).read_text()) for n in (1, 2, 3)}
+        for number in offsets:
+            ensemble.start(number)
+        for number, offset in offsets.items():
+            self.alarm(ensemble, number, "no reachable voter has data, but the observer")
+            self.assert_never_served(ensemble, number, offset)
 
     def test_a_voter_that_never_joined_does_not_side_with_the_backup(self):
         ensemble = self.stopped_ensemble()
@@ -237,6 +264,29 @@ class Migrations(HistoryCase):
             (self.folder / f"disk-{number}").rename(self.folder / f"logs-{number}")
         self.members.start_all()
         self.assertEqual(self.created(self.members.address(3)), list(range(3)))
+
+    def test_a_missing_data_directory_does_not_found_an_empty_ensemble(self):
+        self.members.settings.append("node.zookeeper_has_data=true")
+        for number in (1, 2, 3):
+            self.members.start(number)
+        for number in (1, 2, 3):
+            self.alarm(self.members, number, "would serve an empty tree")
+            self.assert_never_served(self.members, number)
+
+    def test_members_that_import_again_do_not_outvote_the_later_data(self):
+        self.migrate(self.history, (1, 2, 3))
+        self.ensemble_id(self.members)
+        self.create(self.members.address(1), range(3))
+        for number in (2, 3):
+            self.members.end(number)
+            shutil.rmtree(self.folder / f"logs-{number}/troupe")
+            (self.folder / f"zookeeper-{number}/troupe-imported").unlink()
+        offsets = {n: len(self.members.log_path(n).read_text()) for n in (2, 3)}
+        for number in offsets:
+            self.members.start(number)
+        for number, offset in offsets.items():
+            self.alarm(self.members, number, "Leave the data of server 1 as it is")
+            self.assert_never_served(self.members, number, offset)
 
     def test_a_leftover_directory_does_not_replace_a_second_import(self):
         for _ in range(3):  # Each election raises the epoch. Without member 2 there is no id.

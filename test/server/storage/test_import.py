@@ -319,6 +319,25 @@ class FirstStart(ImportCase):
         previous.rename(moved)
         self.assertIn("/kept", self.served_tree({"node.zookeeper_data_dir": self.source}))
 
+    def test_a_server_that_expects_data_does_not_start_empty(self):
+        with self.assertRaisesRegex(servers.ServerError, "zookeeper_has_data is true, but neither"):
+            self.importing_server({"node.zookeeper_has_data": "true"}).start()
+
+    def test_the_first_start_checks_the_source_of_an_offline_import(self):
+        history = busy_history()
+        history.save(self.source)
+        self.imported()
+        history.log(history.create("/later"))
+        history.save(self.source)
+        with self.assertRaisesRegex(servers.ServerError, "ZooKeeper has probably run since"):
+            self.server().start()
+        shutil.rmtree(self.target)
+        self.imported()
+        self.assertEqual(self.served_tree(), history.tree())
+        done = self.troupe("import", self.source, "--data-dir", self.home / "again")
+        self.assertEqual(done.returncode, 1)
+        self.assertIn("was imported before", done.stderr)
+
     def test_an_empty_start_is_a_warning(self):
         with self.importing_server() as server:
             self.assertRegex(server.log_tail(200), "warning import_warning .*starts empty")

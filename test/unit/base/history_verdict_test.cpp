@@ -62,6 +62,13 @@ evidence::ensemble members(const history_info& own, std::vector<evidence::member
   return {server_id{1}, own, std::move(others)};
 }
 
+/// This server is empty, and server 3 is an observer.
+evidence::ensemble observed(std::vector<evidence::member> others) {
+  auto found = members(empty(), std::move(others));
+  found.observers = {server_id{3}};
+  return found;
+}
+
 template <class Evidence, class Change>
 Evidence with(Change change) {
   Evidence found;
@@ -87,6 +94,17 @@ std::vector<row> migration_rows() {
          e.is_new = e.standalone = true, e.files = earlier, e.member_myid = "myid";
        })},
       {"zookeeper_has_run", refuse, start([](auto& e) { e.files = later, e.imported = earlier; })},
+      {"zookeeper_has_run", refuse, start([](auto& e) {
+         e.files = {earlier.newest, 6}, e.imported = earlier;
+       }),
+       "loses nothing"},
+      {"repeated_import", refuse, start([](auto& e) {
+         e.is_new = true, e.files = {earlier.newest, 6}, e.marker = earlier;
+       })},
+      {"", proceed, start([](auto& e) { e.expects_data = e.has_history = true; })},
+      {"", proceed, start([](auto& e) { e.expects_data = e.is_new = true, e.files = earlier; })},
+      {"missing_data", refuse, start([](auto& e) { e.expects_data = e.standalone = true; })},
+      {"must_join", wait, start([](auto& e) { e.expects_data = true; })},
       {"missing_log_disk", refuse,
        start([](auto& e) { e.has_marker = true, e.missing_log_dir = "/logs"; }), "/logs"},
       {"lost_directory", refuse, start([](auto& e) { e.has_marker = e.standalone = true; })},
@@ -165,7 +183,17 @@ std::vector<row> peer_rows() {
        "stop server 1"},
       {"leftover_import", wait,
        members(empty(), {peer(imported(later, 5)), peer(imported(earlier))}), "stop server 3"},
-      {"superseded", refuse, members(old, {gone, proven(replacing)})},
+      {"import_meets_ensemble", wait,
+       members(imported(earlier), {peer(imported(earlier)), peer(old, contact::unreachable)}),
+       "Leave the data of server 3 as it is. Stop server 1"},
+      {"import_meets_ensemble", warn, members(old, {peer(imported(earlier))}), "Stop server 2"},
+      {"incomplete_survey", delay, members(imported(earlier), {silent(contact::untried)})},
+      {"", proceed, members(imported(earlier), {silent(contact::loading)})},
+      {"incomplete_survey", delay, observed({peer(empty()), silent(contact::untried)})},
+      {"only_observer_has_data", wait, observed({peer(empty()), peer(old)}), "observer server 3"},
+      {"", proceed, observed({peer(empty()), gone})},
+      {"", proceed, observed({peer(old), peer(old)})},
+      {"superseded", refuse, members(old, {gone, proven(replacing)}), "writes after zxid 0x7"},
       {"superseded_member", warn, members(old, {gone, peer(replacing)}), "stop server 1"},
       {"superseded_member", warn, members(replacing, {gone, proven(old)}), "stop server 3"},
       {"superseded_member", wait, members(empty(), {proven(replacing), proven(old)})},

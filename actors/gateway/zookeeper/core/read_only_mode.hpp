@@ -31,13 +31,15 @@ public:
   [[nodiscard]] bool enabled() const noexcept { return !secret_.empty(); }
   /// Whether read-only clients are served now.
   [[nodiscard]] bool active() const noexcept {
-    return enabled() && leaderless_ && tree_zxid_ != zxid{} && max_timeout_ > milliseconds{0};
+    return enabled() && leaderless_ && !history_in_doubt_ && tree_zxid_ != zxid{} &&
+           max_timeout_ > milliseconds{0};
   }
   /// The state that reads show. Zero while the tree is empty or partly loaded.
   [[nodiscard]] zxid tree_zxid() const noexcept { return tree_zxid_; }
 
   /// True once the member has closed its clients' connections for lack of a leader.
   void set_leaderless(bool leaderless) noexcept { leaderless_ = leaderless; }
+  void set_history_in_doubt(bool in_doubt) noexcept { history_in_doubt_ = in_doubt; }
   void set_tree_zxid(zxid applied) noexcept { tree_zxid_ = applied; }
   /// Local sessions have the same timeout bounds as global ones.
   void set_timeout_bounds(milliseconds min_timeout, milliseconds max_timeout);
@@ -55,6 +57,7 @@ private:
 
   std::string secret_;
   bool leaderless_ = false;
+  bool history_in_doubt_ = false;
   zxid tree_zxid_;
   milliseconds min_timeout_{0};
   milliseconds max_timeout_{0};  ///< Zero until the session component has reported the bounds.

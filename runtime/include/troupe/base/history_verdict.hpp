@@ -51,6 +51,7 @@ struct migration {
   std::string member_myid;  ///< The file `myid`, if ZooKeeper's files are a member's.
   std::string marker_path;  ///< The file `troupe-imported`, whether or not it exists.
   bool has_marker = false;
+  bool expects_data = false;                   ///< The option `node.zookeeper_has_data`.
   std::optional<zookeeper_position> marker;    ///< The marker's content; only with `files`.
   std::optional<zookeeper_position> imported;  ///< The import into `data_dir`; only with `files`.
 };
@@ -100,6 +101,7 @@ struct ensemble {
   server_id self;
   history_info own;
   std::vector<member> others;
+  std::vector<server_id> observers = {};
 };
 
 /// While an election finds no leader.

@@ -38,6 +38,8 @@ struct serving_changed {
   std::shared_ptr<const std::atomic<monotonic_time>> valid_until = {};
   /// For so long a member of this ensemble may go on serving after the others have lost it.
   nanoseconds unnoticed{0};
+  /// Another member may have a newer history, so even read-only mode must not serve this tree.
+  bool history_in_doubt = false;
 
   /// Whether what clients have sent until `now` may be answered.
   [[nodiscard]] bool serves_at(monotonic_time now) const noexcept {

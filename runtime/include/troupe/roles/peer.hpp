@@ -95,7 +95,7 @@ struct attach {
   std::optional<peer::affiliation> affiliation = {};
   /// From the broadcast, in the same way: the servers to link to, and the voters of the election.
   std::optional<peer::membership> members = {};
-  /// From the election, which reports the reason while it finds no leader.
+  /// From the election, which reports the reason while it finds no leader, and from the broadcast.
   handle<links_withheld> on_withheld = {};
 };
 
