@@ -18,6 +18,9 @@ namespace faults {
 class watchdog_thread;
 }  // namespace faults
 
+// GCC 12 takes the scoped enumerator `timer` for a shadow of `sdk::timer`.
+#pragma GCC diagnostic push
+#pragma GCC diagnostic ignored "-Wshadow"
 /// The numbers are stored and sent. The comments say what the handler's name is.
 enum class handler_kind : std::uint8_t {
   call = 0,      ///< The method.
@@ -27,6 +30,7 @@ enum class handler_kind : std::uint8_t {
   decision = 4,  ///< The name given to `recipe_actor::transact`, or `decision::name`.
   message = 5,   ///< Other code on a recipe's actor: "a timer", "its constructor" and so on.
 };
+#pragma GCC diagnostic pop
 
 /// The component whose handlers run. It does not change while a `handler_scope` refers to it.
 struct handler_owner {
@@ -63,7 +67,7 @@ public:
   handler_scope(const handler_owner& owner, handler_kind kind, std::string_view name,
                 const call_identity& call = {}) noexcept;
   /// Names a part of the enclosing scope, and keeps its owner and call. Does nothing without one.
-  handler_scope(handler_kind kind, std::string_view name, std::string_view timer = {}) noexcept;
+  handler_scope(handler_kind kind, std::string_view name, std::string_view timer_id = {}) noexcept;
   /// Continues the enclosing scope for another call.
   explicit handler_scope(const call_identity& call) noexcept;
   ~handler_scope();
