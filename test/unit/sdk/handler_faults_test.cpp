@@ -1,6 +1,5 @@
 // Scopes, notices, the board and the watchdog's arithmetic. test/recipes has the real faults.
 #include <csignal>
-#include <filesystem>
 #include <fstream>
 #include <iterator>
 
@@ -68,8 +67,8 @@ TEST_CASE("handler scopes: the innermost one names the handler", "[handler_fault
 }
 
 TEST_CASE("fault notices: the frozen sample is read and written alike", "[handler_faults]") {
-  const auto tests = std::filesystem::path{__FILE__}.parent_path().parent_path().parent_path();
-  std::ifstream file{tests / "frozen/peer" / notice_file_name(sample_notice().id).data()};
+  std::ifstream file{std::string{"test/frozen/peer/"} +
+                     notice_file_name(sample_notice().id).data()};
   const std::string bytes{std::istreambuf_iterator<char>{file}, {}};
   CHECK(decode_fault_notice(bytes) == sample_notice());
   CHECK(encode(sample_notice()) == bytes);
