@@ -26,7 +26,9 @@
 #include <troupe/sdk/embedded_page.hpp>
 #include <troupe/sdk/embedded_schema.hpp>
 #include <troupe/sdk/handler_scope.hpp>
+#include <troupe/sdk/hung_calls.hpp>
 #include <troupe/sdk/log_budget.hpp>
+#include <troupe/sdk/watchdog.hpp>
 
 namespace troupe::sdk {
 
