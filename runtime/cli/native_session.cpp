@@ -147,7 +147,9 @@ public:
     return follow_over(client_, wish);
   }
   std::vector<client::mount> mounts() override {
-    return client_.call([](client::session& one) { return one.mounts(); });
+    auto present = client_.call([](client::session& one) { return one.refresh_mounts(); });
+    if (std::exchange(mounts_, present) != present) recipes_ = {};
+    return present;
   }
   client::blocking_session& native() override { return client_; }
   std::unique_ptr<session> reopen() override { return std::make_unique<native_session>(settings_); }
@@ -197,6 +199,7 @@ private:
   std::string why_refused_;
   change_queue changes_;  // before the client, which tells it
   json_caller recipes_;
+  std::vector<client::mount> mounts_;  ///< For which the schemas in `recipes_` are valid.
   client::blocking_session client_;
 };
 

@@ -63,6 +63,7 @@ const std::vector<std::pair<std::string, std::string>>& session::server_facts() 
   return machine_->server_facts();
 }
 const std::vector<mount>& session::mounts() const noexcept { return machine_->mounts(); }
+kj::Promise<std::vector<mount>> session::refresh_mounts() { return machine_->refresh_mounts(); }
 request_limits session::limits() const noexcept { return machine_->limits(); }
 
 capnp::Capability::Client recipe_access::call(session& in_the_name_of, std::string mount,

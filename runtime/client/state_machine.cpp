@@ -314,6 +314,13 @@ kj::Promise<answer> session::state_machine::member_reports() {
       });
 }
 
+kj::Promise<std::vector<mount>> session::state_machine::refresh_mounts() {
+  if (state_ != session_state::connected) return std::vector{facts_.mounts};
+  return connection_->hello({}).then(
+      [this](codec::server_facts&& facts) { return facts_.mounts = std::move(facts.mounts); },
+      [this](kj::Exception&&) { return facts_.mounts; });  // The next connection updates them.
+}
+
 kj::Promise<answer> session::state_machine::top() {
   return when_connected()
       .then([this] { return state_ == session_state::connected ? connection_->top() : top(); })

@@ -45,6 +45,7 @@ public:
   kj::Promise<answer> backup(backup_writer write);
   kj::Promise<answer> history(history_request wanted, manifest_reader begin, backup_writer write);
   kj::Promise<answer> top();
+  kj::Promise<std::vector<mount>> refresh_mounts();
   kj::Promise<answer> member_reports();
   /// Lists the quarantines, or ends those of the recipe `resume`.
   kj::Promise<answer> quarantines(std::optional<std::string> resume);

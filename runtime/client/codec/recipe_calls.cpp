@@ -133,11 +133,17 @@ kj::Promise<recipe_calls::response> recipe_calls::send(attempt& one) {
 }
 
 recipe_calls::reached_mount& recipe_calls::reach(const std::string& mount) {
-  if (const auto found = mounts_.find(mount); found != mounts_.end()) return found->second;
+  if (const auto found = mounts_.find(mount); found != mounts_.end() && !found->second.refused)
+    return found->second;
+  mounts_.erase(mount);
   auto asked = connection_->recipe(mount).then(
       [this, mount, in = generation_](capnp::Capability::Client&& what) {
         if (connection() == in) mounts_.at(mount).known.emplace(what);
         return kj::mv(what);
+      },
+      [this, mount, in = generation_](kj::Exception&& why) -> capnp::Capability::Client {
+        if (connection() == in) mounts_.at(mount).refused = true;
+        kj::throwFatalException(kj::mv(why));
       });
   return mounts_.emplace(mount, reached_mount{asked.fork()}).first->second;
 }

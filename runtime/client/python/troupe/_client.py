@@ -190,7 +190,10 @@ class Client:
 
     def _find_lock(self, name: str) -> tuple[str, str]:
         """Returns the component and the whole path of a lock."""
-        if not self._lock_mounts:
+        # A reload of the server may have added the mount.
+        is_below_unknown = name.startswith("/") and not any(
+            name.startswith(f"{mount}/") for mount in self._lock_mounts)
+        if not self._lock_mounts or is_below_unknown:
             recipes = self._get("/v1/recipes").json()["recipes"]
             self._lock_mounts = {recipe["mount"]: recipe["component"] for recipe in recipes
                                  if recipe["type"] == "recipe.lock"}

@@ -59,6 +59,8 @@ struct mount {
   std::string path;
   std::string component;  ///< The component's name in the deployment file.
   std::string type;       ///< The component's type, such as "recipe.lock".
+
+  friend bool operator==(const mount&, const mount&) = default;
 };
 
 /// What a server accepts in one request.
@@ -162,6 +164,9 @@ public:
   [[nodiscard]] const std::vector<std::pair<std::string, std::string>>& server_facts() const;
   /// The recipes that the server had mounted when this connection began.
   [[nodiscard]] const std::vector<mount>& mounts() const noexcept;
+  /// Asks the server again, because a reload changes its mounts. Updates and returns `mounts()`;
+  /// without a connection, it stays as it is.
+  kj::Promise<std::vector<mount>> refresh_mounts();
   /// The limits of that server.
   [[nodiscard]] request_limits limits() const noexcept;
 

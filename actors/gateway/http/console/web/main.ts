@@ -68,7 +68,10 @@ async function render(current: Visit): Promise<Child> {
     (user.login === "advised" && !user.name && !sessionStorage.getItem(loginDeclinedKey));
   if (asksForLogin || current.section === "login") return loginView(current, user, afterLogin);
   if (current.section === "recipes" || current.section === "api") {
-    recipes ??= await loadRecipes();
+    // `troupe reload` may have added the recipe, or changed the list.
+    if (!recipes?.some(({ component }) => component === current.route[0])) {
+      recipes = await loadRecipes(recipes);
+    }
     return current.signal.aborted ? null : recipeView(current, recipes);
   }
   switch (current.section) {
@@ -87,10 +90,12 @@ async function render(current: Visit): Promise<Child> {
   }
 }
 
-/** A failure leaves the old list. A change of the server's health causes another attempt. */
+/** A failure leaves the old list. Each navigation and change of health causes another attempt. */
 async function updateRecipes(): Promise<void> {
-  recipes = await loadRecipes().catch(() => recipes);
-  drawSidebar();
+  const names = () => recipes?.map(({ component, module }) => [component, !module]).join();
+  const before = names();
+  recipes = await loadRecipes(recipes).catch(() => recipes);
+  if (names() !== before) drawSidebar();
 }
 
 async function navigate(): Promise<void> {
@@ -115,7 +120,7 @@ async function navigate(): Promise<void> {
   redraw(main, content);
   drawSidebar();
   if (!isRetry) main.focus({ preventScroll: true });
-  if (!recipes) await updateRecipes();
+  await updateRecipes();
 }
 
 document.body.append(

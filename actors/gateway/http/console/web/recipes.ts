@@ -35,11 +35,14 @@ export interface Recipe {
 /** A browser never repeats a failed import of one URL, so each attempt has its own fragment. */
 let attempts = 0;
 
-export async function loadRecipes(): Promise<Recipe[]> {
+/** A recipe that is among the `known` ones keeps its module. */
+export async function loadRecipes(known: Recipe[] = []): Promise<Recipe[]> {
   const { recipes } = await json<{ recipes: Recipe[] }>("/v1/recipes");
   const fragment = `#${attempts++}`;
   await Promise.allSettled(recipes.map(async recipe => {
-    if (recipe.page) recipe.module = (await import(serverUrl(recipe.page) + fragment)).default;
+    if (!recipe.page) return;
+    const earlier = known.find(({ page, type }) => page === recipe.page && type === recipe.type);
+    recipe.module = earlier?.module ?? (await import(serverUrl(recipe.page) + fragment)).default;
   }));
   return recipes;
 }

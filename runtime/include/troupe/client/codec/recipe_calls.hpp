@@ -111,6 +111,7 @@ private:
   struct reached_mount {
     kj::ForkedPromise<capnp::Capability::Client> asked;
     std::optional<capnp::Capability::Client> known = {};
+    bool refused = false;  ///< The next call asks again, because a reload may add the mount.
   };
   reached_mount& reach(const std::string& mount);
   void taskFailed(kj::Exception&& error) override;
