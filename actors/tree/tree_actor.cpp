@@ -373,6 +373,7 @@ lane_outputs tree_actor::new_outputs() const {
 }
 
 void tree_actor::flush() {
+  publish_quarantines();
   size_.observe(tree_.committed().size_bytes());
   auto outputs = new_outputs();
   auto effects = tree_.take_effects();

@@ -95,6 +95,7 @@ private:
   // tree_actor_reports.cpp
   void tell_changes(const role::tree::read_changes& asked);
   void tell_complaints();
+  void publish_quarantines();
   void list_ephemerals(role::tree::inspection& into, std::size_t most) const;
   void inspect(const role::tree::inspect& message);
   void report_status(std::uint64_t token);
@@ -110,6 +111,7 @@ private:
 
   tree tree_;
   const std::shared_ptr<const sdk::handler_owner> decision_owner_;
+  zxid quarantines_published_;  ///< The mzxid of `quarantine_path`; zero if it did not exist.
   sdk::log_budget size_refusals_{1, std::chrono::seconds{10}};
   sdk::log_budget share_refusals_{1, std::chrono::seconds{10}};  ///< Of mounts and retry records.
   sdk::log_budget complaints_{20, std::chrono::seconds{1}};

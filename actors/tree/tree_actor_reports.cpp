@@ -1,6 +1,8 @@
 // What the room tells of changes, of mistakes and of itself.
 #include <utility>
 
+#include <troupe/base/quarantine_path.hpp>
+#include <troupe/sdk/fault_board.hpp>
 #include <troupe/sdk/log.hpp>
 
 #include "actors/tree/change_reader.hpp"
@@ -21,6 +23,18 @@ void tree_actor::tell_changes(const role::tree::read_changes& asked) {
   auto question = asked;
   if (asked.from == start::now) question.after = tree_.committed().applied();
   asked.to.send(read_changes(tree_.changes(), question));
+}
+
+/// Runs before the lanes learn of the state, so that a new leader's recipes obey it from the start.
+void tree_actor::publish_quarantines() {
+  const auto& state = tree_.committed();
+  const auto* const stored = state.find(quarantine_path);
+  const auto status = stored != nullptr ? state.stat_of(*stored) : stat{};
+  if (!decision_owner_->board || status.mzxid == quarantines_published_) return;
+  quarantines_published_ = status.mzxid;
+  auto& board = decision_owner_->board->quarantine();
+  if (stored == nullptr) return board.set_replicated({}, std::nullopt);
+  board.set_replicated(state.data_of(*stored).view(), status.version);
 }
 
 /// Recipes and their callers can cause these as often as they like.

@@ -75,6 +75,8 @@ lock_actor::lock_actor(caf::actor_config& config, troupe::sdk::reactor_unit& hom
                                 "without a connection, until these said so in the next one.")),
       waits_(context.metrics->gauge("lock_calls_waiting", "Calls that wait for their turn.")) {
   serve_all();
+  never_quarantine({"release", "release_permits", "withdraw"});
+  repeat_stalled_calls();
   guard(std::make_shared<const dialect_guard>(rules_, subtrees_of(context.options)));
 }
 
@@ -240,7 +242,7 @@ void lock_actor::look_for_plain_waits() {
 void lock_actor::decide_again(std::uint64_t ticket, const desk_ask& ask) {
   const auto rules = rules_;
   transact(
-      "desk",
+      std::holds_alternative<withdraw_ask>(ask) ? "withdraw" : "desk",
       [rules, ask](troupe::decision_tree& tree) {
         limit_new_claims(tree, rules, ask);
         return decide(tree, rules, ask);
@@ -256,6 +258,7 @@ void lock_actor::decide_again(std::uint64_t ticket, const desk_ask& ask) {
         } else {
           auto reason = refusal_of(reply.error, reply.why);
           reason.mount_is_full = is_tree_full(reply) && !reply.about.path.empty();
+          reason.quarantined = reply.error == error_code::quarantined;
           desk_.failed(ticket, std::move(reason));
         }
         carry_out();
@@ -268,6 +271,7 @@ void lock_actor::answer_call(const desk::answer& one) {
   const auto& call = found.mapped();
   if (const auto* why = std::get_if<refusal>(&one.result)) {
     (why->kind == refusal_kind::deadlock ? deadlocks_ : refused_).add();
+    if (why->quarantined) return refuse(one.call, error_code::quarantined, why->why);
     // It was made again, and its client takes what it got before for lost.
     drop(leases_.of_call(call.who.session, call.request), nullptr);
     if (why->kind == refusal_kind::not_leader)

@@ -26,7 +26,7 @@ ageing growth_of(const troupe::sdk::option_values& options) {
 
 bool is_transient(troupe::error_code error) {
   return error == troupe::error_code::throttled || error == troupe::error_code::not_read_only ||
-         error == troupe::error_code::operation_timeout;
+         error == troupe::error_code::operation_timeout || error == troupe::error_code::quarantined;
 }
 
 /// True if there was something.

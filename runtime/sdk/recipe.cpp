@@ -8,6 +8,8 @@
 #include <troupe/sdk/reconfigure.hpp>
 
 #include "runtime/sdk/acl_inheritance.hpp"
+#include "runtime/sdk/quarantine/keeper.hpp"
+#include "runtime/sdk/quarantine/recipe_gate.hpp"
 #include "runtime/sdk/schema/served_schemas.hpp"
 
 namespace troupe::sdk {
@@ -45,6 +47,7 @@ recipe_actor::counters::counters(sdk::metrics& made_by, const std::string& mount
       throttled(refused_calls(made_by, mount, "throttled")),
       unknown_method(refused_calls(made_by, mount, "unknown_method")),
       unknown_field(refused_calls(made_by, mount, "unknown_field")),
+      quarantined(refused_calls(made_by, mount, "quarantined")),
       done(decisions(made_by, mount, "done")), refused(decisions(made_by, mount, "refused")),
       broken(decisions(made_by, mount, "failed")), unsure(decisions(made_by, mount, "unknown")),
       calls_open(made_by.gauge("troupe_recipe_calls_open", "Calls of a recipe that have no answer.",
@@ -85,11 +88,12 @@ caf::behavior recipe_actor::make_behavior() {
       [this](const coordinator::transacted& m) { transacted(m); },
       [this](const coordinator::event& m) {
         saw(m.zxid);
-        if (!leads_) return;
+        if (!leads_ || halted_) return;
         guarded(handler_kind::hook, "on_change", [&] { on_change({m.kind, m.path, m.zxid}); });
       },
       [this](const role::recipe::call& m) { take(m); },
       [this](const role::recipe::cancel& m) {
+        if (halted_ && find(m.from, m.number)) return;
         if (const auto call = find(m.from, m.number))
           guarded(handler_kind::hook, "on_cancel", [&] { on_cancel(*call); });
         else if (take_early(m.from, m.number))
@@ -99,11 +103,16 @@ caf::behavior recipe_actor::make_behavior() {
         const auto call = find(m.from, m.number);
         if (!call) return void(take_early(m.from, m.number));
         take_call(*call);
-        guarded(handler_kind::hook, "on_forget", [&] { on_forget(*call); });
+        if (!halted_) guarded(handler_kind::hook, "on_forget", [&] { on_forget(*call); });
       },
       [this](const role::recipe::released& m) { take(m); },
       [this](const coordinator::read_done& m) { read_done(m); },
-      [](const coordinator::wrote&) { /* never asked for */ },
+      [this](const coordinator::wrote& m) {
+        if (keeper_) keeper_->on(m);
+      },
+      [this](const quarantine_changed& m) {
+        if (keeper_) keeper_->on(m);
+      },
       [](const coordinator::opened&) { /* never asked for */ },
       [](const coordinator::session_ended&) { /* there is none */ },
       [this](const coordinator::attached& m) { attached(m.client); },
@@ -121,6 +130,7 @@ caf::behavior recipe_actor::make_behavior() {
 }
 
 void recipe_actor::on_exit() {
+  keeper_.reset();
   retry_.reset();
   lead_->lasts = false;
   early_.clear();
@@ -135,15 +145,20 @@ void recipe_actor::on_exit() {
 
 void recipe_actor::attached(std::uint64_t client) {
   client_ = client;
+  keep_quarantines();
   claim_mount();
   broadcast_.send(role::broadcast::attach{self<role::broadcast::listener>()});
+  announce_mount();
+  report_ready();
+}
+
+void recipe_actor::announce_mount() {
   std::set<std::uint64_t> served;
   for (const auto& [method, how] : methods_)
     if (method.first != role::recipe::page_interface) served.insert(method.first);
   host_.send(role::recipe::mounted{
       mount_, self<role::recipe::actor>(), context_.name, context_.type, schema_,
       std::vector<std::uint64_t>(served.begin(), served.end()), console_page_, uses_retry_store_});
-  report_ready();
 }
 
 void recipe_actor::claim_mount() {
@@ -161,6 +176,8 @@ void recipe_actor::take_options(const option_values& options) {
 }
 
 void recipe_actor::serving_changed(const role::broadcast::serving_changed& message) {
+  // The keeper's read precedes that of `set_watch`, so a server that is back serves at once.
+  if (keeper_) keeper_->on(message);
   const bool leads = message.serving && message.leading;
   if (leads == server_leads_) return;
   server_leads_ = leads;
@@ -195,6 +212,7 @@ void recipe_actor::watch_subtrees(std::set<std::string> paths) {
 
 void recipe_actor::read_done(const coordinator::read_done& message) {
   saw(message.zxid);
+  if (keeper_) keeper_->on(message);
   if (!server_leads_ || stopping_ || message.token != watch_token_) return;
   if (message.result.error == error_code::ok) return watch_set();
   retry_ = after(retry_delay, [this] {
@@ -205,7 +223,8 @@ void recipe_actor::read_done(const coordinator::read_done& message) {
 void recipe_actor::watch_set() {
   leads_ = true;
   lead_ = std::make_shared<time_of_leading>(time_of_leading{true, lead_->seen});
-  guarded(handler_kind::hook, "on_leader", [this] { on_leader(true); });
+  halted_ = gate_->check_recipe(context_.ports.clock.wall()).has_value();
+  if (!halted_) guarded(handler_kind::hook, "on_leader", [this] { on_leader(true); });
   for (const auto& one : std::exchange(early_, {}))
     run(one);
 }
@@ -222,7 +241,10 @@ void recipe_actor::lose_lead() {
       client_, 0, {}, {}, remove_watches_op{mount_, watch_selector::persistent_recursive}});
   watch_whole_tree(false);
   deciding_.clear();
-  guarded(handler_kind::hook, "on_leader", [this] { on_leader(false); });
+  const quarantine::handler_run hook{handler_kind::hook, "on_leader"};
+  const auto denied = gate_->check(hook, context_.ports.clock.wall());
+  if (!std::exchange(halted_, false) && (!denied || denied->is_stall))
+    guarded(handler_kind::hook, "on_leader", [this] { on_leader(false); });
   while (!calls_.empty())
     refuse(calls_.begin()->first, error_code::not_leader, why);
 }
@@ -242,6 +264,14 @@ void recipe_actor::submit(std::shared_ptr<const decision> what, finish_decision 
         {},
         error_code::throttled,
         blob{std::string_view{"too many decisions of the recipe are under way (max_decisions)"}}});
+  if (!decisions_check_gate_ && gate_->may_deny()) {
+    const auto name = what->name().substr(title_.size() + 2);
+    if (const auto denied =
+            gate_->check({handler_kind::decision, name}, context_.ports.clock.wall())) {
+      return self<coordinator::decider>().send(coordinator::transacted{
+          token, {}, denied->for_decision(), blob{std::string_view{denied->reason}}});
+    }
+  }
   if (context_.options.boolean("inherit_acl")) what = with_inherited_acls(std::move(what));
   coordinator_.send(
       coordinator::transact{client_, token, {}, std::move(what), self<coordinator::decider>()});
@@ -294,7 +324,9 @@ void recipe_actor::report_status(std::uint64_t token) {
     facts.emplace_back("schema_hash", hash);
   counters_.calls_open.set(calls_.size() + early_.size());
   counters_.decisions_open.set(deciding_.size());
-  guarded(handler_kind::message, "add_facts", [&] { add_facts(facts); });
+  if (keeper_) keeper_->add_facts(facts);
+  if (!gate_ || !gate_->check({handler_kind::message, "add_facts"}, context_.ports.clock.wall()))
+    guarded(handler_kind::message, "add_facts", [&] { add_facts(facts); });
   supervisor_.send(role::component::status_report{token, number_, std::move(facts)});
 }
 

@@ -11,7 +11,6 @@
 #include <troupe/sdk/log.hpp>
 #include <troupe/sdk/recipe.hpp>
 
-#include "runtime/sdk/faults/scoped_guard.hpp"
 #include "runtime/sdk/schema/served_schemas.hpp"
 
 namespace troupe::sdk {
@@ -34,6 +33,8 @@ std::string text_of(const std::exception_ptr& thrown) {
 
 /// Without a request id only the same method with the same parameters is the same call.
 call_identity identity_of(const role::recipe::call& call) {
+  // Each attempt with a caller's key has a temporary session of its own.
+  if (call.request_id != 0 && call.scope == retry_scope::caller) return {{}, call.request_id};
   if (call.request_id != 0) return {call.session, call.request_id};
   const auto method = call.interface_id + call.method;
   return {call.session, std::hash<std::string_view>{}(call.params.view()) ^ method};
@@ -73,7 +74,7 @@ void recipe_actor::guarded(handler_kind kind, std::string_view what,
 }
 
 void recipe_actor::guard(std::shared_ptr<const mount_guard> how) {
-  guard_ = how ? faults::with_scopes(std::move(how), owner_) : nullptr;
+  guard_ = std::move(how);
 }
 
 void recipe_actor::serve(recipe_method what, handler how) {
@@ -123,7 +124,8 @@ void recipe_actor::take(const role::recipe::released& message) {
     const auto error = lead->lasts ? error_code::ok : error_code::not_leader;
     return role::recipe::answered{0, error, {}, {}, {}, lead->seen};
   });
-  if (leads_) guarded(handler_kind::hook, "on_released", [&] { on_released(message.capability); });
+  if (leads_ && !halted_)
+    guarded(handler_kind::hook, "on_released", [&] { on_released(message.capability); });
   releasing_.reset();
 }
 
@@ -158,6 +160,10 @@ void recipe_actor::run(const role::recipe::call& message) {
   asked_by_ = identity_of(message);
   calls_[number] = {message.from, message.number, counted_as(message), asked_by_};
   numbers_[{message.from.pointer().get(), message.number}] = number;
+  if (refuse_quarantined(number, called.name)) {
+    asked_by_ = {};
+    return;
+  }
   called.calls.add();
   try {
     const handler_scope running{*owner_, handler_kind::call, called.name, asked_by_};

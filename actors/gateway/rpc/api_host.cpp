@@ -86,7 +86,8 @@ bool may_change_state(const role::api::action& action) {
   if (const auto* ask = std::get_if<role::api::ask_leader>(&action))
     return ask->request.what != member_request::kind::list;
   if (const auto* manage = std::get_if<role::api::manage_sessions>(&action))
-    return manage->what == role::api::manage_sessions::kind::close;
+    return manage->what == role::api::manage_sessions::kind::close ||
+           manage->what == role::api::manage_sessions::kind::resume_recipe;
   return std::holds_alternative<role::api::write>(action) ||
          std::holds_alternative<role::api::call>(action);
 }

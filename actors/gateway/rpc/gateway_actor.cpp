@@ -70,7 +70,7 @@ gateway_actor::gateway_actor(caf::actor_config& config, sdk::reactor_unit& home,
       max_connections_per_address_(
           static_cast<std::size_t>(context.options.integer("max_connections_per_address"))),
       audit_(sdk::gateway_auditor::create(context)),
-      limits_(limits_of(context.options, ports_.disk, audit_)),
+      limits_(limits_of(context.options, ports_.disk, audit_)), faults_(context.deployment.faults),
       // Requests are slower than one a nanosecond, so a restarted gateway, which has the same lane,
       // never takes an outcome of its predecessor for one of its own.
       desk_({context.number, limits_.reply_bytes, limits_.stream_bytes,

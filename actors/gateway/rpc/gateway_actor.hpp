@@ -136,11 +136,12 @@ private:
   std::size_t max_connections_per_address_;
   const std::shared_ptr<sdk::gateway_auditor> audit_;  ///< Null without an audit log.
   link_limits limits_;
+  const std::shared_ptr<sdk::fault_board> faults_;
 
   desk desk_;
   std::shared_ptr<recipe_desk> recipes_ = std::make_shared<recipe_desk>(recipe_surroundings());
   session_admin session_admin_{desk_, limits_, ports_.clock, [this] { request_usage(); },
-                               [this] { request_members(); }};
+                               [this] { request_members(); }, faults_};
   reload_relay reloads_{session_admin_, limits_};
   api_host api_{desk_, *recipes_, limits_, session_admin_};
   backup_relay backups_{desk_, limits_,

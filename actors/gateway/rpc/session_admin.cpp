@@ -6,6 +6,8 @@
 #include <utility>
 #include <variant>
 
+#include <troupe/sdk/log.hpp>
+
 #include "actors/gateway/rpc/api_host.hpp"
 
 namespace troupe::rpc {
@@ -14,8 +16,9 @@ namespace {
 using session_task = role::api::manage_sessions::kind;
 
 constexpr std::size_t max_ended_sessions = 100;
+constexpr int max_resume_attempts = 16;
 constexpr const char* privilege_required =
-    "describing or closing a session needs an identity from the option admins of gateway.http; "
+    " needs an identity from the option admins of gateway.http; "
     "without that option, a super user, or a loopback address while the ACL of / is open";
 
 class batch_callback final : public pending_batch {
@@ -41,6 +44,10 @@ role::api::reply failed_read(const outcome& failed) {
   return {0, cause.error == error_code::ok ? error_code::limit_exceeded : cause.error, cause.text};
 }
 
+role::api::reply unprivileged(const std::string& action) {
+  return {0, error_code::no_auth, action + privilege_required};
+}
+
 role::api::reply unknown_session() {
   return {0, error_code::no_node, "there is no open session with this id"};
 }
@@ -55,21 +62,23 @@ role::api::reply report_reply(role::api::session_report report) {
 
 session_admin::session_admin(desk& sessions, const link_limits& limits, const sdk::clock& clock,
                              std::function<void()> request_usage,
-                             std::function<void()> request_members)
+                             std::function<void()> request_members,
+                             std::shared_ptr<sdk::fault_board> faults)
     : desk_(sessions), limits_(limits), clock_(clock), request_usage_(std::move(request_usage)),
-      request_members_(std::move(request_members)) {
+      request_members_(std::move(request_members)), faults_(std::move(faults)) {
   desk_.observe_session_ends([this](const role::tree::session_ended& event) { ended(event); });
 }
 
-void session_admin::execute(role::api::manage_sessions action, identities caller, completion done) {
+void session_admin::execute(role::api::manage_sessions action, identities caller, completion done,
+                            audit_protocol protocol) {
   if (action.what == session_task::list_ended)
     return done(report_reply({.recently_ended = {ended_.begin(), ended_.end()}}));
   // It reads no ACL, so it also works without a leader.
   if (action.what == session_task::member_reports)
     return member_reports({action, std::move(caller), std::move(done), false});
   authorize(gateways::admin_action::control_session, caller,
-            [this, action, caller, done = std::move(done)](bool privileged) {
-              run({action, caller, done, privileged});
+            [this, action, caller, done = std::move(done), protocol](bool privileged) {
+              run({action, caller, done, privileged, protocol});
             });
 }
 
@@ -87,12 +96,15 @@ void session_admin::authorize(gateways::admin_action action, const identities& c
 void session_admin::run(const task& request) {
   if (request.action.what == session_task::list) return list(request);
   if (request.action.what == session_task::top) return top(request);
+  if (request.action.what == session_task::quarantines ||
+      request.action.what == session_task::resume_recipe)
+    return quarantines(request);
   const bool closes = request.action.what == session_task::close;
   if (limits_.audit && (closes || !request.privileged)) {
     limits_.audit->admin(audit_protocol::http, request.caller, request.action.session,
                          closes ? "close_session" : "describe_session", "", request.privileged);
   }
-  if (!request.privileged) return request.done({0, error_code::no_auth, privilege_required});
+  if (!request.privileged) return request.done(unprivileged("describing or closing a session"));
   if (closes)
     close(request);
   else
@@ -140,6 +152,53 @@ void session_admin::member_reports(const task& request) {
 void session_admin::on(const role::members::document& document) {
   for (const auto& request : std::exchange(awaiting_members_, {}))
     request.done({.value = document.json});
+}
+
+void session_admin::quarantines(const task& request) {
+  if (!faults_) return request.done({0, error_code::unimplemented});
+  if (request.action.what == session_task::quarantines) {
+    if (!desk_.policy().may_inspect(request.caller)) {
+      return request.done(
+          {0, error_code::no_auth,
+           "listing quarantines needs an identity from the option admins of gateway.http"});
+    }
+    return request.done(
+        {.value = blob{std::string_view{faults_->quarantine().list(clock_.wall())}}});
+  }
+  if (limits_.audit) {
+    limits_.audit->admin(request.protocol, request.caller, request.action.session, "resume_recipe",
+                         request.action.recipe, request.privileged);
+  }
+  if (!request.privileged) return request.done(unprivileged("resuming a recipe"));
+  resume_recipe(request, max_resume_attempts);
+}
+
+void session_admin::resume_recipe(const task& request, int attempts_left) {
+  auto plan = faults_->quarantine().plan_resume(request.action.recipe, clock_.wall());
+  if (!plan) {
+    return request.done(
+        {0, error_code::no_node,
+         "no running recipe has this name or mount; `troupe recipe list` shows them"});
+  }
+  const blob document{std::string_view{plan->document}};
+  if (!plan->write) return request.done({.value = document});
+  const auto server = std::make_shared<const std::vector<identity>>(1, identity{"super", ""});
+  submit(server, {}, {operation{*std::move(plan->write), {}, 0}},
+         [this, request, attempts_left, document,
+          mount = plan->mount](std::vector<outcome>& outcomes) {
+           const auto* results = std::get_if<std::vector<write_result>>(&outcomes.front().what);
+           auto reply =
+               results ? role::api::reply{0, results->at(0).error} : failed_read(outcomes.front());
+           if (reply.error == error_code::bad_version || reply.error == error_code::node_exists) {
+             if (attempts_left > 1) return resume_recipe(request, attempts_left - 1);
+             reply = {0, error_code::throttled, "new faults keep arriving; read the servers' logs"};
+           }
+           if (reply.error == error_code::ok) {
+             sdk::log::info("recipe_resumed", {{"mount", mount}});
+             reply.value = document;
+           }
+           request.done(std::move(reply));
+         });
 }
 
 void session_admin::describe(const task& request) {

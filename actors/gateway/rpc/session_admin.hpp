@@ -10,6 +10,7 @@
 #include <troupe/roles/api.hpp>
 #include <troupe/roles/members.hpp>
 #include <troupe/roles/usage.hpp>
+#include <troupe/sdk/fault_board.hpp>
 #include <troupe/sdk/ports.hpp>
 
 #include "actors/gateway/rpc/desk.hpp"
@@ -25,12 +26,14 @@ public:
   /// The references outlive this object. Each call of `request_usage` leads to one `on(report)`,
   /// and each call of `request_members` to one `on(document)`.
   session_admin(desk& sessions, const link_limits& limits, const sdk::clock& clock,
-                std::function<void()> request_usage, std::function<void()> request_members);
+                std::function<void()> request_usage, std::function<void()> request_members,
+                std::shared_ptr<sdk::fault_board> faults);
   session_admin(const session_admin&) = delete;
   session_admin& operator=(const session_admin&) = delete;
 
   /// Calls `done` once, perhaps before it returns; never if the desk releases the API's link first.
-  void execute(role::api::manage_sessions action, identities caller, completion done);
+  void execute(role::api::manage_sessions action, identities caller, completion done,
+               audit_protocol protocol = audit_protocol::http);
   /// Decides about an action that has the rule of `control_session`. It reads the local tree, so it
   /// needs no quorum. `decided` is called as the `done` of `execute` is.
   void authorize(gateways::admin_action action, const identities& caller,
@@ -53,12 +56,15 @@ private:
     identities caller;
     completion done;
     bool privileged = false;
+    audit_protocol protocol = audit_protocol::http;
   };
 
   void run(const task& request);
   void list(const task& request);
   void top(const task& request);
   void member_reports(const task& request);
+  void quarantines(const task& request);
+  void resume_recipe(const task& request, int attempts_left);
   void describe(const task& request);
   void close(const task& request);
   /// Submits the operations in `session` without keeping that session alive.
@@ -74,6 +80,7 @@ private:
   std::vector<task> awaiting_usage_;  ///< These share the one report that is under way.
   const std::function<void()> request_members_;
   std::vector<task> awaiting_members_;  ///< These share the one document that is under way.
+  const std::shared_ptr<sdk::fault_board> faults_;      ///< Null in tests without a deployment.
   std::map<session_id, std::string> http_addresses_;    ///< Has only open sessions.
   std::deque<role::api::session_report::ended> ended_;  ///< Bounded; the newest is first.
 };

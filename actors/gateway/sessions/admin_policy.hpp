@@ -13,7 +13,7 @@ namespace troupe::gateways {
 
 enum class admin_action : std::uint8_t {
   inspect,          ///< Use an administrative HTTP route, or list sessions or the busiest clients.
-  control_session,  ///< Describe or close another client's session. This bypasses ACLs.
+  control_session,  ///< Describe or close another client's session, or resume a recipe.
   backup,           ///< Read a snapshot. This bypasses ACLs.
   undo,             ///< Revert a subtree. This bypasses ACLs, and has the rule of `backup`.
   reload,           ///< Apply the edited deployment file. This has the rule of `control_session`.

@@ -34,6 +34,7 @@ struct refusal {
   refusal_kind kind = refusal_kind::failed;
   std::string why;
   bool mount_is_full = false;  ///< The mount has reached `max_mount_bytes`.
+  bool quarantined = false;    ///< The decision did not run, so the caller keeps what it holds.
 };
 
 template <class T>

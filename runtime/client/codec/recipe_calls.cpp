@@ -184,8 +184,12 @@ kj::Maybe<kj::Exception> recipe_calls::refusal(response& answer) {
 kj::Promise<recipe_calls::response> recipe_calls::try_again(const std::shared_ptr<attempt>& one,
                                                             kj::Exception&& why) {
   if (host_ == nullptr) return over();  // what failed is only how that showed
+  // A quarantine leaves leases and places in line as they are, so their upkeep outlasts it.
+  const bool quarantined = problem_of(why).what == fault::quarantined;
+  if (quarantined && !one->wait && one->call->can_be_taken_back()) take_back(one->call);
   const bool busy =
-      why.getType() == kj::Exception::Type::OVERLOADED && (one->wait.has_value() || one->again);
+      (quarantined && one->wait) ||
+      (why.getType() == kj::Exception::Type::OVERLOADED && (one->wait.has_value() || one->again));
   if (!busy && why.getType() != kj::Exception::Type::DISCONNECTED) {
     one->answered = true;
     return kj::mv(why);

@@ -23,7 +23,10 @@ std::string_view name_of(handler_kind kind) noexcept {
 }
 
 fault_board::fault_board(server_id self, sdk::disk& disk)
-    : self_(self), disk_(disk), pending_(faults::load_notices(disk)) {}
+    : self_(self), disk_(disk), pending_(faults::load_notices(disk)) {
+  for (const auto& notice : pending_)
+    quarantine_.add(notice);
+}
 
 std::vector<fault_notice> fault_board::subscribe(const listener& to) {
   const std::lock_guard lock{mutex_};
@@ -67,6 +70,7 @@ bool fault_board::add(const fault_notice& notice) {
     pending_.push_back(notice);
     listeners = listeners_;
   }
+  quarantine_.add(notice);
   for (const auto& one : listeners)
     listener{one.lock()}.send(notice);
   return true;

@@ -1,29 +1,47 @@
 #include "runtime/sdk/faults/scoped_guard.hpp"
 
+#include <functional>
 #include <utility>
 
 namespace troupe::sdk::faults {
 namespace {
 
+/// A guard's fault is blamed on the path, so that a repeated write is recognised.
+quarantine::handler_run guard_run(std::string_view name, std::string_view path) {
+  return {handler_kind::guard, name, {{}, std::hash<std::string_view>{}(path)}};
+}
+
 class scoped_guard final : public mount_guard {
 public:
-  scoped_guard(std::shared_ptr<const mount_guard> inner, std::shared_ptr<const handler_owner> owner)
-      : inner_(std::move(inner)), owner_(std::move(owner)) {}
+  scoped_guard(std::shared_ptr<const mount_guard> inner, std::shared_ptr<const handler_owner> owner,
+               std::shared_ptr<const quarantine::recipe_gate> gate)
+      : inner_(std::move(inner)), owner_(std::move(owner)), gate_(std::move(gate)) {}
 
   std::optional<std::string> objection(tree_view& tree, const write& what) const override {
-    const handler_scope running{*owner_, handler_kind::guard, "objection"};
+    const auto run = guard_run("objection", what.path);
+    if (auto denied = gate_->check(run, tree.now())) {
+      if (what.what == write::kind::remove) return std::nullopt;
+      if (denied->is_stall) throw decision_refused{error_code::throttled, denied->reason};
+      return std::move(denied->reason);
+    }
+    const handler_scope running{*owner_, run.kind, run.name, run.call};
     return inner_->objection(tree, what);
   }
   std::optional<bool> is_holder(tree_view& tree, std::string_view path, zxid token) const override {
-    const handler_scope running{*owner_, handler_kind::guard, "is_holder"};
+    const auto run = guard_run("is_holder", path);
+    gate_->admit(run, tree.now());
+    const handler_scope running{*owner_, run.kind, run.name, run.call};
     return inner_->is_holder(tree, path, token);
   }
   std::optional<remnant> remains(tree_view& tree, std::string_view path) const override {
-    const handler_scope running{*owner_, handler_kind::guard, "remains"};
+    const auto run = guard_run("remains", path);
+    gate_->admit(run, tree.now());
+    const handler_scope running{*owner_, run.kind, run.name, run.call};
     return inner_->remains(tree, path);
   }
   bool receive(decision_tree& tree, const recipe_message& message) const override {
     const handler_scope running{*owner_, handler_kind::hook, "receive"};
+    gate_->admit({handler_kind::hook, "receive", running.handler().call}, tree.now());
     return inner_->receive(tree, message);
   }
   std::vector<std::string> elsewhere() const override {
@@ -35,13 +53,15 @@ public:
 private:
   const std::shared_ptr<const mount_guard> inner_;
   const std::shared_ptr<const handler_owner> owner_;
+  const std::shared_ptr<const quarantine::recipe_gate> gate_;
 };
 
 }  // namespace
 
-std::shared_ptr<const mount_guard> with_scopes(std::shared_ptr<const mount_guard> inner,
-                                               std::shared_ptr<const handler_owner> owner) {
-  return std::make_shared<scoped_guard>(std::move(inner), std::move(owner));
+std::shared_ptr<const mount_guard>
+with_scopes(std::shared_ptr<const mount_guard> inner, std::shared_ptr<const handler_owner> owner,
+            std::shared_ptr<const quarantine::recipe_gate> gate) {
+  return std::make_shared<scoped_guard>(std::move(inner), std::move(owner), std::move(gate));
 }
 
 }  // namespace troupe::sdk::faults

@@ -11,6 +11,7 @@ namespace troupe::sdk::typed {
 namespace {
 
 constexpr std::size_t max_width = 32;
+constexpr std::size_t max_parked_per_attempt = 128;
 /// Steps of a batch run one at a time, so that calls do not wait behind many of them.
 constexpr std::size_t max_writes_to_widen = 256;
 constexpr std::int64_t postponement_ms = 10'000;
@@ -20,39 +21,64 @@ constexpr std::int64_t max_sleep_ms = 5'000;
 }  // namespace
 
 timer_driver::timer_driver(decider& actor, std::shared_ptr<const recipe::handlers> handlers,
-                           std::string mount)
-    : actor_(actor), handlers_(std::move(handlers)), mount_(std::move(mount)) {
+                           std::shared_ptr<const quarantine::recipe_gate> gate)
+    : actor_(actor), handlers_(std::move(handlers)), gate_(std::move(gate)) {
   poll();
 }
 
-/// Changes and outcomes arrive in one order. A poll that ends after this call has seen the timer.
-void timer_driver::stored(wall_time due) {
-  if (in_flight_ == 0 && (!next_due_ || due < *next_due_)) poll();
+/// Changes and outcomes arrive in one order. A poll that ends after this call has seen the timer,
+/// unless it began behind it.
+void timer_driver::stored(std::string_view id) {
+  if (id <= parked_through_) return rewind(std::string{id.substr(0, id.size() - 1)});
+  if (in_flight_ == 0 && (!next_due_ || due_time_of(id) < *next_due_)) poll();
+}
+
+void timer_driver::reconsider_parked() { rewind({}); }
+
+void timer_driver::rewind(std::string through) {
+  parked_through_ = std::move(through);
+  rewound_ = true;
+  if (in_flight_ == 0) poll();
+}
+
+void timer_driver::fire_next(txn& in, const recipe::handlers& handlers,
+                             const quarantine::recipe_gate& gate, attempt& found) {
+  for (std::size_t parked = 0; parked < max_parked_per_attempt; ++parked) {
+    const auto first = first_timer(in, found.parked_through);
+    if (!first) return;
+    if (first->due > in.now()) {
+      found.next = first->due;
+      return;
+    }
+    if (gate.check({handler_kind::timer, first->work.handler, {}, first->id}, in.now())) {
+      found.parked_through = first->id;
+      continue;
+    }
+    found.id = first->id;
+    const auto handler = handlers.timers.find(first->work.handler);
+    if (handler == handlers.timers.end())
+      txn::refuse(error_code::unimplemented, "no handler is named " + first->work.handler);
+    remove_timer(in, first->id);
+    const handler_scope running{handler_kind::timer, handler->first, first->id};
+    handler->second(in, first->work.key);
+    found.writes = in.writes();
+    return;
+  }
+  found.has_more = true;
 }
 
 void timer_driver::poll() {
   sleeping_.reset();
   next_due_.reset();
-  failed_ = false;
+  failed_ = rewound_ = false;
   writes_ = 0;
   for (in_flight_ = 0; in_flight_ < width_; ++in_flight_) {
     const auto found = std::make_shared<attempt>();
     actor_.decide(
         "timer",
-        [found, handlers = handlers_](txn& in) {
-          *found = {{}, std::nullopt, in.now()};
-          const auto first = first_timer(in);
-          if (!first) return;
-          found->next = first->due;
-          if (first->due > in.now()) return;
-          found->id = first->id;
-          const auto handler = handlers->timers.find(first->work.handler);
-          if (handler == handlers->timers.end())
-            txn::refuse(error_code::unimplemented, "no handler is named " + first->work.handler);
-          remove_timer(in, first->id);
-          const handler_scope running{handler_kind::timer, handler->first, first->id};
-          handler->second(in, first->work.key);
-          found->writes = in.writes();
+        [found, handlers = handlers_, gate = gate_, after = parked_through_](txn& in) {
+          *found = {{}, std::nullopt, in.now(), 0, after};
+          fire_next(in, *handlers, *gate, *found);
         },
         [this, found](error_code error, const std::string& why) { finished(*found, error, why); });
   }
@@ -61,25 +87,28 @@ void timer_driver::poll() {
 void timer_driver::finished(const attempt& found, error_code error, const std::string& why) {
   failed_ = failed_ || error != error_code::ok;
   writes_ += found.writes;
+  if (!rewound_ && !is_temporary(error))
+    parked_through_ = std::max(parked_through_, found.parked_through);
   if (--in_flight_ > 0) return;
   const bool fired = !found.id.empty();
   width_ =
       fired && !failed_ && writes_ <= max_writes_to_widen ? std::min(2 * width_, max_width) : 1;
-  if (error != error_code::ok && fired && !is_temporary(error)) return postpone(found.id, why);
+  if (error != error_code::ok && fired && !is_temporary(error)) return postpone(found, why);
   if (failed_) return sleep(retry_pause);
-  if (fired) return poll();
+  if (fired || found.has_more || rewound_) return poll();
   next_due_ = found.next;
   if (found.next) sleep(milliseconds{std::min(found.next->ms - found.now.ms, max_sleep_ms)});
 }
 
 /// A timer that fails must not hold up the ones behind it.
-void timer_driver::postpone(const std::string& id, const std::string& why) {
-  log::warning("recipe_timer_failed", {{"mount", mount_}, {"timer", id}, {"reason", why}});
+void timer_driver::postpone(const attempt& failed, const std::string& why) {
+  log::warning("recipe_timer_failed",
+               {{"mount", gate_->profile().mount}, {"timer", failed.id}, {"reason", why}});
   ++in_flight_;
   actor_.decide(
       "postpone timer",
-      [id](txn& in) {
-        const auto first = first_timer(in);
+      [id = failed.id, after = failed.parked_through](txn& in) {
+        const auto first = first_timer(in, after);
         if (!first || first->id != id) return;
         remove_timer(in, id);
         in.set_timer(first->work.handler, first->work.key, {in.now().ms + postponement_ms});

@@ -20,9 +20,9 @@ bool remove_timer(txn& in, std::string_view id) {
   return in.remove(in.private_root(false) / "timers" / id);
 }
 
-std::optional<stored_timer> first_timer(txn& in) {
+std::optional<stored_timer> first_timer(txn& in, std::string_view after) {
   const auto timers = in.private_root(false) / "timers";
-  const auto ids = in.children(timers, 1);
+  const auto ids = in.children(timers, 1, after);
   if (ids.empty()) return std::nullopt;
   const auto data = in.find(timers / ids.front()).value_or(tree_view::node_facts{}).data;
   const auto text = data.view();

@@ -24,8 +24,8 @@ struct stored_timer {
 /// Returns the timer's id. `ordinal` tells the timers of one transaction apart.
 std::string store_timer(txn& in, const timer_work& work, wall_time due, std::uint32_t ordinal);
 bool remove_timer(txn& in, std::string_view id);
-/// The timer that is due first.
-std::optional<stored_timer> first_timer(txn& in);
+/// Returns the timer that is due first among those whose ids sort behind `after`.
+std::optional<stored_timer> first_timer(txn& in, std::string_view after);
 /// The due time in a timer's id.
 wall_time due_time_of(std::string_view id);
 

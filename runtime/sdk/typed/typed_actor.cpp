@@ -8,6 +8,7 @@
 #include <troupe/sdk/call_record.hpp>
 
 #include "runtime/sdk/json/error_results.hpp"
+#include "runtime/sdk/quarantine/recipe_gate.hpp"
 #include "runtime/sdk/typed/legacy_calls.hpp"
 #include "runtime/sdk/typed/mount_hooks.hpp"
 #include "runtime/sdk/typed/timer_store.hpp"
@@ -22,8 +23,12 @@ constexpr std::size_t page_of_changes_bytes = std::size_t{32} << 10U;
 constexpr std::size_t page_of_tree_bytes = std::size_t{2} << 20U;
 
 /// Runs a handler, and turns what it throws about its input into refusals.
-blob run_handler(const recipe::served& method, txn& in, const blob& params) {
+blob run_handler(const recipe::served& method, txn& in, const blob& params,
+                 const quarantine::recipe_gate& gate) {
   const handler_scope running{handler_kind::call, method.method.name};
+  if (const auto denied =
+          gate.check({handler_kind::call, method.method.name, running.handler().call}, in.now()))
+    throw decision_refused{denied->for_call(), denied->reason, {.path = gate.profile().mount}};
   try {
     return method.run(in, params);
   } catch (const bad_call& wrong) {
@@ -36,7 +41,8 @@ blob run_handler(const recipe::served& method, txn& in, const blob& params) {
   }
 }
 
-void run_all(const txn::actions& actions) {
+void run_all(handler_kind kind, std::string_view name, const txn::actions& actions) {
+  const handler_scope running{kind, name};
   for (const auto& action : actions)
     action();
 }
@@ -51,6 +57,7 @@ typed_actor::typed_actor(caf::actor_config& config, reactor_unit& home, componen
       remembered_bytes_(context.options.bytes("remembered_bytes")),
       private_root_(mount() + "/.sdk") {
   use_retry_store();
+  check_gate_in_decisions();
   if (handlers_->bulk) hold_bulk_data();
   for (const auto& method : handlers_->methods)
     serve(method.method, [this, &method](const recipe_call& call) { begin(method, call); });
@@ -85,7 +92,7 @@ void typed_actor::run(const running_call& running) {
   transact(
       running.method->method.name,
       [keep = handlers_, method = running.method, call = running.call, may_wait = running.may_wait,
-       top = mount(), remembered = remembered_bytes_](decision_tree& tree) {
+       top = mount(), remembered = remembered_bytes_, gate = gate()](decision_tree& tree) {
         txn in{tree, top, call.session, call.who};
         call_record record{tree, top, method->method, call};
         if (auto earlier = record.recall()) return run_result{*earlier};
@@ -93,7 +100,7 @@ void typed_actor::run(const running_call& running) {
           return run_result{*earlier};
         if (call.session && !tree.is_open(call.session))
           txn::refuse(error_code::session_expired, "the caller's session has ended");
-        run_result result{run_handler(*method, in, call.params)};
+        run_result result{run_handler(*method, in, call.params, *gate)};
         if (may_wait) result.waits_for = in.waits();
         result.runs_again = in.runs_again();
         result.changed = in.has_changes();
@@ -104,14 +111,14 @@ void typed_actor::run(const running_call& running) {
         }
         return result;
       },
-      [this, number = running.call.number](const decided<run_result>& outcome) {
-        ran(number, outcome);
-      });
+      [this, number = running.call.number, method = running.method](
+          const decided<run_result>& outcome) { ran(number, method->method.name, outcome); });
 }
 
-void typed_actor::ran(std::uint64_t number, const decided<run_result>& outcome) {
+void typed_actor::ran(std::uint64_t number, std::string_view method,
+                      const decided<run_result>& outcome) {
   woken_->finished(number);
-  if (outcome.value != nullptr) run_all(outcome.value->after_commit);
+  if (outcome.value != nullptr) run_all(handler_kind::call, method, outcome.value->after_commit);
   const auto found = running_.find(number);
   if (found == running_.end()) return;
   auto& running = found->second;
@@ -189,7 +196,7 @@ void typed_actor::on_leader(bool leading) {
   if (!leading) return;
   decider& actor = *this;
   woken_.emplace(actor, [this](std::uint64_t number) { return run_woken(number); });
-  timers_.emplace(actor, handlers_, mount());
+  timers_.emplace(actor, handlers_, gate());
   sessions_.emplace(actor);
   if (handlers_->change_handler) {
     changes_.emplace(actor, handlers_, [this](std::optional<zxid> after) {
@@ -220,6 +227,10 @@ void typed_actor::on_change(const recipe_change& change) {
     changes_->changed();
 }
 
+void typed_actor::on_quarantine_change() {
+  if (timers_) timers_->reconsider_parked();
+}
+
 void typed_actor::wake_for(const recipe_change& change) {
   const auto parent = parent_path(change.path);
   for (const auto how : {wake::all, wake::one}) {
@@ -234,7 +245,7 @@ void typed_actor::on_private_change(const recipe_change& change) {
   const auto parent = parent_path(change.path);
   const auto folder = parent.substr(std::min(parent.size(), private_root_.size()));
   if (timers_ && folder == "/timers" && change.kind == event_kind::node_created)
-    timers_->stored(due_time_of(base_name(change.path)));
+    timers_->stored(base_name(change.path));
   if (sessions_ && folder == "/alive" && change.kind == event_kind::node_deleted)
     sessions_->ended(std::string{base_name(change.path)});
   if (!whole_tree_ || !folder.empty()) return;
@@ -267,14 +278,15 @@ void typed_actor::take_changes(role::tree::changes& page) {
 void typed_actor::decide(std::string name, work what, completion then) {
   transact(
       name,
-      [name, body = std::move(what), top = mount()](decision_tree& tree) {
+      [name, body = std::move(what), top = mount(), gate = gate()](decision_tree& tree) {
+        gate->admit({handler_kind::hook, name}, tree.now());
         const handler_scope running{handler_kind::hook, name};
         txn in{tree, top};
         body(in);
         return in.take_after_commit();
       },
-      [next = std::move(then)](const decided<txn::actions>& outcome) {
-        if (outcome.value != nullptr) run_all(*outcome.value);
+      [name, next = std::move(then)](const decided<txn::actions>& outcome) {
+        if (outcome.value != nullptr) run_all(handler_kind::hook, name, *outcome.value);
         next(outcome.error, outcome.why);
       });
 }

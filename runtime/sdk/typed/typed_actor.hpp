@@ -52,7 +52,7 @@ private:
 
   void begin(const recipe::served& method, const recipe_call& call);
   void run(const running_call& call);
-  void ran(std::uint64_t number, const decided<run_result>& outcome);
+  void ran(std::uint64_t number, std::string_view method, const decided<run_result>& outcome);
   void stop_waiting(std::uint64_t number);
   void drop(std::uint64_t number);
   void wake_calls(std::string_view path, wake which);
@@ -66,6 +66,7 @@ private:
 
   void on_leader(bool leading) override;
   void on_change(const recipe_change& change) override;
+  void on_quarantine_change() override;
   void on_cancel(std::uint64_t call) override { stop_waiting(call); }
   void on_forget(std::uint64_t call) override { drop(call); }
   void decide(std::string name, work what, completion then) override;

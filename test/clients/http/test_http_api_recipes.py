@@ -160,7 +160,7 @@ class Recipes(ApiCase):
                          {"/v1/tree/{path}", "/v1/txn", "/v1/watch/{path}", "/v1/sessions",
                           "/v1/sessions/keepalive", "/v1/recipes", "/v1/openapi.json",
                           "/v1/sessions/{id}", "/v1/sessions/ended", "/v1/members",
-                          "/v1/members/reports",
+                          "/v1/members/reports", "/v1/quarantines", "/v1/quarantines/resume",
                           "/v1/members/transfer-leader", "/v1/identity", "/v1/top"})
         self.assertLess(calls, set(document["paths"]))
         for kind, name in re.findall(r'"#/components/(\w+)/([^"]+)"', json.dumps(document)):

@@ -1,7 +1,7 @@
 /// Recipes that misbehave harm their own calls only, and every mistake is told.
 #include <stdexcept>
 
-#include <troupe/sdk/hung_calls.hpp>
+#include <troupe/sdk/fault_board.hpp>
 
 #include "test/support/child_process.hpp"
 #include "test/unit/testing/scripted_recipe.hpp"
@@ -48,10 +48,12 @@ void goes_on(scripted_world& w) {
     pause();
 }
 
-/// What the watchdog does before it ends the process, for the odd call of the first session.
-void note_hang(scripted_world& w, std::uint32_t server, std::string_view name) {
+/// The odd call of the first session hangs the server.
+void inject_hang(scripted_world& w, std::uint32_t server) {
   const auto call = std::hash<std::string_view>{}({}) ^ (recipe_script::interface_id + odd);
-  CHECK(sdk::hung_calls::note(w.ensemble.server(server).disk(), name, {{1}, call}).value == "yes");
+  sdk::fault_notice hang{.outcome = sdk::fault_outcome::hung, .mount = "/odd", .name = "method1"};
+  hang.call = {{1}, call};
+  w.ensemble.inject_fault(server, hang);
 }
 
 class hanging_guard final : public mount_guard {
@@ -379,10 +381,9 @@ TEST_CASE("bad recipe: one that hangs in its constructor or its guard is named, 
 
 TEST_CASE("bad recipe: a server that is back refuses the call for which it hung", "[recipe]") {
   scripted_world w{with([](auto& self, const auto& call) { self.answer(call.number, {}); })};
-  note_hang(w, 1, "odd at /odd");
-  w.ensemble.crash(1);
+  inject_hang(w, 1);
   REQUIRE(w.ensemble.heal());
-  CHECK(w.ask(odd).why == "method1 failed: it hung for this call before, and ended the server");
+  CHECK(w.ask(odd).error == error_code::quarantined);
   CHECK(w.ask(grows).error == error_code::ok);
   const auto of_another = w.begin(odd, 1, session_id{2});
   REQUIRE(w.ensemble.run_until([&] { return w.ensemble.host().find(of_another) != nullptr; }));

@@ -41,6 +41,10 @@ const write_result& only_result(const role::api::reply& reply) {
   return std::get<std::vector<write_result>>(reply.value).at(0);
 }
 
+api_response document_response(const role::api::reply& reply) {
+  return api_response{200, std::string{std::get<blob>(reply.value).view()} + "\n"};
+}
+
 api_response members_response(const role::api::reply& reply) {
   auto members = json::array();
   if (only_result(reply).error == error_code::reconfig_disabled)  // A single server.
@@ -202,9 +206,20 @@ api_plan plan_session_admin(const api_request& request) {
 api_plan plan_document(const api_request& request, manage_sessions::kind kind) {
   allow_methods(request, "GET, HEAD");
   allow_parameters(request, {});
-  api_plan plan{manage_sessions{kind}, [](const role::api::reply& reply) {
-                  return api_response{200, std::string{std::get<blob>(reply.value).view()} + "\n"};
-                }};
+  api_plan plan{manage_sessions{kind}, document_response};
+  plan.administrative = true;
+  return plan;
+}
+
+api_plan plan_resume(const api_request& request) {
+  allow_methods(request, "POST");
+  allow_parameters(request, {});
+  const auto body = parse_body(request);
+  object_reader fields{body, ""};
+  api_plan plan{
+      manage_sessions{.what = manage_sessions::kind::resume_recipe, .recipe = fields.text("name")},
+      document_response};
+  fields.finish();
   plan.administrative = true;
   return plan;
 }

@@ -80,6 +80,17 @@ constexpr const char* openapi_paths = R"({
       "operationId": "top",
       "summary": "Lists the busiest clients and mounts of this member. Administrative.",
       "responses": {"200": "Top"}}},
+  "/v1/quarantines": {
+    "get": {
+      "operationId": "list_quarantines",
+      "summary": "Lists the handlers of recipes that this member refuses to run. Administrative.",
+      "responses": {"200": "Quarantines"}}},
+  "/v1/quarantines/resume": {
+    "post": {
+      "operationId": "resume_recipe",
+      "summary": "Ends the quarantines of a recipe on all members. Administrative.",
+      "body": "RecipeName",
+      "responses": {"200": "Resumed"}}},
   "/v1/members": {
     "get": {
       "operationId": "list_members",
@@ -178,6 +189,13 @@ constexpr const char* openapi_objects = R"({
                "bytes_out_per_second": "integer"},
   "Top": {"member": "integer", "window_ms": "integer", "privileged": "boolean",
           "unresponsive": "string[]", "clients": "TopClient[]", "mounts": "TopMount[]"},
+  "Quarantine": {"mount": "string", "component": "string", "plugin": "string", "version": "string",
+                 "kind": "string", "handler": "string", "state": "string", "cause": "string",
+                 "member": "integer", "time_ms": "integer", "faults": "integer",
+                 "message": "string"},
+  "Quarantines": {"quarantines": "Quarantine[]"},
+  "RecipeName": {"name": "string"},
+  "Resumed": {"resumed": "Quarantine[]"},
   "Member": {"id": "integer", "role": "string", "state": "string", "lag": "integer",
              "address": "string", "client_address": "string"},
   "Members": {"members": "Member[]"},

@@ -110,6 +110,9 @@ api_plan plan_request(const api_request& request, const api_limits& limits) {
   }
   if (route.starts_with("/v1/sessions/")) return plan_session_admin(request);
   if (route == "/v1/top") return plan_document(request, role::api::manage_sessions::kind::top);
+  if (route == "/v1/quarantines")
+    return plan_document(request, role::api::manage_sessions::kind::quarantines);
+  if (route == "/v1/quarantines/resume") return plan_resume(request);
   if (route == "/v1/members/reports")
     return plan_document(request, role::api::manage_sessions::kind::member_reports);
   if (route == "/v1/members" || route == "/v1/members/transfer-leader")

@@ -16,21 +16,24 @@
 namespace troupe::rpc::codec {
 
 /// @param session zero for a caller without a session.
+/// @param audited_as null if `session_admin` writes the audit record.
 /// @pre `link.administration` is not null.
 template <class Context>
 kj::Promise<void> administer(const link_context& link, role::api::manage_sessions action,
                              session_id session, const identities& caller, const char* audited_as,
                              Context context) {
   auto pair = kj::newPromiseAndFulfiller<role::api::reply>();
+  action.session = session;
   link.administration->execute(
-      action, caller,
+      std::move(action), caller,
       [to = std::make_shared<decltype(pair.fulfiller)>(kj::mv(pair.fulfiller)), session, caller,
        audit = link.limits->audit, audited_as](role::api::reply&& reply) {
-        if (audit)
+        if (audit && audited_as != nullptr)
           audit->admin(audit_protocol::native, caller, session, audited_as, "",
                        reply.error == error_code::ok);
         (*to)->fulfill(std::move(reply));
-      });
+      },
+      audit_protocol::native);
   return pair.promise.then([context](role::api::reply&& reply) mutable {
     if (reply.error == error_code::ok)
       return context.getResults().setJson(bytes_of(std::get<blob>(reply.value).view()));

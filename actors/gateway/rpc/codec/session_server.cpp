@@ -197,6 +197,17 @@ kj::Promise<void> session_server::memberReports(MemberReportsContext context) {
                         "member_reports");
 }
 
+kj::Promise<void> session_server::quarantines(QuarantinesContext context) {
+  return answer_in_json(context, {role::api::manage_sessions::kind::quarantines}, "quarantines");
+}
+
+kj::Promise<void> session_server::resumeRecipe(ResumeRecipeContext context) {
+  return answer_in_json(context,
+                        {.what = role::api::manage_sessions::kind::resume_recipe,
+                         .recipe = text_of(context.getParams().getName())},
+                        nullptr);
+}
+
 std::optional<problem> take_credential(identity_set& into, api::Credential::Reader from,
                                        const std::string& super_digest) {
   const auto outcome = into.authenticate(text_of(from.getScheme()),

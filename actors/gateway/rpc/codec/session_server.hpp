@@ -35,6 +35,8 @@ public:
   kj::Promise<void> recipe(RecipeContext context) override;
   kj::Promise<void> top(TopContext context) override;
   kj::Promise<void> memberReports(MemberReportsContext context) override;
+  kj::Promise<void> quarantines(QuarantinesContext context) override;
+  kj::Promise<void> resumeRecipe(ResumeRecipeContext context) override;
   kj::Promise<void> stream(StreamContext context) override {
     return open_stream(link_, number_, context);
   }

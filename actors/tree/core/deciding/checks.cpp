@@ -5,6 +5,7 @@
 #include <utility>
 
 #include <troupe/base/membership.hpp>
+#include <troupe/base/quarantine_path.hpp>
 #include <troupe/base/znode_path.hpp>
 
 #include "actors/tree/core/state/access.hpp"
@@ -69,6 +70,9 @@ session_id writer_of(const check_context& in) {
 /// Guards are asked last, so that they see only what would happen.
 error_code ask_guards(const check_context& in, mount_guard::write::kind what, std::string_view path,
                       const create_op* creation = nullptr) {
+  if (path == quarantine_path &&
+      (!in.who || std::ranges::count(*in.who, "super", &identity::scheme) == 0)) [[unlikely]]
+    return error_code::no_auth;
   if (!in.guards) [[likely]]
     return error_code::ok;
   return in.guards->ask({what, path, creation && creation->sequential,

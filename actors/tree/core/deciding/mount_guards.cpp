@@ -81,8 +81,16 @@ error_code mount_guards::ask(const mount_guard::write& what) {
 }
 
 error_code mount_guards::ask(const mount_guard& guard, const mount_guard::write& what) {
-  auto answer = answer_of(guard, what.session, what.path,
-                          [&](tree_view& tree) { return guard.objection(tree, what); });
+  bool throttled = false;
+  auto answer = answer_of(guard, what.session, what.path, [&](tree_view& tree) {
+    try {
+      return guard.objection(tree, what);
+    } catch (const decision_refused& refusal) {
+      throttled = refusal.error() == error_code::throttled;
+      throw;
+    }
+  });
+  if (throttled) return error_code::throttled;
   if (!answer) return error_code::system_error;
   if (!*answer) return error_code::ok;
   complain({complaint::kind::guard_objected, std::string{guard.name()}, **std::move(answer),

@@ -87,8 +87,15 @@ class Fenced(Error):
     code = "fenced"
 
 
+class Quarantined(Error):
+    """The recipe's handler has crashed, hung or stalled a server. The client does not retry."""
+
+    code = "quarantined"
+
+
 _BY_CODE = {kind.code: kind for kind in (
-    NoNode, NodeExists, BadVersion, NoAuth, SessionExpired, Unavailable, OutcomeUnknown, Fenced)}
+    NoNode, NodeExists, BadVersion, NoAuth, SessionExpired, Unavailable, OutcomeUnknown, Fenced,
+    Quarantined)}
 _BY_CODE["session_lost"] = SessionExpired  # The lock recipe's name for it.
 
 

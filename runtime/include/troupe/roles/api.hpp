@@ -85,11 +85,14 @@ struct manage_sessions {
     describe,        ///< Reports `session` with its ephemerals. Needs the privilege.
     close,           ///< Ends `session`. Needs the privilege.
     member_reports,  ///< Gives a `blob` instead: the JSON of a `members::document`.
+    quarantines,     ///< Gives a `blob` instead: the JSON of `quarantine_board::list`.
+    resume_recipe,   ///< Ends the quarantines of `recipe`, and gives JSON. Needs the privilege.
     top              ///< Gives a `blob` instead: the document of a `usage::report`.
   };
   kind what = kind::list;
   session_id session = {};
   std::uint32_t limit = 0;
+  std::string recipe = {};  ///< A component's name or a mount.
 };
 
 using action = std::variant<list_mounts, open_session, keep_alive, write, read, list, watch, call,

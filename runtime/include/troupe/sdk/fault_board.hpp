@@ -15,6 +15,7 @@
 #include <troupe/base/ids.hpp>
 #include <troupe/roles/handle.hpp>
 #include <troupe/sdk/handler_scope.hpp>
+#include <troupe/sdk/quarantine_board.hpp>
 
 namespace troupe::sdk {
 
@@ -81,6 +82,8 @@ public:
   /// is ignored if it arrives at this process again, and its file is deleted. Acknowledge on every
   /// member, because only the reporter has the file.
   void acknowledge(std::uint64_t id);
+  /// Has every notice from the moment that it becomes pending.
+  [[nodiscard]] quarantine_board& quarantine() noexcept { return quarantine_; }
 
   // ---------------------------------------------------------------- for the server
 
@@ -114,6 +117,7 @@ private:
   std::vector<caf::weak_actor_ptr> listeners_;
   std::atomic<nanoseconds> stall_limit_{std::chrono::seconds{1}};  ///< Read without the mutex.
   courier courier_;
+  quarantine_board quarantine_;
 };
 
 }  // namespace troupe::sdk

@@ -32,6 +32,11 @@
 
 namespace troupe::sdk {
 
+namespace quarantine {
+class keeper;
+class recipe_gate;
+}  // namespace quarantine
+
 /// Something changed at or below the mount, and is applied here.
 struct recipe_change {
   event_kind kind = event_kind::node_created;
@@ -127,6 +132,19 @@ protected:
   void hold_bulk_data() noexcept { holds_bulk_data_ = true; }
   /// Declares that every method that writes uses a `call_record`. In the constructor.
   void use_retry_store() noexcept { uses_retry_store_ = true; }
+  /// Declares the methods and decisions with these names to release resources. A quarantine refuses
+  /// only a call of them that has itself ended a server. In the constructor.
+  void never_quarantine(std::set<std::string, std::less<>> names) { essential_ = std::move(names); }
+  /// Declares that the next leader must repeat a call that has stalled its server, because all
+  /// handlers are bounded and a refusal would leave state behind. In the constructor.
+  void repeat_stalled_calls() noexcept { repeats_stalled_calls_ = true; }
+  /// Declares that each decision asks `gate()` itself, so that a repeated call can find its stored
+  /// result first. In the constructor.
+  void check_gate_in_decisions() noexcept { decisions_check_gate_ = true; }
+  /// Null in the constructor.
+  [[nodiscard]] const std::shared_ptr<const quarantine::recipe_gate>& gate() const noexcept {
+    return gate_;
+  }
 
   /// This server leads from now on, or does so no more. Nothing is left of the time before, and
   /// calls that still wait are to be answered.
@@ -143,6 +161,8 @@ protected:
   /// A reload has changed an option that is `reloadable()`. `context().options` keeps the values of
   /// the start. A change of any other option restarts the recipe. It may call `guard` again.
   virtual void on_reconfigure(const option_values& /*options*/) {}
+  /// A quarantine of one of the recipe's handlers may have begun or ended.
+  virtual void on_quarantine_change() {}
   /// For the status of the component, beside what is told of every recipe.
   virtual void add_facts(std::vector<std::pair<std::string, std::string>>& /*facts*/) {}
 
@@ -193,6 +213,7 @@ private:
     counters(sdk::metrics& made_by, const std::string& mount);
     sdk::counter not_led, throttled, unknown_method;  ///< calls that no handler saw
     sdk::counter unknown_field;
+    sdk::counter quarantined;
     sdk::counter done, refused, broken, unsure;       ///< decisions
     sdk::gauge calls_open, decisions_open;
   };
@@ -211,6 +232,9 @@ private:
 
   void attached(std::uint64_t client);
   void claim_mount();
+  void announce_mount();
+  void keep_quarantines();
+  void quarantines_changed();
   void take_options(const option_values& options);
   void serving_changed(const role::broadcast::serving_changed& message);
   void set_watch();
@@ -219,6 +243,7 @@ private:
   void take(const role::recipe::call& message);
   void take(const role::recipe::released& message);
   void run(const role::recipe::call& message);
+  [[nodiscard]] bool refuse_quarantined(std::uint64_t call, const std::string& method);
   struct limit_reached {
     const char* why;
     std::size_t limit;
@@ -279,6 +304,13 @@ private:
   const counters counters_;
   log_budget throttled_lines_;
   const std::shared_ptr<const handler_owner> owner_;
+  std::set<std::string, std::less<>> essential_;  ///< See `never_quarantine`.
+  bool repeats_stalled_calls_ = false;
+  bool decisions_check_gate_ = false;
+  /// A fault has stopped the recipe for this term: only essential methods run, and no hooks.
+  bool halted_ = false;
+  std::shared_ptr<const quarantine::recipe_gate> gate_;
+  std::shared_ptr<quarantine::keeper> keeper_;  ///< Null without a fault board.
 };
 
 /// Needs and options that every recipe has: to be put before a type's own.

@@ -1,0 +1,31 @@
+#include "runtime/sdk/quarantine/recipe_gate.hpp"
+
+#include "runtime/sdk/quarantine/wording.hpp"
+
+namespace troupe::sdk::quarantine {
+
+std::optional<recipe_gate::denial> recipe_gate::check(const handler_run& run, wall_time now) const {
+  if (!may_deny()) return std::nullopt;
+  const auto history = faults_->quarantine().history();
+  return denial_of(policy{*history, profile_, now}.judge(run));
+}
+
+void recipe_gate::admit(const handler_run& run, wall_time now) const {
+  if (const auto denied = check(run, now))
+    throw decision_refused{denied->for_decision(), denied->reason};
+}
+
+std::optional<recipe_gate::denial> recipe_gate::check_recipe(wall_time now) const {
+  if (!may_deny()) return std::nullopt;
+  const auto history = faults_->quarantine().history();
+  return denial_of(policy{*history, profile_, now}.judge_recipe());
+}
+
+std::optional<recipe_gate::denial>
+recipe_gate::denial_of(const std::optional<restriction>& found) const {
+  if (!found) return std::nullopt;
+  return denial{found->state, found->fault.outcome == fault_outcome::slow,
+                explain(*found, profile_)};
+}
+
+}  // namespace troupe::sdk::quarantine

@@ -1,0 +1,77 @@
+#include "runtime/sdk/quarantine/wording.hpp"
+
+namespace troupe::sdk::quarantine {
+namespace {
+
+std::string handler_phrase(const fault_notice& fault, const recipe_profile& recipe) {
+  auto text = std::string{kind_name(fault)} + " '" + fault.name + "' of " + recipe.mount;
+  if (!recipe.plugin.empty()) text += " (plugin " + recipe.plugin + " " + recipe.version + ")";
+  return text;
+}
+
+std::string fault_phrase(const restriction& found) {
+  constexpr const char* verbs[] = {"it crashed ", "it hung ", "it stalled "};
+  const auto& fault = found.fault;
+  auto text = verbs[static_cast<std::size_t>(fault.outcome)] +
+              ("server " + std::to_string(fault.server.value));
+  if (found.faults > 1) text += " (" + std::to_string(found.faults) + " faults in all)";
+  return text;
+}
+
+std::string effect_phrase(const fault_notice& fault) {
+  if (stops_recipe(fault)) return "; the whole recipe is stopped";
+  if (fault.kind == handler_kind::timer) return "; its timers are kept";
+  const bool guards_writes = fault.kind == handler_kind::guard && fault.name == "objection";
+  return guards_writes ? "; creates and updates below the mount are refused" : "";
+}
+
+}  // namespace
+
+std::string_view state_name(restriction_state state) noexcept {
+  constexpr std::string_view names[] = {"delayed", "call_refused", "parked", "suspended",
+                                        "quarantined"};
+  return names[static_cast<std::size_t>(state)];
+}
+
+std::string_view kind_name(const fault_notice& fault) noexcept {
+  if (fault.kind == handler_kind::timer) return "timer";
+  if (fault.kind == handler_kind::guard) return "guard";
+  const bool for_call = fault.kind == handler_kind::decision && fault.call != call_identity{};
+  return fault.kind == handler_kind::call || for_call ? "method" : "hook";
+}
+
+std::string_view cause_name(fault_outcome outcome) noexcept {
+  constexpr std::string_view names[] = {"crash", "hang", "stall"};
+  return names[static_cast<std::size_t>(outcome)];
+}
+
+std::string explain(const restriction& found, const recipe_profile& recipe) {
+  const auto& fault = found.fault;
+  const bool stalled = fault.outcome == fault_outcome::slow;
+  const auto handler = handler_phrase(fault, recipe);
+  const auto reason = fault_phrase(found);
+  const auto repair = ". Install a new version of the plugin. To risk the same fault again, run "
+                      "`troupe recipe resume " +
+                      recipe.component + "` while all members are up";
+  const std::string for_a_minute = ". This ends after one minute";
+  switch (found.state) {
+  case restriction_state::delayed:
+    return handler + " waits: " + reason + ", which has not recovered yet. Retry in some seconds";
+  case restriction_state::call_refused:
+    return "one call of " + handler + " is quarantined: " + reason +
+           (stalled ? " and may have taken effect" : "") + ". Other calls are served" +
+           (stalled ? for_a_minute : repair);
+  case restriction_state::parked:
+    return "entry " + fault.timer + " of " + handler + " is parked: " + reason +
+           (stalled && found.faults == 1 ? for_a_minute : repair);
+  case restriction_state::suspended:
+    return handler + " is suspended: " + reason + effect_phrase(fault) +
+           (stalled ? for_a_minute
+                    : ". This ends when that server is back; read its log, and start it");
+  case restriction_state::quarantined:
+    break;
+  }
+  return handler + " is quarantined: " + reason + effect_phrase(fault) + repair;
+}
+
+}  // namespace troupe::sdk::quarantine
