@@ -12,9 +12,11 @@ import { ui } from "./toolkit/index";
 import { refreshAll } from "./toolkit/live";
 import { errorNotice } from "./toolkit/widgets";
 import { componentsView } from "./views/components";
+import { ensembleView } from "./views/ensemble";
 import { loginView } from "./views/login";
 import { methodsView, recipeListView } from "./views/methods";
 import { overviewView } from "./views/overview";
+import { quarantinesView } from "./views/quarantines";
 import { sessionsView } from "./views/sessions";
 import { topView } from "./views/top";
 import { treeView } from "./views/tree";
@@ -77,6 +79,10 @@ async function render(current: Visit): Promise<Child> {
   switch (current.section) {
   case "overview":
     return overviewView(current, user);
+  case "ensemble":
+    return ensembleView(current);
+  case "quarantines":
+    return quarantinesView(current);
   case "components":
     return componentsView(current);
   case "tree":

@@ -8,6 +8,8 @@ import { Visit, href } from "./visit";
 
 const icons = {
   overview: "M3 12h4l3-8 4 16 3-8h4",
+  ensemble: "M9 3h6v6H9zM3 15h6v6H3zM15 15h6v6h-6zM10 9l-4 6m8-6 4 6M9 18h6",
+  quarantines: "M12 4 2.5 20h19zM12 10v5m0 2.5v.1",
   components: "M3 9h6v6H3zM15 3h6v6h-6zM15 15h6v6h-6zM9 12h3m3-6h-3v12h3",
   tree: "M4 4h8v4H4zM7 8v10h6M7 12h6m0-2h7v4h-7zm0 6h7v4h-7z",
   sessions: "M9 11a3.5 3.5 0 1 0 0-7 3.5 3.5 0 0 0 0 7m-6 9a6 6 0 0 1 12 0" +
@@ -81,6 +83,8 @@ export function updateSidebar(visit: Visit, identity: Identity | undefined, reci
     h("nav", { "aria-label": "Views" }, identity && identity.login !== "required" && [
       h("h2", null, "Server"),
       entry("Overview", icons.overview, "overview"),
+      identity.admin && entry("Ensemble", icons.ensemble, "ensemble"),
+      identity.admin && entry("Quarantines", icons.quarantines, "quarantines"),
       identity.admin && entry("Components", icons.components, "components"),
       entry("Tree", icons.tree, "tree"),
       identity.admin && entry("Sessions", icons.sessions, "sessions"),

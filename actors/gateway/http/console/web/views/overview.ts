@@ -5,7 +5,7 @@ import { Health, loadHealth } from "../health";
 import { Identity } from "../identity";
 import { ui } from "../toolkit/index";
 import { mono, muted } from "../toolkit/widgets";
-import { Visit } from "../visit";
+import { Visit, href } from "../visit";
 import { chart } from "./chart";
 import { Sample, loadSample, meanMs, perSecond } from "./metrics";
 
@@ -39,8 +39,12 @@ function summary(health: Health): Child {
   const count = (name: string): string => format.count(current(name) ?? 0);
   const serving = health.status === "serving";
   const started = 1000 * (current("process_start_time_seconds") ?? 0);
+  const differences = current("troupe_member_differences") ?? 0;
   return [
     health.warnings?.map(warning => ui.notice("warn", warning)),
+    differences > 0 && ui.notice("warn",
+      `The members differ in ${differences === 1 ? "one point" : `${differences} points`}. `,
+      ui.link(href("ensemble"), "Compare the members")),
     ui.stats([
       ["Health", health.status === "starting" ? "no quorum" : health.status.replace("_", "-"),
         serving ? "good" : "bad"],
