@@ -185,6 +185,14 @@ groups:
           summary: "{{ $labels.instance }} is running out of file descriptors."
           description: Raise the limit of open files, or set max_connections.
 
+      - alert: TroupeMembersDiffer
+        expr: max by (job, kind) (troupe_member_differences) > 0
+        for: 30m
+        labels: { severity: warning }
+        annotations:
+          summary: "The members of {{ $labels.job }} differ: {{ $labels.kind }}."
+          description: Run troupe doctor, which names each difference, and finish the rollout.
+
       - alert: TroupeCertificateExpiring
         expr: troupe_tls_expiry_seconds < 7 * 86400
         labels: { severity: warning }

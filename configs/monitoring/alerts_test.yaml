@@ -167,6 +167,21 @@ tests:
           - { labels: '{alertname="TroupeTlsReloadFailing"}', value: 1 }
           - { labels: '{alertname="TroupeAuditEventsLost"}', value: 1 }
 
+  - name: a lasting difference between members raises one alert, but a rollout does not
+    interval: 1m
+    input_series:
+      - series: 'troupe_member_differences{job="troupe", instance="a", kind="mount"}'
+        values: 1x40
+      - series: 'troupe_member_differences{job="troupe", instance="b", kind="mount"}'
+        values: 1x40
+      - series: 'troupe_member_differences{job="troupe", instance="a", kind="version"}'
+        values: 0x25 1x14
+    promql_expr_test:
+      - expr: count by (alertname, kind) (ALERTS{alertstate="firing"})
+        eval_time: 40m
+        exp_samples:
+          - { labels: '{alertname="TroupeMembersDiffer", kind="mount"}', value: 1 }
+
   - name: an ensemble without a leader raises one alert
     interval: 1m
     input_series:
