@@ -49,7 +49,7 @@ void tree_lines(std::string_view input);
 /// What one end of a connection between servers is sent: while they greet, by somebody who does not
 /// know the secret, or after it. Two bytes choose the end, which of the two, and how it is cut.
 void peer_link(std::string_view input);
-/// A greeting or a refusal of another server.
+/// A greeting, a refusal or a report of another server.
 void peer_greeting(std::string_view input);
 /// What the broadcasts of two servers tell each other.
 void zab_message(std::string_view input);

@@ -28,6 +28,10 @@ add_subdirectory(unstable)
 set(unstable_plugins "UNSTABLE_PLUGIN=$<TARGET_FILE:plugin_unstable>"
                      "FIXED_PLUGIN=$<TARGET_FILE:plugin_unstable_fixed>")
 
+add_subdirectory(ledger)
+troupe_process_test(recipes:member_reports test_member_reports.py 180
+                    ENVIRONMENT "LEDGER_PLUGINS=$<TARGET_FILE_DIR:plugin_ledger_v1>")
+
 troupe_process_test(recipes:configuration test_configuration.py 120)
 troupe_process_test(recipes:discovery test_discovery.py 120)
 troupe_process_test(recipes:groups test_groups.py 120)

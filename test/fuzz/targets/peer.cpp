@@ -5,6 +5,7 @@
 #include <troupe/base/check.hpp>
 #include <troupe/base/prng.hpp>
 
+#include "actors/peer/codec/report_codec.hpp"
 #include "actors/peer/link/connection.hpp"
 #include "test/fuzz/script.hpp"
 #include "test/fuzz/targets.hpp"
@@ -110,6 +111,11 @@ void peer_greeting(std::string_view input) {
   }
   if (const auto refusal = peer::decode_refusal(input)) {
     TROUPE_CHECK(peer::decode_refusal(peer::encode(*refusal)) == refusal,
+                 "the encoding loses nothing");
+  }
+  if (const auto report = peer::decode_report(input)) {
+    const auto again = peer::encode_report(*report);
+    TROUPE_CHECK(again.size() > member_report::max_bytes || peer::decode_report(again) == report,
                  "the encoding loses nothing");
   }
 }

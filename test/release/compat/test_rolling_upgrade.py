@@ -169,6 +169,18 @@ class Downgrade(AccidentCase):
         self.assertIn("create /all/0 ", run_troupe("--server", new, "changes", "/all").stdout)
 
     @unittest.skipUnless(PREVIOUS_PROGRAM, "./dev upgrade-test runs this case")
+    def test_a_member_of_the_previous_release_has_a_version_and_no_report(self):
+        ensemble = self.ensemble()
+        self.restart(ensemble, 3, [], PREVIOUS_PROGRAM)
+        ensemble.wait()
+        api = Api(ensemble.http(1).port)
+        servers.wait_until(lambda: api.get("/members/reports").json["members"][2]
+                           == {"id": 3, "connected": True, "version": "0.2.0"}, "the older member")
+        [difference] = api.get("/members/reports").json["differences"]
+        self.assertEqual(difference["values"][1], {"value": "0.2.0", "members": [3]})
+        self.assertNotIn("does not know", ensemble.log_path(3).read_text())
+
+    @unittest.skipUnless(PREVIOUS_PROGRAM, "./dev upgrade-test runs this case")
     def test_with_the_previous_release(self):
         ensemble = self.ensemble([self.SHORT_WINDOW])
         self.keyed_write(ensemble, 1, "first").ok()
