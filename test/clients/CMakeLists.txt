@@ -39,6 +39,7 @@ if(TARGET plugin_scheduler)
   file(GLOB scripts CONFIGURE_DEPENDS "${CMAKE_CURRENT_SOURCE_DIR}/console/test_*.py")
   foreach(script IN LISTS scripts)
     string(REGEX REPLACE ".*/test_(.*)\\.py$" "console:\\1" name "${script}")
-    troupe_process_test("${name}" "${script}" 300)
+    troupe_process_test("${name}" "${script}" 300
+                        ENVIRONMENT "UNSTABLE_PLUGIN=$<TARGET_FILE:plugin_unstable>")
   endforeach()
 endif()

@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 """The console's own pages in a browser: on a single server, with a login, and on an ensemble."""
 
+import os
 import pathlib
 import signal
 import tempfile
@@ -17,6 +18,8 @@ from support.ports import free_port
 from support.servers import wait_until
 
 ADMIN_TOKEN = "0123456789abcdef0123"
+UNSTABLE_PLUGIN = os.environ.get("UNSTABLE_PLUGIN") or pathlib.Path(
+    servers.troupe_program()).parent.parent / "test/recipes/unstable/libtroupe_unstable.so"
 # A stalled member must not cause an election. A handover turns into one after half a ping interval.
 STABLE_LEADER = ["broadcast.ping_interval=2s", "broadcast.sync_limit=8s", "peers.silence=8s"]
 
@@ -277,7 +280,7 @@ class Login(SingleServerCase):
         self.browser.fill(user="änn", password="pw\n")
         self.browser.see("secret figures", "änn")
         self.assertNotIn("Sessions", self.browser.text("aside"))
-        for view in ("sessions", "components"):
+        for view in ("sessions", "components", "ensemble"):
             self.open(view)
             self.browser.see("Not permitted")
 
@@ -287,6 +290,54 @@ class Login(SingleServerCase):
         self.browser.see("token is unknown")
         self.browser.fill(token=f" {ADMIN_TOKEN} \n")
         self.browser.see("ops", "Sessions", "storage.wal")
+
+
+class Quarantines(BrowserCase):
+
+    def test_a_crashed_handler_is_listed_until_it_is_resumed(self):
+        config = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()), "unstable.yaml")
+        shipped = pathlib.Path(servers.troupe_config("single.yaml")).read_text("utf-8")
+        plugins = f'plugins: [ {{ path: "{UNSTABLE_PLUGIN}" }},'
+        config.write_text(shipped.replace("plugins: [", plugins)
+                          + f'  unstable: {{ type: recipe.unstable, mount: "/{HOSTILE}" }}\n')
+        api = Api(free_port())
+        server = self.enterContext(servers.Troupe(config, {"http.listen": f"127.0.0.1:{api.port}"}))
+        wait_until(api.serves, "the API")
+        self.browser.open(api.port, "quarantines")
+        self.browser.see("No handler is quarantined")
+
+        with self.assertRaises(OSError):
+            api.call("unstable", "run", fault="divide")
+        server.process.wait(servers.STOP_DEADLINE_S)
+        server.start()
+        self.browser.see(HOSTILE, "unstable 1.0.0", "run", "crash on member 1", within="tbody")
+        self.browser.screenshot("quarantines")
+        self.browser.click("Resume")
+        self.browser.confirm("Resume recipe")
+        self.browser.see("No handler is quarantined")
+        api.call("unstable", "run").ok()
+
+
+class Differences(BrowserCase):
+
+    def test_a_member_differs_and_leaves(self):
+        ensemble = Ensemble()
+        self.addCleanup(ensemble.remove)
+        ensemble.files[3] = pathlib.Path(ensemble.folder, "third.yaml")
+        ensemble.files[3].write_text(ensemble.files[1].read_text().replace("max: 40s", "max: 50s")
+                                     + f'  extra: {{ type: recipe.sync, mount: "/{HOSTILE}" }}\n')
+        ensemble.start_all()
+        self.browser.open(ensemble.http(1).port, "overview")
+        self.browser.see("The members differ in 2 points")
+        self.browser.click("Compare the members")
+        self.browser.see(HOSTILE, "not mounted on members 1, 2", "recipe.sync on member 3",
+                         "timeout.max of session.replicated", "50s on member 3", "/troupe/locks")
+        self.browser.screenshot("ensemble")
+        ensemble.end(3)
+        self.browser.see("not connected")
+        ensemble.files[3] = ensemble.files[1]
+        ensemble.start_all()
+        self.browser.see("The members agree.")
 
 
 class Failover(BrowserCase):
