@@ -177,9 +177,7 @@ private:
 
   static std::string option(const option_spec& spec, const std::string& indent,
                             const std::string& key) {
-    auto out = comment(spec.doc + " (" + describe_option(spec) +
-                           (spec.is_reloadable ? "; reloadable)" : ")"),
-                       indent);
+    auto out = comment(spec.doc + " (" + describe_option(spec) + option_marks(spec) + ")", indent);
     auto value = config::format_option(spec.default_value);
     if (spec.required) value = spec.example;
     if (value.empty()) return out + indent + "# " + key + ": " + spec.example + '\n';

@@ -96,6 +96,7 @@ std::string option_yaml(const option_spec& spec, const std::string& indent) {
   line("takes", yaml_text(describe_option(spec)));
   line("required", spec.required ? "true" : "false");
   if (spec.is_reloadable) line("reloadable", "true");
+  if (spec.is_agreed && !spec.is_secret) line("must_agree", "true");
   if (has_default) line("default", config::format_option(spec.default_value));
   return out;
 }
@@ -112,6 +113,11 @@ const char* name_of(sdk::failure_policy policy) {
     return "dispensable";
   }
   return "";
+}
+
+std::string option_marks(const sdk::option_spec& spec) {
+  return std::string{spec.is_reloadable ? "; reloadable" : ""} +
+         (spec.is_agreed && !spec.is_secret ? "; members must agree" : "");
 }
 
 std::string describe_option(const option_spec& spec) {
@@ -166,7 +172,7 @@ std::string describe_type(const component_type& type) {
   out += "options\n";
   for (const auto& spec : type.options) {
     out += "  " + spec.name + "  (" + describe_option(spec) + "; " + default_of(spec) +
-           (spec.is_reloadable ? "; reloadable)\n" : ")\n");
+           option_marks(spec) + ")\n";
     out += "      " + spec.doc + '\n';
   }
   return out;

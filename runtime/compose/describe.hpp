@@ -25,6 +25,9 @@ const char* name_of(sdk::failure_policy policy);
 /// `duration, from 1ms to 1m` or `one of a, b or c`: what an option takes.
 std::string describe_option(const sdk::option_spec& spec);
 
+/// Such as `; reloadable; members must agree`. Empty if the option has no such property.
+std::string option_marks(const sdk::option_spec& spec);
+
 /// A deployment file that shows every option of every type with its default, doc and unit, and can
 /// be started as it is. Where several types give a role that others need, only one can be active:
 /// the one in `preferred`, or else the first by name; the others are commented out.

@@ -37,7 +37,8 @@ class MemberReports(unittest.TestCase):
         self.follower, self.third = sorted(set(self.ensemble.ports) - {self.leader})
 
     def configure(self, number, plugin=OLD, options="note: same", more=""):
-        text = re.sub(r"plugins: .*", lambda _: f'plugins: [ lock, {{ path: "{plugin}" }} ]', self.core)
+        plugins = f'plugins: [ lock, {{ path: "{plugin}" }} ]'
+        text = re.sub(r"plugins: .*", lambda _: plugins, self.core)
         self.ensemble.files[number] = pathlib.Path(self.ensemble.folder, f"{number}.yaml")
         self.ensemble.files[number].write_text(text + LEDGERS % options + more)
         self.ensemble.environment[number] = {"KEY": f"secret-of-{number}"}
