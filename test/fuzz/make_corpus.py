@@ -202,6 +202,9 @@ def peer_greeting():
     write("peer_greeting", "cut", peer_hello(2, 1)[:40])
     write("peer_greeting", "refusal", peer_refusal(3))
     write("peer_greeting", "unknown_refusal", peer_refusal(99))
+    write("peer_greeting", "report", capnp_message("peer", "MemberReport", """(
+        version = "0.3.0", plugins = [(name = "lock", value = "1")],
+        components = [(name = "locks", mount = "/l", options = [(name = "a", value = "b")])])"""))
 
 
 def tree_lines():

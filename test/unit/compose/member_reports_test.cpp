@@ -9,6 +9,7 @@
 #include "actors/peer/codec/report_codec.hpp"
 #include "runtime/compose/members/core/differences.hpp"
 #include "runtime/compose/members/own_report.hpp"
+#include "test/unit/peer/connection_pair.hpp"
 
 namespace troupe::member_report_tests {
 namespace {
@@ -124,6 +125,33 @@ TEST_CASE("member reports: any overview fits a frame, and decodes", "[member_rep
     CHECK_FALSE(peer::decode_report(std::string_view{bytes}.substr(0, bytes.size() - 8)));
   }
   CHECK(any_truncated);
+}
+
+TEST_CASE("member reports: an older member is sent no report frame", "[member_reports]") {
+  test::link_end current{2}, older{1};
+  current.dial(1);
+  older.accept();
+  test::talk(current, older);
+  REQUIRE(current.is_up());
+  REQUIRE_FALSE(current->other().takes_reports);
+  current->send_report(usual_report());
+  current->send_report(std::nullopt);
+  CHECK(current->output().empty());
+}
+
+TEST_CASE("member reports: a corrupt one leaves the link up", "[member_reports]") {
+  test::link_end sender{2}, receiver{1};
+  sender.dial(1);
+  receiver.accept();
+  test::talk(sender, receiver);
+  std::string frames;
+  peer::put_frame(frames, peer::frame_kind::report, peer::encode_report(usual_report()));
+  peer::put_frame(frames, peer::frame_kind::report, std::string(16, '\xff'));
+  receiver->receive(frames, receiver.now);
+  CHECK(receiver.is_up());
+  CHECK((receiver->take_report() == usual_report()));
+  CHECK_FALSE(receiver->take_report_request());
+  CHECK(receiver.take().empty());
 }
 
 }  // namespace troupe::member_report_tests
