@@ -26,6 +26,9 @@ troupe_process_test(server:debugging deployment/test_debugging.py 60)
 troupe_process_test(server:failed_recipe deployment/test_failed_recipe.py 120)
 troupe_process_test(server:load_balancing deployment/test_load_balancing.py 180)
 troupe_process_test(server:plugin_options deployment/test_plugin_options.py 60)
+troupe_process_test(server:reload deployment/test_reload.py 120
+                    ENVIRONMENT "UNSTABLE_PLUGIN=$<TARGET_FILE:plugin_unstable>"
+                                "FIXED_PLUGIN=$<TARGET_FILE:plugin_unstable_fixed>")
 troupe_process_test(server:service_status deployment/test_service_status.py 120)
 troupe_process_test(server:typed_deployment deployment/test_typed_deployment.py 60)
 if(TARGET plugin_scheduler)
