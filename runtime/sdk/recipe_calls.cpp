@@ -11,6 +11,7 @@
 #include <troupe/sdk/log.hpp>
 #include <troupe/sdk/recipe.hpp>
 
+#include "runtime/sdk/faults/scoped_guard.hpp"
 #include "runtime/sdk/schema/served_schemas.hpp"
 
 namespace troupe::sdk {
@@ -74,7 +75,8 @@ void recipe_actor::guarded(handler_kind kind, std::string_view what,
 }
 
 void recipe_actor::guard(std::shared_ptr<const mount_guard> how) {
-  guard_ = std::move(how);
+  // Before the start there is no gate, and `keep_quarantines` wraps the guard.
+  guard_ = how && gate_ ? faults::with_scopes(std::move(how), owner_, gate_) : std::move(how);
 }
 
 void recipe_actor::serve(recipe_method what, handler how) {
