@@ -158,7 +158,9 @@ void dispatcher::stepped(const std::string& name, const step& found, error_code 
   if (error != error_code::ok) {
     // Only the refusal of a single action shows which event has caused it.
     if (std::exchange(running.batch, 1) > 1) return start_later(name, milliseconds{0});
-    if (sdk::is_temporary(error) || found.event_id.empty()) return start_later(name, busy_pause);
+    // A receiver's quarantine is no fault of the event, so it uses up no attempt.
+    if (sdk::is_temporary(error) || error == error_code::quarantined || found.event_id.empty())
+      return start_later(name, busy_pause);
     return record(name, found.event_id, why.empty() ? std::string{to_string(error)} : why);
   }
   if (!found.webhook.empty()) {

@@ -243,6 +243,7 @@ void recipe_actor::answer(std::uint64_t call, blob results,
 
 void recipe_actor::refuse(std::uint64_t call, error_code error, std::string why,
                           role::recipe::refusal_facts about) {
+  if (error == error_code::quarantined) counters_.quarantined.add();
   if (error == current_outcome_.first && about.path.empty() && about.limit == 0)
     about = current_outcome_.second;
   if (const auto one = take_call(call))

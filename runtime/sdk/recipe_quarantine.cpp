@@ -47,7 +47,6 @@ bool recipe_actor::refuse_quarantined(std::uint64_t call, const std::string& met
     denied = gate_->check_recipe(now).value_or(quarantine::recipe_gate::denial{});
   }
   if (!denied) return false;
-  if (denied->for_call() == error_code::quarantined) counters_.quarantined.add();
   refuse(call, denied->for_call(), std::move(denied->reason), {.path = mount_});
   return true;
 }

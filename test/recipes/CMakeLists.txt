@@ -2,8 +2,11 @@
 # The tests of one recipe's C++ code are in plugins/NAME/test.
 
 # The typed recipe SDK, on a recipe that uses each of its facilities.
-troupe_small_test_program(sdk_tests sdk sdk/mailbox.cpp sdk/mailbox_test.cpp)
-troupe_add_schemas(sdk_tests PRIVATE "${TROUPE_SCHEMA_DIR}/recipe.capnp" sdk/mailbox.capnp)
+troupe_small_test_program(sdk_tests sdk sdk/mailbox.cpp sdk/mailbox_test.cpp
+                          sdk/quarantine_policy_test.cpp sdk/quarantine_test.cpp
+                          unstable/handlers.cpp)
+troupe_add_schemas(sdk_tests PRIVATE "${TROUPE_SCHEMA_DIR}/recipe.capnp" sdk/mailbox.capnp
+                   unstable/unstable.capnp)
 
 # The recipe contract, on the shipped recipes and on a recipe with planted faults.
 troupe_small_test_program(contract_tests contract contract/faulty_recipe_test.cpp
@@ -42,6 +45,8 @@ troupe_process_test(recipes:messaging_failover test_messaging_failover.py 240 SE
 troupe_process_test(recipes:mixed_http_locks test_mixed_http_locks.py 180)
 troupe_process_test(recipes:mixed_locks test_mixed_locks.py 180 SERIAL
                     ENVIRONMENT "NATIVE_TURNS_PROGRAM=$<TARGET_FILE:native_turns>")
+troupe_process_test(recipes:quarantine test_quarantine.py 120 SERIAL
+                    ENVIRONMENT ${unstable_plugins})
 troupe_process_test(recipes:queues test_queues.py 180)
 troupe_process_test(recipes:recipe_costs test_recipe_costs.py 120)
 troupe_process_test(recipes:stray_znodes test_stray_znodes.py 120)

@@ -49,9 +49,9 @@ void goes_on(scripted_world& w) {
 }
 
 /// The odd call of the first session hangs the server.
-void inject_hang(scripted_world& w, std::uint32_t server) {
+void inject_hang(scripted_world& w, std::uint32_t server, const char* handler) {
   const auto call = std::hash<std::string_view>{}({}) ^ (recipe_script::interface_id + odd);
-  sdk::fault_notice hang{.outcome = sdk::fault_outcome::hung, .mount = "/odd", .name = "method1"};
+  sdk::fault_notice hang{.outcome = sdk::fault_outcome::hung, .mount = "/odd", .name = handler};
   hang.call = {{1}, call};
   w.ensemble.inject_fault(server, hang);
 }
@@ -273,7 +273,7 @@ TEST_CASE("bad recipe: one that fails outside of a call is made anew", "[recipe]
   }
 }
 
-TEST_CASE("bad recipe: a call whose decision hangs ends each server at most once", "[recipe]") {
+TEST_CASE("bad recipe: a call whose decision hangs ends one server", "[recipe]") {
   const bool by_a_timer = GENERATE(false, true);
   bool hangs = false;
   const auto hang = [&hangs](scripted_recipe& self, std::uint64_t number) {
@@ -304,16 +304,16 @@ TEST_CASE("bad recipe: a call whose decision hangs ends each server at most once
     REQUIRE(w.ensemble.run_until([&] { return hangs || host.find(call) != nullptr; }));
     answer = host.find(call);
     if (answer != nullptr) {
-      CHECK(answer->error == error_code::decision_failed);
-      CHECK(answer->why.find("odd at /odd: hang") != std::string::npos);
+      CHECK(answer->error == error_code::quarantined);
+      CHECK(answer->why.find("'hang' of /odd") != std::string::npos);
       continue;
     }
-    note_hang(w, leader, "odd at /odd: hang");
-    w.ensemble.crash(leader);
+    inject_hang(w, leader, "hang");
     REQUIRE(w.ensemble.heal());
+    w.ensemble.run_for(1s);
     ++ended;
   }
-  CHECK(ended > 0);
+  CHECK(ended == 1);
   // Nobody else's call is refused.
   hangs = false;
   w.begin(odd, *w.ensemble.leader(), session_id{2});
@@ -381,7 +381,7 @@ TEST_CASE("bad recipe: one that hangs in its constructor or its guard is named, 
 
 TEST_CASE("bad recipe: a server that is back refuses the call for which it hung", "[recipe]") {
   scripted_world w{with([](auto& self, const auto& call) { self.answer(call.number, {}); })};
-  inject_hang(w, 1);
+  inject_hang(w, 1, "method1");
   REQUIRE(w.ensemble.heal());
   CHECK(w.ask(odd).error == error_code::quarantined);
   CHECK(w.ask(grows).error == error_code::ok);

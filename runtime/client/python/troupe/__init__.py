@@ -8,7 +8,7 @@
 from ._client import Client, Recipe, connect
 from ._config import Config, ConfigStatus, ConfigValue, Revision
 from ._errors import (BadVersion, Closed, Error, Fenced, LockLost, LockTimeout, NoAuth, NodeExists,
-                      NoNode, OutcomeUnknown, SessionExpired, TlsError, Unavailable)
+                      NoNode, OutcomeUnknown, Quarantined, SessionExpired, TlsError, Unavailable)
 from ._groups import Assignment, Group, Membership, MemberStatus, View
 from ._locks import HeldLock
 from ._picker import Instance
@@ -27,8 +27,8 @@ __all__ = [
     "Config", "ConfigStatus", "ConfigValue", "Consumer", "Counter", "DeadLetter", "DoubleBarrier",
     "Error", "Event", "Fenced", "Group", "GroupStats", "HeldLock", "Instance", "Latch", "LockLost",
     "LockTimeout", "MemberStatus", "Membership", "Message", "MessagesMissed", "NoAuth", "NoNode",
-    "NodeExists", "OutcomeUnknown", "Page", "Queue", "QueueStats", "RateLimit", "Recipe", "Record",
-    "Revision", "Service", "Session", "SessionExpired", "Stat", "Sync", "Task", "TlsError",
-    "Topic", "TopicStats", "Trigger", "Triggers", "Unavailable", "View", "Watch", "Worker",
-    "Znode", "connect",
+    "NodeExists", "OutcomeUnknown", "Page", "Quarantined", "Queue", "QueueStats", "RateLimit",
+    "Recipe", "Record", "Revision", "Service", "Session", "SessionExpired", "Stat", "Sync", "Task",
+    "TlsError", "Topic", "TopicStats", "Trigger", "Triggers", "Unavailable", "View", "Watch",
+    "Worker", "Znode", "connect",
 ]
