@@ -5,6 +5,7 @@
 #include <variant>
 #include <vector>
 
+#include <troupe/sdk/fault_board.hpp>
 #include <troupe/sdk/log.hpp>
 #include <troupe/sdk/reconfigure.hpp>
 
@@ -72,7 +73,10 @@ tree_actor::tree_actor(caf::actor_config& config, sdk::reactor_unit& home,
       tree_(options_of(context.options, context.ports.disk)),
       decision_owner_(
           sdk::make_handler_owner(context, context.options.duration("decision_watchdog"))),
-      all_metrics_(context.metrics), metrics_(*all_metrics_) {}
+      all_metrics_(context.metrics), metrics_(*all_metrics_) {
+  if (const auto& faults = decision_owner_->board)
+    faults->quarantine().set_decision_limit(decision_owner_->limit);
+}
 
 caf::behavior tree_actor::make_behavior() {
   return handlers<role::tree::actor, role::component::actor, storage::snapshot_client,

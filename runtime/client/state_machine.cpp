@@ -300,7 +300,8 @@ kj::Promise<answer> session::state_machine::quarantines(std::optional<std::strin
         return state_ == session_state::connected ? connection_->quarantines(resume)
                                                   : quarantines(resume);
       })
-      .catch_([](kj::Exception&& error) { return failed_feature(error, "quarantine; upgrade it"); });
+      .catch_(
+          [](kj::Exception&& error) { return failed_feature(error, "quarantine; upgrade it"); });
 }
 
 kj::Promise<answer> session::state_machine::member_reports() {

@@ -264,7 +264,7 @@ void recipe_actor::submit(std::shared_ptr<const decision> what, finish_decision 
         {},
         error_code::throttled,
         blob{std::string_view{"too many decisions of the recipe are under way (max_decisions)"}}});
-  if (!decisions_check_gate_ && gate_->may_deny()) {
+  if (!decisions_check_gate_ && gate_ && gate_->may_deny()) {
     const auto name = what->name().substr(title_.size() + 2);
     if (const auto denied =
             gate_->check({handler_kind::decision, name}, context_.ports.clock.wall())) {

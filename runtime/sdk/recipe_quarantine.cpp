@@ -1,4 +1,5 @@
 // Connects a recipe's actor to the quarantine.
+#include <algorithm>
 #include <utility>
 
 #include <troupe/sdk/recipe.hpp>
@@ -11,10 +12,13 @@ namespace troupe::sdk {
 
 /// Runs once, after the subclass's constructor has made its declarations.
 void recipe_actor::keep_quarantines() {
+  auto hang_limit = owner_->limit;
+  if (owner_->board)
+    hang_limit = std::max(hang_limit, owner_->board->quarantine().decision_limit());
   gate_ = std::make_shared<const quarantine::recipe_gate>(
       owner_->board, quarantine::recipe_profile{context_.deployment.server, context_.name,
-                                                owner_->plugin, owner_->version, mount_,
-                                                owner_->limit, essential_, repeats_stalled_calls_});
+                                                owner_->plugin, owner_->version, mount_, hang_limit,
+                                                essential_, repeats_stalled_calls_});
   if (guard_) guard_ = faults::with_scopes(std::move(guard_), owner_, gate_);
   if (!owner_->board) return;
   keeper_ = std::make_shared<quarantine::keeper>(

@@ -96,7 +96,8 @@ std::optional<restriction> policy::judge_handler(const handler_run& run) const {
 /// is slow, and not a machine.
 std::optional<restriction> policy::judge_stalls(const handler_run& run) const {
   using namespace std::chrono_literals;
-  const auto until_hang = std::clamp<nanoseconds>(recipe_.hang_limit, 10s, 55s) + 5s;
+  // The watchdog does not count the time in which a handler waits for a processor.
+  const auto until_hang = std::clamp<nanoseconds>(3 * recipe_.hang_limit, 30s, stall_memory);
   fault_tally may_hang;
   fault_tally repeated;
   bool on_two_members = false;

@@ -27,7 +27,7 @@ struct recipe_profile {
   std::string plugin;  ///< Empty for a built-in recipe.
   std::string version;
   std::string mount;
-  nanoseconds hang_limit{0};  ///< The option `watchdog`.
+  nanoseconds hang_limit{0};  ///< The longer of `watchdog` and `tree.decision_watchdog`.
   /// Methods and decisions that release resources. Only a call that was fatal itself is refused.
   std::set<std::string, std::less<>> essential = {};
   bool ignores_stalls = false;

@@ -132,7 +132,7 @@ TEST_CASE("quarantine policy: the table of cases", "[quarantine]") {
       {"the stalled call, later", {stall(put).back().ago(61s)}, put, "runs"},
       {"the member may hang", {stall(put)}, next_put, "delayed"},
       {"its clock is ahead", {stall(put).ago(-3s)}, next_put, "delayed"},
-      {"it has not hung in time", {stall(put).ago(16s)}, next_put, "runs"},
+      {"it has not hung in time", {stall(put).ago(31s)}, next_put, "runs"},
       {"it has recovered", {stall(put).back()}, next_put, "runs"},
       {"this member has stalled", {stall(put).on(1)}, next_put, "runs"},
       {"stalls on all members",

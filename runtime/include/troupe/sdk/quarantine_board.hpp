@@ -47,6 +47,9 @@ public:
   /// Takes the znode's data from the tree, before any handler runs against that state.
   /// @param version is unset if the znode does not exist.
   void set_replicated(std::string_view data, std::optional<std::int32_t> version);
+  /// The tree's `decision_watchdog`, which bounds how long a stall can still become a hang.
+  void set_decision_limit(nanoseconds limit) noexcept { decision_limit_ = limit; }
+  [[nodiscard]] nanoseconds decision_limit() const noexcept { return decision_limit_; }
   /// Both take effect before they return.
   void add(const fault_notice& notice);
   void add(const quarantine::fault_record& record);
@@ -86,6 +89,7 @@ private:
   shared_history local_;                 ///< Only records that add something to `replicated_`.
   shared_history combined_;
   std::atomic<bool> has_open_faults_ = false;
+  std::atomic<nanoseconds> decision_limit_{nanoseconds{0}};
   std::map<std::string, attached_recipe> recipes_;  ///< By mount.
 };
 
