@@ -60,6 +60,8 @@ troupe_process_test(package:install package/test_package.py 600 ARGUMENTS "${CMA
 troupe_process_test(compat:installed_api compat/test_installed_api.py 300
                     ENVIRONMENT "TROUPE_BUILD=${CMAKE_BINARY_DIR}")
 if(TARGET plugin_scheduler)
+  troupe_process_test(install:faulty_plugin plugins/test_faulty_plugin.py 600
+                      ENVIRONMENT "TROUPE_BUILD=${CMAKE_BINARY_DIR}")
   troupe_process_test(compat:stored_state compat/test_stored_state.py 120)
   troupe_process_test(compat:stored_recipes compat/test_stored_recipes.py 180)
 endif()
