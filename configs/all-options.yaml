@@ -17,6 +17,7 @@ runtime:
   scheduling: auto        # SCHED_BATCH for many local clients; batch: for any; normal: never
   io_uring: true          # many clients' messages in one system call, where Linux allows it
   busy_poll: 0us          # how long reactors wait for a message before they sleep; at most 1ms
+  log_level: info         # debug, info, warning or error; reloadable
 
 plugins: []               # shared libraries with more component types
 
@@ -98,39 +99,40 @@ components:
   # Gives tree; needs storage.
   tree:
     type: tree.znode
-    # Allow nodes with a time to live. (true or false)
+    # Allow nodes with a time to live. (true or false; members must agree)
     extended_types: false
     # Memory that znodes and ACLs may take. Beyond it, writes that make the tree grow are refused.
     # If left out, a little under half of the memory that the process may use; 0 for no limit.
-    # (size, from 0B to 16TiB)
+    # (size, from 0B to 16TiB; reloadable)
     # max_bytes: 4GiB
-    # Refuse writes that would exceed the hard limits of a quota. (true or false)
+    # Refuse writes that would exceed the hard limits of a quota. (true or false; reloadable;
+    # members must agree)
     enforce_quota: false
     # Store ACLs, but do not enforce them, as ZooKeeper's skipACL does: every client can read and
-    # change every znode. Set it equally on all members. (true or false)
+    # change every znode. Set it equally on all members. (true or false; members must agree)
     skip_acl: false
     # Schemes that access control lists may use beside world and auth: digest, ip, x509, sasl.
-    # (list of texts)
+    # (list of texts; members must agree)
     acl_schemes: [ digest, ip, x509, sasl ]
     # How often unused containers and aged nodes are looked for. (duration, from 1ms to 24h)
     reap_interval: 1m
     # How many of them are removed in a minute at most. (number of nodes, from 1 to 100000000)
     reap_max_per_minute: 10000
     # After this time a container that never had a child is removed too; 0s: never. (duration,
-    # from 0s to 8760h)
+    # from 0s to 8760h; members must agree)
     container_never_used: 0s
     # How often one decision of a recipe, or one script of a native client, may look at the tree
-    # or change it. (number of accesses, from 1 to 100000000)
+    # or change it. (number of accesses, from 1 to 100000000; reloadable; members must agree)
     decision_accesses: 20000
     # Memory for recent changes, which lets a watch or a rule fall behind or reconnect. Each mount
     # and each watched subtree has its own. (size, from 0B to 1GiB)
     change_window: 3MiB
     # For at least this long, a request that is repeated with the same idempotency key takes no
-    # second effect. (duration, from 1s to 168h)
+    # second effect. (duration, from 1s to 168h; members must agree)
     retry_window: 2m
     # Memory for the records of those requests. Beyond it, the callers that hold the most are
     # throttled. If left out, an eighth of max_bytes, and at least 8MiB. (size, from 64KiB to
-    # 1TiB)
+    # 1TiB; reloadable)
     # max_retry_bytes: 256MiB
     # A decision that takes longer is named in the log, and the process ends, so that another
     # server leads; 0s: nobody watches. (duration, from 0s to 1h)
@@ -157,7 +159,7 @@ components:
     # Prepares the way back to release 0.2.0: the leader stores retry results as that release
     # does, and each server logs downgrade_allowed when its data is ready. Meanwhile a write to
     # the tree takes only a session's growing numbers as its Idempotency-Key. Setting it on one
-    # member is enough. (true or false)
+    # member is enough. (true or false; members must agree)
     allow_downgrade: false
 
   # Links to the other servers over TCP: authenticated, in order, by server id.
@@ -247,7 +249,8 @@ components:
 #  # Only one component can give it; this is another choice.
 #  election:
 #    type: election.fixed
-#    # Id of the server that leads, the same on all servers. (number, from 1 to 254)
+#    # Id of the server that leads, the same on all servers. (number, from 1 to 254; members must
+#    # agree)
 #    leader: 1
 #    # A leader that could not be followed is tried again no sooner than after this time.
 #    # (duration, from 1ms to 1m)
@@ -262,20 +265,21 @@ components:
 #    # with its synchronisation, gives up after so long. (duration, from 10ms to 1h)
 #    init_limit: 10s
 #    # A leader that a follower has not heard of for so long is given up, and so is a follower by
-#    # its leader, and leading by a leader without a quorum. (duration, from 10ms to 1h)
+#    # its leader, and leading by a leader without a quorum. (duration, from 10ms to 1h; members
+#    # must agree)
 #    sync_limit: 2s
 #    # How often the leader pings those who follow it. (duration, from 1ms to 1m)
 #    ping_interval: 200ms
 #    # If not 0s: a leader that a quorum has answered answers syncs and refusals for almost so long
 #    # without asking again, and a new leader waits until that is over. The same on all members;
-#    # see docs/ensembles.md. (duration, from 0s to 1h)
+#    # see docs/ensembles.md. (duration, from 0s to 1h; members must agree)
 #    lease: 0s
 #    # The longest that a leader holds writes back to form a larger batch. It adapts the wait to
 #    # the load and to the time that commits take; one or two writers never wait. 0s turns the wait
 #    # off. (duration, from 0s to 1s)
 #    commit_delay: 10ms
 #    # Allows `troupe member` and ZooKeeper's reconfig to change the members while they run, and
-#    # publishes the members in /zookeeper/config. (true or false)
+#    # publishes the members in /zookeeper/config. (true or false; members must agree)
 #    reconfig: false
 #    # So much of the newest transactions is kept in memory for members that come back; older ones
 #    # are read from the log. (size, from 0B to 4GiB)
@@ -286,7 +290,7 @@ components:
 #    # Prepares the way back to release 0.2.0: the leader stores retry results as that release
 #    # does, and each server logs downgrade_allowed when its data is ready. Meanwhile a write to
 #    # the tree takes only a session's growing numbers as its Idempotency-Key. Setting it on one
-#    # member is enough. (true or false)
+#    # member is enough. (true or false; members must agree)
 #    allow_downgrade: false
 
   # Client sessions that survive the loss of a server: opening, resuming, expiry.
@@ -294,9 +298,11 @@ components:
   session:
     type: session.replicated
     timeout:
-      # Shortest session timeout that a client can get. (duration, from 1ms to 24h)
+      # Shortest session timeout that a client can get. (duration, from 1ms to 24h; members must
+      # agree)
       min: 4s
-      # Longest session timeout that a client can get. (duration, from 1ms to 24h)
+      # Longest session timeout that a client can get. (duration, from 1ms to 24h; reloadable;
+      # members must agree)
       max: 40s
     # How exactly expiry is timed: a session ends at most this much after its timeout (three times
     # as much if it is at another server of an ensemble), never before. (duration, from 1ms to 1m)
@@ -329,31 +335,31 @@ components:
     # of TLS 1.2 with ECDHE and AES-GCM or ChaCha20. (list of texts)
     tls_cipher_suites: []
     # Largest packet that a client may send; a larger one ends the connection. ZooKeeper's
-    # jute.maxbuffer. (size, from 1KiB to 64MiB)
+    # jute.maxbuffer. (size, from 1KiB to 64MiB; members must agree)
     max_packet_bytes: 1048575B
     # Connections at a time; 0 for as many as there are file descriptors. (number of connections,
-    # from 0 to 1000000)
+    # from 0 to 1000000; reloadable)
     max_connections: 0
     # Connections at a time from one address; 0 for no such limit. ZooKeeper has 60, which
     # surprises clients behind one address more often than it protects the server. (number of
-    # connections, from 0 to 1000000)
+    # connections, from 0 to 1000000; reloadable)
     max_connections_per_address: 0
     # Unanswered requests of a connection from which on it is not read, until it is below half of
-    # it. (number of requests, from 2 to 1000000)
+    # it. (number of requests, from 2 to 1000000; reloadable)
     max_outstanding_requests: 1000
     # Bytes of a connection's unanswered requests from which on it is not read. (size, from 1KiB
-    # to 1GiB)
+    # to 1GiB; reloadable)
     max_outstanding_bytes: 16MiB
     # Bytes that a connection has not taken yet from which on it is not read. (size, from 1KiB to
-    # 1GiB)
+    # 1GiB; reloadable)
     max_unsent_bytes: 4MiB
     # Bytes that a connection has not taken yet from which on an event for it ends it, because it
-    # does not read its events. (size, from 1KiB to 4GiB)
+    # does not read its events. (size, from 1KiB to 4GiB; reloadable)
     max_unsent_event_bytes: 32MiB
     # Bytes that all connections together may hold: unanswered requests, replies and events that
     # were not taken, halves of packets. From half of it on, each connection has a sixteenth of
     # its own limits; over it, the one that holds most is closed. If left out, a quarter of the
-    # available memory, from 32MiB to 512MiB. (size, from 1MiB to 1TiB)
+    # available memory, from 32MiB to 512MiB. (size, from 1MiB to 1TiB; reloadable)
     # max_held_bytes: 512MiB
     # A connection without a session, or with an unanswered four-letter word, is closed after this
     # time. (duration, from 10ms to 1h)
@@ -367,16 +373,16 @@ components:
     # applies to their equivalents under /commands. (list of texts)
     four_letter_words: [ conf, cons, dirs, envi, gtmk, hash, isro, mntr, ruok, srvr, stat, wchs ]
     # Digest of the super user, for whom no ACL counts: super:BASE64(SHA1("super:password")).
-    # (text)
+    # (text; reloadable)
     # super_digest: super:D/InIHSb7yEEbrWz8b9l71RjZJU=
     # Identities that pass every ACL, each as SCHEME:ID, such as sasl:admin or x509:CN=admin.
     # (list of texts)
     super_users: []
     # Serve only super users and clients with a sasl or x509 identity. A digest identity does not
-    # count, because any client can make one up. (true or false)
+    # count, because any client can make one up. (true or false; members must agree)
     require_authentication: false
     # Enables SASL logins with DIGEST-MD5 for the users in this file, one USER:PASSWORD per line.
-    # (text)
+    # (text; reloadable)
     # sasl_users_file: /etc/troupe/sasl-users
     # Enables SASL logins with Kerberos, using the keys in this file. (text)
     # sasl_keytab: /etc/troupe/zookeeper.keytab
@@ -426,37 +432,41 @@ components:
     # Largest message that a client may send; a larger one ends the connection. (size, from 64KiB
     # to 64MiB)
     max_message_bytes: 4MiB
-    # Operations in one submit, multi or page. (number of operations, from 1 to 1000000)
+    # Operations in one submit, multi or page. (number of operations, from 1 to 1000000;
+    # reloadable)
     max_batch_operations: 4096
     # Largest data of one znode that is taken here. Clients of ZooKeeper's protocol cannot read
-    # more than their own limit, mostly 1 MiB. (size, from 1KiB to 32MiB)
+    # more than their own limit, mostly 1 MiB. (size, from 1KiB to 32MiB; reloadable; members must
+    # agree)
     max_data_bytes: 1048575B
     # Largest reply, and largest initial contents of a stream. A reply never exceeds 60MiB, so
     # that Cap'n Proto clients can read it. (size, from 64KiB to 256MiB)
     max_reply_bytes: 16MiB
-    # Sessions in one connection. (number of sessions, from 1 to 100000)
+    # Sessions in one connection. (number of sessions, from 1 to 100000; reloadable)
     max_sessions_per_connection: 64
-    # Streams of changes that one connection may follow. (number of streams, from 1 to 100000)
+    # Streams of changes that one connection may follow. (number of streams, from 1 to 100000;
+    # reloadable)
     max_streams_per_connection: 64
     # Connections at a time; 0 for as many as there are file descriptors. (number of connections,
-    # from 0 to 1000000)
+    # from 0 to 1000000; reloadable)
     max_connections: 0
     # Connections at a time from one address; 0 for no such limit. (number of connections, from 0
-    # to 1000000)
+    # to 1000000; reloadable)
     max_connections_per_address: 0
     # Calls of a connection that are not answered, or that the client has not finished; more end
-    # it. (number of calls, from 16 to 1000000)
+    # it. (number of calls, from 16 to 1000000; reloadable)
     max_open_calls: 4096
     # Operations of a connection without an outcome from which on it is not read, until it is
-    # below half of it. (number of operations, from 2 to 10000000)
+    # below half of it. (number of operations, from 2 to 10000000; reloadable)
     max_outstanding_operations: 16384
-    # Bytes of a connection's calls from which on it is not read. (size, from 1KiB to 1GiB)
+    # Bytes of a connection's calls from which on it is not read. (size, from 1KiB to 1GiB;
+    # reloadable)
     max_outstanding_bytes: 16MiB
     # Bytes that a connection has not taken yet from which on it is not read, and gets no further
-    # answers. (size, from 1KiB to 1GiB)
+    # answers. (size, from 1KiB to 1GiB; reloadable)
     max_unsent_bytes: 4MiB
     # Bytes of events that a client has not taken yet from which on the connection ends. (size,
-    # from 1KiB to 4GiB)
+    # from 1KiB to 4GiB; reloadable)
     max_unsent_event_bytes: 32MiB
     # Bytes of changes that the receiver of one stream has not taken yet from which on the stream
     # waits; the tree keeps what comes meanwhile, as far as its change_window goes. (size, from
@@ -464,7 +474,7 @@ components:
     max_untaken_stream_bytes: 1MiB
     # Bytes that all connections together may hold. From half of it on, each has a sixteenth of
     # its own limits; over it, the one that holds most is closed. If left out, a quarter of the
-    # available memory, from 32MiB to 512MiB. (size, from 1MiB to 1TiB)
+    # available memory, from 32MiB to 512MiB. (size, from 1MiB to 1TiB; reloadable)
     # max_held_bytes: 512MiB
     # A connection without a session is closed after this time. (duration, from 10ms to 1h)
     handshake_timeout: 10s
@@ -473,13 +483,13 @@ components:
     # from 3ms to 1h)
     max_leader_wait: 1500ms
     # Digest of the super user, for whom no ACL counts: super:BASE64(SHA1("super:password")).
-    # (text)
+    # (text; reloadable)
     # super_digest: super:D/InIHSb7yEEbrWz8b9l71RjZJU=
     # Identities that pass every ACL, each as SCHEME:ID, such as sasl:admin or x509:CN=admin.
     # (list of texts)
     super_users: []
     # Serve only super users and clients with a sasl or x509 identity. A digest identity does not
-    # count, because any client can make one up. (true or false)
+    # count, because any client can make one up. (true or false; members must agree)
     require_authentication: false
     # Let the kernel probe silent connections as well. (true or false)
     tcp_keepalive: true
@@ -496,7 +506,7 @@ components:
     # statistics. (host:port)
     listen: "127.0.0.1:2180"
     # Connections at a time. One more closes the one that has been silent for longest. Watches and
-    # waiting calls may use three quarters. (number of connections, from 1 to 10000)
+    # waiting calls may use three quarters. (number of connections, from 1 to 10000; reloadable)
     max_connections: 1024
     # A client that takes longer to send the head or the body of a request, or to take an answer,
     # is disconnected. (duration, from 10ms to 1h)
@@ -504,7 +514,7 @@ components:
     # A silent connection is closed after this time. (duration, from 10ms to 24h)
     idle_timeout: 30s
     # Lists in an answer of /commands end after so many entries, and the answer says so with
-    # "truncated". (number of entries, from 1 to 100000)
+    # "truncated". (number of entries, from 1 to 100000; reloadable)
     max_list_entries: 1000
     # Serve the JSON API below /v1, through which callers read and write znodes and call recipes.
     # It needs a gateway.rpc. (true or false)
@@ -512,19 +522,22 @@ components:
     # Host names, without ports, by which clients may reach the API; "*" allows all. IP addresses
     # and localhost are always allowed. (list of texts)
     allowed_hosts: []
-    # Largest body of a request to the API. (size, from 1KiB to 64MiB)
+    # Largest body of a request to the API. (size, from 1KiB to 64MiB; reloadable)
     max_body_bytes: 2MiB
     # Memory of the API: half for request bodies, which wait for room, and half for unsent output,
     # whose slowest readers are disconnected. If left out, an eighth of the available memory, from
     # 16MiB to 512MiB. (size, from 1MiB to 1TiB)
     # max_held_bytes: 64MiB
-    # Largest data of one znode that the API writes. (size, from 1KiB to 32MiB)
+    # Largest data of one znode that the API writes. (size, from 1KiB to 32MiB; reloadable;
+    # members must agree)
     max_data_bytes: 1048575B
     # File of bearer tokens. Each line has a token, or sha256: and its hash, and then the
-    # SCHEME:ID that the token stands for. A relative path starts at node.data_dir. (text)
+    # SCHEME:ID that the token stands for. A relative path starts at node.data_dir. (text;
+    # reloadable)
     # tokens_file: /etc/troupe/tokens
     # Identities, as SCHEME:ID, that may use /status, /commands and the pages of recipes, and list
-    # sessions on the native port. If the list is empty, every client may. (list of texts)
+    # sessions on the native port. If the list is empty, every client may. (list of texts;
+    # reloadable)
     admins: []
     # Serve /status, /commands and the pages of recipes. Health, metrics and the API do not depend
     # on it. (true or false)

@@ -219,11 +219,11 @@ class OneServer(Commands):
         tokens.write_text(f"{first} sasl:ann\n")
         self.set("http", f"tokens_file: {tokens}")
         self.reload()
-        self.assertEqual(self.post("/v1/sessions", {}, first), 201)
+        self.assertEqual(self.post("/v1/sessions", {}, first), 200)
         tokens.write_text(f"{second} sasl:ann\n")
         self.assertEqual(self.reload(), {"http.tokens_file": "changed"})
         self.assertEqual([self.post("/v1/sessions", {}, token) for token in (first, second)],
-                         [401, 201])
+                         [401, 200])
 
         self.troupe("setacl", "/", "world:anyone:r")
         self.assertIn("refuses the reload", self.troupe("reload", "--dry-run", code=3).stderr)
