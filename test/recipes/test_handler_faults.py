@@ -2,6 +2,7 @@
 """Handlers that crash, hang or stall are named in the log and reported to the other members."""
 
 import os
+import pathlib
 import re
 import shutil
 import signal
@@ -49,7 +50,7 @@ class SingleServer(FaultCase):
         server = servers.Troupe(servers.troupe_config("single.yaml"), {
             "native.listen": f"127.0.0.1:{port}", "tree.decision_watchdog": watchdog})
         self.addCleanup(server.remove)
-        text = with_unstable_recipes(server.config.read_text())
+        text = with_unstable_recipes(pathlib.Path(server.config).read_text())
         server.config = server.folder / "unstable.yaml"
         server.config.write_text(text)
         server.start()
