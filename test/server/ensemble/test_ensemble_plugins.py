@@ -79,11 +79,12 @@ class Plugins(unittest.TestCase):
 
         with concurrent.futures.ThreadPoolExecutor(1) as beside:
             outcome = beside.submit(self.lock, 1, 2, 3, path=path)
-            wait_until(lambda: restart() or outcome.done(), "the end of the call", DEADLINE_S)
+            wait_until(lambda: restart() or (ended and outcome.done()), "the end of the call",
+                       DEADLINE_S)
         return *outcome.result(), ended
 
-    def test_a_call_that_hangs_ends_each_member_at_most_once(self):
-        """The client makes it again at each new leader, until one knows it."""
+    def test_a_call_that_hangs_ends_one_member(self):
+        """The client makes it again at the next leader, which has the notice."""
         hanging = self.changed(r"^plugins:[\s\S]*", lambda rest: (
             re.sub(r"(?m)^(plugins:|.*type: recipe\.).*\n", "", rest[0])
             .replace("tree.znode", "tree.znode, decision_watchdog: 300ms") +
@@ -95,12 +96,11 @@ class Plugins(unittest.TestCase):
         for mount, event in (("/handler", "recipe_hangs"), ("/decision", "decision_hangs")):
             code, why, ended = self.lock_and_restart(mount + "/a")
             self.assertNotEqual(code, 0)
-            self.assertRegex(why, "it hung .*for this call before, and ended the server")
-            self.assertTrue(ended)
-            self.assertEqual(len(ended), len(set(ended)))
+            self.assertRegex(why, "QUARANTINED")
+            self.assertEqual(len(ended), 1)
             for number in ended:
                 self.assertRegex(self.ensemble.log_path(number).read_text(),
-                                 f"{event} .*{mount}.*acquire .*refused_from_now_on=yes")
+                                 f"{event} .*{mount}.*acquire .*stored=yes")
             self.ensemble.wait()
 
 
