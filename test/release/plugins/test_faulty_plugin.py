@@ -29,6 +29,7 @@ FAULTY, FIXED = "1.0.0", "1.0.1"
 LOCK = "/troupe/locks/held"
 # The stall is longer than the other members wait for a leader, and shorter than the watchdog.
 STALL, WATCHDOG = "stall-2400", "3s"
+REFUSED = (423, "quarantined")
 HANDLERS = {"call": "run", "timer": "alarm"}
 FAULTS = ((STALL, "recipe_slow"), ("divide", "recipe_crashed"), ("loop", "decision_hangs"))
 
@@ -135,7 +136,7 @@ class FaultyPlugin(unittest.TestCase):
             answer = self.call(follower, "run", fault=fault)
             # A stalled leader may still commit, if the others are too busy to replace it.
             if fault != STALL or answer.status != 200:
-                self.assertEqual(answer.outcome, (423, "quarantined"))
+                self.assertEqual(answer.outcome, REFUSED)
         victim = wait_until(lambda: members_that_logged(event), event, DEADLINE_S)[0]
         if fault != STALL:
             self.assertEqual(self.ensemble.wait_for_end(victim),
@@ -147,7 +148,7 @@ class FaultyPlugin(unittest.TestCase):
                              "suspended" if fault == "divide" else "quarantined")
         if fault != STALL and kind == "call":
             for member in survivors:
-                self.assertEqual(self.call(member, "run", fault=fault).outcome, (423, "quarantined"))
+                self.assertEqual(self.call(member, "run", fault=fault).outcome, REFUSED)
 
         self.ensemble.start_all()
         self.assert_serving(self.members)
@@ -169,8 +170,9 @@ class FaultyPlugin(unittest.TestCase):
     def check_quarantine(self):
         """Each handler has ended two members, and stays off although all members are back."""
         for member in self.members:
-            self.assertEqual(self.quarantines(member), {"run": "quarantined", "alarm": "quarantined"})
-        self.assertEqual(self.call(1, "run", fault="none").outcome, (423, "quarantined"))
+            self.assertEqual(self.quarantines(member),
+                             {"run": "quarantined", "alarm": "quarantined"})
+        self.assertEqual(self.call(1, "run", fault="none").outcome, REFUSED)
         doctor = self.troupe(1, "doctor")
         self.assertNotEqual(doctor.returncode, 0)
         self.assertIn("troupe recipe resume orders", doctor.stdout)
