@@ -57,6 +57,8 @@ std::string wires_text(const planned_component& component) {
 std::vector<component_difference> differences_of(const planned_component& from,
                                                  const planned_component& to) {
   if (from.type->name != to.type->name) return {{"type", from.type->name + " -> " + to.type->name}};
+  if (from.type->plugin != to.type->plugin)
+    return {{"type", "from plugin " + transition(from.type->plugin, to.type->plugin)}};
   std::vector<component_difference> found;
   if (from.reactor != to.reactor)
     found.push_back({"on", std::to_string(from.reactor) + " -> " + std::to_string(to.reactor)});
@@ -215,7 +217,8 @@ private:
 
   void restart(const planned_component& from, const planned_component& to) {
     steps_.stop.push_back(from.name);
-    if (title_of(from) != title_of(to)) steps_.unmount.push_back(from.name);
+    if (title_of(from) != title_of(to) || from.type->plugin != to.type->plugin)
+      steps_.unmount.push_back(from.name);
     // With other wires, `append` puts it behind its new targets.
     if (from.wires == to.wires) steps_.next.components.push_back(to);
     for (const auto& difference : differences_of(from, to))

@@ -308,13 +308,15 @@ void supervisor::adopt(const reload_steps& steps) {
   }
   if (steps.next.log_level != plan_.log_level) log::set_level(*steps.next.log_level);
   members_ = std::move(next);
-  plan_ = steps.next;
+  const auto former = std::exchange(plan_, steps.next);
   for (std::size_t i = 0; i < members_.size(); ++i) {
     auto& planned = plan_.components[i];
     auto& target = members_[i];
     target.planned = &planned;
     if (target.number != 0) continue;
-    planned.type = &archive_.types.emplace_back(*planned.type);
+    const auto* const known = former.find_type(planned.type->name);
+    const bool is_known = known != nullptr && known->type->plugin == planned.type->plugin;
+    planned.type = is_known ? known->type : &archive_.types.emplace_back(*planned.type);
     target.number = next_number_++;
     target.on_trial = true;
     measure(i);

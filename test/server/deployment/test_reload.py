@@ -257,6 +257,19 @@ class OneServer(Commands):
         self.assertEqual(version(), "1.0.1")
         self.troupe("call", "mine", "run")
 
+    def test_a_recipe_that_cannot_start_leaves_the_server_running(self):
+        # The check reads no device, so only the start finds that the key is empty.
+        self.file.write_text(
+            DEPLOYMENT + "  bad: { type: recipe.lock, mount: /bad, token_key_file: /dev/null }\n")
+        self.assertRegex(self.troupe("reload", code=1).stdout, "failed +bad: .*/dev/null is empty")
+        self.assertEqual(self.http.json("/health/ready")["status"], "degraded")
+        self.assertIn("is empty", self.troupe("call", "bad", "claims", code=3).stderr)
+        self.troupe("lock", "/locks/a", "--", "true")
+        self.file.write_text(DEPLOYMENT)
+        self.assertEqual(self.reload(), {"bad": "removed"})
+        self.assertEqual(self.http.json("/health")["status"], "serving")
+        self.assertNotIn("/bad", self.troupe("call").stdout)
+
     def test_concurrent_reloads_apply_a_change_once(self):
         self.add_counters()
         with concurrent.futures.ThreadPoolExecutor(4) as pool:
