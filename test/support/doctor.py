@@ -12,6 +12,20 @@ from .servers import wait_until
 EXIT_CODES = {"ok": 0, "warning": 1, "critical": 2, "unknown": 3}
 
 
+def outline_of(findings):
+    """For each finding, a text such as "warning member 3"."""
+    return [" ".join([found["severity"], found["check"], *map(str, found["members"])])
+            for found in findings]
+
+
+def diagnose(native_port):
+    """The outline of the findings of the server at this loopback port."""
+    done = subprocess.run(
+        [servers.troupe_program(), "--server", f"127.0.0.1:{native_port}", "--json", "doctor"],
+        capture_output=True, timeout=DEADLINE_S, check=False)
+    return outline_of(json.loads(done.stdout)["findings"])
+
+
 class DoctorCase(unittest.TestCase):
 
     native = ""  # The value of --server.
@@ -25,7 +39,7 @@ class DoctorCase(unittest.TestCase):
         return done
 
     def expect(self, outline, *words):
-        """Waits for findings such as "warning member 3", and returns their texts by check."""
+        """Waits for findings with this outline, and returns their texts by check."""
         findings = []
 
         def matches():
@@ -33,8 +47,7 @@ class DoctorCase(unittest.TestCase):
             result = json.loads(done.stdout)
             self.assertEqual(done.returncode, EXIT_CODES[result["status"]])
             findings[:] = result["findings"]
-            return outline == [" ".join([found["severity"], found["check"],
-                                         *map(str, found["members"])]) for found in findings]
+            return outline == outline_of(findings)
         try:
             wait_until(matches, outline, poll_s=0.1)
         except AssertionError as error:

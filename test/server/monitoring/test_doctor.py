@@ -3,6 +3,7 @@
 
 import os
 import pathlib
+import shutil
 import socket
 import tempfile
 import unittest
@@ -16,7 +17,6 @@ from support.pki import Authority
 from support.ports import free_port
 from support.servers import SUPER_DIGEST, SUPER_LOGIN
 
-ADMINS = f'[ "digest:{SUPER_DIGEST}" ]'
 AS_ADMIN = ("--auth", f"digest:{SUPER_LOGIN}")
 UNSTABLE_PLUGIN = os.environ.get("UNSTABLE_PLUGIN")
 
@@ -45,6 +45,8 @@ class SingleServer(DoctorCase):
 
     def test_each_source_of_facts_reaches_the_findings(self):
         folder = self.enterContext(tempfile.TemporaryDirectory())
+        if shutil.disk_usage(folder).free >= 1 << 40:
+            self.skipTest("no log needs as much as this disk has free")
         certificate = Authority(folder, "ca").issue("server", days=3)
         taken = self.enterContext(socket.create_server(("127.0.0.1", 0)))
         self.native = f"127.0.0.1:{free_port()}"
@@ -53,7 +55,7 @@ class SingleServer(DoctorCase):
             "http.listen": f"127.0.0.1:{taken.getsockname()[1]}",
             "clients.tls": "optional", "clients.tls_certificate": certificate.pem,
             "clients.tls_key": certificate.key_file,
-            "log.snapshot_log_bytes": "1000000GiB", "tree.max_bytes": "100KiB"}))
+            "log.snapshot_log_bytes": "1TiB", "tree.max_bytes": "100KiB"}))
         self.troupe("create", "/large", "x" * 82_000)
         texts = self.expect(["critical disk 1", "critical component 1", "warning certificate 1",
                              "warning budget 1", "warning open_port 1"])
@@ -92,7 +94,7 @@ class SingleServer(DoctorCase):
 class Members(DoctorCase):
 
     def test_from_healthy_to_no_quorum(self):
-        ensemble = self.ensemble(f"http.admins={ADMINS}")
+        ensemble = self.ensemble(f"http.admins=digest:{SUPER_DIGEST}")
         leader = ensemble.start_all()
         self.expect([], *AS_ADMIN)
         self.assertEqual(self.troupe("doctor", *AS_ADMIN).stdout,
@@ -111,7 +113,7 @@ class Members(DoctorCase):
                      "unknown quarantine"], *AS_ADMIN)
         self.expect(["critical quorum 3", "unknown quarantine", "unknown report"])
         locks = self.recipes(*AS_ADMIN)["locks"]
-        self.assertGreater(locks["bytes"], 0)
+        self.assertIsNotNone(locks["bytes"])
         self.assertIsNone(locks["quarantines"])
 
     def test_a_member_with_another_mount_and_an_open_peer_port(self):

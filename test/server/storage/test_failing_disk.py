@@ -17,7 +17,9 @@ import unittest
 
 from support import servers, wire
 from support.case import ServerCase, main
+from support.doctor import diagnose
 from support.ensemble import Ensemble
+from support.ports import free_port
 from support.servers import wait_until
 
 SOURCE = servers.ROOT / "test" / "support" / "failing_disk.c"
@@ -109,6 +111,8 @@ class FailingDisk(ServerCase):
         """Starts a server of its own, and returns a writer."""
         self.server = FaultyTroupe(self.preloaded)
         self.server.set_option("log.direct_writes", direct)
+        self.native_port = free_port()
+        self.server.set_option("native.listen", f"127.0.0.1:{self.native_port}")
         self.address = self.server.address
         self.addCleanup(self.server.remove)
         self.addCleanup(self.server.stop)
@@ -180,6 +184,8 @@ class FailingDisk(ServerCase):
         writer.until(lambda: "not_logging" in ensemble.log_path(first).read_text())
         wait_until(lambda: ensemble.leader() not in (None, first), "another leader")
         self.assertEqual(ensemble.ended(), [])
+        wait_until(lambda: diagnose(ensemble.native_ports[ensemble.wait()])
+                   == [f"critical disk {first}", "warning quorum"], "the doctor's findings")
 
         full.unlink()
         ensemble.wait()
@@ -207,6 +213,7 @@ class FailingDisk(ServerCase):
         with self.assertRaises(wire.Closed):
             wire.Wire.open(self.address)
         self.assertRegex(self.server.log_tail(), r"error no_space path=")
+        self.assertEqual(diagnose(self.native_port), ["critical disk 1", "unknown quarantine"])
 
         full.unlink()
 

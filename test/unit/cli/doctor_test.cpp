@@ -165,6 +165,7 @@ TEST_CASE("doctor judges the quorum", "[doctor]") {
        [](patient& p) {
          p.set(2, "broadcast", "logging", "false");
          p.set(3, "broadcast", "logging", "false");
+         p.session_gap = gap{};
        },
        "critical quorum; critical disk 2 3", "no quorum"},
       {"a member synchronises", 5, [](patient& p) { p.set(2, "broadcast", "serving", "false"); },

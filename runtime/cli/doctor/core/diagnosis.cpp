@@ -83,7 +83,9 @@ finding quarantine_finding(const quarantine& entry) {
 bool check_ensemble(const ensemble_state& state, std::vector<finding>& findings) {
   const auto& asked = *state.asked;
   const bool may_restart = check_quorum(state, findings);
-  if (asked.waiting_for.empty()) {
+  const bool lacks_quorum = std::ranges::count(findings, severity::critical, &finding::level) > 0;
+  // Without a quorum, the lack of a session needs no finding of its own.
+  if (!lacks_quorum && asked.waiting_for.empty()) {
     if (asked.mode == "standalone" && !asked.writable)
       findings.push_back(unwritable_log(asked.id));
     else if (state.session_gap)
