@@ -1,6 +1,8 @@
 #include "actors/peer/fault_courier.hpp"
 
 #include <netdb.h>
+#include <netinet/in.h>
+#include <netinet/tcp.h>
 #include <poll.h>
 #include <sys/random.h>
 #include <sys/socket.h>
@@ -33,6 +35,9 @@ public:
   bool connect(const addrinfo& to) {
     socket_ =
         kj::AutoCloseFd{::socket(to.ai_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0)};
+    // Otherwise the hello would wait for the acknowledgement of the TLS handshake's last message.
+    const int on = 1;
+    ::setsockopt(socket_.get(), IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
     // The first send reports a failure that comes later.
     return socket_.get() >= 0 &&
            (::connect(socket_.get(), to.ai_addr, to.ai_addrlen) == 0 || errno == EINPROGRESS);
