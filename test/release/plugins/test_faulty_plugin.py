@@ -14,6 +14,7 @@ import signal
 import subprocess
 import tempfile
 import unittest
+import uuid
 
 from support import pki
 from support.api import Api
@@ -44,6 +45,14 @@ troupe_add_plugin(unstable SOURCES ${folder}/handlers.cpp ${folder}/faults.cpp
 set_source_files_properties(${folder}/faults.cpp PROPERTIES
                             COMPILE_DEFINITIONS "UNSTABLE_VERSION=\\"${VERSION}\\"")
 """
+
+
+def answered(request):
+    """Repeats a request that meets an election. A busy machine can cause one at any time."""
+    def attempt():
+        answer = request()
+        return None if answer.status in {503, 504} else answer
+    return wait_until(attempt, "a leader's answer", DEADLINE_S, poll_s=0.1)
 
 
 @unittest.skipUnless(curator_installed(), "libcurator-recipes-java or javac is not installed")
@@ -175,7 +184,7 @@ class FaultyPlugin(unittest.TestCase):
         self.assertEqual(self.call(1, "run", fault="none").outcome, REFUSED)
         doctor = self.troupe(1, "doctor")
         self.assertNotEqual(doctor.returncode, 0)
-        self.assertIn("troupe recipe resume orders", doctor.stdout)
+        self.assertIn("the method run of /orders is quarantined", doctor.stdout)
 
     def roll_out_fix(self):
         shutil.copyfile(self.work / FIXED, self.plugins / LIBRARY)  # In place, as `cp` does.
@@ -198,7 +207,7 @@ class FaultyPlugin(unittest.TestCase):
         self.assert_serving(self.members)
         self.assertEqual(self.alarms(1), timers)
         self.curator.ask("release")
-        self.api(1).session().acquire(LOCK, wait_ms=20_000).ok()
+        self.try_lock(1).ok()
 
     # ------------------------------------------------------------------ observations
 
@@ -207,39 +216,37 @@ class FaultyPlugin(unittest.TestCase):
         self.ensemble.wait(*members)
         self.assertEqual(self.curator.ask("status"), self.holder)
         member = members[0]
-        self.assertEqual(self.post(member, "locks", "acquire", locks=[{"path": LOCK}],
-                                   in_session=True).outcome, (409, "busy"))
+        self.assertEqual(self.try_lock(member).outcome, (409, "busy"))
         self.post(member, "queues", "put", queue="mail", data="hello").ok()
         self.call(member, "other", fault="none").ok()
         self.assertEqual(self.ensemble.ended(), [])
 
     def post(self, member, component, method, in_session=False, **parameters):
-        """Repeats a call while the ensemble has no leader, or its recipe is starting."""
-        def attempt():
-            api = self.api(member)
-            if in_session:
-                opened = api.post("/sessions", {"timeout_ms": 15_000})
-                if opened.status >= 500:
-                    return None
-                api = api.with_headers({"Troupe-Session": opened.ok().json["token"]})
-            answer = api.call(component, method, **parameters)
-            return answer if answer.status != 503 else None
-        return wait_until(attempt, f"an answer to {method}", DEADLINE_S, poll_s=0.1)
+        api = self.api(member)
+        if in_session:
+            opened = answered(lambda: api.post("/sessions", {"timeout_ms": 30_000}))
+            api = api.with_headers({"Troupe-Session": opened.ok().json["token"]})
+        keyed = api.with_key(uuid.uuid4())
+        return answered(lambda: keyed.call(component, method, **parameters))
 
     def call(self, member, method, **parameters):
         return self.post(member, "orders", method, **parameters)
+
+    def try_lock(self, member):
+        return self.post(member, "locks", "acquire", in_session=True, locks=[{"path": LOCK}])
 
     def api(self, member):
         return Api(self.ensemble.members[member].http_port)
 
     def alarms(self, member):
-        answer = self.api(member).get("/tree/orders/alarm?children")
-        return len(answer.json["children"]) if answer.status == 200 else 0
+        answer = answered(lambda: self.api(member).get("/tree/orders/alarm?children"))
+        return 0 if answer.status == 404 else len(answer.ok().json["children"])
 
     def quarantines(self, member):
         """The states of whole handlers, without those of single calls and timers."""
+        answer = answered(lambda: self.api(member).get("/quarantines"))
         return {entry["handler"]: entry["state"]
-                for entry in self.api(member).get("/quarantines").ok().json["quarantines"]
+                for entry in answer.ok().json["quarantines"]
                 if entry["plugin"] == "unstable" and entry["state"] in {"suspended", "quarantined"}}
 
     def version(self, member):
