@@ -152,7 +152,13 @@ void keeper::acknowledge_notices() {
 bool keeper::report(std::vector<restriction> current) {
   const auto previous = std::exchange(restrictions_, std::move(current));
   for (const auto& found : previous) {
-    if (std::ranges::count(restrictions_, found) == 0)
+    const auto continues = [&found](const restriction& now) {
+      const bool covers_handler = now.state >= restriction_state::suspended &&
+                                  now.fault.kind == found.fault.kind &&
+                                  now.fault.name == found.fault.name;
+      return now == found || covers_handler;
+    };
+    if (std::ranges::none_of(restrictions_, continues))
       log::write(log::level::info, "quarantine_ended", log_fields(found, *profile_));
   }
   for (const auto& found : restrictions_) {

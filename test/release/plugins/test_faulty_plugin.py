@@ -155,6 +155,8 @@ class FaultyPlugin(unittest.TestCase):
         if fault != STALL:
             self.assertEqual(self.quarantines(survivors[0]).get(HANDLERS[kind]),
                              "suspended" if fault == "divide" else "quarantined")
+            since_notice = self.log(survivors[0]).rpartition(" recipe_fault_received ")[2]
+            self.assertNotRegex(since_notice, f" quarantine_ended .* handler={HANDLERS[kind]} ")
         if fault != STALL and kind == "call":
             for member in survivors:
                 self.assertEqual(self.call(member, "run", fault=fault).outcome, REFUSED)
