@@ -9,20 +9,12 @@
 #include "runtime/cli/run.hpp"
 #include "runtime/cli/zoo_cfg/commands.hpp"
 #include "runtime/compose/file_hashes.hpp"
+#include "runtime/compose/findings.hpp"
 #include "runtime/compose/graph.hpp"
 
 namespace troupe::cli {
 
 namespace {
-
-/// Unlike an error, a warning does not quote its line: the output of a check that passes ends up in
-/// build logs, and the line may hold a secret.
-void print_warnings(const compose::plan& deployment, std::ostream& err) {
-  for (const auto& warning : deployment.warnings) {
-    err << harmless(warning.location + ": warning: " + warning.message) << '\n';
-    if (!warning.hint.empty()) err << "      = hint: " << harmless(warning.hint) << '\n';
-  }
-}
 
 /// The plan, or nothing after its errors are printed.
 /// @param contents of the file, which only `check` has read already: a pipe can be read only once.
@@ -93,7 +85,8 @@ std::optional<int> refuse_settings(const deployment_request& request, std::ostre
 int check(const deployment_request& request, const std::optional<compose::plan>& deployment,
           bool json, printer& show, const surroundings& around) {
   if (!deployment) return exit_usage;
-  print_warnings(*deployment, around.err);
+  for (const auto& line : compose::warning_lines(*deployment))
+    around.err << harmless(line) << '\n';
   // A rehearsal needs as much memory as the server, which is too much for every check of a file.
   const std::string unchecked = has_pending_import(*deployment)
                                     ? "ZooKeeper's data was not checked; run `troupe migrate "

@@ -51,6 +51,15 @@ void findings::add(sdk::severity level, const planned_component& component,
                        std::move(problem.hint), has_own_event});
 }
 
+std::vector<std::string> warning_lines(const plan& deployment) {
+  std::vector<std::string> lines;
+  for (const auto& warning : deployment.warnings) {
+    lines.push_back(warning.location + ": warning: " + warning.message);
+    if (!warning.hint.empty()) lines.push_back("      = hint: " + warning.hint);
+  }
+  return lines;
+}
+
 void log_warnings(const plan& deployment) {
   for (const auto& warning : deployment.warnings) {
     if (warning.has_own_event) continue;

@@ -31,6 +31,10 @@ private:
   std::vector<plan_warning>& warnings_;
 };
 
+/// Returns the warnings as lines for a terminal, not yet escaped. Unlike an error, a warning does
+/// not quote the file: a check that passes ends up in build logs, and the line may hold a secret.
+std::vector<std::string> warning_lines(const plan& deployment);
+
 /// Logs the warnings of a deployment that starts.
 void log_warnings(const plan& deployment);
 

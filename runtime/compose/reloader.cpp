@@ -27,11 +27,6 @@ load_result read_edited_plan(const plan_source& source,
   }
 }
 
-std::string warning_lines(const plan_warning& warning) {
-  return warning.location + ": warning: " + warning.message + '\n' +
-         (warning.hint.empty() ? "" : "      = hint: " + warning.hint + '\n');
-}
-
 /// An excerpt of the file could put a password into the log.
 std::string without_excerpts(const std::string& diagnostics) {
   std::string kept;
@@ -146,8 +141,8 @@ void reloader::compare(load_result edited) {
   reload.steps = plan_reload(target_.running_plan(), *reload.edited.value);
   reload.report.file = reload.edited.value->source;
   reload.report.changes = reload.steps.changes;
-  for (const auto& warning : reload.edited.value->warnings)
-    reload.report.diagnostics += warning_lines(warning);
+  for (const auto& line : warning_lines(*reload.edited.value))
+    reload.report.diagnostics += line + '\n';
   if (reload.wanted.dry_run) return finish();
   log_warnings(*reload.edited.value);
   reload.stage = stage::stopping;
