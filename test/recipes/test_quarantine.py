@@ -85,7 +85,7 @@ class Quarantine(unittest.TestCase):
         self.await_states(("run", "call_refused"))
         self.api().call("shop", "run").ok()
         failed = self.troupe("call", "/shop", "run", "fault=segv")
-        self.assertEqual(failed.returncode, 1, failed)
+        self.assertEqual(failed.returncode, 3, failed)
         self.assertIn("troupe recipe resume shop", failed.stderr)
         self.bury_leader(signal.SIGSEGV)
         self.leader = self.ensemble.start_all()
