@@ -48,7 +48,7 @@ std::vector<std::string> count_during_reloads(std::uint64_t seed) {
     if (!answer) return {"call " + std::to_string(count) + " has no answer"};
     if (answer->error != error_code::ok) return {"a call fails: " + answer->why};
     const auto results = *schema.decode(add, answer->results);
-    if (results.find("\"value\":\"" + std::to_string(count) + '"') == std::string::npos)
+    if (!results.ends_with("\"value\":" + std::to_string(count) + '}'))
       return {"call " + std::to_string(count) + " gives " + results};
     ensemble.run_for(milliseconds{random.below(300)});
   }
