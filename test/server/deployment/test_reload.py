@@ -176,6 +176,15 @@ class OneServer(Commands):
         client.create("/locks/a/0123456789abcdef0123456789abcdef__lock__", sequence=True,
                       ephemeral=True, makepath=True)
 
+    def test_a_session_reaches_a_mount_that_it_has_missed_before(self):
+        shell = self.converse("--json", "shell")
+        print("lock a --mount /more", file=shell.stdin)
+        self.assertIn("nothing is mounted", shell.stdout.readline())
+        self.file.write_text(DEPLOYMENT + "  more: { type: recipe.lock, mount: /more }\n")
+        self.reload()
+        output = shell.communicate("lock a --mount /more\n", DEADLINE_S)[0]
+        self.assertIn("claims", json.loads(output))
+
     def test_an_invalid_file_changes_nothing(self):
         self.add_counters()
         self.set("clients", "super_digest: 'super:hidden', max_conections: 1")
