@@ -280,7 +280,7 @@ class Login(SingleServerCase):
         self.browser.fill(user="änn", password="pw\n")
         self.browser.see("secret figures", "änn")
         self.assertNotIn("Sessions", self.browser.text("aside"))
-        for view in ("sessions", "components", "ensemble"):
+        for view in ("ensemble", "quarantines", "sessions", "components"):
             self.open(view)
             self.browser.see("Not permitted")
 
@@ -304,7 +304,7 @@ class Quarantines(BrowserCase):
         server = self.enterContext(servers.Troupe(config, {"http.listen": f"127.0.0.1:{api.port}"}))
         wait_until(api.serves, "the API")
         self.browser.open(api.port, "quarantines")
-        self.browser.see("No handler is quarantined")
+        self.browser.see("No handler is quarantined", "All methods")
 
         with self.assertRaises(OSError):
             api.call("unstable", "run", fault="divide")
