@@ -132,8 +132,8 @@ void with_seeds(Scenario scenario) {
 }  // namespace
 
 void commit(std::string_view fault) {
-  const sdk::handler_scope running{troupe::call_identity{}};
-  const auto& owner = *running.handler().owner;
+  const auto* const enclosing = sdk::handler_scope{sdk::handler_kind::message, {}}.handler().owner;
+  const auto& owner = *enclosing;
   if (is_repaired || owner.version == "fixed" || (fault != "crash" && fault != "slow")) return;
   if (!raised) {
     raised = sdk::describe_running_handler(fault == "slow" ? sdk::fault_outcome::slow
