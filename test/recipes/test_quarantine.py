@@ -14,6 +14,7 @@ from support import servers
 from support.api import Api
 from support.case import main
 from support.ensemble import Ensemble
+from support.ports import free_port
 from support.python_package import troupe
 from support.servers import wait_until
 
@@ -166,6 +167,44 @@ class Quarantine(unittest.TestCase):
         wait_until(lambda: self.metric(refusals) > 2, "the holder's attempts to renew its lease")
         holder.communicate(b"done\n", DEADLINE_S)
         self.assertEqual((holder.returncode, api.claims("/locks/a")), (0, []))
+
+
+class SingleServer(unittest.TestCase):
+
+    def test_a_restart_does_not_meet_the_same_crash(self):
+        port = free_port()
+        server = servers.Troupe(servers.troupe_config("single.yaml"), {
+            "native.listen": f"127.0.0.1:{port}"})
+        self.addCleanup(server.remove)
+        text = re.sub(r"(?m)^(plugins:.*|.*type: recipe\..*)\n", "", server.config.read_text())
+        server.config = server.folder / "unstable.yaml"
+        server.config.write_text(text.replace("\ncomponents:\n", f"""
+plugins: [ {{ path: {os.environ['UNSTABLE_PLUGIN']} }} ]
+components:
+  shop: {{ type: recipe.unstable, mount: /shop }}
+"""))
+        server.start()
+        self.addCleanup(server.kill9)
+
+        def command(*words):
+            return [servers.troupe_program(), "--server", f"127.0.0.1:{port}", *words]
+
+        def listing():
+            return subprocess.run(command("recipe", "list"), capture_output=True, text=True,
+                                  timeout=DEADLINE_S).stdout
+        for words, state in ((("call", "/shop", "arm", "fault=segv"), "alarm (parked)"),
+                             (("create", "/shop/hook-segv"), "change (quarantined)")):
+            wait_until(lambda: "/shop" in listing(), "the recipe")
+            with subprocess.Popen(command(*words), stdin=subprocess.DEVNULL,
+                                  stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL) as caller:
+                self.assertEqual(server.process.wait(DEADLINE_S), -signal.SIGSEGV)
+                caller.kill()
+            server.kill9()
+            server.start()
+            wait_until(lambda: state in listing(), state)
+            subprocess.run(command("call", "/shop", "run"), stdout=subprocess.DEVNULL,
+                           timeout=DEADLINE_S, check=True)
+        wait_until(lambda: not list(server.data_dir.glob("handler_fault.*")), "the notices' end")
 
 
 if __name__ == "__main__":

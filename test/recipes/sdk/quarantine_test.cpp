@@ -60,6 +60,7 @@ struct fault_world : fresh_globals, troupe::testing::recipe_fixture {
     const auto member = faults.back().server.value;
     ensemble().inject_fault(member, faults.back());
     if (faults.back().outcome == sdk::fault_outcome::slow) ensemble().pause(member);
+    raised.reset();  // The work that the member had queued belongs to the same fault.
   }
   void run(troupe::nanoseconds length) {
     for (; length > 0s; length -= 10ms)
@@ -290,11 +291,10 @@ TEST_CASE("quarantine: a faulty guard refuses writes, but no deletions", "[quara
 }
 
 TEST_CASE("quarantine: a faulty hook stops a recipe actor", "[quarantine]") {
-  const auto members = GENERATE(1U, 3U);
   const bool is_late = GENERATE(false, true);
   troupe::test::recipe_script script;
   script.methods[0] = [](auto& self, const auto& call) { self.answer(call.number, {}); };
-  troupe::test::scripted_world world{script, members};
+  troupe::test::scripted_world world{script, 3};
   auto& ensemble = world.ensemble;
   const auto outcome = [&] {
     world.script.heard.clear();
@@ -309,16 +309,14 @@ TEST_CASE("quarantine: a faulty hook stops a recipe actor", "[quarantine]") {
   const auto notice = ensemble.inject_fault(
       ensemble.leader().value(),
       {.mount = "/odd", .kind = sdk::handler_kind::hook, .name = "on_change"}, is_late);
-  if (members == 3) {
-    REQUIRE(ensemble.run_until([&] { return ensemble.leader().has_value(); }));
-    ensemble.run_for(1s);
-    ensemble.server(ensemble.leader().value()).fault_board().add(notice);
-    ensemble.run_for(100ms);
-    CHECK(outcome() == error_code::quarantined);
-  }
+  REQUIRE(ensemble.run_until([&] { return ensemble.leader().has_value(); }));
+  ensemble.run_for(1s);
+  ensemble.server(ensemble.leader().value()).fault_board().add(notice);
+  ensemble.run_for(100ms);
+  CHECK(outcome() == error_code::quarantined);
   REQUIRE(ensemble.heal());
   ensemble.run_for(1s);
-  CHECK(outcome() == (members == 1 ? error_code::quarantined : error_code::ok));
+  CHECK(outcome() == error_code::ok);
 }
 
 }  // namespace unstable
