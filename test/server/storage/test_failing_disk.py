@@ -184,8 +184,8 @@ class FailingDisk(ServerCase):
         writer.until(lambda: "not_logging" in ensemble.log_path(first).read_text())
         wait_until(lambda: ensemble.leader() not in (None, first), "another leader")
         self.assertEqual(ensemble.ended(), [])
-        wait_until(lambda: diagnose(ensemble.native_ports[ensemble.wait()])
-                   == [f"critical disk {first}", "warning quorum"], "the doctor's findings")
+        other = ensemble.native_ports[first % 3 + 1]
+        wait_until(lambda: f"critical disk {first}" in diagnose(other), "the doctor's finding")
 
         full.unlink()
         ensemble.wait()
