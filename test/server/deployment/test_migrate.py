@@ -151,8 +151,12 @@ class Checks(MigrateCase):
         self.assertIn("reaches the shortest session timeout", done.stdout)
         self.assertNotIn("\x1b", done.stdout)
 
+    def test_a_single_server_without_data_is_not_ready(self):
+        report = self.site.migrate("--check", code=1)
+        self.assertIn("no_data", findings(report, "warning"))
+        self.assertIn("start_refused", findings(report, "error"))
+
     def test_wrong_settings_and_arguments_give_exit_code_2(self):
-        self.assertIn("no_data", findings(self.site.migrate("--check"), "warning"))
         for words in ((), ("--check", "--out", self.home), ("--out", "a\nb")):
             self.assertEqual(troupe("migrate", self.site.config, *words).returncode, 2)
         self.site.configure("maxSessionTimeout=long")

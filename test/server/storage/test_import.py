@@ -147,6 +147,7 @@ class Offline(ImportCase):
                 self.assertIn(f"warning: {snapshot}, offset ", self.imported()["stderr"])
                 self.assertEqual(self.served_tree(), history.tree())
                 shutil.rmtree(self.target)
+                (self.source / "troupe-imported").unlink()
                 for log in history.logs[-2:]:
                     (folder / f"log.{min(log):x}").unlink()
                     self.assertRegex(self.refusal(), f"{snapshot}, offset .* cannot replace")

@@ -128,6 +128,7 @@ class LateFirstEpoch(ImportCase):
                          {"log.200000001", "currentEpoch", "acceptedEpoch"})
         self.assertEqual(self.served_tree({"node.zookeeper_data_dir": self.source}), history.tree())
         shutil.rmtree(self.target)
+        (self.source / "troupe-imported").unlink()
         self.assertNotIn("warning", self.imported()["stderr"])
         shutil.rmtree(self.target)
         folder.rename(self.home / "version-2")  # As when dataDir is wrong, and dataLogDir is right.
