@@ -205,9 +205,14 @@ sim_server& sim_ensemble::server(std::uint32_t member) { return *state_->at(memb
 sim_client& sim_ensemble::client(std::uint32_t member) { return *state_->at(member).client; }
 
 std::optional<std::uint32_t> sim_ensemble::leader() const {
-  for (std::uint32_t i = 1; i <= size(); ++i)
-    if (state_->at(i).client->leads()) return i;
-  return std::nullopt;
+  // A paused member does not know that another one has taken over.
+  std::optional<std::uint32_t> paused;
+  for (std::uint32_t i = 1; i <= size(); ++i) {
+    if (!state_->at(i).client->leads()) continue;
+    if (!state_->at(i).server->paused()) return i;
+    paused = i;
+  }
+  return paused;
 }
 
 sim_host& sim_ensemble::host() { return state_->host; }

@@ -5,6 +5,7 @@ import base64
 import hashlib
 import json
 import os
+import pathlib
 import re
 import signal
 import subprocess
@@ -176,7 +177,8 @@ class SingleServer(unittest.TestCase):
         server = servers.Troupe(servers.troupe_config("single.yaml"), {
             "native.listen": f"127.0.0.1:{port}"})
         self.addCleanup(server.remove)
-        text = re.sub(r"(?m)^(plugins:.*|.*type: recipe\..*)\n", "", server.config.read_text())
+        text = re.sub(r"(?m)^(plugins:.*|.*type: recipe\..*)\n", "",
+                      pathlib.Path(server.config).read_text())
         server.config = server.folder / "unstable.yaml"
         server.config.write_text(text.replace("\ncomponents:\n", f"""
 plugins: [ {{ path: {os.environ['UNSTABLE_PLUGIN']} }} ]
