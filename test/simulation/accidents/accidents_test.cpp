@@ -60,9 +60,12 @@ TEST_CASE("simulation: accidents of operators serve no old or empty tree") {
 }
 
 TEST_CASE("simulation: bugs planted in the history checks are found") {
-  const auto bug = GENERATE(
-      peer_bug("founder_unannounced", [](role::peer::affiliation& own) { own.founder = false; }),
-      peer_bug("origin_forgotten", [](role::peer::affiliation& own) { own.origin = {}; }));
+  const auto bug =
+      GENERATE(peer_bug("history_unannounced",
+                        [](role::peer::affiliation& own) {
+                          own = {.pending = own.pending, .empty = own.empty};
+                        }),
+               peer_bug("origin_forgotten", [](role::peer::affiliation& own) { own.origin = {}; }));
   constexpr std::uint64_t max_seed = 300;
   for (std::uint64_t seed = 1; seed <= max_seed; ++seed) {
     const auto violations = play_seed(seed, &bug);
