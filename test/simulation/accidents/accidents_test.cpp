@@ -63,7 +63,7 @@ TEST_CASE("simulation: bugs planted in the history checks are found") {
   const auto bug =
       GENERATE(peer_bug("history_unannounced",
                         [](role::peer::affiliation& own) {
-                          own = {.pending = own.pending, .empty = own.empty};
+                          own = {.pending = own.pending, .empty = own.empty, .origin = own.origin};
                         }),
                peer_bug("origin_forgotten", [](role::peer::affiliation& own) { own.origin = {}; }));
   constexpr std::uint64_t max_seed = 300;
