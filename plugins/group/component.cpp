@@ -15,23 +15,22 @@ constexpr const char* scan_batch = "scan";
 
 std::vector<sdk::option_spec> option_specs() {
   using sdk::option_spec;
-  return {
-      option_spec::integer("max_groups", "Groups of this mount.")
-          .must_agree()
-          .by_default(1000)
-          .between(1, 10'000),
-      option_spec::integer("max_members", "Members of one group.")
-          .must_agree()
-          .by_default(500)
-          .between(1, 500),
-      option_spec::integer("max_partitions", "Partitions of one group.")
-          .must_agree()
-          .by_default(1024)
-          .between(1, 4096),
-      option_spec::integer("max_views", "Each group keeps so many of its latest views.")
-          .must_agree()
-          .by_default(100)
-          .between(1, 1000)};
+  return {option_spec::integer("max_groups", "Groups of this mount.")
+              .must_agree()
+              .by_default(1000)
+              .between(1, 10'000),
+          option_spec::integer("max_members", "Members of one group.")
+              .must_agree()
+              .by_default(500)
+              .between(1, 500),
+          option_spec::integer("max_partitions", "Partitions of one group.")
+              .must_agree()
+              .by_default(1024)
+              .between(1, 4096),
+          option_spec::integer("max_views", "Each group keeps so many of its latest views.")
+              .must_agree()
+              .by_default(100)
+              .between(1, 1000)};
 }
 
 shared_settings settings_of(sdk::recipe& recipe) {
