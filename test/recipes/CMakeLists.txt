@@ -37,6 +37,8 @@ troupe_process_test(recipes:member_reports test_member_reports.py 180
 
 troupe_process_test(recipes:configuration test_configuration.py 120)
 troupe_process_test(recipes:discovery test_discovery.py 120)
+troupe_process_test(recipes:expensive_handlers test_expensive_handlers.py 120 SERIAL
+                    ENVIRONMENT ${unstable_plugins})
 troupe_process_test(recipes:groups test_groups.py 120)
 troupe_process_test(recipes:handler_faults test_handler_faults.py 120
                     ENVIRONMENT ${unstable_plugins})

@@ -61,7 +61,15 @@ void local_gateway::take(role::tree::write_reply& reply) {
   auto* asking = request ? find(request->client) : nullptr;
   if (!asking) return;
   if (request->kind == kind::transact) {
-    const auto error = reply.results.empty() ? error_code::ok : reply.results.front().error;
+    auto error = reply.results.empty() ? error_code::ok : reply.results.front().error;
+    if (request->metered) {
+      coordinator::transact asked{request->client, request->token, request->session,
+                                  std::move(request->metered), std::move(request->to)};
+      const auto outcome = turns_.finished(asked, error);
+      if (!outcome) return;
+      error = *outcome;
+      request->to = std::move(asked.to);
+    }
     return tell(*asking, decided{std::move(request->to),
                                  {request->token, reply.zxid, error, std::move(reply.reply)}});
   }

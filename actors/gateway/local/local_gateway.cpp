@@ -38,7 +38,8 @@ local_gateway::local_gateway(caf::actor_config& config, sdk::reactor_unit& home,
       // never takes an outcome of its predecessor for one of its own.
       core_(context.number,
             static_cast<std::uint64_t>(context.ports.clock.now().since_start.count()) + 1, *this),
-      sender_(context, [this] { core_.admit_backlog(); }) {}
+      sender_(context, [this] { core_.admit_backlog(); }),
+      turns_(context.ports.clock, timers_, [this](auto& next) { submit_decision(next, true); }) {}
 
 caf::behavior local_gateway::make_behavior() {
   set_down_handler([this](const caf::down_msg& m) { client_down(m); });
@@ -69,6 +70,7 @@ void local_gateway::on_exit() {
   quorum_probe_.stop();
   early_.clear();
   sender_.stop();
+  turns_.reset();
   pending_.clear();  // it may hold clients
   // A client may hold a handle to this actor for as long as it likes.
   broadcast_.reset();
@@ -93,6 +95,7 @@ void local_gateway::stop() {
   stopping_ = true;
   timer_.reset();
   take_early();
+  refuse_waiting_decisions();
   for (auto& [number, one] : clients_) {
     for (const auto session : one.held_sessions())
       close_session(one, session);
@@ -122,6 +125,7 @@ bool local_gateway::all_answered() const {
 void local_gateway::serving_changed(const role::broadcast::serving_changed& message) {
   send_turn();
   core_.on(message);
+  if (!message.serving || !message.leading || message.replaced) refuse_waiting_decisions();
   if (!message.serving) return;
   if (message.replaced) begin_anew(told_);
   told_ = message.applied;
@@ -202,15 +206,29 @@ void local_gateway::write(coordinator::write& message) {
 void local_gateway::transact(coordinator::transact& message) {
   auto* asking = find(message.client);
   if (!asking || waits(message)) return;
-  if (stopping_ || !core_.server().serving || pending_.size() >= max_waiting_ ||
+  if (stopping_ || !core_.server().serving || pending_.size() + turns_.waiting() >= max_waiting_ ||
       !message.decision) {
     const auto error = message.decision ? error_code::throttled : error_code::bad_arguments;
     message.to.send(coordinator::transacted{message.token, core_.applied(), error, {}});
     return;
   }
-  const auto ticket =
-      core_.write(*asking, message.session, {}, 0, decide_op{std::move(message.decision)});
-  pending_[ticket] = {message.client, message.token, kind::transact, 1, {}, std::move(message.to)};
+  if (asking->is_recipe) return turns_.add(message);
+  submit_decision(message, false);
+}
+
+void local_gateway::submit_decision(coordinator::transact& message, bool is_metered) {
+  auto metered = is_metered ? message.decision : nullptr;
+  const auto ticket = core_.write(*core_.find(message.client), message.session, {}, 0,
+                                  decide_op{std::move(message.decision)});
+  pending_[ticket] = {message.client,        message.token,      kind::transact, 1, {},
+                      std::move(message.to), std::move(metered), message.session};
+}
+
+void local_gateway::refuse_waiting_decisions() {
+  for (auto& one : turns_.reset()) {
+    tell(clients_.at(one.client),
+         decided{std::move(one.to), {one.token, core_.applied(), error_code::not_leader, {}}});
+  }
 }
 
 void local_gateway::turn_wanted() { self<handle<end_of_turn>>().send(end_of_turn{}); }
@@ -235,7 +253,9 @@ void local_gateway::send_turn() {
 }
 
 void local_gateway::guard_mount(coordinator::guard_mount& message) {
-  if (!find(message.client)) return;
+  auto* const owner = find(message.client);
+  if (!owner) return;
+  owner->is_recipe = true;
   tree_.send(
       role::tree::guard_mount{std::move(message.mount), std::move(message.guard), message.limits});
 }
@@ -264,6 +284,7 @@ void local_gateway::client_down(const caf::down_msg& message) {
   for (auto& [number, one] : clients_) {
     if (!one.handle || one.handle.pointer()->address() != message.source) continue;
     forget_reads(number);
+    turns_.remove(number);
     for (const auto session : one.held_sessions())
       close_session(one, session);
     one.handle.reset();

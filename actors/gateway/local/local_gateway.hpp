@@ -17,6 +17,7 @@
 #include <troupe/roles/tree.hpp>
 #include <troupe/sdk/component_context.hpp>
 
+#include "actors/gateway/local/decision_turns.hpp"
 #include "actors/gateway/sessions/quorum_probe.hpp"
 #include "actors/gateway/sessions/turn_sender.hpp"
 
@@ -59,6 +60,7 @@ private:
     std::size_t opening = 0;  ///< Its unanswered requests for a session.
     standing_watches watches;
     identities watches_as;  ///< who set the newest of them
+    bool is_recipe = false;  ///< It has claimed a mount, so its decisions take turns.
   };
   enum class kind : std::uint8_t { open, write, transact, read };
   /// A request whose answer has not come.
@@ -69,6 +71,9 @@ private:
     std::size_t results = 1;        ///< of a write
     std::optional<read_op> watch;   ///< a read that may set or remove watches
     role::coordinator::decider to;  ///< of a decision
+    /// A recipe's decision and its session, which `decision_turns` may submit again.
+    std::shared_ptr<const decision> metered = {};
+    session_id session = {};
   };
 
   void start();
@@ -85,6 +90,8 @@ private:
   bool waits(M& message);
   void write(role::coordinator::write& message);
   void transact(role::coordinator::transact& message);
+  void submit_decision(role::coordinator::transact& message, bool is_metered);
+  void refuse_waiting_decisions();
   void guard_mount(role::coordinator::guard_mount& message);
   void read(role::coordinator::read& message);
   void client_down(const caf::down_msg& message);
@@ -138,6 +145,7 @@ private:
   std::vector<std::uint64_t> ended_;  ///< Clients that stay until their requests have left.
   gateways::session_core core_;
   gateways::turn_sender sender_;
+  decision_turns turns_;
   zxid told_;  ///< all events up to here have been told, while this server served
   bool stopping_ = false;
   gateways::quorum_probe quorum_probe_{timers_};

@@ -3,8 +3,10 @@
 #include <unistd.h>
 
 #include <thread>
+#include <utility>
 
 #include <troupe/sdk/component_context.hpp>
+#include <troupe/sdk/handler_probe.hpp>
 
 #include "runtime/sdk/faults/fault_signals.hpp"
 #include "runtime/sdk/faults/watchdog_thread.hpp"
@@ -17,6 +19,8 @@ using faults::thread_slot;
 std::atomic<thread_slot*> all_slots{nullptr};
 /// This model never allocates, so a signal handler may read the variable.
 [[gnu::tls_model("initial-exec")]] thread_local thread_slot* slot_of_thread = nullptr;
+/// The function of the thread's `handler_probe`, or null.
+[[gnu::tls_model("initial-exec")]] thread_local const std::function<void()>* active_probe = nullptr;
 
 thread_slot& take_free_slot() {
   for (auto* slot = all_slots.load(); slot != nullptr; slot = slot->next)
@@ -94,6 +98,7 @@ void handler_scope::enter() noexcept {
     thread_local const slot_lease lease;
     if (slot_of_thread == nullptr) return;  // The thread is ending.
   }
+  if (active_probe != nullptr) (*active_probe)();
   auto& slot = *slot_of_thread;
   serial_ = slot.last_serial.load(std::memory_order_relaxed) + 1;
   slot.last_serial.store(serial_, std::memory_order_relaxed);
@@ -103,12 +108,20 @@ void handler_scope::enter() noexcept {
 
 handler_scope::~handler_scope() {
   if (serial_ == 0) return;
+  if (active_probe != nullptr) (*active_probe)();
   auto& slot = *slot_of_thread;
   // Both accesses are sequentially consistent: a reader either is seen, or does not see this scope.
   slot.innermost = outer_;
   while (slot.readers != 0)
     std::this_thread::yield();
 }
+
+handler_probe::handler_probe(std::function<void()> before_change) noexcept
+    : before_change_(std::move(before_change)) {
+  active_probe = &before_change_;
+}
+
+handler_probe::~handler_probe() { active_probe = nullptr; }
 
 std::shared_ptr<const handler_owner> make_handler_owner(const component_context& context,
                                                         nanoseconds limit) {
