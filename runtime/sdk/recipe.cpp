@@ -266,8 +266,9 @@ void recipe_actor::submit(std::shared_ptr<const decision> what, finish_decision 
         blob{std::string_view{"too many decisions of the recipe are under way (max_decisions)"}}});
   if (!decisions_check_gate_ && gate_ && gate_->may_deny()) {
     const auto name = what->name().substr(title_.size() + 2);
-    if (const auto denied =
-            gate_->check({handler_kind::decision, name}, context_.ports.clock.wall())) {
+    const quarantine::handler_run run{handler_kind::decision, name, {}, {},
+                                      asked_by_ == call_identity{}};
+    if (const auto denied = gate_->check(run, context_.ports.clock.wall())) {
       return self<coordinator::decider>().send(coordinator::transacted{
           token, {}, denied->for_decision(), blob{std::string_view{denied->reason}}});
     }

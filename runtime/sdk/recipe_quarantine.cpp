@@ -30,8 +30,8 @@ void recipe_actor::keep_quarantines() {
 void recipe_actor::quarantines_changed() {
   if (!leads_) return;
   const auto denied = gate_->check_recipe(context_.ports.clock.wall());
-  // A stall halts no recipe that already runs.
-  const bool halts = denied && (halted_ || !denied->is_stall);
+  // A member that may hang halts no recipe that already runs.
+  const bool halts = denied && (halted_ || denied->state != quarantine::restriction_state::delayed);
   if (halts == halted_) {
     if (!halted_) guarded(handler_kind::message, "a message", [this] { on_quarantine_change(); });
     return;

@@ -128,6 +128,18 @@ class Quarantine(unittest.TestCase):
         for member in self.ensemble.running:
             self.assertNotIn("recipe_slow plugin=unstable",
                              self.ensemble.log_path(member).read_text())
+        stall = next(fault for fault in self.api().get(STORE).ok().json["faults"]
+                     if (fault["name"], fault["outcome"]) == ("run", "slow"))
+        self.assertGreaterEqual(stall["repeated_ms"] - stall["time_ms"], 2000)
+
+    def test_a_method_that_stalls_two_members_is_suspended(self):
+        def is_suspended():
+            self.leader = self.ensemble.wait()
+            answer = self.api().call("shop", "run", fault="wait-2500")
+            return "is suspended: it stalled" in answer.json.get("detail", "")
+        wait_until(is_suspended, "the suspension", DEADLINE_S)
+        self.leader = self.ensemble.wait()
+        self.api().call("shop", "other").ok()
 
     def test_a_parked_timer_fires_after_a_rolling_upgrade(self):
         self.api().call("shop", "arm", fault="bus", delay_ms=200).ok()
@@ -195,7 +207,9 @@ components:
             return subprocess.run(command("recipe", "list"), capture_output=True, text=True,
                                   timeout=DEADLINE_S).stdout
         for words, state in ((("call", "/shop", "arm", "fault=segv"), "alarm (parked)"),
-                             (("create", "/shop/hook-segv"), "change (quarantined)")):
+                             (("create", "/shop/hook-segv"), "change (quarantined)"),
+                             (("call", "/shop", "other", "fault=end-segv"),
+                              "on_session_end (parked)")):
             wait_until(lambda: "/shop" in listing(), "the recipe")
             with subprocess.Popen(command(*words), stdin=subprocess.DEVNULL,
                                   stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL) as caller:

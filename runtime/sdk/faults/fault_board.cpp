@@ -58,22 +58,25 @@ void fault_board::acknowledge(std::uint64_t id) {
 
 bool fault_board::add(const fault_notice& notice) {
   std::vector<caf::weak_actor_ptr> listeners;
+  bool is_new = false;
   {
     const std::lock_guard lock{mutex_};
-    if (std::ranges::find(pending_, notice.id, &fault_notice::id) != pending_.end() ||
-        std::ranges::find(acknowledged_, notice.id) != acknowledged_.end())
-      return false;
-    if (pending_.size() == max_pending) {
+    is_new = std::ranges::find(pending_, notice.id, &fault_notice::id) == pending_.end() &&
+             std::ranges::find(acknowledged_, notice.id) == acknowledged_.end();
+    if (is_new) {
+      pending_.push_back(notice);
+      listeners = listeners_;
+    }
+    if (pending_.size() > max_pending) {
       const auto slow = std::ranges::find(pending_, fault_outcome::slow, &fault_notice::outcome);
       pending_.erase(slow == pending_.end() ? pending_.begin() : slow);
     }
-    pending_.push_back(notice);
-    listeners = listeners_;
   }
-  quarantine_.add(notice);
+  // A repeated notice of a stall tells that the handler still runs.
+  if (is_new || notice.outcome == fault_outcome::slow) quarantine_.add(notice);
   for (const auto& one : listeners)
     listener{one.lock()}.send(notice);
-  return true;
+  return is_new;
 }
 
 void fault_board::limit_stalls(nanoseconds limit) {

@@ -95,18 +95,27 @@ void log_fatal_fault(const handler_scope& handler, const notice_view& notice,
 
 }  // namespace
 
-bool report_stall(thread_slot& thread, const handler_scope& handler, notice_sender& sender) {
-  if (process_is_ending) return true;
+std::optional<std::uint64_t> report_stall(thread_slot& thread, const handler_scope& handler,
+                                          notice_sender& sender) {
+  if (process_is_ending) return std::nullopt;
   auto& board = *handler.handler().owner->board;
   auto notice = new_notice(handler, fault_outcome::slow);
-  notice.cause = "stall";
-  if (!sender.start(thread, notice, board)) return false;
+  notice.cause = stall_cause;
+  if (!sender.start(thread, notice, board)) return std::nullopt;
   raw_event event{log::level::warning, "recipe_slow"};
   add_handler(event, handler, notice);
   event.add("limit_ms", static_cast<std::uint64_t>(board.stall_limit() / milliseconds{1}));
   event.add("effect", "the handler's thread serves no client until it returns");
   event.add("do", "check the machine's load and swapping, or split the handler's work").write();
-  return true;
+  return notice.id;
+}
+
+bool repeat_stall(thread_slot& thread, const handler_scope& handler, std::uint64_t id,
+                  std::string_view cause, notice_sender& sender) {
+  auto notice = new_notice(handler, fault_outcome::slow);
+  notice.id = id;
+  notice.cause = cause;
+  return !process_is_ending && sender.start(thread, notice, *handler.handler().owner->board);
 }
 
 void report_fatal_fault(thread_slot& thread, const handler_scope& handler, fault_outcome outcome,

@@ -1,15 +1,21 @@
 /// What a server logs, stores and sends when a handler fails. A signal handler may call all of it.
 #pragma once
 
+#include <cstdint>
+#include <optional>
 #include <string_view>
 
 #include "runtime/sdk/faults/notice_sender.hpp"
 
 namespace troupe::sdk::faults {
 
-/// Logs a handler that is slow, and has its notice sent. Returns false, and does nothing, while
-/// `sender` is busy. The handler's owner has a board.
-bool report_stall(thread_slot& thread, const handler_scope& handler, notice_sender& sender);
+/// Logs a handler that is slow, has its notice sent, and returns the notice's id. Does nothing
+/// while `sender` is busy. The handler's owner has a board.
+std::optional<std::uint64_t> report_stall(thread_slot& thread, const handler_scope& handler,
+                                          notice_sender& sender);
+/// Sends the notice with that id again, with the current time. Returns false if `sender` is busy.
+bool repeat_stall(thread_slot& thread, const handler_scope& handler, std::uint64_t id,
+                  std::string_view cause, notice_sender& sender);
 
 /// Begins the end of the process: SIGKILL follows after a few seconds, unless `cancel_deadline` is
 /// called. Then it stores, logs and sends the notice. Only the first call of a process returns.

@@ -51,12 +51,13 @@ void notice_sender::send() {
   const auto notice = copy_of(notice_);
   const auto courier = board_->current_courier();
   // The pin keeps the board and its listeners' reactor alive.
-  if (notice.outcome == fault_outcome::slow) board_->add(notice);
+  const bool is_repeated = notice.outcome == fault_outcome::slow && !board_->add(notice);
   pin_.reset();
   if (!courier) return;
   std::string members;
   for (const auto member : courier(notice, notice_timeout))
     members += (members.empty() ? "" : ",") + std::to_string(member.value);
+  if (is_repeated) return;
   observe::raw_event{log::level::warning, "recipe_fault_sent"}
       .add_hex("notice", notice.id)
       .add("members", members)

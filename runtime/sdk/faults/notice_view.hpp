@@ -14,6 +14,11 @@ inline constexpr std::size_t max_text_bytes = 1024;
 /// Holds a notice whose six texts all have the greatest length.
 using notice_buffer = std::array<std::uint64_t, 1024>;
 
+/// The causes of a stall. Its notices have the second one once the handler itself has computed or
+/// slept for most of the time that the other members wait.
+inline constexpr std::string_view stall_cause = "stall";
+inline constexpr std::string_view busy_cause = "busy";
+
 /// The fields of `fault_notice`.
 struct notice_view {
   std::uint64_t id = 0;

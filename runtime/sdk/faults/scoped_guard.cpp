@@ -41,7 +41,8 @@ public:
   }
   bool receive(decision_tree& tree, const recipe_message& message) const override {
     const handler_scope running{*owner_, handler_kind::hook, "receive"};
-    gate_->admit({handler_kind::hook, "receive", running.handler().call}, tree.now());
+    const auto& call = running.handler().call;
+    gate_->admit({handler_kind::hook, "receive", call, {}, call == call_identity{}}, tree.now());
     return inner_->receive(tree, message);
   }
   std::vector<std::string> elsewhere() const override {

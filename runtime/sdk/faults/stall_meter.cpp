@@ -30,6 +30,12 @@ void stall_meter::mark_stalled(std::size_t depth) noexcept {
     scopes_[outer].stall_reported = true;
 }
 
+std::optional<std::size_t> stall_meter::marked() const noexcept {
+  for (auto depth = open_; depth > 0; --depth)
+    if (scopes_[depth - 1].stall_reported) return depth - 1;
+  return std::nullopt;
+}
+
 std::optional<std::size_t> stall_meter::take_hang(std::size_t depth, nanoseconds limit) noexcept {
   auto& scope = scopes_[depth];
   if (limit <= nanoseconds{0} || scope.busy < limit || std::exchange(scope.hang_reported, true))

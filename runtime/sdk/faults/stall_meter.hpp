@@ -27,6 +27,13 @@ public:
   /// Returns the depth of the handler to blame for a stall of `limit` that is not marked yet.
   [[nodiscard]] std::optional<std::size_t> stalled(nanoseconds limit) const noexcept;
   void mark_stalled(std::size_t depth) noexcept;
+  /// Returns the depth of the innermost open scope that is marked.
+  [[nodiscard]] std::optional<std::size_t> marked() const noexcept;
+  /// Whether the scope's own code has taken twice the `limit` of a stall, which is most of the time
+  /// that other members wait. A shorter handler causes no election on a healthy machine.
+  [[nodiscard]] bool is_busy(std::size_t depth, nanoseconds limit) const noexcept {
+    return scopes_[depth].busy >= 2 * limit;
+  }
   /// Returns the depth of the handler to blame if the scope at `depth` has been busy for `limit`,
   /// once for each scope. A limit of zero is never reached.
   [[nodiscard]] std::optional<std::size_t> take_hang(std::size_t depth, nanoseconds limit) noexcept;

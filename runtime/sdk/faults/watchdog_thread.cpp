@@ -19,6 +19,8 @@ constexpr nanoseconds max_period = milliseconds{50};
 constexpr int samples_per_limit = 8;
 /// Work comes in bursts, and waking this thread costs more than most handlers do.
 constexpr int quiet_samples_before_idle = 4;
+/// By the clock and not by samples, which count for less in a process that gets little time.
+constexpr std::chrono::seconds repeat_period{2};
 
 using scope_array = std::array<const handler_scope*, stall_meter::max_depth>;
 
@@ -107,21 +109,42 @@ void watchdog_thread::sample_thread(thread_slot& slot, watched_thread& watched, 
   else if (const auto before = std::exchange(watched.activity, activity_of(slot)))
     busy = busy_time(*before, *watched.activity, current.elapsed);
   watched.meter.observe({serials.data(), scopes.size()}, current.elapsed, busy);
-  check_stall(slot, watched.meter, scopes, current);
+  check_stall(slot, watched, scopes, current);
   check_hang(slot, watched.meter, scopes, current);
 }
 
-void watchdog_thread::check_stall(thread_slot& slot, stall_meter& meter, scope_stack scopes,
+void watchdog_thread::check_stall(thread_slot& slot, watched_thread& watched, scope_stack scopes,
                                   sample& current) {
   const auto& board = scopes.front()->handler().owner->board;
   if (!board || board->directory().empty()) return;
   const auto limit = board->stall_limit();
   current.next_period = std::min(current.next_period, limit / samples_per_limit);
-  const auto depth = meter.stalled(limit);
-  if (!depth) return;
+  const auto depth = watched.meter.stalled(limit);
+  if (!depth) return repeat_notice(slot, watched, scopes, limit);
   const auto& handler = *handler_around(scopes[*depth]);
-  if (!handler.handler().owner->board || report_stall(slot, handler, stall_sender_))
-    meter.mark_stalled(*depth);
+  if (handler.handler().owner->board) {
+    const auto id = report_stall(slot, handler, stall_sender_);
+    if (!id) return;
+    watched.stall = {*id, std::chrono::steady_clock::now()};
+  } else {
+    watched.stall.reset();
+  }
+  watched.meter.mark_stalled(*depth);
+}
+
+/// Tells the other members that a slow handler still runs, and at once that it is to blame.
+void watchdog_thread::repeat_notice(thread_slot& slot, watched_thread& watched, scope_stack scopes,
+                                    nanoseconds limit) {
+  const auto depth = watched.meter.marked();
+  if (!depth || !watched.stall) return;
+  auto& sent = *watched.stall;
+  const auto now = std::chrono::steady_clock::now();
+  const bool busy = sent.busy || watched.meter.is_busy(*depth, limit);
+  if (busy == sent.busy && now - sent.at < repeat_period) return;
+  const auto& handler = *handler_around(scopes[*depth]);
+  if (handler.handler().owner->board &&
+      repeat_stall(slot, handler, sent.id, busy ? busy_cause : stall_cause, stall_sender_))
+    sent = {sent.id, now, busy};
 }
 
 void watchdog_thread::check_hang(thread_slot& slot, stall_meter& meter, scope_stack scopes,

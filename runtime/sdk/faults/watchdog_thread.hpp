@@ -3,6 +3,7 @@
 
 #include <array>
 #include <atomic>
+#include <chrono>
 #include <cstddef>
 #include <memory>
 #include <optional>
@@ -37,8 +38,14 @@ private:
   /// Further threads that run handlers at the same time are not watched.
   static constexpr std::size_t max_threads = 256;
 
+  struct sent_stall {
+    std::uint64_t id = 0;
+    std::chrono::steady_clock::time_point at;  ///< Of its last notice.
+    bool busy = false;                         ///< That notice had the `busy_cause`.
+  };
   struct watched_thread {
     stall_meter meter;
+    std::optional<sent_stall> stall;          ///< It lasts while `meter` has a marked scope.
     std::optional<thread_activity> activity;  ///< Once the outermost scope has been in two samples.
     std::uint64_t outermost = 0;    ///< Its serial in the previous sample that had a scope.
     std::uint64_t last_serial = 0;  ///< Of the slot, in the previous sample.
@@ -53,7 +60,9 @@ private:
   void run();
   sample sample_all(nanoseconds elapsed);
   void sample_thread(thread_slot& slot, watched_thread& watched, sample& current);
-  void check_stall(thread_slot& slot, stall_meter& meter, scope_stack scopes, sample& current);
+  void check_stall(thread_slot& slot, watched_thread& watched, scope_stack scopes, sample& current);
+  void repeat_notice(thread_slot& slot, watched_thread& watched, scope_stack scopes,
+                     nanoseconds limit);
   void check_hang(thread_slot& slot, stall_meter& meter, scope_stack scopes, sample& current);
 
   std::array<watched_thread, max_threads> threads_{};  ///< By the index of the slot.

@@ -40,6 +40,8 @@ json_value record_json(const fault_record& record) {
   out["member_back"] = record.member_back;
   out["blocks_restart"] = record.blocks_restart;
   out["ended"] = record.ended;
+  if (record.busy) out["busy"] = true;
+  if (record.repeated_at != wall_time{}) out["repeated_ms"] = record.repeated_at.ms;
   return out;
 }
 
@@ -65,6 +67,8 @@ std::optional<fault_record> read_record(const json_value& in) {
   in.at("member_back").get_to(record.member_back);
   in.at("blocks_restart").get_to(record.blocks_restart);
   in.at("ended").get_to(record.ended);
+  record.busy = !record.is_fatal() && in.value("busy", false);
+  record.repeated_at.ms = in.value("repeated_ms", std::int64_t{0});
   return record;
 }
 

@@ -132,7 +132,8 @@ void keeper::replicate() {
   auto write = board_.plan_replication([this](const fault_record& record, bool is_stored) {
     if (record.notice.mount != profile_->mount) return false;
     if (is_stored || record.is_fatal()) return true;
-    return !record.ended && (record.names_one_run() || (record.member_back && mount_exists_));
+    return !record.ended &&
+           (record.busy || record.names_one_run() || (record.member_back && mount_exists_));
   });
   if (!write) return;
   write_token_ = link_.next_token();

@@ -11,19 +11,14 @@ bool runs_at_start(const fault_notice& fault) {
          (fault.kind == handler_kind::guard && fault.name == "elsewhere");
 }
 
-/// A method or a hook and the decision with its name are one handler.
-bool is_same_handler(const fault_notice& fault, const handler_run& run) {
-  const auto group = [](handler_kind kind) {
-    return kind == handler_kind::hook || kind == handler_kind::decision ? handler_kind::call : kind;
-  };
-  return fault.name == run.name && group(fault.kind) == group(run.kind);
-}
+/// Bounds how long other members wait for a stalled one that has fallen silent.
+constexpr nanoseconds max_hang_wait = std::chrono::minutes{5};
 
 bool is_same_run(const fault_notice& fault, const handler_run& run) {
   if (run.kind == handler_kind::timer) return !run.timer.empty() && fault.timer == run.timer;
   if (run.call == call_identity{} || fault.call != run.call) return false;
   const bool has_guard = run.kind == handler_kind::guard || fault.kind == handler_kind::guard;
-  return !has_guard || is_same_handler(fault, run);
+  return !has_guard || is_same_handler(fault, run.kind, run.name);
 }
 
 /// Counts faults, and keeps the newest.
@@ -63,14 +58,37 @@ bool policy::is_of_same_code(const fault_record& record) const {
 /// The reporter's clock may be ahead of this server's.
 bool policy::is_within(const fault_record& record, nanoseconds period) const {
   const auto limit = std::chrono::duration_cast<milliseconds>(period).count();
-  return record.notice.time.ms > now_.ms - limit && record.notice.time.ms < now_.ms + limit;
+  return record.last_seen().ms > now_.ms - limit && record.last_seen().ms < now_.ms + limit;
+}
+
+/// A hang looks like a stall until the watchdog fires, and the ensemble elects a leader sooner. The
+/// reporter repeats its notice while the handler runs. If those get lost, the wait still outlasts
+/// a watchdog that has a whole processor.
+bool policy::may_hang(const fault_record& record) const {
+  using namespace std::chrono_literals;
+  return !record.is_fatal() && !record.member_back && record.notice.server != recipe_.server &&
+         is_within(record,
+                   std::clamp<nanoseconds>(recipe_.hang_limit, 5s, max_hang_wait - 5s) + 5s);
 }
 
 std::optional<restriction> policy::judge(const handler_run& run) const {
   auto whole = judge_handler(run);
   if (whole && whole->state != restriction_state::delayed) return whole;
   if (auto single = judge_one_run(run)) return single;
-  return whole;
+  if (whole || !run.self_started || recipe_.essential.contains(run.name)) return whole;
+  return judge_self_started();
+}
+
+std::optional<restriction> policy::judge_self_started() const {
+  fault_tally with_member_down;
+  fault_tally hanging;
+  for (const auto& record : history_.records()) {
+    if (record.member_back || !is_of_same_code(record)) continue;
+    if (record.is_fatal()) with_member_down.add(record);
+    if (may_hang(record)) hanging.add(record);
+  }
+  if (with_member_down.count > 0) return with_member_down.as(restriction_state::suspended);
+  return hanging.as(restriction_state::delayed);
 }
 
 std::optional<restriction> policy::judge_handler(const handler_run& run) const {
@@ -79,7 +97,8 @@ std::optional<restriction> policy::judge_handler(const handler_run& run) const {
   fault_tally with_member_down;
   bool blocks_restart = false;
   for (const auto& record : history_.records()) {
-    if (!record.is_fatal() || !is_of_same_code(record) || !is_same_handler(record.notice, run))
+    if (!record.is_fatal() || !is_of_same_code(record) ||
+        !is_same_handler(record.notice, run.kind, run.name))
       continue;
     if (!record.member_back) with_member_down.add(record);
     if (record.notice.mount != recipe_.mount) continue;
@@ -91,33 +110,24 @@ std::optional<restriction> policy::judge_handler(const handler_run& run) const {
   return judge_stalls(run);
 }
 
-/// A hang looks like a stall until the watchdog fires, and the ensemble elects a leader sooner.
-/// Work that no call starts is repeated by every leader; stalls on two members show that the code
-/// is slow, and not a machine.
+/// Busy stalls on one member after another show that the code is slow enough to cause elections.
 std::optional<restriction> policy::judge_stalls(const handler_run& run) const {
-  using namespace std::chrono_literals;
-  // The watchdog does not count the time in which a handler waits for a processor.
-  const auto until_hang = std::clamp<nanoseconds>(3 * recipe_.hang_limit, 30s, stall_memory);
-  fault_tally may_hang;
-  fault_tally repeated;
-  bool on_two_members = false;
+  fault_tally hanging;
+  const fault_record* busy = nullptr;
   for (const auto& record : history_.records()) {
-    const auto& fault = record.notice;
-    if (record.is_fatal() || !is_of_same_code(record) || !is_same_handler(fault, run)) continue;
-    if (!record.member_back && fault.server != recipe_.server && is_within(record, until_hang))
-      may_hang.add(record);
-    const bool is_background = fault.kind == handler_kind::decision ||
-                               (fault.kind == handler_kind::hook && !stops_recipe(fault));
-    if (!is_background || record.names_one_run() || fault.mount != recipe_.mount ||
-        !is_within(record, stall_memory))
-      continue;
-    if (repeated.newest != nullptr && repeated.newest->notice.server != fault.server)
-      on_two_members = true;
-    repeated.add(record);
+    if (!is_of_same_code(record) || !is_same_handler(record.notice, run.kind, run.name)) continue;
+    if (may_hang(record)) hanging.add(record);
+    if (record.busy && record.notice.mount == recipe_.mount) busy = &record;
   }
-  if (on_two_members && is_within(*repeated.newest, stall_penalty))
-    return repeated.as(restriction_state::suspended);
-  return may_hang.as(restriction_state::delayed);
+  if (busy != nullptr) {
+    const auto terms = history_.stalled_terms(busy->notice);
+    const auto& newest = *terms.back();
+    if (terms.size() >= terms_to_quarantine)
+      return restriction{restriction_state::quarantined, newest.notice, terms.size()};
+    if (terms.size() >= terms_to_suspend && is_within(newest, stall_penalty))
+      return restriction{restriction_state::suspended, newest.notice, terms.size()};
+  }
+  return hanging.as(restriction_state::delayed);
 }
 
 std::optional<restriction> policy::judge_one_run(const handler_run& run) const {
@@ -132,8 +142,11 @@ std::optional<restriction> policy::judge_one_run(const handler_run& run) const {
   const auto state = is_timer ? restriction_state::parked : restriction_state::call_refused;
   if (fatal.count > 0) return fatal.as(state);
   if (stalls.count == 0 || (!is_timer && recipe_.essential.contains(run.name))) return std::nullopt;
-  const bool lasts = (is_timer && stalls.count >= 2) || is_within(*stalls.newest, stall_penalty);
-  return lasts ? stalls.as(state) : std::nullopt;
+  const auto& newest = *stalls.newest;
+  const auto of_timer = is_timer ? history_.stalls_of_timer(newest.notice) : 0;
+  if (of_timer >= 2) return restriction{state, newest.notice, of_timer};
+  if (is_within(newest, stall_penalty)) return restriction{state, newest.notice};
+  return std::nullopt;
 }
 
 std::optional<restriction> policy::judge_recipe() const {
@@ -165,12 +178,10 @@ bool policy::has_expired(const fault_record& record) const {
   const auto& fault = record.notice;
   if (record.is_fatal() || fault.mount != recipe_.mount) return false;
   if (recipe_.ignores_stalls) return true;
-  if (is_within(record, stall_memory)) return false;
-  // The two stalls of a parked timer stay, also for members that run another version.
-  const auto stalls_of_timer = std::ranges::count_if(history_.records(), [&](const auto& other) {
-    return !other.ended && other.notice.mount == fault.mount && other.notice.timer == fault.timer;
-  });
-  return fault.timer.empty() || stalls_of_timer < 2;
+  if (!record.busy) return !is_within(record, max_hang_wait);
+  // The stalls of a quarantine or a parked timer stay, also on members that run another version.
+  return !is_within(record, stall_memory) && history_.stalls_of_timer(fault) < 2 &&
+         history_.stalled_terms(fault).size() < terms_to_quarantine;
 }
 
 fault_history policy::resumed() const {

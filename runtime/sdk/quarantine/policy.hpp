@@ -15,10 +15,13 @@
 
 namespace troupe::sdk::quarantine {
 
-/// How long a stall restricts its call or timer.
+/// How long a stall restricts its call, timer or handler.
 inline constexpr milliseconds stall_penalty = std::chrono::minutes{1};
-/// How long a stall counts towards a second one.
-inline constexpr milliseconds stall_memory = std::chrono::minutes{5};
+/// How long a `busy` stall counts towards a quarantine.
+inline constexpr milliseconds stall_memory = std::chrono::hours{1};
+/// The numbers of `fault_history::stalled_terms` that suspend and that quarantine a handler.
+inline constexpr std::size_t terms_to_suspend = 2;
+inline constexpr std::size_t terms_to_quarantine = 4;
 
 /// A recipe as it runs on this server. Faults of other plugin versions do not restrict it.
 struct recipe_profile {
@@ -33,12 +36,14 @@ struct recipe_profile {
   bool ignores_stalls = false;
 };
 
-/// One run of a handler. The fields are those of `handler_scope::description`.
+/// One run of a handler. The first four fields are those of `handler_scope::description`.
 struct handler_run {
   handler_kind kind = handler_kind::call;
   std::string_view name;
   call_identity call = {};
   std::string_view timer = {};
+  /// No call has caused the run, so every new leader would begin it without being asked.
+  bool self_started = false;
 };
 
 /// In the order of severity.
@@ -69,6 +74,10 @@ public:
 
   /// Returns nothing if the handler may run.
   [[nodiscard]] std::optional<restriction> judge(const handler_run& run) const;
+  /// Returns the fault for which all self-started work waits: a member is down, or may hang,
+  /// because of any handler of the plugin. Handlers share code, so that work could cost a second
+  /// member.
+  [[nodiscard]] std::optional<restriction> judge_self_started() const;
   /// Returns the most severe restriction of a handler that `stops_recipe`.
   [[nodiscard]] std::optional<restriction> judge_recipe() const;
   /// Returns each restriction once. That of a whole handler hides those of its calls and timers.
@@ -81,6 +90,7 @@ public:
 private:
   [[nodiscard]] bool is_of_same_code(const fault_record& record) const;
   [[nodiscard]] bool is_within(const fault_record& record, nanoseconds period) const;
+  [[nodiscard]] bool may_hang(const fault_record& record) const;
   [[nodiscard]] std::optional<restriction> judge_handler(const handler_run& run) const;
   [[nodiscard]] std::optional<restriction> judge_stalls(const handler_run& run) const;
   [[nodiscard]] std::optional<restriction> judge_one_run(const handler_run& run) const;

@@ -33,7 +33,7 @@ void quarantine_board::set_replicated(std::string_view data, std::optional<std::
   publish(std::move(lock));
 }
 
-void quarantine_board::add(const fault_notice& notice) { add(quarantine::fault_record{notice}); }
+void quarantine_board::add(const fault_notice& notice) { add(quarantine::record_of(notice)); }
 
 void quarantine_board::add(const quarantine::fault_record& record) {
   std::unique_lock lock{mutex_};

@@ -21,6 +21,12 @@ std::optional<recipe_gate::denial> recipe_gate::check_recipe(wall_time now) cons
   return denial_of(policy{*history, profile_, now}.judge_recipe());
 }
 
+bool recipe_gate::pauses_self_started(wall_time now) const {
+  if (!may_deny()) return false;
+  const auto history = faults_->quarantine().history();
+  return policy{*history, profile_, now}.judge_self_started().has_value();
+}
+
 std::optional<recipe_gate::denial>
 recipe_gate::denial_of(const std::optional<restriction>& found) const {
   if (!found) return std::nullopt;

@@ -42,6 +42,8 @@ public:
   void admit(const handler_run& run, wall_time now) const;
   /// Returns nothing unless a fault stops the whole recipe.
   [[nodiscard]] std::optional<denial> check_recipe(wall_time now) const;
+  /// Whether the plugin's self-started work must wait for a member.
+  [[nodiscard]] bool pauses_self_started(wall_time now) const;
   [[nodiscard]] const recipe_profile& profile() const noexcept { return profile_; }
 
 private:

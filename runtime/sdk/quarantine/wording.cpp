@@ -1,7 +1,14 @@
 #include "runtime/sdk/quarantine/wording.hpp"
 
+#include "runtime/sdk/typed/session_marks.hpp"
+
 namespace troupe::sdk::quarantine {
 namespace {
+
+/// A timer runs this hook, which its author need not know.
+bool is_session_end(const fault_notice& fault) {
+  return fault.kind == handler_kind::timer && fault.name == typed::session_end_hook;
+}
 
 std::string handler_phrase(const fault_notice& fault, const recipe_profile& recipe) {
   auto text = std::string{kind_name(fault)} + " '" + fault.name + "' of " + recipe.mount;
@@ -20,6 +27,7 @@ std::string fault_phrase(const restriction& found) {
 
 std::string effect_phrase(const fault_notice& fault) {
   if (stops_recipe(fault)) return "; the whole recipe is stopped";
+  if (is_session_end(fault)) return "; it handles the ended sessions later";
   if (fault.kind == handler_kind::timer) return "; its timers are kept";
   const bool guards_writes = fault.kind == handler_kind::guard && fault.name == "objection";
   return guards_writes ? "; creates and updates below the mount are refused" : "";
@@ -34,7 +42,7 @@ std::string_view state_name(restriction_state state) noexcept {
 }
 
 std::string_view kind_name(const fault_notice& fault) noexcept {
-  if (fault.kind == handler_kind::timer) return "timer";
+  if (fault.kind == handler_kind::timer) return is_session_end(fault) ? "hook" : "timer";
   if (fault.kind == handler_kind::guard) return "guard";
   const bool for_call = fault.kind == handler_kind::decision && fault.call != call_identity{};
   return fault.kind == handler_kind::call || for_call ? "method" : "hook";
@@ -66,8 +74,10 @@ std::string explain(const restriction& found, const recipe_profile& recipe) {
            (stalled && found.faults == 1 ? for_a_minute : repair);
   case restriction_state::suspended:
     return handler + " is suspended: " + reason + effect_phrase(fault) +
-           (stalled ? for_a_minute
-                    : ". This ends when that server is back; read its log, and start it");
+           (stalled
+                ? for_a_minute
+                : ". The plugin's timers and hooks wait too. This ends when that server is back; "
+                  "read its log, and start it");
   case restriction_state::quarantined:
     break;
   }

@@ -27,16 +27,16 @@ void change_follower::received(const role::tree::changes& page) {
     return pull();
   }
   more_ = more_ || page.more;
-  if (!std::exchange(position_, page.through)) submit("catch up", handlers_->catch_up);
+  if (!std::exchange(position_, page.through)) submit(handlers_->catch_up);
   for (const auto& one : page.changes)
-    submit("change", [handlers = handlers_, one](txn& in) { handlers->change_handler(in, one); });
+    submit([handlers = handlers_, one](txn& in) { handlers->change_handler(in, one); });
   busy_ = in_flight_ > 0;
   if (!busy_ && more_) pull();
 }
 
-void change_follower::submit(const char* name, decider::work what) {
+void change_follower::submit(decider::work what) {
   ++in_flight_;
-  actor_.decide(name, std::move(what), [this](error_code error, const std::string&) {
+  actor_.decide("change", std::move(what), [this](error_code error, const std::string&) {
     if (error != error_code::ok) position_.reset();
     if (--in_flight_ > 0) return;
     if (!position_)

@@ -29,7 +29,8 @@ public:
 
 private:
   void pull();
-  void submit(const char* name, decider::work what);
+  /// Both handlers run under one name, because a fault of one is usually a fault of the other.
+  void submit(decider::work what);
 
   decider& actor_;
   std::shared_ptr<const recipe::handlers> handlers_;

@@ -12,6 +12,8 @@ namespace troupe::sdk::typed {
 
 /// The timer whose handler is the recipe's `on_session_end`. Its key is the session id in decimal.
 inline constexpr const char* session_end_timer = "sdk.session_end";
+/// The name of that handler in reports of faults.
+inline constexpr std::string_view session_end_hook = "on_session_end";
 
 /// Watches the caller's session.
 void mark_session(txn& in);

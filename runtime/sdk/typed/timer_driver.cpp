@@ -5,6 +5,7 @@
 
 #include <troupe/sdk/log.hpp>
 
+#include "runtime/sdk/typed/session_marks.hpp"
 #include "runtime/sdk/typed/timer_store.hpp"
 
 namespace troupe::sdk::typed {
@@ -50,7 +51,9 @@ void timer_driver::fire_next(txn& in, const recipe::handlers& handlers,
       found.next = first->due;
       return;
     }
-    if (gate.check({handler_kind::timer, first->work.handler, {}, first->id}, in.now())) {
+    const std::string_view stored_name = first->work.handler;
+    const auto name = stored_name == session_end_timer ? session_end_hook : stored_name;
+    if (gate.check({handler_kind::timer, name, {}, first->id}, in.now())) {
       found.parked_through = first->id;
       continue;
     }
@@ -59,7 +62,7 @@ void timer_driver::fire_next(txn& in, const recipe::handlers& handlers,
     if (handler == handlers.timers.end())
       txn::refuse(error_code::unimplemented, "no handler is named " + first->work.handler);
     remove_timer(in, first->id);
-    const handler_scope running{handler_kind::timer, handler->first, first->id};
+    const handler_scope running{handler_kind::timer, name, first->id};
     handler->second(in, first->work.key);
     found.writes = in.writes();
     return;

@@ -16,6 +16,8 @@ constexpr std::size_t max_buffered_bytes = std::size_t{32} << 20U;
 constexpr std::size_t max_batch_bytes = std::size_t{1} << 20U;
 /// Sessions and ACLs change without a watch event, so the follower also reads at every tick.
 constexpr milliseconds tick_period{250};
+/// The quarantine judges the recipe's three functions as one handler.
+constexpr const char* hook_name = "tree changes";
 
 }  // namespace
 
@@ -152,7 +154,7 @@ void tree_follower::load() {
   };
   const auto found = std::make_shared<stored_state>();
   actor_.decide(
-      "read cursor",
+      hook_name,
       [found, handlers = handlers_](txn& in) {
         *found = {read_cursor(in), read_subscription(in), handlers->subtrees(in)};
       },
@@ -223,7 +225,7 @@ void tree_follower::advance(step kind, std::function<position(txn&)> body) {
   };
   const auto result = std::make_shared<outcome>();
   actor_.decide(
-      "tree changes",
+      hook_name,
       [body = std::move(body), expected = stored_, version = subscription_, kind, result](txn& in) {
         if (read_cursor(in) != expected || read_subscription(in) != version)
           txn::refuse(error_code::bad_version, "the cursor has moved");

@@ -192,6 +192,7 @@ void typed_actor::on_leader(bool leading) {
   changes_.reset();
   whole_tree_.reset();
   tasks_.clear();
+  tasks_retry_.reset();
   changes_token_ = whole_tree_token_ = 0;
   if (!leading) return;
   decider& actor = *this;
@@ -211,6 +212,19 @@ void typed_actor::on_leader(bool leading) {
                                  },
                                  [this](const auto& subtrees) { watch_subtrees(subtrees); }});
   }
+  start_tasks();
+}
+
+void typed_actor::start_tasks() {
+  if (gate()->pauses_self_started(context().ports.clock.wall())) {
+    tasks_retry_ = after(retry_pause, [this] {
+      const auto running = std::move(tasks_retry_);
+      const handler_scope starting{handler_kind::hook, "on_leader"};
+      start_tasks();
+    });
+    return;
+  }
+  decider& actor = *this;
   for (const auto& start : handlers_->tasks)
     tasks_.push_back(start(actor));
 }
@@ -279,7 +293,9 @@ void typed_actor::decide(std::string name, work what, completion then) {
   transact(
       name,
       [name, body = std::move(what), top = mount(), gate = gate()](decision_tree& tree) {
-        gate->admit({handler_kind::hook, name}, tree.now());
+        // The error is temporary, so that a task keeps its work and tries again.
+        if (const auto denied = gate->check({handler_kind::hook, name, {}, {}, true}, tree.now()))
+          throw decision_refused{error_code::throttled, denied->reason};
         const handler_scope running{handler_kind::hook, name};
         txn in{tree, top};
         body(in);

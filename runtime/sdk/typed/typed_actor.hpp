@@ -58,6 +58,8 @@ private:
   void wake_calls(std::string_view path, wake which);
   /// Runs a woken call again. Returns false if the call has ended.
   bool run_woken(std::uint64_t number);
+  /// Tasks run plugin code outside decisions too, so they start only when the quarantine allows it.
+  void start_tasks();
   void wake_for(const recipe_change& change);
   void on_private_change(const recipe_change& change);
   /// Returns the token of the answer.
@@ -86,6 +88,7 @@ private:
   std::optional<change_follower> changes_;
   std::optional<tree_follower> whole_tree_;
   std::vector<std::unique_ptr<leader_task>> tasks_;
+  timer tasks_retry_;  ///< Runs while the start of the tasks waits.
   std::uint64_t last_token_ = 0;
   /// Of the newest question that each follower has put to the tree.
   std::uint64_t changes_token_ = 0, whole_tree_token_ = 0;

@@ -49,6 +49,9 @@ struct sample {
   [[nodiscard]] sample ago(milliseconds age) const {
     return with([age](auto& r) { r.notice.time.ms = judged_at.ms - age.count(); });
   }
+  [[nodiscard]] sample repeated(milliseconds age) const {
+    return with([age](auto& r) { r.repeated_at.ms = judged_at.ms - age.count(); });
+  }
   [[nodiscard]] sample on(std::uint32_t member) const {
     return with([member](auto& r) { r.notice.server.value = member; });
   }
@@ -63,6 +66,17 @@ struct sample {
 sample crash(const handler_run& run) { return {fault_outcome::crashed, run}; }
 sample hang(const handler_run& run) { return {fault_outcome::hung, run}; }
 sample stall(const handler_run& run) { return {fault_outcome::slow, run}; }
+
+/// Stalls that the handler itself has caused, on these members, a second apart.
+std::vector<sample> busy_on(std::initializer_list<std::uint32_t> members, const handler_run& run,
+                            milliseconds newest_age = 1s) {
+  std::vector<sample> stalls;
+  auto age = newest_age + std::chrono::seconds{members.size()};
+  for (const auto member : members)
+    stalls.push_back(
+        stall(run).on(member).back().ago(age -= 1s).with([](auto& r) { r.busy = true; }));
+  return stalls;
+}
 
 fault_history history_of(const std::vector<sample>& samples) {
   fault_history history;
@@ -84,7 +98,8 @@ constexpr handler_run release{call, "release", faulty_call};
 constexpr handler_run next_release{call, "release", other_call};
 constexpr handler_run expiry{timer, "expire", {}, "t1"};
 constexpr handler_run next_expiry{timer, "expire", {}, "t2"};
-constexpr handler_run patrol{hook, "patrol"};
+constexpr handler_run patrol{hook, "patrol", {}, {}, true};
+constexpr handler_run sweep{decision, "sweep", {}, {}, true};
 
 }  // namespace
 
@@ -128,30 +143,54 @@ TEST_CASE("quarantine policy: the table of cases", "[quarantine]") {
       {"a hook gets a second chance", {crash(patrol).back()}, patrol, "runs"},
       {"but not on a single server", {crash(patrol).back().alone()}, patrol, "quarantined"},
       {"a guard's path is no call", {crash({guard, "objection", faulty_call}).back()}, put, "runs"},
+      {"a hook while a member is down", {crash(put)}, patrol, "suspended"},
+      {"an actor's own decision then", {hang(expiry)}, sweep, "suspended"},
+      {"a decision for a call then", {crash(put)}, {decision, "get"}, "runs"},
+      {"a release of its own then", {crash(put)}, {decision, "release", {}, {}, true}, "runs"},
+      {"a hook at another mount then", {crash(put).at("/b")}, patrol, "suspended"},
+      {"a hook of another version then", {crash(put).of_version("0.9")}, patrol, "runs"},
+      {"a hook when the member is back", {crash(put).back(), crash(put).back()}, patrol, "runs"},
+      {"a hook while a member may hang", {stall(put)}, patrol, "delayed"},
+      {"a hook when it has recovered", {stall(put).back()}, patrol, "runs"},
+      {"a hook when it is silent", {stall(put).ago(16s)}, patrol, "runs"},
       {"the stalled call", {stall(put).back()}, put, "call_refused"},
       {"the stalled call, later", {stall(put).back().ago(61s)}, put, "runs"},
       {"the member may hang", {stall(put)}, next_put, "delayed"},
       {"its clock is ahead", {stall(put).ago(-3s)}, next_put, "delayed"},
-      {"it has not hung in time", {stall(put).ago(31s)}, next_put, "runs"},
+      {"it has not hung in time", {stall(put).ago(16s)}, next_put, "runs"},
+      {"it still runs the handler", {stall(put).ago(2h).repeated(14s)}, next_put, "delayed"},
+      {"a hook waits as long", {stall(expiry).ago(2h).repeated(14s)}, patrol, "delayed"},
+      {"it has fallen silent", {stall(put).ago(2h).repeated(16s)}, next_put, "runs"},
       {"it has recovered", {stall(put).back()}, next_put, "runs"},
       {"this member has stalled", {stall(put).on(1)}, next_put, "runs"},
-      {"stalls on all members",
-       {stall(put).back(), stall(put).on(3).back(), stall(put).on(1)},
+      {"all machines are slow",
+       {stall(put).back(), stall(put).on(3).back(), stall(put).on(1), stall(put).back()},
        next_put,
        "runs"},
+      {"a slow method on one member", busy_on({2, 2, 2, 2}, put), next_put, "runs"},
+      {"a slow method on two members", busy_on({2, 3}, put), next_put, "suspended"},
+      {"that method, later", busy_on({2, 3}, put, 61s), next_put, "runs"},
+      {"a third leader", busy_on({2, 2, 3, 1, 1}, put), next_put, "suspended"},
+      {"a fourth leader", busy_on({2, 3, 2, 3}, put, 24h), next_put, "quarantined"},
+      {"another method then", busy_on({2, 3, 2, 3}, put), {call, "get"}, "runs"},
+      {"a hook then", busy_on({2, 3, 2, 3}, put), patrol, "runs"},
+      {"a slow release", busy_on({2, 3, 2, 3}, release), next_release, "runs"},
+      {"slow timers on two members", busy_on({2, 3}, expiry), next_expiry, "suspended"},
+      {"slow timers on four leaders", busy_on({2, 3, 1, 2}, expiry), next_expiry, "quarantined"},
       {"a stall and its hang count once", {stall(put).back(), hang(put).back()}, next_put, "runs"},
       {"a stalled timer", {stall(expiry).back()}, expiry, "parked"},
       {"a stalled timer, later", {stall(expiry).back().ago(61s)}, expiry, "runs"},
-      {"a timer has stalled twice",
-       {stall(expiry).ago(25h), stall(expiry).ago(24h)},
+      {"a timer has stalled twice", busy_on({2, 2}, expiry, 24h), expiry, "parked"},
+      {"a timer on slow machines",
+       {stall(expiry).ago(2min), stall(expiry).ago(61s)},
        expiry,
-       "parked"},
-      {"a hook on one slow machine", {stall(patrol).back(), stall(patrol).back()}, patrol, "runs"},
-      {"a hook on two machines",
+       "runs"},
+      {"a hook on slow machines",
        {stall(patrol).back(), stall(patrol).on(3).back()},
        patrol,
-       "suspended"},
-      {"that hook, later", {stall(patrol).ago(70s), stall(patrol).on(3).ago(61s)}, patrol, "runs"},
+       "runs"},
+      {"a slow hook on two members", busy_on({2, 3}, patrol), patrol, "suspended"},
+      {"that hook, later", busy_on({2, 3}, patrol, 61s), patrol, "runs"},
       {"a release after crashes", {crash(release), crash(release)}, next_release, "runs"},
       {"the release that crashed", {crash(release)}, release, "call_refused"},
       {"the release that stalled", {stall(release)}, release, "runs"}};
@@ -195,12 +234,42 @@ TEST_CASE("quarantine policy: a resume ends all that restricts one mount", "[qua
   CHECK(state_of(policy{after, other, judged_at}.judge(expiry)) == "parked");
 }
 
-TEST_CASE("quarantine policy: stalls expire, except those of a parked timer", "[quarantine]") {
+TEST_CASE("quarantine policy: stalls expire, except those of a quarantine", "[quarantine]") {
   const auto recipe = shop();
-  const auto history = history_of({stall(put).ago(6min), stall(next_expiry).ago(6min), stall(put),
-                                   crash(put).ago(6min), stall(expiry).ago(6min), stall(expiry)});
-  for (const auto& record : history.records())
-    CHECK(policy{history, recipe, judged_at}.has_expired(record) == (record.notice.id <= 2));
+  const auto expires = [&](const std::vector<sample>& faults) {
+    const auto history = history_of(faults);
+    return policy{history, recipe, judged_at}.has_expired(history.records().front());
+  };
+  CHECK(expires({stall(expiry).ago(6min), stall(expiry)}));
+  CHECK_FALSE(expires({stall(put)}));
+  CHECK_FALSE(expires({stall(put).ago(6min).repeated(1s)}));
+  CHECK_FALSE(expires({crash(put).ago(2h)}));
+  CHECK_FALSE(expires(busy_on({2}, put, 59min)));
+  CHECK(expires(busy_on({1, 2, 3}, put, 2h)));
+  CHECK_FALSE(expires(busy_on({1, 2, 3, 1}, put, 2h)));
+  CHECK_FALSE(expires(busy_on({2, 2}, expiry, 2h)));
+}
+
+TEST_CASE("quarantine policy: the end of a session has its author's name", "[quarantine]") {
+  const auto fault = crash({timer, "on_session_end", {}, "t1"}).record.notice;
+  CHECK_THAT(explain({restriction_state::quarantined, fault}, shop()),
+             Catch::StartsWith("hook 'on_session_end' of /shop"));
+}
+
+TEST_CASE("fault history: a flood of stalls evicts no quarantine", "[quarantine]") {
+  auto samples = busy_on({1, 2, 3, 1}, put, 2h);
+  for (const auto& parked : busy_on({2, 2}, expiry, 2h))
+    samples.push_back(parked);
+  samples.push_back(crash(release).ago(3h));
+  samples.resize(2 * fault_history::max_records, busy_on({2}, {call, "get"}).front());
+  samples.resize(4 * fault_history::max_records, stall(patrol));
+  const auto history = history_of(samples);
+  const auto recipe = shop();
+  const policy rules{history, recipe, judged_at};
+  CHECK(state_of(rules.judge(next_put)) == "quarantined");
+  CHECK(state_of(rules.judge(expiry)) == "parked");
+  CHECK(state_of(rules.judge(release)) == "call_refused");
+  CHECK(state_of(rules.judge(patrol)) == "delayed");
 }
 
 TEST_CASE("fault history: it is bounded, and an evicted fault does not return", "[quarantine]") {
@@ -219,9 +288,12 @@ TEST_CASE("fault history: it is bounded, and an evicted fault does not return", 
 TEST_CASE("fault history: the order of merges does not matter", "[quarantine]") {
   for (std::uint64_t seed = 1; seed <= testing::seed_count(); ++seed) {
     std::mt19937_64 random{seed};
-    std::vector<fault_record> records(20, crash(put).record);
+    std::vector<fault_record> records(20, stall(put).record);
     for (auto& record : records) {
       record.notice.id = ~(random() % 8);
+      record.notice.time.ms += static_cast<std::int64_t>(random() % 4);
+      record.notice.cause = random() % 3 == 0 ? "busy" : "stall";
+      record = record_of(record.notice);
       record.member_back = random() % 3 == 0;
       record.blocks_restart = random() % 5 == 0;
       record.ended = random() % 5 == 0;

@@ -27,6 +27,7 @@ using methods = Unstable::Client;
 std::optional<sdk::fault_notice> raised;
 std::map<std::uint32_t, std::string> plugin_versions;  ///< By member, from its next start on.
 bool is_repaired = false;                              ///< No fault occurs, in any version.
+int started_tasks = 0;
 
 void add_versioned_type(sdk::catalog& types) {
   sdk::catalog own;
@@ -45,6 +46,7 @@ struct fresh_globals {
     raised.reset();
     plugin_versions.clear();
     is_repaired = false;
+    started_tasks = 0;
   }
 };
 
@@ -58,7 +60,7 @@ struct fault_world : fresh_globals, troupe::testing::recipe_fixture {
     if (!raised) return;
     faults.push_back(*std::exchange(raised, std::nullopt));
     const auto member = faults.back().server.value;
-    ensemble().inject_fault(member, faults.back());
+    last_notice = ensemble().inject_fault(member, faults.back());
     if (faults.back().outcome == sdk::fault_outcome::slow) ensemble().pause(member);
     raised.reset();  // The work that the member had queued belongs to the same fault.
   }
@@ -119,6 +121,7 @@ struct fault_world : fresh_globals, troupe::testing::recipe_fixture {
   /// Its member is a follower, so the first fault does not end it.
   troupe::session_id caller = session(ensemble().leader().value() % 3 + 1);
   std::vector<sdk::fault_notice> faults;
+  sdk::fault_notice last_notice;  ///< The last of `faults`, with its id and time.
 };
 
 template <class Scenario>
@@ -135,10 +138,13 @@ void with_seeds(Scenario scenario) {
 void commit(std::string_view fault) {
   const auto* const enclosing = sdk::handler_scope{sdk::handler_kind::message, {}}.handler().owner;
   const auto& owner = *enclosing;
-  if (is_repaired || owner.version == "fixed" || (fault != "crash" && fault != "slow")) return;
+  if (fault == "task") ++started_tasks;
+  const bool stalls = fault == "slow" || fault == "busy";
+  if (is_repaired || owner.version == "fixed" || (fault != "crash" && !stalls)) return;
   if (!raised) {
-    raised = sdk::describe_running_handler(fault == "slow" ? sdk::fault_outcome::slow
-                                                           : sdk::fault_outcome::crashed);
+    raised = sdk::describe_running_handler(stalls ? sdk::fault_outcome::slow
+                                                  : sdk::fault_outcome::crashed);
+    raised->cause = fault;
     raised->server = owner.board->self();
   }
   throw troupe::decision_refused{error_code::not_leader, "this server is about to fail"};
@@ -209,6 +215,81 @@ TEST_CASE("quarantine: timers are parked, and fire after a resume", "[quarantine
     world.resume();
     CHECK(world.alarms() == 302);
   });
+}
+
+TEST_CASE("quarantine: timers, hooks and tasks wait for a member that is down", "[quarantine]") {
+  with_seeds([](fault_world& world) {
+    world.await(world.begin_arm("crash", 1000));
+    CHECK(world.call_run("crash").error == error_code::quarantined);
+    started_tasks = 0;
+    REQUIRE(world.client().create("/u/hook-none") == error_code::ok);
+    world.run(5s);
+    CHECK(world.faults.size() == 1);
+    CHECK(world.call_other() == error_code::ok);
+    CHECK_FALSE(world.client().get("/u/hook"));
+    CHECK(started_tasks == 0);
+    is_repaired = true;
+    world.bring_back();
+    CHECK(world.alarms() == 1);
+    CHECK(world.client().get("/u/hook"));
+    CHECK(started_tasks > 0);
+  });
+}
+
+TEST_CASE("quarantine: a change and its catch-up are one handler", "[quarantine]") {
+  with_seeds([](fault_world& world) {
+    world.call_run("none");
+    const troupe::acl open{{troupe::permission_all, {"world", "anyone"}}};
+    world.client().begin_write(troupe::create_op{"/u/hook-crash", {}, open}, [](const auto&) {});
+    world.run_until([&] { return world.faults.size() == 1; });
+    world.run(5s);
+    CHECK(world.faults.size() == 1);
+    for (int restarts = 0; restarts < 2; ++restarts) {
+      REQUIRE(world.ensemble().heal());
+      world.run(5s);
+    }
+    CHECK(world.faults.size() == 2);
+    CHECK_THAT(world.board(1).list({}), Contains(R"("handler":"change","state":"quarantined")"));
+  });
+}
+
+TEST_CASE("quarantine: the wait lasts while the stalled member repeats its notice",
+          "[quarantine]") {
+  fault_world world{1};
+  world.begin_arm("slow", 500);
+  world.await(world.begin_arm("slow", 600));
+  world.run_until([&] { return world.faults.size() == 1; });
+  for (auto notice = world.last_notice; notice.time.ms < world.last_notice.time.ms + 50'000;) {
+    world.run(2s);
+    notice.time.ms += 2000;
+    for (const auto member : {1U, 2U, 3U})
+      if (member != notice.server.value) world.ensemble().server(member).fault_board().add(notice);
+  }
+  CHECK(world.faults.size() == 1);
+  is_repaired = true;
+  world.run(20s);
+  CHECK(world.alarms() == 1);
+}
+
+TEST_CASE("quarantine: slow timers and retried slow calls cost four elections", "[quarantine]") {
+  const bool by_calls = GENERATE(false, true);
+  fault_world world{1};
+  world.caller = {};
+  for (int timers = 0; timers < (by_calls ? 0 : 30); ++timers)
+    world.begin_arm("busy", 500);
+  for (int round = 0; round < 60; ++round) {
+    if (by_calls) world.begin_run("busy");
+    world.run(4s);
+    REQUIRE(world.ensemble().heal());
+  }
+  world.restart_all();
+  CHECK(world.faults.size() == 4);
+  CHECK_THAT(world.board(1).list({}), Contains(R"("state":"quarantined","cause":"stall")"));
+  is_repaired = true;
+  world.resume();
+  world.run(1s);
+  CHECK(world.call_run("none").error == error_code::ok);
+  CHECK(world.alarms() == (by_calls ? 0 : 30));
 }
 
 TEST_CASE("quarantine: calls wait while a member may hang", "[quarantine]") {

@@ -1,4 +1,5 @@
 #include <malloc.h>
+#include <poll.h>
 #include <sys/mman.h>
 #include <unistd.h>
 
@@ -72,6 +73,7 @@ void commit(std::string_view fault) {
     ::pause();
   if (fault.starts_with("stall-"))  // For so many milliseconds.
     loop_for(std::chrono::milliseconds{std::stoi(std::string{fault.substr(6)})});
+  if (fault.starts_with("wait-")) ::poll(nullptr, 0, std::stoi(std::string{fault.substr(5)}));
   if (fault == "stop") std::raise(SIGSTOP);
   if (fault.starts_with("locked-")) commit_under_locks(fault.substr(7));
 }

@@ -1,4 +1,5 @@
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <string>
 
@@ -27,7 +28,11 @@ void define(sdk::recipe& recipe) {
     results.setRuns(run(txn, "run", sdk::view_of(params.getFault())));
   });
   recipe.serve(&client::otherRequest, [](sdk::txn& txn, auto params, auto results) {
-    results.setRuns(run(txn, "other", sdk::view_of(params.getFault())));
+    const auto fault = sdk::view_of(params.getFault());
+    results.setRuns(run(txn, "other", fault));
+    if (!fault.starts_with("end-")) return;
+    txn.put(txn.mount() / "end", fault.substr(4));
+    txn.watch_session();
   });
   recipe.serve(&client::armRequest, [](sdk::txn& txn, auto params, auto results) {
     results.setTimer(txn.set_timer("alarm", sdk::view_of(params.getFault()),
@@ -47,7 +52,17 @@ void define(sdk::recipe& recipe) {
         if (change.what == sdk::change::kind::created && name.starts_with("hook-"))
           run(txn, "hook", name.substr(5));
       },
-      [](sdk::txn&) {});
+      [](sdk::txn& txn) {
+        for (const auto& name : txn.children(txn.mount(), 100))
+          if (name.starts_with("hook-")) run(txn, "hook", name.substr(5));
+      });
+  recipe.on_session_end([](sdk::txn& txn, troupe::session_id) {
+    if (const auto end = txn.find(txn.mount() / "end")) run(txn, "ended", end->data.view());
+  });
+  recipe.while_leading([](sdk::leader_context&) {
+    commit("task");
+    return std::make_unique<sdk::leader_task>();
+  });
   recipe.guard_children([](sdk::txn&, const std::string& name) -> std::optional<std::string> {
     if (name.starts_with("guard-")) commit(name.substr(6));
     return std::nullopt;

@@ -11,7 +11,8 @@ namespace unstable {
 void commit(std::string_view fault);
 
 /// Adds `recipe.unstable`. Beside the calls, creating MOUNT/hook-FAULT commits the fault in the
-/// change hook, and deleting MOUNT/guard-FAULT commits it in the guard.
+/// change hook and at each catch-up, and deleting MOUNT/guard-FAULT commits it in the guard. A call
+/// of `other` with end-FAULT commits it in `on_session_end`. Each new task commits "task".
 void register_types(troupe::sdk::catalog& types);
 
 }  // namespace unstable

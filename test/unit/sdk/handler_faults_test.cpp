@@ -129,7 +129,11 @@ TEST_CASE("stall meter: blames the handler that lasted, once", "[handler_faults]
     sample(meter, {1, 2, brief});
   }
   CHECK(meter.stalled(400ms) == 1);
+  CHECK_FALSE(meter.marked());
   meter.mark_stalled(1);
+  CHECK(meter.marked() == 1);
+  CHECK(meter.is_busy(1, 200ms));
+  CHECK_FALSE(meter.is_busy(1, 400ms));
   CHECK_FALSE(meter.stalled(400ms));
   CHECK_FALSE(meter.take_hang(0, 0ms));
   CHECK_FALSE(meter.take_hang(0, 500ms));
@@ -140,6 +144,7 @@ TEST_CASE("stall meter: blames the handler that lasted, once", "[handler_faults]
     sample(meter, {1, 20});
   CHECK(meter.stalled(400ms) == 1);
   sample(meter, {30, 31});
+  CHECK_FALSE(meter.marked());
   CHECK_FALSE(meter.stalled(400ms));
 }
 
@@ -157,6 +162,7 @@ TEST_CASE("stall meter: swapping, overload and a debugger are no hang", "[handle
   for (int i = 0; i < 100; ++i)
     sample(meter, {1}, 0ms);
   CHECK(meter.stalled(400ms) == 0);
+  CHECK_FALSE(meter.is_busy(0, 400ms));
   CHECK_FALSE(meter.take_hang(0, 400ms));
 
   const auto owner = owner_of("/orders");
