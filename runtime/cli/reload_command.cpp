@@ -105,8 +105,10 @@ void explain_reload(const reload_report& report, std::ostream& err) {
   const auto has = [&](reload_change::kind what) {
     return std::ranges::count(report.changes, what, &reload_change::what) > 0;
   };
-  if (has(reload_change::kind::needs_restart))
-    err << "troupe: the changes marked `needs restart` take effect when this member restarts\n";
+  if (has(reload_change::kind::needs_restart)) {
+    err << "troupe: the changes marked `needs restart` are not applied. If you intend all of them, "
+           "run `troupe check` on the file, and then restart this member\n";
+  }
   if (has(reload_change::kind::failed)) {
     err << "troupe: the member keeps trying to start each failed component; fix the cause, or undo "
            "the edit and reload again\n";

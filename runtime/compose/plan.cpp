@@ -24,8 +24,8 @@ const sdk::component_type* find_type(const config::component_entry& entry,
   }
   const auto* type = types.find(entry.type.text);
   if (type == nullptr) {
+    if (incomplete) return nullptr;
     const auto meant = types.suggest(entry.type.text);
-    if (meant.empty() && incomplete) return nullptr;
     errors.error(entry.type.where, "there is no component type " + config::quoted(entry.type.text),
                  meant.empty() ? "`troupe describe` lists the types"
                                : "did you mean " + config::quoted(meant) + "?");

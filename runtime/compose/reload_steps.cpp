@@ -164,12 +164,32 @@ private:
     }
   }
 
+  /// Returns the first component that the file lacks although no reload can remove it, or null.
+  /// Such a file is probably truncated.
+  [[nodiscard]] const planned_component* lost_component() const {
+    const auto found = std::ranges::find_if(running_.components, [this](const auto& component) {
+      return !gives_recipe(component) && edited_.find(component.name) == nullptr;
+    });
+    return found == running_.components.end() ? nullptr : &*found;
+  }
+
   [[nodiscard]] std::optional<std::string>
   obstacle_to_stopping(const planned_component& component) const {
     if (!gives_recipe(component)) return "";
     for (const auto& other : running_.components)
       for (const auto& [wire, target] : other.wires)
         if (target == component.name) return "component " + other.name + " is wired to it";
+    const auto* const edited = edited_.find(component.name);
+    if (const auto* const lost = lost_component(); lost != nullptr && edited == nullptr) {
+      return "the file also lacks " + lost->name +
+             " and may be cut off, so nothing is removed. Check the file before a restart";
+    }
+    const auto mount = mount_of(component);
+    if (edited != nullptr && !mount.empty() && mount_of(*edited) != mount) {
+      return "the data and its holders would stay at " + mount +
+             ". Correct a mistake before a restart. To move the recipe without its data, remove "
+             "it, reload, and add it again";
+    }
     return std::nullopt;
   }
 
@@ -212,7 +232,7 @@ private:
   void remove(const planned_component& recipe) {
     steps_.stop.push_back(recipe.name);
     steps_.unmount.push_back(recipe.name);
-    note(change_kind::removed, recipe.name, title_of(recipe) + "; its znodes stay");
+    note(change_kind::removed, recipe.name, title_of(recipe) + "; its data stays in the tree");
   }
 
   void restart(const planned_component& from, const planned_component& to) {
@@ -267,8 +287,11 @@ private:
         return component.type->plugin == loaded.name;
       });
       if (listed == nullptr && !is_used) {
-        note(change_kind::removed, subject, "version " + loaded.version);
-        continue;
+        if (lost_component() == nullptr) {
+          note(change_kind::removed, subject, "version " + loaded.version);
+          continue;
+        }
+        note(change_kind::needs_restart, subject, "remove version " + loaded.version);
       }
       plugins.push_back(loaded);
       if (listed != nullptr && listed->digest != loaded.digest) {

@@ -25,7 +25,8 @@ struct reload_steps {
 
 /// Recipes can be added, removed and restarted, and a coordinator can be added for them. Other
 /// components only take their reloadable options. Every other difference is `needs_restart`, and
-/// stays a difference between `next` and `edited`.
+/// stays a difference between `next` and `edited`. That includes two likely mistakes: a recipe's
+/// new mount, and all removals of a file that also lacks a component other than a recipe.
 reload_steps plan_reload(const plan& running, const plan& edited);
 
 /// Returns the mount of a recipe, and an empty text for other components.

@@ -4,6 +4,7 @@
 #include <chrono>
 #include <exception>
 #include <sstream>
+#include <string_view>
 #include <utility>
 
 #include <troupe/sdk/log.hpp>
@@ -25,6 +26,14 @@ load_result read_edited_plan(const plan_source& source,
   } catch (const std::exception& problem) {
     return {std::nullopt, std::string{"the file cannot be checked: "} + problem.what() + '\n'};
   }
+}
+
+/// The last line of a file's errors is worded for a server's start.
+std::string with_reload_summary(std::string errors) {
+  constexpr std::string_view of_start = "started\n";
+  if (errors.ends_with(of_start))
+    errors.replace(errors.size() - of_start.size(), of_start.size(), "changed\n");
+  return errors;
 }
 
 /// An excerpt of the file could put a password into the log.
@@ -132,7 +141,7 @@ void reloader::begin_next() {
 
 void reloader::compare(load_result edited) {
   auto& reload = *current_;
-  reload.report.diagnostics = edited.errors;
+  reload.report.diagnostics = with_reload_summary(edited.errors);
   if (!edited.value) {
     reload.report.outcome = reload_report::status::invalid;
     return finish();

@@ -139,6 +139,10 @@ void copy_new_libraries(const std::string& path, const std::vector<mapped_librar
 
 }  // namespace
 
+std::optional<refusal> find_file_problem(const std::string& path, const std::string& shown) {
+  return look_at(path, shown);
+}
+
 std::string digest_of_file(const std::string& path) {
   std::error_code unreadable;
   if (!fs::is_regular_file(path, unreadable)) return {};

@@ -1,6 +1,7 @@
 /// Shared libraries as files and as loaded code.
 #pragma once
 
+#include <optional>
 #include <string>
 
 #include <troupe/base/result.hpp>
@@ -32,6 +33,9 @@ result<plugin_library, refusal> open_plugin(const std::string& path, const std::
 /// this path. The earlier code stays in the process.
 result<plugin_library, refusal> open_present_code(const std::string& path,
                                                   const std::string& shown);
+
+/// Returns why the file cannot be loaded, as far as that shows without loading it.
+std::optional<refusal> find_file_problem(const std::string& path, const std::string& shown);
 
 /// Returns the `code_digest` of the file, or an empty text if it is no complete library.
 std::string digest_of_file(const std::string& path);

@@ -96,6 +96,11 @@ private:
     const auto found = std::ranges::find_if(
         *running_, [&](const auto& plugin) { return plugin.name == name || plugin.path == path; });
     if (found == running_->end()) return false;
+    if (const auto problem = find_file_problem(path, shown_)) {
+      refuse({problem->message, "do not restart this server: it runs the loaded version " +
+                                    found->version + ", but cannot start with this file; " +
+                                    problem->hint});
+    }
     admit({found->name, found->version, found->summary, path, digest_of_file(path), found->info},
           *found->info);
     return true;

@@ -19,8 +19,10 @@ std::string random_recipes(prng& random) {
   std::string text = "  counters: { type: recipe.sync, mount: /counters, watchdog: " +
                      std::to_string(20 + random.below(2)) +
                      "s, max_calls: " + std::to_string(100 + random.below(2)) + " }\n";
-  if (random.chance(1, 2))
-    text += "  more: { type: recipe.sync, mount: /more" + std::to_string(random.below(2)) + " }\n";
+  if (random.chance(1, 2)) {
+    const auto name = "more" + std::to_string(random.below(2));
+    text += "  " + name + ": { type: recipe.sync, mount: /" + name + " }\n";
+  }
   return text;
 }
 

@@ -139,7 +139,11 @@ class OneServer(Commands):
                          rf"^member 1 \({self.native}\), troupe.yaml: no changes\n$")
 
         self.edit("/counters", "/moved")
-        self.assertEqual(self.reload(), {"counters.mount": "restarted"})
+        self.assertEqual(self.reload(code=1), {"counters.mount": "needs_restart"})
+        self.edit("  counters:", "  renamed:")
+        self.assertEqual(self.reload(), {"counters": "removed", "renamed": "added"})
+        self.edit("  renamed:", "  counters:")
+        self.reload()
         self.assertEqual((count(), in_shell("counter add n 1")), (200, "2"))
         self.edit(COUNTERS.replace("/counters", "/moved"), "")
         self.assertEqual(self.reload(), {"counters": "removed"})
@@ -175,6 +179,35 @@ class OneServer(Commands):
         self.assertEqual(self.reload(), {"locks": "removed"})
         client.create("/locks/a/0123456789abcdef0123456789abcdef__lock__", sequence=True,
                       ephemeral=True, makepath=True)
+
+    def test_a_mistyped_mount_and_a_cut_off_file_leave_a_lock_held(self):
+        holder = self.converse("lock", "a", "--", "sh", "-c", "echo held; read line")
+        self.assertEqual(holder.stdout.readline(), "held\n")
+        for text, reason in ((DEPLOYMENT.replace("/locks", "/lock"), "would stay at /locks"),
+                             (DEPLOYMENT.partition("  local:")[0], "may be cut off")):
+            self.file.write_text(text)
+            self.assertRegex(self.troupe("reload", code=1).stdout,
+                             f"needs restart  locks.*{reason}")
+            self.assertIn("busy",
+                          self.troupe("lock", "a", "--wait", "0", "--", "true", code=3).stderr)
+
+    def test_an_incomplete_library_is_one_error_and_forbids_a_restart(self):
+        library = self.server.folder / "libmine.so"
+        code = pathlib.Path(os.environ["UNSTABLE_PLUGIN"]).read_bytes()
+        self.edit("[ lock ]", "[ lock, { path: libmine.so } ]")
+        self.edit("components:\n", "components:\n  mine: { type: recipe.unstable, mount: /mine }\n")
+        library.write_bytes(code)
+        self.reload()
+        library.write_bytes(code[:len(code) // 3])
+        self.assertRegex(self.troupe("reload", code=2).stderr,
+                         r"(?s)libmine.so is incomplete.*do not restart this server.*\n1 error;")
+        self.troupe("call", "mine", "run")
+
+        (self.server.folder / "libnew.so").write_bytes(code[:len(code) // 3])
+        self.file.write_text(DEPLOYMENT.replace("[ lock ]", "[ lock, { path: libnew.so } ]")
+                             + "  new: { type: recipe.clock, mount: /new }\n")
+        self.assertRegex(self.troupe("reload", code=2).stderr,
+                         r"(?s)libnew.so is incomplete.*\n1 error; nothing was changed\n$")
 
     def test_a_session_reaches_a_mount_that_it_has_missed_before(self):
         shell = self.converse("--json", "shell")

@@ -68,22 +68,49 @@ lines changes_of(const compose::reload_steps& steps) {
   return all;
 }
 
-TEST_CASE("reload steps: recipes are added, removed, moved and reconfigured", "[reload]") {
+TEST_CASE("reload steps: recipes are added, removed, restarted and reconfigured", "[reload]") {
   const auto steps = compose::plan_reload(
       plan_with("a: { type: toy.recipe, mount: /a }, b: { type: toy.recipe, mount: /b },"
-                "c: { type: toy.recipe, mount: /c }, d: { type: toy.recipe, mount: /d }"),
+                "c: { type: toy.recipe, mount: /c }"),
       plan_with("e: { type: toy.recipe, mount: /a }, b: { type: toy.recipe, mount: /b, limit: 2 },"
-                "c: { type: toy.recipe, mount: /c, size: 3 }, d: { type: toy.recipe, mount: /x }",
+                "c: { type: toy.recipe, mount: /c, size: 3 }",
                 "log_level: debug"));
   CHECK(changes_of(steps) == lines{"changed runtime.log_level: info -> debug",
-                                   "removed a: toy.recipe at /a; its znodes stay",
+                                   "removed a: toy.recipe at /a; its data stays in the tree",
                                    "changed b.limit: 1 -> 2", "restarted c.size: 10 -> 3",
-                                   "restarted d.mount: /d -> /x", "added e: toy.recipe at /a"});
-  CHECK(steps.stop == lines{"a", "c", "d"});
-  CHECK(steps.start == lines{"c", "d", "e"});
-  CHECK(steps.unmount == lines{"a", "d"});
+                                   "added e: toy.recipe at /a"});
+  CHECK(steps.stop == lines{"a", "c"});
+  CHECK(steps.start == lines{"c", "e"});
+  CHECK(steps.unmount == lines{"a"});
   CHECK(steps.reconfigure == lines{"b"});
   CHECK(steps.next.log_level == sdk::log::level::debug);
+}
+
+TEST_CASE("reload steps: a running recipe keeps its mount", "[reload]") {
+  const auto steps = compose::plan_reload(plan_with("a: { type: toy.recipe, mount: /a }"),
+                                          plan_with("a: { type: toy.recipe, mount: /x }"));
+  REQUIRE(steps.changes.size() == 1);
+  CHECK_THAT(changes_of(steps)[0],
+             Catch::StartsWith("needs_restart a.mount: /a -> /x; the data and its holders would "
+                               "stay at /a."));
+  CHECK(steps.stop.empty());
+  CHECK(compose::mount_of(steps.next.components.at(0)) == "/a");
+}
+
+TEST_CASE("reload steps: a file that may be cut off removes nothing", "[reload]") {
+  auto running =
+      plan_with("p: { type: toy.port }, r: { type: toy.reader, wires: { recipe: a } },"
+                "a: { type: toy.recipe, mount: /a }, b: { type: toy.recipe, mount: /b }");
+  running.plugins = {{"unused", "1", "", "/c", "cc"}};
+  const auto steps = compose::plan_reload(running, plan_with("p: { type: toy.port, limit: 2 }"));
+  CHECK(steps.stop.empty());
+  CHECK(steps.next.components.size() == 4);
+  CHECK(steps.next.plugins.size() == 1);
+  CHECK(steps.reconfigure == lines{"p"});
+  CHECK(std::ranges::count(
+            changes_of(steps),
+            "needs_restart b: remove toy.recipe at /b; the file also lacks r and may "
+            "be cut off, so nothing is removed. Check the file before a restart") == 1);
 }
 
 TEST_CASE("reload steps: other components take only their reloadable options", "[reload]") {

@@ -29,6 +29,8 @@ TEST_CASE("an embedding application reloads its file or another text", "[reload]
   CHECK(add().ok());
 
   CHECK(running.reload(with_sync("relative")).get().outcome == reload_report::status::invalid);
+  CHECK_FALSE(running.reload(with_sync("/second")).get().complete());
+  REQUIRE(running.reload(description("")).get().complete());
   REQUIRE(running.reload(with_sync("/second")).get().complete());
   CHECK(add().ok());
   CHECK_FALSE(client->children("/first")->empty());
