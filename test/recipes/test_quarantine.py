@@ -154,6 +154,51 @@ class Quarantine(unittest.TestCase):
         self.await_states()
         wait_until(lambda: self.api().get("/tree/shop/alarm").status == 200, "the timer")
 
+    def test_a_resume_needs_force_while_a_voter_is_missing(self):
+        self.api().call("shop", "run", fault="divide")
+        victim = self.leader
+        self.bury_leader(signal.SIGFPE)
+        refused = self.troupe("recipe", "resume", "shop")
+        self.assertEqual(refused.returncode, 3, refused)
+        self.assertRegex(refused.stderr, f"member {victim} does not serve.*--force")
+        self.assertEqual(self.api().post("/quarantines/resume", {"name": "shop"}).outcome,
+                         (409, "quorum_at_risk"))
+        self.await_states(("run", "suspended"))
+        self.assertIn("Resumed the method run",
+                      self.troupe("recipe", "resume", "shop", "--force").stdout)
+        self.api().post("/quarantines/resume", {"name": "shop", "force": True}).ok()
+
+        wait_until(lambda: self.states(self.leader) == set(), "the resume")
+        with subprocess.Popen(self.command("call", "/shop", "run", "fault=divide"),
+                              stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL) as caller:
+            self.assertEqual(self.ensemble.wait_for_end(self.leader), -signal.SIGFPE)
+            caller.kill()
+        wait_until(lambda: re.search(r"(?s)critical \[quorum\].*run of /shop .*unstable 1.0.0",
+                                     self.troupe("doctor").stdout), "the plugin's name")
+
+    def test_an_upgraded_follower_shows_and_ends_the_quarantines_of_the_leader(self):
+        self.api().call("shop", "run", fault="divide")
+        self.bury_leader(signal.SIGFPE)
+        upgraded, = set(self.ensemble.members) - set(self.ensemble.running)
+        self.file.write_text(self.file.read_text().replace(os.environ["UNSTABLE_PLUGIN"],
+                                                           os.environ["FIXED_PLUGIN"]))
+        self.ensemble.start_all()
+
+        def output(*words):
+            server = f"127.0.0.1:{self.ensemble.native_ports[upgraded]}"
+            return subprocess.run([servers.troupe_program(), "--server", server, *words], text=True,
+                                  stdout=subprocess.PIPE, timeout=DEADLINE_S).stdout
+        wait_until(lambda: "  run (call_refused in 1.0.0)\n" in output("recipe", "list"), "the row")
+        self.assertRegex(output("doctor"), r"run of /shop is refused .*\n.*get a fixed version")
+        self.assertEqual(output("recipe", "resume", "shop"),
+                         "Resumed the method run of /shop (plugin unstable 1.0.0)\n")
+        self.await_states()
+
+    def test_doctor_advises_to_wait_after_a_stall(self):
+        self.api().call("shop", "run", fault="stall-1500")
+        wait_until(lambda: re.search(r"after a stall .*\n  do: wait: this ends by itself",
+                                     self.troupe("doctor").stdout), "the advice")
+
     def test_a_lock_stays_held_and_is_released_while_acquire_is_quarantined(self):
         follower = min(set(self.ensemble.running) - {self.leader})
         holder = subprocess.Popen(

@@ -6,6 +6,8 @@
 #include <utility>
 #include <variant>
 
+#include <nlohmann/json.hpp>
+
 #include <troupe/sdk/log.hpp>
 
 #include "actors/gateway/rpc/api_host.hpp"
@@ -145,13 +147,31 @@ void session_admin::member_reports(const task& request) {
         {0, error_code::no_auth,
          "reading the members' reports needs an identity from the option admins of gateway.http"});
   }
+  await_members(request);
+}
+
+void session_admin::await_members(const task& request) {
   awaiting_members_.push_back(request);
   if (awaiting_members_.size() == 1) request_members_();
 }
 
 void session_admin::on(const role::members::document& document) {
-  for (const auto& request : std::exchange(awaiting_members_, {}))
-    request.done({.value = document.json});
+  for (const auto& request : std::exchange(awaiting_members_, {})) {
+    if (request.action.what == session_task::resume_recipe)
+      resume_unless_risky(request, document);
+    else
+      request.done({.value = document.json});
+  }
+}
+
+void session_admin::resume_unless_risky(const task& request,
+                                        const role::members::document& document) {
+  const auto risk = nlohmann::json::parse(document.json.view()).value("quorum_risk", "");
+  if (risk.empty()) return resume_recipe(request, max_resume_attempts);
+  request.done({0, error_code::new_config_no_quorum,
+                "not resumed: " + risk +
+                    ". A resumed handler can end another member. Start or replace the missing "
+                    "members first, or accept that risk with \"force\": true"});
 }
 
 void session_admin::quarantines(const task& request) {
@@ -170,6 +190,7 @@ void session_admin::quarantines(const task& request) {
                          request.action.recipe, request.privileged);
   }
   if (!request.privileged) return request.done(unprivileged("resuming a recipe"));
+  if (!request.action.force) return await_members(request);
   resume_recipe(request, max_resume_attempts);
 }
 

@@ -63,7 +63,9 @@ private:
   void list(const task& request);
   void top(const task& request);
   void member_reports(const task& request);
+  void await_members(const task& request);
   void quarantines(const task& request);
+  void resume_unless_risky(const task& request, const role::members::document& document);
   void resume_recipe(const task& request, int attempts_left);
   void describe(const task& request);
   void close(const task& request);

@@ -7,9 +7,7 @@
 
 namespace troupe::cli::doctor {
 
-/// Sets `members` and `differences` from a `role::members::document`, or else `members_gap`.
+/// Sets all that a `role::members::document` has, or else `members_gap`.
 void read_member_reports(std::string_view document, ensemble_state& state);
-/// Sets `quarantines` from the result of `client::session::quarantines`, or else `quarantines_gap`.
-void read_quarantines(std::string_view document, ensemble_state& state);
 
 }  // namespace troupe::cli::doctor

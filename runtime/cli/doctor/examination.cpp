@@ -83,12 +83,6 @@ void ask_reports(client::blocking_session& session, ensemble_state& state) {
   state.members_gap = gap_of(reports.why);
 }
 
-void ask_quarantines(client::blocking_session& session, ensemble_state& state) {
-  const auto listed = session.call([](client::session& inner) { return inner.quarantines(); });
-  if (listed.ok()) return read_quarantines(listed.read.data.view(), state);
-  state.quarantines_gap = gap_of(listed.why);
-}
-
 examination examine_server(const client::settings& connection) {
   client::blocking_session session{connection};
   examination result;
@@ -113,10 +107,9 @@ examination examine_server(const client::settings& connection) {
       ask_reports(session, state);
     if (std::ranges::none_of(state.members, &member_state::lacks_disk_measurement)) break;
   }
-  if (state.session_gap)
-    state.quarantines_gap = {gap::cause::no_session, "the server gives no session"};
-  else
-    ask_quarantines(session, state);
+  state.quarantines_gap = state.members_gap;
+  if (!state.members_gap && state.session_gap && state.leader() == nullptr)
+    state.quarantines_gap = {gap::cause::no_session, "without a leader, some may be missing"};
   if (session.state() == client::session_state::connected) session.close();
   return result;
 }

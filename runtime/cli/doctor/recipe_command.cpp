@@ -7,6 +7,7 @@
 #include "runtime/cli/backup/support.hpp"
 #include "runtime/cli/doctor/core/recipe_table.hpp"
 #include "runtime/cli/doctor/core/wording.hpp"
+#include "runtime/cli/doctor/documents.hpp"
 #include "runtime/cli/doctor/examination.hpp"
 #include "runtime/cli/shell/printer.hpp"
 
@@ -25,6 +26,7 @@ json recipe_json(const recipe_row& row, bool knows_quarantines) {
                            {"handler", entry.handler},
                            {"state", entry.state},
                            {"cause", entry.cause},
+                           {"version", entry.version},
                            {"member", entry.member.value}});
   }
   return {{"mount", row.mount},
@@ -40,9 +42,7 @@ json recipe_json(const recipe_row& row, bool knows_quarantines) {
 std::vector<std::string> recipe_cells(const recipe_row& row, bool knows_quarantines) {
   auto stored = row.bytes ? size_text(static_cast<double>(*row.bytes)) : "unknown";
   if (row.max_bytes) stored += " of " + size_text(static_cast<double>(*row.max_bytes));
-  std::string quarantines;
-  for (const auto& entry : row.quarantines)
-    quarantines += (quarantines.empty() ? "" : ", ") + entry.handler + " (" + entry.state + ")";
+  auto quarantines = quarantines_text(row);
   if (quarantines.empty()) quarantines = knows_quarantines ? "none" : "unknown";
   const auto plugin = row.plugin.empty() ? "" : row.plugin + " ";
   return {row.mount, row.name, row.type, plugin + versions_text(row), stored, quarantines};
@@ -60,7 +60,8 @@ int list_recipes(standalone_workplace& at) {
       at.err << "troupe: " << subject << " are unknown: " << harmless(missing->reason) << '\n';
   };
   warn("the versions, the sizes and other members' mounts", state.members_gap);
-  warn("the quarantines", state.quarantines_gap);
+  warn(state.quarantines.empty() ? "the quarantines" : "further quarantines",
+       state.quarantines_gap);
 
   std::vector<recipe_row> known;
   known.reserve(mounts.size());
@@ -78,17 +79,44 @@ int list_recipes(standalone_workplace& at) {
   return exit_ok;
 }
 
-int resume_recipe(const std::string& name, workplace& at) {
+struct resume_options {
+  std::string name;
+  bool force = false;
+};
+
+/// Returns `exit_ok` if the ensemble can afford to lose a member to the resumed handler.
+int check_quorum_for_resume(const std::string& name, workplace& at) {
+  const auto reports =
+      at.with.native().call([](client::session& native) { return native.member_reports(); });
+  if (!reports.ok()) return backup::report_problem(at, name, reports.why);
+  ensemble_state state;
+  read_member_reports(reports.read.data.view(), state);
+  const auto risk = state.members_gap ? state.members_gap->reason : state.quorum_risk;
+  if (risk.empty()) return exit_ok;
+  at.err << "troupe: " << harmless(name) << " is not resumed: " << harmless(risk)
+         << ". A resumed handler can end another member. Start or replace the missing members "
+            "first, or accept that risk with --force\n";
+  return exit_refused;
+}
+
+int resume_recipe(const resume_options& options, workplace& at) {
+  const auto& name = options.name;
+  if (const auto code = options.force ? exit_ok : check_quorum_for_resume(name, at);
+      code != exit_ok)
+    return code;
   const auto answer =
       at.with.native().call([&](client::session& native) { return native.resume_recipe(name); });
   if (!answer.ok()) return backup::report_problem(at, name, answer.why);
   const auto document = json::parse(answer.read.data.view());
-  std::string text;
+  std::vector<std::string> ended;
   for (const auto& entry : document.at("resumed")) {
-    const auto field = [&](const char* key) { return backup::value_text(entry.at(key)); };
-    text +=
-        "Resumed the " + field("kind") + " " + field("handler") + " of " + field("mount") + "\n";
+    const quarantine found{entry.at("mount"), entry.at("plugin"), entry.at("version"),
+                           entry.at("kind"), entry.at("handler")};
+    ended.push_back(handler_text(found) + " (" + plugin_text(found) + ")");
   }
+  std::string text;
+  for (const auto& line : count_repeats(ended))
+    text += "Resumed " + harmless(line) + "\n";
   at.show.record(backup::json_line(document),
                  text.empty() ? harmless(name) + " has no quarantine\n" : text);
   return exit_ok;
@@ -104,13 +132,15 @@ void declare_recipe(command_host& host) {
   group.add_subcommand("list", "Show each mount's plugin versions, size and quarantines")
       ->callback([take = host.take_standalone] { take(list_recipes); });
 
-  const auto name = std::make_shared<std::string>();
+  const auto options = std::make_shared<resume_options>();
   auto& resume = *group.add_subcommand("resume", "End the quarantines of a recipe on all members");
-  resume.add_option("NAME", *name, "The component's name, or its mount")->required();
+  resume.add_option("NAME", options->name, "The component's name, or its mount")->required();
+  resume.add_flag("--force", options->force,
+                  "Resume although a missing voter puts the quorum at risk");
   resume.footer(
       "Only for administrators. If the cause remains, the handler can end a member again.");
-  resume.callback([take = host.take, name] {
-    take([name](workplace& at) { return resume_recipe(*name, at); });
+  resume.callback([take = host.take, options] {
+    take([options](workplace& at) { return resume_recipe(*options, at); });
   });
 }
 

@@ -8,6 +8,7 @@
 
 #include <troupe/sdk/log.hpp>
 
+#include "runtime/compose/members/core/quorum_risk.hpp"
 #include "runtime/compose/members/own_report.hpp"
 #include "runtime/compose/members/reports_document.hpp"
 
@@ -122,6 +123,7 @@ void member_board::on(role::members::received& message) {
 void member_board::on(const role::members::request& message) {
   askers_.push_back(message.to);
   if (askers_.size() > 1) return;
+  round_began_ = ports_.clock.now();
   for (auto& [member, state] : exchanges_) {
     state.awaited = member == self_ || state.takes_reports;
     if (state.takes_reports) carrier_.send(role::members::send{member, std::nullopt});
@@ -173,6 +175,19 @@ void member_board::answer_if_complete() {
   if (!askers_.empty() && std::ranges::none_of(exchanges_, is_awaited)) answer();
 }
 
+std::string member_board::present_risk() const {
+  if (exchanges_.size() == 1) return {};
+  std::vector<server_id> working;
+  for (const auto& [member, state] : exchanges_) {
+    const auto& report = known_.at(member).report;
+    const bool has_older_release = state.link != 0 && !state.takes_reports;
+    if (has_older_release ||
+        (report && state.reported_at >= round_began_ && acknowledges_writes(*report)))
+      working.push_back(member);
+  }
+  return quorum_risk(known_.at(self_).report.value_or(member_report{}), working);
+}
+
 void member_board::answer() {
   answer_deadline_.reset();
   std::vector<listed_member> listed;
@@ -181,7 +196,8 @@ void member_board::answer() {
     listed.push_back({member, member == self_ || state.link != 0,
                       std::chrono::duration_cast<milliseconds>(age), &known_.at(member)});
   }
-  const role::members::document document{reports_document(self_, listed, differences_)};
+  const role::members::document document{
+      reports_document(self_, listed, differences_, present_risk())};
   for (const auto& asker : std::exchange(askers_, {}))
     asker.send(document);
 }

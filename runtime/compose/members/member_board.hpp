@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <string>
 #include <vector>
 
 #include <troupe/roles/members.hpp>
@@ -49,6 +50,8 @@ private:
   void compare();
   void answer_if_complete();
   void answer();
+  /// Returns the `quorum_risk`. Only the reports of the present round count.
+  [[nodiscard]] std::string present_risk() const;
 
   const server_id self_;
   sdk::ports& ports_;
@@ -63,6 +66,7 @@ private:
   bool stale_ = false;       ///< That overview may predate a change.
   sdk::timer refresh_timer_;
   std::vector<role::members::asker> askers_;  ///< They share one round of reports.
+  monotonic_time round_began_ = {};
   sdk::timer answer_deadline_;
 };
 

@@ -63,7 +63,8 @@ report_json difference_json(const member_difference& difference) {
 }  // namespace
 
 blob reports_document(server_id self, const std::vector<listed_member>& members,
-                      const std::vector<member_difference>& differences) {
+                      const std::vector<member_difference>& differences,
+                      const std::string& quorum_risk) {
   report_json document{{"member", self.value},
                        {"members", report_json::array()},
                        {"differences", report_json::array()}};
@@ -71,6 +72,7 @@ blob reports_document(server_id self, const std::vector<listed_member>& members,
     document["members"].push_back(member_json(member));
   for (const auto& difference : differences)
     document["differences"].push_back(difference_json(difference));
+  if (!quorum_risk.empty()) document["quorum_risk"] = quorum_risk;
   return blob{document.dump(-1, ' ', false, report_json::error_handler_t::replace)};
 }
 

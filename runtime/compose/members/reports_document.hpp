@@ -1,6 +1,7 @@
 /// Writes the JSON of a `role::members::document`.
 #pragma once
 
+#include <string>
 #include <vector>
 
 #include <troupe/base/blob.hpp>
@@ -18,6 +19,7 @@ struct listed_member {
 };
 
 blob reports_document(server_id self, const std::vector<listed_member>& members,
-                      const std::vector<member_difference>& differences);
+                      const std::vector<member_difference>& differences,
+                      const std::string& quorum_risk);
 
 }  // namespace troupe::compose

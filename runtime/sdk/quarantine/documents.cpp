@@ -1,5 +1,8 @@
 #include "runtime/sdk/quarantine/documents.hpp"
 
+#include <algorithm>
+#include <chrono>
+
 #include <nlohmann/json.hpp>
 
 #include "runtime/sdk/quarantine/wording.hpp"
@@ -123,6 +126,29 @@ std::string list_restrictions(const char* key, const fault_history& history,
     }
   }
   return to_text(out);
+}
+
+std::vector<std::pair<std::string, std::string>>
+restriction_facts(const fault_history& history, const recipe_profile& recipe, wall_time now) {
+  constexpr std::size_t max_handler_bytes = 200;  // A report cuts longer values than 512 bytes.
+  constexpr milliseconds beyond_any_penalty = std::chrono::hours{24};
+  const auto lasting =
+      policy{history, recipe, wall_time{now.ms + beyond_any_penalty.count()}}.all();
+  std::vector<std::pair<std::string, std::string>> facts;
+  for (const auto& found : policy{history, recipe, now}.all()) {
+    const auto* const record = history.find(found.fault.id);
+    json_value out;
+    out["notice"] = std::to_string(found.fault.id);
+    out["kind"] = kind_name(found.fault);
+    out["handler"] = found.fault.name.substr(0, max_handler_bytes);
+    out["state"] = state_name(found.state);
+    out["cause"] = cause_name(found.fault.outcome);
+    out["member"] = found.fault.server.value;
+    out["member_back"] = record != nullptr && record->member_back;
+    out["expires"] = std::ranges::count(lasting, found) == 0;
+    facts.emplace_back("quarantine:" + std::to_string(facts.size() + 1), to_text(out));
+  }
+  return facts;
 }
 
 }  // namespace troupe::sdk::quarantine

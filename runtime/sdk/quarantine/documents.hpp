@@ -3,6 +3,7 @@
 
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include <troupe/base/result.hpp>
@@ -19,5 +20,10 @@ namespace troupe::sdk::quarantine {
 [[nodiscard]] std::string list_restrictions(const char* key, const fault_history& history,
                                             const std::vector<const recipe_profile*>& recipes,
                                             wall_time now);
+
+/// Returns the status values `quarantine:N`, which carry a recipe's restrictions into its member's
+/// report (docs/member-reports.md).
+[[nodiscard]] std::vector<std::pair<std::string, std::string>>
+restriction_facts(const fault_history& history, const recipe_profile& recipe, wall_time now);
 
 }  // namespace troupe::sdk::quarantine

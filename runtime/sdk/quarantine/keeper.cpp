@@ -4,6 +4,7 @@
 
 #include <troupe/sdk/log.hpp>
 
+#include "runtime/sdk/quarantine/documents.hpp"
 #include "runtime/sdk/quarantine/wording.hpp"
 
 namespace troupe::sdk::quarantine {
@@ -175,6 +176,9 @@ bool keeper::report(std::vector<restriction> current) {
 void keeper::add_facts(std::vector<std::pair<std::string, std::string>>& facts) const {
   for (const auto& found : restrictions_)
     if (needs_operator(found)) facts.emplace_back("warning", explain(found, *profile_));
+  if (!board_.has_open_faults()) return;
+  for (auto& fact : restriction_facts(*board_.history(), *profile_, ports_.clock.wall()))
+    facts.push_back(std::move(fact));
 }
 
 }  // namespace troupe::sdk::quarantine

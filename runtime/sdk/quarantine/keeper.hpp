@@ -40,7 +40,8 @@ public:
   /// Both ignore the answers to the recipe's other requests.
   void on(const role::coordinator::read_done& message);
   void on(const role::coordinator::wrote& message);
-  /// Adds a `warning`, which `/health` shows, for each restriction that needs an operator.
+  /// Adds the `restriction_facts`, and a `warning`, which `/health` shows, for each restriction
+  /// that needs an operator.
   void add_facts(std::vector<std::pair<std::string, std::string>>& facts) const;
 
 private:

@@ -10,6 +10,23 @@
 #include "runtime/sdk/quarantine/documents.hpp"
 
 namespace troupe::sdk {
+namespace {
+
+/// Returns the recipe once for its own version, and once for each other version with a fault.
+std::vector<quarantine::recipe_profile> in_all_versions(const quarantine::recipe_profile& recipe,
+                                                        const quarantine::fault_history& history) {
+  std::vector versions{recipe};
+  for (const auto& record : history.records()) {
+    const auto& fault = record.notice;
+    if (fault.plugin != recipe.plugin ||
+        std::ranges::count(versions, fault.version, &quarantine::recipe_profile::version) > 0)
+      continue;
+    versions.emplace_back(recipe).version = fault.version;
+  }
+  return versions;
+}
+
+}  // namespace
 
 quarantine_board::quarantine_board()
     : replicated_(std::make_shared<const quarantine::fault_history>()), local_(replicated_),
@@ -76,10 +93,16 @@ std::optional<quarantine_board::resumption> quarantine_board::plan_resume(std::s
   for (const auto& [mount, recipe] : recipes_) {
     const auto& profile = *recipe.profile;
     if (mount != name && profile.component != name) continue;
-    resumption plan{mount, quarantine::list_restrictions("resumed", *combined_, {&profile}, now),
+    const auto versions = in_all_versions(profile, *combined_);
+    std::vector<const quarantine::recipe_profile*> listed;
+    auto after = *combined_;
+    for (const auto& version : versions) {
+      listed.push_back(&version);
+      after = quarantine::policy{after, version, now}.resumed();
+    }
+    resumption plan{mount, quarantine::list_restrictions("resumed", *combined_, listed, now),
                     std::nullopt};
     // A write that changes nothing still proves that this server has seen the newest faults.
-    const auto after = quarantine::policy{*combined_, profile, now}.resumed();
     if (version_ || after != *combined_) plan.write = write_of(after);
     return plan;
   }

@@ -317,6 +317,28 @@ class Quarantines(BrowserCase):
         self.browser.see("No handler is quarantined")
         api.call("unstable", "run").ok()
 
+    def test_a_resume_needs_force_while_a_voter_is_missing(self):
+        ensemble = Ensemble()
+        self.addCleanup(ensemble.remove)
+        file = ensemble.files[1]
+        plugins = f'plugins: [ {{ path: "{UNSTABLE_PLUGIN}" }},'
+        file.write_text(file.read_text().replace("plugins: [", plugins)
+                        + "  unstable: { type: recipe.unstable, mount: /unstable }\n")
+        leader = ensemble.start_all()
+        api = Api(ensemble.http(leader % 3 + 1).port)
+        wait_until(api.serves, "the API")
+        api.call("unstable", "run", fault="divide")
+        ensemble.wait_for_end(leader)
+        ensemble.wait()
+        self.browser.open(api.port, "quarantines")
+        self.browser.see("suspended", within="tbody")
+        self.browser.click("Resume")
+        self.browser.click("Resume recipe")
+        self.browser.see(f"member {leader} does not serve", within="dialog")
+        self.browser.fill(force=True)
+        self.browser.confirm("Resume recipe")
+        self.browser.see("No handler is quarantined")
+
 
 class Differences(BrowserCase):
 

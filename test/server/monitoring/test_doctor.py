@@ -86,7 +86,7 @@ class SingleServer(DoctorCase):
         self.assertIn("run of /unstable", self.expect(["warning quarantine"])["quarantine"])
         self.assertEqual([entry["handler"] for entry in self.recipes()["unstable"]["quarantines"]],
                          ["run"])
-        self.assertIn("Resumed the method run of /unstable\n",
+        self.assertIn("Resumed the method run of /unstable (plugin unstable 1.0.0)\n",
                       self.troupe("recipe", "resume", "/unstable").stdout)
         self.expect([])
 

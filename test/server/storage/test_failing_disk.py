@@ -213,7 +213,7 @@ class FailingDisk(ServerCase):
         with self.assertRaises(wire.Closed):
             wire.Wire.open(self.address)
         self.assertRegex(self.server.log_tail(), r"error no_space path=")
-        self.assertEqual(diagnose(self.native_port), ["critical disk 1", "unknown quarantine"])
+        self.assertEqual(diagnose(self.native_port), ["critical disk 1"])
 
         full.unlink()
 

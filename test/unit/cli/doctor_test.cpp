@@ -320,8 +320,46 @@ TEST_CASE("doctor uses no outdated report and no invalid document", "[doctor]") 
   auto invalid = read("[]");
   CHECK(invalid.members.empty());
   CHECK(invalid.members_gap.has_value());
-  read_quarantines("{", invalid);
-  CHECK(invalid.quarantines_gap.has_value());
+}
+
+TEST_CASE("doctor reports only the differences among connected members", "[doctor]") {
+  const auto differences = [](const std::string& connected) {
+    ensemble_state state;
+    read_member_reports(R"({"differences": [{"message": "m", "advice": "a", "values":
+        [{"members": [1]}, {"members": [2]}]}], "members": [{"id": 1, "connected": true},
+        {"id": 2, "connected": )" +
+                            connected + "}]}",
+                        state);
+    return state.differences.size();
+  };
+  CHECK(differences("true") == 1);
+  CHECK(differences("false") == 0);
+}
+
+TEST_CASE("doctor names the handler in which an unreachable member has stalled", "[doctor]") {
+  ensemble_state read;
+  read_member_reports(R"({"differences": [], "members": [{"id": 1, "connected": true, "report":
+      {"plugins": {"shop": "1.0"}, "status": {}, "age_ms": 0, "components": [{"name": "shop",
+       "type": "recipe.shop", "role": "recipe", "plugin": "shop", "mount": "/shop", "ready": true,
+       "answered": true, "status": {"quarantine:1": "{\"notice\": \"7\", \"kind\": \"timer\", )"
+                      R"(\"handler\": \"tick\", \"state\": \"delayed\", \"cause\": \"stall\", )"
+                      R"(\"member\": 5, \"member_back\": false, \"expires\": true}"}}]}}]})",
+                      read);
+  CHECK(read.quarantines.empty());
+  patient state{5};
+  state.stop(5);
+  state.open_stalls = read.open_stalls;
+  CHECK_THAT(diagnose(state).summary,
+             StartsWith("member 5: has stalled in the timer tick of /shop (plugin shop 1.0)"));
+}
+
+TEST_CASE("the list of recipes counts equal quarantines", "[doctor]") {
+  recipe_row row{"/shop", "shop", "recipe.shop", "shop", {{{1}, "1.0"}, {{2}, "unknown"}}};
+  row.quarantines.assign(15, {.version = "1.0", .handler = "tick", .state = "parked"});
+  row.quarantines[3] = {.version = "1.0", .handler = "act", .state = "quarantined"};
+  CHECK(quarantines_text(row) == "tick (parked) 14 times, act (quarantined)");
+  row.versions[{2}] = "1.1";
+  CHECK(quarantines_text(row) == "tick (parked in 1.0) 14 times, act (quarantined in 1.0)");
 }
 
 TEST_CASE("the list of recipes names the members of each version", "[doctor]") {

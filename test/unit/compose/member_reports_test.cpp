@@ -8,6 +8,7 @@
 
 #include "actors/peer/codec/report_codec.hpp"
 #include "runtime/compose/members/core/differences.hpp"
+#include "runtime/compose/members/core/quorum_risk.hpp"
 #include "runtime/compose/members/own_report.hpp"
 #include "test/unit/peer/connection_pair.hpp"
 
@@ -52,6 +53,24 @@ role::overview::report random_overview(prng& random) {
     component.facts = values(10);
   }
   return overview;
+}
+
+TEST_CASE("the quorum is at risk if a voter is missing and no other may fail", "[members]") {
+  const auto risk = [](const std::string& weights, const std::vector<server_id>& working) {
+    member_report own{"0.3.0", {}, {{"broadcast", "broadcast.zab", "broadcast"}}};
+    for (std::size_t i = 0; i < weights.size(); ++i)
+      own.components[0].status.emplace_back("member_weight:" + std::to_string(i + 1),
+                                            weights.substr(i, 1));
+    return compose::quorum_risk(own, working);
+  };
+  CHECK(risk("11", {{1}, {2}}).empty());
+  CHECK(risk("1110", {{1}, {2}, {3}}).empty());
+  CHECK(risk("11111", {{1}, {2}, {3}, {5}}).empty());
+  CHECK(risk("1110", {{1}, {2}, {4}}).starts_with("member 3 does not serve"));
+  CHECK(risk("11111", {{1}, {3}, {5}}).starts_with("members 2, 4 do not serve"));
+  CHECK_FALSE(risk("31111", {{1}, {2}, {3}, {4}}).empty());
+  CHECK_FALSE(risk("111", {}).empty());
+  CHECK_FALSE(risk("", {{1}}).empty());
 }
 
 }  // namespace

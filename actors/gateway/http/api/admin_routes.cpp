@@ -216,9 +216,10 @@ api_plan plan_resume(const api_request& request) {
   allow_parameters(request, {});
   const auto body = parse_body(request);
   object_reader fields{body, ""};
-  api_plan plan{
-      manage_sessions{.what = manage_sessions::kind::resume_recipe, .recipe = fields.text("name")},
-      document_response};
+  api_plan plan{manage_sessions{.what = manage_sessions::kind::resume_recipe,
+                                .recipe = fields.text("name"),
+                                .force = fields.flag("force")},
+                document_response};
   fields.finish();
   plan.administrative = true;
   return plan;

@@ -27,6 +27,7 @@ constexpr error_mapping error_mappings[] = {
     {error_code::no_children_for_ephemerals, 409, "no_children_for_ephemerals",
      "an ephemeral znode cannot have children"},
     {error_code::fenced, 409, "fenced", "the token is not that of the lock's holder"},
+    {error_code::new_config_no_quorum, 409, "quorum_at_risk", "too few voters serve"},
     {error_code::session_expired, 410, "session_expired",
      "the session has ended, or the token is wrong; open a new session"},
     {error_code::limit_exceeded, 413, "limit_exceeded", "the operation exceeds a limit"},

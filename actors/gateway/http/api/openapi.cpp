@@ -89,7 +89,7 @@ constexpr const char* openapi_paths = R"({
     "post": {
       "operationId": "resume_recipe",
       "summary": "Ends the quarantines of a recipe on all members. Administrative.",
-      "body": "RecipeName",
+      "body": "ResumeRequest",
       "responses": {"200": "Resumed"}}},
   "/v1/members": {
     "get": {
@@ -194,7 +194,7 @@ constexpr const char* openapi_objects = R"({
                  "member": "integer", "time_ms": "integer", "faults": "integer",
                  "message": "string"},
   "Quarantines": {"quarantines": "Quarantine[]"},
-  "RecipeName": {"name": "string"},
+  "ResumeRequest": {"name": "string", "force": "boolean"},
   "Resumed": {"resumed": "Quarantine[]"},
   "Member": {"id": "integer", "role": "string", "state": "string", "lag": "integer",
              "address": "string", "client_address": "string"},
@@ -210,7 +210,7 @@ constexpr const char* openapi_objects = R"({
   "DifferingValue": {"value": "string", "members": "integer[]"},
   "Difference": {"kind": "string", "subject": "string", "values": "DifferingValue[]",
                  "message": "string", "advice": "string"},
-  "MemberReports": {"member": "integer", "members": "ReportingMember[]",
+  "MemberReports": {"member": "integer", "quorum_risk": "string", "members": "ReportingMember[]",
                     "differences": "Difference[]"},
   "Transfer": {"id": "integer"},
   "Identity": {"scheme": "string", "id": "string"},

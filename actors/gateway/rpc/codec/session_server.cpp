@@ -201,10 +201,12 @@ kj::Promise<void> session_server::quarantines(QuarantinesContext context) {
   return answer_in_json(context, {role::api::manage_sessions::kind::quarantines}, "quarantines");
 }
 
+/// The caller judges the quorum, as `troupe recipe resume` does.
 kj::Promise<void> session_server::resumeRecipe(ResumeRecipeContext context) {
   return answer_in_json(context,
                         {.what = role::api::manage_sessions::kind::resume_recipe,
-                         .recipe = text_of(context.getParams().getName())},
+                         .recipe = text_of(context.getParams().getName()),
+                         .force = true},
                         nullptr);
 }
 

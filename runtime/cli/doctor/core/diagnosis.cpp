@@ -64,19 +64,20 @@ finding missing_report(const member_state& member) {
 }
 
 finding quarantine_finding(const quarantine& entry) {
-  const auto handler = "the " + entry.kind + " " + entry.handler + " of " + entry.mount;
-  const auto fault = " after a " + entry.cause + " on " + members_text({entry.member});
+  const auto handler = handler_text(entry);
+  const auto member = members_text({entry.member});
   const auto effect = entry.state == "call_refused" ? "one call to " + handler + " is refused"
                                                     : handler + " is " + entry.state;
-  const auto plugin =
-      entry.plugin.empty() ? "the recipe" : "plugin " + entry.plugin + " " + entry.version;
+  const auto report = "send the log of " + member + " to the author of " + plugin_text(entry);
+  const auto advice =
+      entry.expires
+          ? "wait: this ends by itself. If it returns, check that member's load, and " + report
+          : report + ", and get a fixed version. Resuming the same version can end a member again";
   return {entry.state == "quarantined" ? severity::critical : severity::warning,
           check::quarantine,
           {},
-          effect + fault,
-          "send the log of " + members_text({entry.member}) + " to the author of " + plugin +
-              ", and get a fixed version. Resuming the same version can end a member again. See "
-              "docs/plugin-faults.md"};
+          effect + " after a " + entry.cause + " on " + member + " (" + plugin_text(entry) + ")",
+          advice + ". See docs/plugin-faults.md"};
 }
 
 /// Returns whether it is safe to restart a member.

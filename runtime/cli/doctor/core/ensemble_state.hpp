@@ -37,7 +37,7 @@ struct difference {
   std::string advice;
 };
 
-/// The fields are those of `client::session::quarantines`.
+/// A restriction that at least one member enforces (docs/member-reports.md).
 struct quarantine {
   std::string mount = {};
   std::string plugin = {};
@@ -46,7 +46,10 @@ struct quarantine {
   std::string handler = {};
   std::string cause = {};
   std::string state = {};
-  server_id member = {};
+  server_id member = {};    ///< The member that had the newest fault.
+  bool member_back = true;  ///< That member has served since.
+  bool expires = false;     ///< It ends without an operator.
+  std::string notice = {};  ///< The id of the newest fault.
 };
 
 /// The reason why the server has not given a part of the state.
@@ -70,8 +73,10 @@ struct ensemble_state {
   std::optional<gap> members_gap = {};  ///< Set exactly if `members` is empty.
   std::vector<member_state> members = {};
   std::vector<difference> differences = {};
-  std::optional<gap> quarantines_gap = {};
+  std::optional<gap> quarantines_gap = {};  ///< Set if `quarantines` may be incomplete.
   std::vector<quarantine> quarantines = {};
+  std::vector<quarantine> open_stalls = {};  ///< Their members have not served since.
+  std::string quorum_risk = {};              ///< Of the `role::members::document`.
 
   /// Returns null if there is no such member.
   [[nodiscard]] const member_state* find(server_id id) const;

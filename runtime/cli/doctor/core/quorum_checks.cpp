@@ -112,6 +112,14 @@ private:
           "ask the leader with --server");
       return;
     }
+    const auto stall = std::ranges::find(state_.open_stalls, member.id, &quarantine::member);
+    if (stall != state_.open_stalls.end()) {
+      add(severity::warning, check::member, {member.id},
+          "has stalled in " + handler_text(*stall) + " (" + plugin_text(*stall) + "), so " + link,
+          "wait: it rejoins when the handler returns. If its process has ended, start it with its "
+          "own data directory");
+      return;
+    }
     add(severity::warning, check::member, {member.id}, "is down or cut off: " + link,
         "start it with its own data directory. If it runs, check the network, and look for "
         "`peer_not_reached` and `peer_refused` in its log");

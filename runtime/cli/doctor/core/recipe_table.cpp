@@ -4,6 +4,8 @@
 #include <iterator>
 #include <utility>
 
+#include "runtime/cli/doctor/core/wording.hpp"
+
 namespace troupe::cli::doctor {
 namespace {
 
@@ -64,6 +66,21 @@ std::string versions_text(const recipe_row& row) {
   std::string text;
   for (const auto& [version, members] : members_by_version)
     text += (text.empty() ? "" : ", ") + version + " (" + members + ")";
+  return text;
+}
+
+std::string quarantines_text(const recipe_row& row) {
+  std::vector<std::string> entries;
+  for (const auto& entry : row.quarantines) {
+    const bool is_mixed = std::ranges::any_of(row.versions, [&](const auto& member) {
+      return member.second != entry.version && member.second != "unknown";
+    });
+    const auto version = is_mixed && !entry.version.empty() ? " in " + entry.version : "";
+    entries.push_back(entry.handler + " (" + entry.state + version + ")");
+  }
+  std::string text;
+  for (const auto& entry : count_repeats(entries))
+    text += (text.empty() ? "" : ", ") + entry;
   return text;
 }
 

@@ -30,5 +30,8 @@ std::vector<recipe_row> recipe_rows(const ensemble_state& state, std::vector<rec
 
 /// Returns `0.3.0` if all members agree, else a text such as `0.3.0 (1, 2), unknown (3)`.
 std::string versions_text(const recipe_row& row);
+/// Returns a text such as `tick (parked) 15 times, act (quarantined)`. An entry names its plugin
+/// version if a member runs another one. Empty if there is no quarantine.
+std::string quarantines_text(const recipe_row& row);
 
 }  // namespace troupe::cli::doctor

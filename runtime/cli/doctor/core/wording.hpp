@@ -7,6 +7,8 @@
 
 #include <troupe/base/ids.hpp>
 
+#include "runtime/cli/doctor/core/ensemble_state.hpp"
+
 namespace troupe::cli::doctor {
 
 /// Rounds to a text such as `512B` or `1.5GiB`.
@@ -17,5 +19,11 @@ std::string period_text(std::int64_t seconds);
 std::string count_text(std::int64_t count, const std::string& noun);
 /// Returns `member 2` or `members 1, 3`.
 std::string members_text(const std::vector<server_id>& members);
+/// Returns `the timer tick of /orders`.
+std::string handler_text(const quarantine& entry);
+/// Returns `plugin orders 1.2.0`, or `the recipe` for a built-in one.
+std::string plugin_text(const quarantine& entry);
+/// Merges equal texts into one such as `tick (parked) 15 times`, and keeps their order.
+std::vector<std::string> count_repeats(const std::vector<std::string>& texts);
 
 }  // namespace troupe::cli::doctor

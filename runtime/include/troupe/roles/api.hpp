@@ -93,6 +93,7 @@ struct manage_sessions {
   session_id session = {};
   std::uint32_t limit = 0;
   std::string recipe = {};  ///< A component's name or a mount.
+  bool force = false;       ///< `resume_recipe` ignores the `quorum_risk` of the members' reports.
 };
 
 using action = std::variant<list_mounts, open_session, keep_alive, write, read, list, watch, call,

@@ -38,7 +38,8 @@ namespace troupe::role::members {
 ///
 /// `version` is absent if it is unknown, and `report` if the member has sent none. A member that is
 /// not connected keeps its last report. `plugin`, `mount` and `schema_hash` are absent if they are
-/// empty. `kind` is `version`, `plugin`, `mount`, `schema` or `option`.
+/// empty. `kind` is `version`, `plugin`, `mount`, `schema` or `option`. The document has the text
+/// `quorum_risk` while a voter is missing and one more failure can stop the ensemble.
 struct document {
   blob json;
 };

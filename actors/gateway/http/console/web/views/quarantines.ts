@@ -26,8 +26,11 @@ function resume({ mount }: Quarantine): Promise<boolean> {
     title: `Resume the recipe at ${mount}?`,
     body: "All its handlers run again. Unless the cause is fixed, one can stop another member.",
     action: "Resume recipe", danger: true,
-  }, [], async () => {
-    await json("/v1/quarantines/resume", { body: { name: mount } });
+  }, [{
+    name: "force", kind: "checkbox",
+    label: "Force: resume even if a voter is missing and the quorum is at risk",
+  }], async ({ force }) => {
+    await json("/v1/quarantines/resume", { body: { name: mount, force: force === "true" } });
     ui.toast(`Resumed ${mount}`);
   });
 }
