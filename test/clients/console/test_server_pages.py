@@ -76,7 +76,7 @@ class Pages(SingleServerCase):
         self.addCleanup(self.browser.emulate)
         self.browser.see_no("Tree", within="aside")
         self.browser.click("Menu")
-        self.browser.press("\t\t\t\n")
+        self.browser.press("\t" * 5 + "\n")
         self.browser.see("zookeeper", "world:anyone", within="main")
         self.assertEqual(self.browser.script("return document.documentElement.scrollWidth"),
                          self.browser.script("return document.documentElement.clientWidth"))

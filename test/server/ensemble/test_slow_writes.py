@@ -9,7 +9,7 @@ from support.accidents import AccidentCase
 from support.case import main
 from support.ensemble import Ensemble
 
-OPERATION_TIMEOUT = -7
+OPERATION_TIMEOUT, THROTTLED = -7, -127
 
 
 class SlowWrites(AccidentCase):
@@ -41,9 +41,10 @@ class SlowWrites(AccidentCase):
     def test_step_that_cannot_be_aborted_ends(self):
         slow = self.client.submit(wire.create("/slow/1500"))
         innocent = self.other.submit(wire.create("/a"))
-        # The write succeeds if a leader that has logged it is elected again.
+        # The write succeeds if a leader that has logged it is elected again. A leader that
+        # has the notice of the stall does not run the guard.
         error = self.client.wait(slow, timeout_s=40).err
-        self.assertIn(error, (0, OPERATION_TIMEOUT))
+        self.assertIn(error, (0, OPERATION_TIMEOUT, THROTTLED))
         self.assertEqual(self.other.wait(innocent).err, 0)
         self.other.ok(wire.sync("/"))
         self.assertEqual(self.other.ok(wire.get_children("/slow"))["children"],

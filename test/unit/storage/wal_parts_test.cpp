@@ -64,6 +64,9 @@ TEST_CASE("disk_monitor: runs one measurement at a time, and none in a stop", "[
   status_fields fields;
   rig.monitor.report_usage(fields);
   rig.monitor.report_encryption(fields);
+  REQUIRE(fields.size() == 7);
+  CHECK(fields[5].first == "free_bytes");
+  fields.resize(4);
   CHECK(fields == status_fields{{"segments", "1"},
                                 {"log_bytes", "4096"},
                                 {"snapshots", "0"},
