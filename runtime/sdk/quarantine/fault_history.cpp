@@ -103,10 +103,12 @@ bool fault_history::leads_to_quarantine(const fault_record& record) const {
 }
 
 void fault_history::evict() {
-  const auto victim = std::ranges::min_element(records_, {}, [this](const fault_record& record) {
-    return std::tuple{!record.ended, record.is_fatal(), leads_to_quarantine(record),
-                      record.last_seen()};
-  });
+  std::vector<std::tuple<bool, bool, bool, wall_time>> ranks;
+  ranks.reserve(records_.size());
+  for (const auto& record : records_)
+    ranks.emplace_back(!record.ended, record.is_fatal(), leads_to_quarantine(record),
+                       record.last_seen());
+  const auto victim = records_.begin() + (std::ranges::min_element(ranks) - ranks.begin());
   if (victim->is_fatal()) evicted_through_ = std::max(evicted_through_, victim->notice.time);
   records_.erase(victim);
 }

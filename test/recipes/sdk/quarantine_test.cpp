@@ -283,7 +283,14 @@ TEST_CASE("quarantine: slow timers and retried slow calls cost four elections", 
     REQUIRE(world.ensemble().heal());
   }
   world.restart_all();
-  CHECK(world.faults.size() == 4);
+  // A deposed leader may stall again before it learns of the election.
+  std::vector<std::uint32_t> leaders;
+  for (const auto& fault : world.faults)
+    if (leaders.empty() || leaders.back() != fault.server.value)
+      leaders.push_back(fault.server.value);
+  CAPTURE(leaders);
+  CHECK(leaders.size() == 4);
+  CHECK(world.faults.size() <= 2 * leaders.size());
   CHECK_THAT(world.board(1).list({}), Contains(R"("state":"quarantined","cause":"stall")"));
   is_repaired = true;
   world.resume();
