@@ -24,8 +24,11 @@ const sdk::component_type* find_type(const config::component_entry& entry,
   }
   const auto* type = types.find(entry.type.text);
   if (type == nullptr) {
-    if (incomplete) return nullptr;
     const auto meant = types.suggest(entry.type.text);
+    // A shared prefix such as `recipe.` alone makes no typo likely.
+    const auto own_part = [](const std::string& name) { return name.substr(name.find('.') + 1); };
+    if (incomplete && sdk::nearest(own_part(entry.type.text), {own_part(meant)}).empty())
+      return nullptr;
     errors.error(entry.type.where, "there is no component type " + config::quoted(entry.type.text),
                  meant.empty() ? "`troupe describe` lists the types"
                                : "did you mean " + config::quoted(meant) + "?");

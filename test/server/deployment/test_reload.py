@@ -205,7 +205,7 @@ class OneServer(Commands):
 
         (self.server.folder / "libnew.so").write_bytes(code[:len(code) // 3])
         self.file.write_text(DEPLOYMENT.replace("[ lock ]", "[ lock, { path: libnew.so } ]")
-                             + "  new: { type: recipe.clock, mount: /new }\n")
+                             + "  new: { type: recipe.boom, mount: /new }\n")
         self.assertRegex(self.troupe("reload", code=2).stderr,
                          r"(?s)libnew.so is incomplete.*\n1 error; nothing was changed\n$")
 
