@@ -8,6 +8,8 @@ namespace {
 /// Bounds the decisions that are skipped again in each slice. It exceeds what the write window
 /// admits, so a fast recipe catches up at full speed.
 constexpr std::size_t max_resubmitted = 128;
+/// Less time stays in the slice, so that fast decisions seldom pay for a timer.
+constexpr std::int64_t min_ms_to_renew = time_slice::length.count() / 5;
 
 }  // namespace
 
@@ -87,7 +89,7 @@ void decision_turns::advance(recipe_queue& recipe) {
 /// timer is set may come after that poll, and so stays for the next timer.
 void decision_turns::schedule_next_slice() {
   const std::int64_t used_ms = slice_->used_ms;
-  if (used_ms == 0 || next_slice_) return;
+  if (used_ms < min_ms_to_renew || next_slice_) return;
   next_slice_ = timers_.after(nanoseconds{0}, [this, used_ms] {
     next_slice_.reset();
     slice_->used_ms -= used_ms;
