@@ -65,6 +65,9 @@ directory_watch::directory_watch(sdk::ports& ports, segment_source segment, loss
     : ports_(ports), lane_(ports.workers.new_lane("troupe-watch", sdk::priority::normal)),
       segment_(std::move(segment)), on_loss_(std::move(on_loss)),
       files_(std::make_shared<files>()) {
+  // On a busy machine the first job can run after the first writes, and take a copy for the
+  // original. That job reports any loss that this call finds.
+  (void)files_->find_loss(ports_.disk, {});
   check();
 }
 
