@@ -19,7 +19,7 @@ using config::quoted;
 using sdk::severity;
 
 /// Returns the subtree that a recipe owns, or null for another component.
-const std::string* mount_of(const planned_component& component) {
+const std::string* mount_option(const planned_component& component) {
   if (component.type == nullptr || component.type->gives.name != role::recipe::name ||
       !component.options.has("mount"))
     return nullptr;
@@ -94,8 +94,8 @@ private:
 
   /// Calls would reach only one of two such recipes, and each would misread the other's znodes.
   void check_mount_overlap(const planned_component& component, const planned_component& earlier) {
-    const auto* path = mount_of(component);
-    const auto* taken = mount_of(earlier);
+    const auto* path = mount_option(component);
+    const auto* taken = mount_option(earlier);
     if (path == nullptr || taken == nullptr) return;
     if (!is_at_or_below(*path, *taken) && !is_at_or_below(*taken, *path)) return;
     const auto message = *path == *taken
@@ -136,7 +136,7 @@ private:
     std::vector<std::string> candidates;
     std::string actual;
     for (const auto* other : all_) {
-      const auto* mount = mount_of(*other);
+      const auto* mount = mount_option(*other);
       if (mount == nullptr) continue;
       const bool has_type = other->type->name == reference.type;
       if (has_type && *mount == path) return;
