@@ -93,6 +93,8 @@ struct write {
 /// Has a decision made, at the leader; answered by `transacted`, in one order with the answers to
 /// other writes. If `session` is given and not open
 /// then, the answer is `session_expired`, and the decision does not run.
+/// The decisions of a client that guards a mount can be postponed while recipes are expensive. They
+/// keep their order, but that client's reads and plain writes can overtake them.
 struct transact {
   std::uint64_t client = 0;
   std::uint64_t token = 0;
