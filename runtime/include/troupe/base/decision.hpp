@@ -177,7 +177,7 @@ public:
   [[nodiscard]] virtual blob decide(decision_tree& tree) const = 0;
   /// For logs: which recipe, mount and call this is. Valid as long as the decision.
   [[nodiscard]] virtual std::string_view name() const noexcept = 0;
-  /// For whose call this is; nobody's without a session. The notice of a crash or hang in the
+  /// The call that this is for; empty without a session. The notice of a crash or hang in the
   /// decision names it.
   [[nodiscard]] virtual call_identity asked_by() const noexcept { return {}; }
   /// The tree calls this after a run that it refuses, before it sends the outcome.
