@@ -6,6 +6,7 @@ import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
 import java.net.http.HttpResponse;
 import java.time.Duration;
+import java.util.UUID;
 import java.util.concurrent.Executors;
 import java.util.concurrent.TimeUnit;
 import java.util.regex.Pattern;
@@ -50,8 +51,10 @@ public final class FencedJob {
     var timer = Executors.newSingleThreadScheduledExecutor();
     timer.scheduleAtFixedRate(FencedJob::keepAlive, period, period, TimeUnit.MILLISECONDS);
     try {
+      // A new owner makes this call exclude the session's other calls. The same owner would re-enter.
       String token = field(call("POST", "recipes/locks/acquire", """
-          {"locks": [{"path": "/troupe/locks/report"}], "wait_ms": 30000}"""), "token");
+          {"locks": [{"path": "/troupe/locks/report"}], "owner": "%s", "wait_ms": 30000}"""
+          .formatted(UUID.randomUUID())), "token");
 
       // The guard fails the transaction if the lock has been lost.
       call("POST", "txn", """

@@ -3,6 +3,8 @@ package main
 
 import (
 	"bytes"
+	"crypto/rand"
+	"encoding/hex"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -66,7 +68,14 @@ func run(url string) error {
 
 	const lock = "/troupe/locks/report"
 	var granted struct{ Locks []struct{ Token string } }
-	acquire := object{"locks": []object{{"path": lock}}, "wait_ms": 30000}
+	// A new owner makes this call exclude the session's other calls. The same owner would re-enter.
+	owner := make([]byte, 16)
+	if _, err := rand.Read(owner); err != nil {
+		return err
+	}
+	acquire := object{
+		"locks": []object{{"path": lock}}, "owner": hex.EncodeToString(owner), "wait_ms": 30000,
+	}
 	if err := c.call("POST", "recipes/locks/acquire", acquire, &granted); err != nil {
 		return err
 	}

@@ -33,7 +33,8 @@ trap 'kill $!; call sessions -X DELETE -H "$session" >/dev/null' EXIT
 
 for ((turn = 0; turn < turns; turn++)); do
   token=$(call recipes/locks/acquire -H "$session" -H "Idempotency-Key: acquire-$turn" \
-    --json '{"locks": [{"path": "'"$path"'"}], "wait_ms": 300000}' | token_of)
+    --json '{"locks": [{"path": "'"$path"'"}], "owner": "turn-'"$turn"'", "wait_ms": 300000}' |
+    token_of)
   for part in begin end; do
     echo "$part $kind $token $name" >&3
     read -r answer <&3

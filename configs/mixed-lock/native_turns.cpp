@@ -87,9 +87,11 @@ public:
 
   /// Waits for its turn; gives the token, or says why there is none.
   std::optional<troupe::zxid> acquire(const std::string& kind, const std::string& path) {
+    // A new owner makes this call exclude the session's other calls. The same owner would re-enter.
+    const client::lock_terms terms{.owner = "turn-" + std::to_string(++turns_)};
     const auto why = session_.call([&](client::session&) {
-      auto got = kind == "permit" ? locks_->acquire_permits(path, 1, permits)
-                                  : locks_->acquire({{path, kind_of(kind)}});
+      auto got = kind == "permit" ? locks_->acquire_permits(path, 1, permits, terms)
+                                  : locks_->acquire({{path, kind_of(kind)}}, terms);
       return got.then([this](client::acquired&& what) {
         held_ = std::move(what.got);
         return std::move(what.why);
@@ -109,6 +111,7 @@ private:
   client::blocking_session session_;
   std::optional<client::locks> locks_;
   std::optional<client::lease> held_;
+  std::uint64_t turns_ = 0;
 };
 
 /// Two writes: in between others may have found that we are gone, but we do not know it yet.
