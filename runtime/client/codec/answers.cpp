@@ -237,6 +237,7 @@ error_code to_error_code(fault what) noexcept {
     return error_code::runtime_inconsistency;
   case fault::connection_lost:
   case fault::call_again:
+  case fault::no_answer:
     return error_code::operation_timeout;
   case fault::limit_exceeded:
     return error_code::limit_exceeded;
@@ -252,6 +253,7 @@ error_code to_error_code(fault what) noexcept {
   case fault::system_error:
   case fault::behind:
   case fault::overrun:
+  case fault::refused:
     break;
   }
   return error_code::system_error;

@@ -87,7 +87,10 @@ recipe_call::recipe_call(std::string mount, const recipe_method& method, std::ui
   params(params_);
   if (!method_.options) return;
   // Whoever made them may know an older schema, in which they have fewer pointers.
-  auto whole = params_.getAs<capnp::DynamicStruct>(method_.params).as<capnp::AnyStruct>();
+  auto whole =
+      method_.is_wrapper
+          ? params_.getAs<api::DetachedCalls::InvokeParams>().getParams().getAs<capnp::AnyStruct>()
+          : params_.getAs<capnp::DynamicStruct>(method_.params).as<capnp::AnyStruct>();
   options_ = whole.getPointerSection()[*method_.options].getAs<api::CallOptions>();
   timeout_ = milliseconds{options_.getTimeoutMs()};
 }

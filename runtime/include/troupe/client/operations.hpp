@@ -81,6 +81,11 @@ enum class fault : std::uint16_t {
   session_lost = 1001,
   /// The client has `settings::max_waiting` operations already.
   too_many_waiting = 1002,
+  /// The recipe has refused the call with one of its own codes (`call_error::code`).
+  refused = 1003,
+  /// A recipe did not answer within the call's wait plus the session's timeout. The call may or may
+  /// not have taken effect.
+  no_answer = 1004,
 };
 
 /// The nearest of ZooKeeper's codes.

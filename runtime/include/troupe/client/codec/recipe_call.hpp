@@ -31,6 +31,8 @@ struct recipe_method {
   /// Which pointer among the parameters leads to the call's options; nothing: there are none.
   std::optional<unsigned> options;
   bool is_held = false;  ///< what it did lasts only as long as the capabilities of its answer
+  /// The method is `DetachedCalls.invoke`, and `options` refers to the parameters that it wraps.
+  bool is_wrapper = false;
 };
 /// @param interface of what is mounted; also the interfaces that it extends are known.
 recipe_method method_of(capnp::InterfaceSchema interface, std::uint64_t interface_id,

@@ -1,0 +1,81 @@
+#include <algorithm>
+#include <iterator>
+#include <utility>
+
+#include <troupe/client/request.hpp>
+
+namespace troupe {
+namespace {
+
+using client::fault;
+
+struct fault_text {
+  fault kind;
+  std::string_view code;
+  std::string_view message;  ///< Stands in for a message that the server does not send.
+};
+
+/// The first fault with a given `error_code` is the one that the code converts to.
+constexpr fault_text fault_texts[] = {
+    {fault::system_error, "system_error", "the server has failed; see its log"},
+    {fault::bad_arguments, "bad_arguments", "the path or another argument is invalid"},
+    {fault::unimplemented, "unimplemented", "the server lacks this request; upgrade it"},
+    {fault::no_node, "no_node", "the znode or its parent does not exist"},
+    {fault::no_auth, "no_auth", "the ACL does not permit this request"},
+    {fault::bad_version, "bad_version", "the znode has another version; read it again"},
+    {fault::no_children_for_ephemerals, "no_children_for_ephemerals",
+     "an ephemeral znode cannot have children"},
+    {fault::node_exists, "node_exists", "the znode exists already"},
+    {fault::not_empty, "not_empty", "the znode has children"},
+    {fault::session_expired, "session_expired", "the session has expired; open a new one"},
+    {fault::session_moved, "session_moved", "the session continues on another connection"},
+    {fault::invalid_acl, "invalid_acl", "the ACL is empty or invalid"},
+    {fault::auth_failed, "auth_failed", "the server has rejected the credentials"},
+    {fault::no_watcher, "no_watcher", "the session has no watch on this path"},
+    {fault::quota_exceeded, "quota_exceeded", "the request exceeds a quota"},
+    {fault::throttled, "throttled", "the server is overloaded; try again later"},
+    {fault::not_writable, "not_writable", "the server accepts no writes now"},
+    {fault::too_large, "too_large", "the request is too large"},
+    {fault::too_many, "too_many", "the request has too many operations"},
+    {fault::behind, "behind", "the server has not applied the requested zxid yet"},
+    {fault::not_tried, "not_tried", "an earlier step has failed"},
+    {fault::limit_exceeded, "limit_exceeded", "the request exceeds a limit"},
+    {fault::fenced, "fenced", "the token is stale; stop acting as the holder"},
+    {fault::not_leader, "not_leader", "the server is not the leader; try again"},
+    {fault::decision_failed, "decision_failed", "the recipe has failed; see the leader's log"},
+    {fault::overrun, "overrun", "the requested changes are no longer kept"},
+    {fault::quarantined, "quarantined", "the recipe is quarantined; run troupe doctor"},
+    {fault::connection_lost, "connection_lost", "the request may or may not have taken effect"},
+    {fault::call_again, "call_again", "the call was interrupted; try again"},
+    {fault::session_lost, "session_lost", "the session is lost or closed; open a new one"},
+    {fault::too_many_waiting, "too_many_waiting", "max_waiting requests are unanswered"},
+    {fault::refused, "refused", "the recipe has refused the call"},
+    {fault::no_answer, "no_answer", "the recipe did not answer; the call may have taken effect"},
+};
+
+}  // namespace
+
+std::string to_string(const call_error& error) { return error.code + ": " + error.message; }
+
+call_error to_call_error(const client::problem& problem) {
+  const auto* const known = std::ranges::find(fault_texts, problem.what, &fault_text::kind);
+  const auto text = known != std::end(fault_texts)
+                        ? *known
+                        : fault_text{problem.what, "unknown", "the request has failed"};
+  auto message = problem.text;
+  if (message.empty())
+    message = (problem.path.empty() ? "" : problem.path + ": ") + std::string{text.message};
+  return {problem.what, std::string{text.code}, std::move(message),
+          problem.path, problem.limit,          problem.size};
+}
+
+call_error to_call_error(error_code code, std::string message, std::string path) {
+  const auto* const known = std::ranges::find_if(fault_texts, [&](const fault_text& text) {
+    return client::to_error_code(text.kind) == code;
+  });
+  const auto kind = known != std::end(fault_texts) ? known->kind : fault::unknown;
+  if (kind == fault::unknown && message.empty()) message = to_string(code);
+  return to_call_error({.what = kind, .path = std::move(path), .text = std::move(message)});
+}
+
+}  // namespace troupe
