@@ -9,7 +9,7 @@ function(sources_below variable)
 endfunction()
 
 # What plugins and the program must have in common: the public headers that cross the border.
-set(sdk_folders base client commands config roles sdk)
+set(sdk_folders adapter base client commands config roles sdk)
 list(TRANSFORM sdk_folders PREPEND "${CMAKE_CURRENT_SOURCE_DIR}/include/troupe/")
 set(sdk_headers)
 foreach(folder IN LISTS sdk_folders)
@@ -41,7 +41,7 @@ target_link_libraries(troupe_client PUBLIC PkgConfig::CAPNP Threads::Threads
                       PRIVATE troupe_client_schemas OpenSSL::SSL OpenSSL::Crypto)
 
 # libtroupe.so: the server and the SDK. ../actors adds the built-in components.
-sources_below(sources embed observe reactor sdk)
+sources_below(sources adapter embed observe reactor sdk)
 add_library(troupe SHARED ${sources})
 troupe_public_library(troupe server)
 target_include_directories(troupe PRIVATE "${PROJECT_SOURCE_DIR}")

@@ -18,6 +18,7 @@
 #include <caf/actor_system_config.hpp>
 #include <kj/common.h>
 
+#include <troupe/adapter/actors.hpp>
 #include <troupe/embed/deployment.hpp>
 #include <troupe/sdk/available_memory.hpp>
 #include <troupe/sdk/log.hpp>
@@ -39,10 +40,7 @@ namespace log = sdk::log;
 
 /// CAF's own threads have nothing to do here: every actor is pinned to a reactor.
 struct system_config : caf::actor_system_config {
-  system_config() {
-    set("scheduler.policy", caf::atom("sharing"));
-    set("scheduler.max-threads", std::size_t{1});
-  }
+  system_config() { adapter::set_idle_scheduler(*this); }
 };
 
 /// Ends at the first signal with a staged stop, at the second at once.

@@ -17,9 +17,9 @@
 #include <troupe/embed/deployment.hpp>
 #include <troupe/roles/recipe.hpp>
 
+#include "runtime/adapter/system_guard.hpp"
 #include "runtime/compose/deployment.hpp"
 #include "runtime/embed/host.hpp"
-#include "runtime/embed/system_guard.hpp"
 
 namespace troupe::embed {
 
@@ -85,7 +85,7 @@ private:
   const settings added_;
   const compose::plan plan_;  ///< Of the start.
   const bool has_file_;
-  std::optional<system_guard> guard_;
+  std::optional<adapter::system_guard> guard_;
 
   std::promise<std::optional<failure>> ready_;
   const std::shared_future<std::optional<failure>> ready_future_{ready_.get_future()};

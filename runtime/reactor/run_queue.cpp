@@ -18,10 +18,10 @@ run_queue::run_queue(caf::actor_system& system, std::function<void()> wake)
 run_queue::~run_queue() {
   take_foreign();
   for (auto* job : jobs_)
-    caf::intrusive_ptr_release(job);
+    adapter::release_job(job);
 }
 
-void run_queue::exec_later(caf::resumable* job) {
+void run_queue::exec_later(adapter::job* job) {
   if (std::this_thread::get_id() == home_) {
     jobs_.push_back(job);
     more_.arm();
@@ -35,7 +35,7 @@ void run_queue::exec_later(caf::resumable* job) {
 }
 
 void run_queue::take_foreign() {
-  std::vector<caf::resumable*> taken;
+  std::vector<adapter::job*> taken;
   {
     const std::lock_guard guard{foreign_mutex_};
     taken.swap(foreign_jobs_);
@@ -45,7 +45,7 @@ void run_queue::take_foreign() {
   more_.arm();
 }
 
-caf::resumable* run_queue::next_job() {
+adapter::job* run_queue::next_job() {
   if (random_) {
     std::swap(jobs_.front(), jobs_[random_->below(jobs_.size())]);
   }
@@ -54,18 +54,8 @@ caf::resumable* run_queue::next_job() {
   return job;
 }
 
-void run_queue::resume(caf::resumable* job) {
-  switch (job->resume(this, messages_per_job)) {
-  case caf::resumable::resume_later:
-    jobs_.push_back(job);
-    break;
-  case caf::resumable::awaiting_message:
-  case caf::resumable::done:
-    caf::intrusive_ptr_release(job);
-    break;
-  case caf::resumable::shutdown_execution_unit:
-    break;  // only CAF's own workers are shut down this way
-  }
+void run_queue::resume(adapter::job* job) {
+  if (adapter::run_job(job, *this, messages_per_job)) jobs_.push_back(job);
 }
 
 void run_queue::run_some() {

@@ -9,7 +9,6 @@
 #include <thread>
 #include <vector>
 
-#include <caf/resumable.hpp>
 #include <troupe/base/prng.hpp>
 #include <troupe/sdk/actor.hpp>
 
@@ -32,7 +31,7 @@ public:
   void shuffle(std::uint64_t seed) { random_.emplace(seed); }
 
   /// Any thread. Takes over a reference to the job.
-  void exec_later(caf::resumable* job) override;
+  void exec_later(adapter::job* job) override;
 
   /// Moves jobs that came from other threads to the queue. On the home thread.
   void take_foreign();
@@ -42,16 +41,16 @@ public:
 
 private:
   void run_some();
-  caf::resumable* next_job();
-  void resume(caf::resumable* job);
+  adapter::job* next_job();
+  void resume(adapter::job* job);
 
   const std::thread::id home_ = std::this_thread::get_id();
   const std::function<void()> wake_;
   loop_event more_{[this] { run_some(); }};
-  std::deque<caf::resumable*> jobs_;
+  std::deque<adapter::job*> jobs_;
   std::optional<prng> random_;
   std::mutex foreign_mutex_;
-  std::vector<caf::resumable*> foreign_jobs_;
+  std::vector<adapter::job*> foreign_jobs_;
 };
 
 }  // namespace troupe::reactor

@@ -2,8 +2,7 @@
 
 #include <exception>
 
-#include <caf/scheduled_actor.hpp>
-
+#include <troupe/adapter/actors.hpp>
 #include <troupe/base/check.hpp>
 
 namespace troupe::sdk {
@@ -23,25 +22,16 @@ std::string describe(const std::exception_ptr& error) {
 
 pinned_actor::pinned_actor(caf::actor_config& config, reactor_unit& home, std::uint32_t number,
                            role::component::supervisor supervisor)
-    : caf::event_based_actor(config), number_(number), supervisor_(std::move(supervisor)),
+    : pinned_base(config, home), number_(number), supervisor_(std::move(supervisor)),
       home_(home) {
   set_exception_handler([this](std::exception_ptr& error) -> caf::error {
     fail("unexpected exception in a handler: " + describe(error));
-    return caf::exit_reason::unhandled_exception;
+    return caf::sec::runtime_error;
   });
-  set_default_handler(
-      [this](caf::scheduled_actor*, caf::message_view& view) -> caf::result<caf::message> {
-        fail("a message that no handler takes: " + caf::to_string(view.move_content_to_message()));
-        return caf::sec::unexpected_message;
-      });
-}
-
-void pinned_actor::enqueue(caf::mailbox_element_ptr message, caf::execution_unit*) {
-  caf::event_based_actor::enqueue(std::move(message), &home_);
-}
-
-bool pinned_actor::cleanup(caf::error&& reason, caf::execution_unit*) {
-  return caf::event_based_actor::cleanup(std::move(reason), nullptr);
+  adapter::set_fallback(*this, [this](const adapter::unmatched_message& message) -> caf::error {
+    fail("a message that no handler takes: " + message.describe());
+    return caf::sec::unexpected_message;
+  });
 }
 
 void pinned_actor::fail(std::string reason) {

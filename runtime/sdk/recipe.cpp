@@ -71,7 +71,7 @@ recipe_actor::recipe_actor(caf::actor_config& config, reactor_unit& home,
       throttled_lines_(5, 1s),
       owner_(make_handler_owner(context, context.options.duration("watchdog"))) {}
 
-recipe_actor::resume_result recipe_actor::resume(caf::execution_unit* unit,
+recipe_actor::resume_result recipe_actor::resume(adapter::run_context* unit,
                                                  std::size_t max_messages) {
   auto result = resume_later;
   for (std::size_t i = 0; i < max_messages && result == resume_later; ++i) {

@@ -7,6 +7,7 @@
 #include <caf/actor_system.hpp>
 #include <caf/actor_system_config.hpp>
 
+#include <troupe/adapter/actors.hpp>
 #include <troupe/base/check.hpp>
 #include <troupe/sdk/fault_board.hpp>
 
@@ -20,10 +21,7 @@ namespace troupe::testing {
 namespace {
 
 struct system_config : caf::actor_system_config {
-  system_config() {
-    set("scheduler.policy", caf::atom("sharing"));
-    set("scheduler.max-threads", std::size_t{1});
-  }
+  system_config() { adapter::set_idle_scheduler(*this); }
 };
 
 /// One start of a server: everything that is gone when it ends.

@@ -49,6 +49,8 @@ if(TROUPE_FUZZ)
     "${PROJECT_SOURCE_DIR}/runtime/cli/shell/acl_words.cpp"
     "${PROJECT_SOURCE_DIR}/runtime/cli/shell/words.cpp"
     "${PROJECT_SOURCE_DIR}/runtime/compose/catalog.cpp"
+    "${PROJECT_SOURCE_DIR}/runtime/adapter/envelope.cpp"
+    "${PROJECT_SOURCE_DIR}/runtime/adapter/type_ids.cpp"
     "${PROJECT_SOURCE_DIR}/runtime/compose/declaration.cpp"
     "${PROJECT_SOURCE_DIR}/actors/gateway/http/access/token_table.cpp"
     "${PROJECT_SOURCE_DIR}/actors/gateway/http/api/errors.cpp"
@@ -62,7 +64,6 @@ if(TROUPE_FUZZ)
     "${PROJECT_SOURCE_DIR}/runtime/reactor/tls_byte_stream.cpp"
     "${PROJECT_SOURCE_DIR}/runtime/sdk/disk.cpp"
     "${PROJECT_SOURCE_DIR}/runtime/sdk/ensemble_file.cpp"
-    "${PROJECT_SOURCE_DIR}/runtime/sdk/envelope.cpp"
     "${PROJECT_SOURCE_DIR}/runtime/sdk/origin_file.cpp"
     "${PROJECT_SOURCE_DIR}/runtime/sdk/pacer.cpp"
     "${PROJECT_SOURCE_DIR}/runtime/sdk/replace_file.cpp")

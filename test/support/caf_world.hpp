@@ -4,15 +4,14 @@
 #include <caf/actor_system.hpp>
 #include <caf/actor_system_config.hpp>
 
+#include <troupe/adapter/actors.hpp>
+
 namespace troupe::test {
 
 /// CAF as the program sets it up: its own threads have nothing to do, every actor is pinned.
 struct caf_world {
   struct settings : caf::actor_system_config {
-    settings() {
-      set("scheduler.policy", caf::atom("sharing"));
-      set("scheduler.max-threads", std::size_t{1});
-    }
+    settings() { adapter::set_idle_scheduler(*this); }
   };
   settings config;
   caf::actor_system system{config};

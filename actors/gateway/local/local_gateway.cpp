@@ -78,10 +78,7 @@ void local_gateway::on_exit() {
   sessions_.reset();
 }
 
-bool local_gateway::cleanup(caf::error&& reason, caf::execution_unit* host) {
-  const auto told = std::exchange(clients_, {});
-  return sdk::pinned_actor::cleanup(std::move(reason), host);
-}
+void local_gateway::on_monitors_notified() { clients_.clear(); }
 
 void local_gateway::start() {
   tree_.send(role::tree::attach_lane{number_, self<role::tree::lane>()});

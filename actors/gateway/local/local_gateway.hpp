@@ -41,7 +41,7 @@ public:
   caf::behavior make_behavior() override;
   void on_exit() override;
   /// Holds the clients until they are told of the end: CAF tells nobody whom nobody holds.
-  bool cleanup(caf::error&& reason, caf::execution_unit* host) override;
+  void on_monitors_notified() override;
   const char* name() const override { return "gateway.local"; }
 
 private:

@@ -10,7 +10,8 @@ IMPURE_HEADERS = {
     "fstream", "iostream", "thread", "mutex", "condition_variable", "random", "future",
     "unistd.h", "fcntl.h", "poll.h", "filesystem",
 }
-PUBLIC_FOR_ROOMS = ("troupe/base/", "troupe/roles/", "troupe/sdk/", "troupe/version.hpp")
+PUBLIC_FOR_ROOMS = ("troupe/adapter/", "troupe/base/", "troupe/roles/", "troupe/sdk/",
+                    "troupe/version.hpp")
 # The only places that know the list of built-in components.
 KNOWS_BUILT_INS = ("runtime/embed/builtins.cpp",)
 # The offline tools work on stored data, so they use storage, the tree and the Jute codec.

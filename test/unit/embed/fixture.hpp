@@ -15,6 +15,7 @@
 #include <caf/actor_system.hpp>
 #include <caf/actor_system_config.hpp>
 
+#include <troupe/adapter/actors.hpp>
 #include <troupe/embed/client.hpp>
 #include <troupe/embed/deployment.hpp>
 #include <troupe/sdk/component_context.hpp>
@@ -32,7 +33,7 @@ struct quiet {
 struct application {
   const quiet now;
   struct config : caf::actor_system_config {
-    config() { set("scheduler.max-threads", std::size_t{4}); }
+    config() { adapter::set_scheduler_threads(*this, 4); }
   };
   config settings;
   caf::actor_system system{settings};

@@ -13,7 +13,6 @@
 
 #include <caf/actor_system.hpp>
 #include <caf/actor_system_config.hpp>
-#include <caf/resumable.hpp>
 
 #include <kj/async-io.h>
 
@@ -32,23 +31,17 @@ namespace role_of = role::storage;
 class queue_unit final : public sdk::reactor_unit {
 public:
   using sdk::reactor_unit::reactor_unit;
-  void exec_later(caf::resumable* job) override { jobs_.push_back(job); }
+  void exec_later(adapter::job* job) override { jobs_.push_back(job); }
   bool run_one() {
     if (jobs_.empty()) return false;
     auto* job = jobs_.front();
     jobs_.pop_front();
-    switch (job->resume(this, 100)) {
-    case caf::resumable::resume_later:
-      jobs_.push_back(job);
-      break;
-    default:
-      intrusive_ptr_release(job);
-    }
+    if (adapter::run_job(job, *this, 100)) jobs_.push_back(job);
     return true;
   }
 
 private:
-  std::deque<caf::resumable*> jobs_;
+  std::deque<adapter::job*> jobs_;
 };
 
 /// Each look at it is `step` later than the one before.

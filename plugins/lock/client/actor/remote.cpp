@@ -1,8 +1,8 @@
 #include <future>
+#include <memory>
 #include <utility>
 
 #include <caf/actor_system.hpp>
-#include <caf/attachable.hpp>
 
 #include <troupe/client/actor.hpp>
 #include <troupe/embed/actor_thread.hpp>
@@ -10,19 +10,6 @@
 #include "client/actor/remote_actor.hpp"
 
 namespace troupe::client {
-namespace {
-
-/// Tells when an actor has ended.
-class ended final : public caf::attachable {
-public:
-  explicit ended(std::promise<void> told) : told_(std::move(told)) {}
-  void actor_exited(const caf::error&, caf::execution_unit*) override { told_.set_value(); }
-
-private:
-  std::promise<void> told_;
-};
-
-}  // namespace
 
 struct remote::state {
   explicit state(caf::actor_system& system) : thread(system) {}
@@ -36,9 +23,9 @@ remote::remote(caf::actor_system& system, settings how) {
   state_ = std::make_unique<state>(system);
   auto& loop = state_->thread;
   state_->actor = sdk::spawn_pinned<remote_actor>(loop.unit(), loop.ports(), std::move(how));
-  std::promise<void> told;
-  state_->over = told.get_future();
-  state_->actor->get()->attach(std::make_unique<ended>(std::move(told)));
+  const auto told = std::make_shared<std::promise<void>>();
+  state_->over = told->get_future();
+  state_->actor->get()->attach_functor([told](const caf::error&) { told->set_value(); });
 }
 
 remote::~remote() {

@@ -9,13 +9,9 @@
 #include <caf/abstract_actor.hpp>
 #include <caf/actor_control_block.hpp>
 
-#include <troupe/roles/envelope.hpp>
+#include <troupe/adapter/messages.hpp>
 
 namespace troupe {
-
-/// Lets a message struct travel between actors of one process. Messages are plain structs and never
-/// leave the process, so they need no serialisation.
-#define TROUPE_MESSAGE(type) CAF_ALLOW_UNSAFE_MESSAGE_TYPE(type)
 
 template <class M, class... Ms>
 concept one_of = (std::same_as<M, Ms> || ...);
@@ -41,9 +37,7 @@ public:
   requires one_of<std::remove_cvref_t<M>, Ms...>
   void send(M&& message) const {
     if (!actor_) return;
-    actor_->get()->enqueue(
-        caf::mailbox_element_ptr{new envelope<std::remove_cvref_t<M>>(std::forward<M>(message))},
-        nullptr);
+    actor_->get()->enqueue(adapter::make_element(std::forward<M>(message)), nullptr);
   }
 
   [[nodiscard]] explicit operator bool() const noexcept { return static_cast<bool>(actor_); }

@@ -8,16 +8,16 @@
 #include <caf/actor_system.hpp>
 #include <caf/behavior.hpp>
 #include <caf/event_based_actor.hpp>
-#include <caf/spawn_options.hpp>
 
+#include <troupe/adapter/pinning.hpp>
 #include <troupe/roles/component.hpp>
 
 namespace troupe::sdk {
 
 /// A reactor, seen from its actors: the execution unit on which they run and nowhere else.
-class reactor_unit : public caf::execution_unit {
+class reactor_unit : public adapter::executor {
 public:
-  using caf::execution_unit::execution_unit;
+  using adapter::executor::executor;
 };
 
 /// An actor that only ever runs on one reactor. Whoever sends to it, on whatever thread, the actor
@@ -26,16 +26,10 @@ public:
 /// A subclass gives its behaviour by `handlers<Roles...>(lambdas...)`. An exception that leaves a
 /// handler, and a message that no handler takes, are reported to the supervisor as a failure: they
 /// are mistakes in the program, never the answer to bad input.
-class pinned_actor : public caf::event_based_actor {
+class pinned_actor : public adapter::pinned_base {
 public:
   pinned_actor(caf::actor_config& config, reactor_unit& home, std::uint32_t number,
                role::component::supervisor supervisor);
-
-  using caf::event_based_actor::enqueue;
-  void enqueue(caf::mailbox_element_ptr message, caf::execution_unit* from) final;
-  /// Tells those who monitor this actor without lending them its reactor: an actor of CAF's
-  /// scheduler would run on it from then on.
-  bool cleanup(caf::error&& reason, caf::execution_unit* host) override;
 
   const char* name() const override { return "troupe.pinned"; }
 
@@ -85,9 +79,7 @@ private:
 /// for ours.
 template <class T, class... Args>
 caf::strong_actor_ptr spawn_pinned(reactor_unit& unit, Args&&... args) {
-  caf::actor_config config{&unit};
-  return caf::actor_cast<caf::strong_actor_ptr>(
-      unit.system().spawn_class<T, caf::hidden>(config, unit, std::forward<Args>(args)...));
+  return adapter::spawn_hidden<T>(unit, unit, std::forward<Args>(args)...);
 }
 
 }  // namespace troupe::sdk

@@ -106,7 +106,7 @@ public:
   caf::behavior make_behavior() override;
   void on_exit() override;
   /// Runs each message in a `handler_scope`, also one that a subclass's behaviour takes.
-  resume_result resume(caf::execution_unit* unit, std::size_t max_messages) override;
+  resume_result resume(adapter::run_context* unit, std::size_t max_messages) override;
 
 protected:
   using handler = std::function<void(const recipe_call&)>;

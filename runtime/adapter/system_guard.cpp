@@ -1,11 +1,13 @@
-#include "runtime/embed/system_guard.hpp"
+#include "runtime/adapter/system_guard.hpp"
 
 #include <utility>
 
 #include <caf/abstract_actor.hpp>
 #include <caf/attachable.hpp>
 
-namespace troupe::embed {
+#include <troupe/adapter/pinning.hpp>
+
+namespace troupe::adapter {
 
 /// An actor system ends its own helpers after the application's actors and before its threads, and
 /// never otherwise.
@@ -13,7 +15,7 @@ class system_guard::watch final : public caf::attachable {
 public:
   explicit watch(std::function<void()> on_end) : on_end_(std::move(on_end)) {}
 
-  void actor_exited(const caf::error&, caf::execution_unit*) override { on_end_(); }
+  void actor_exited(const caf::error&, run_context*) override { on_end_(); }
   bool matches(const token& what) override {
     return what.subtype == token::anonymous && what.ptr == this;
   }
@@ -35,4 +37,4 @@ void system_guard::release() noexcept {
   watched_ = nullptr;
 }
 
-}  // namespace troupe::embed
+}  // namespace troupe::adapter

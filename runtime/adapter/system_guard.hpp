@@ -6,7 +6,7 @@
 #include <caf/actor_control_block.hpp>
 #include <caf/actor_system.hpp>
 
-namespace troupe::embed {
+namespace troupe::adapter {
 
 /// Calls a function when an actor system begins to end, on one of the system's threads. The system
 /// does not go on ending before the function has returned. The call ends with `release`, or with
@@ -29,4 +29,4 @@ private:
   watch* watch_;  ///< owned by the watched actor
 };
 
-}  // namespace troupe::embed
+}  // namespace troupe::adapter

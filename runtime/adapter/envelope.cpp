@@ -1,3 +1,7 @@
+#include <troupe/adapter/envelope.hpp>
+
+#if CAF_MAJOR_VERSION == 0
+
 #include <memory>
 #include <stdexcept>
 
@@ -5,8 +9,6 @@
 #include <caf/message.hpp>
 #include <caf/sec.hpp>
 #include <caf/type_erased_value.hpp>
-
-#include <troupe/roles/envelope.hpp>
 
 namespace troupe {
 namespace {
@@ -66,3 +68,5 @@ caf::error any_envelope::save(std::size_t, caf::serializer&) const {
 }
 
 }  // namespace troupe
+
+#endif
