@@ -40,6 +40,22 @@ target_include_directories(troupe_client SYSTEM
 target_link_libraries(troupe_client PUBLIC PkgConfig::CAPNP Threads::Threads
                       PRIVATE troupe_client_schemas OpenSSL::SSL OpenSSL::Crypto)
 
+# The generator of request structs, which troupe_add_structs runs. It links none of Troupe's libraries.
+sources_below(sources generator)
+add_executable(troupe_struct_generator ${sources})
+add_executable(Troupe::struct_generator ALIAS troupe_struct_generator)
+target_include_directories(troupe_struct_generator PRIVATE "${PROJECT_SOURCE_DIR}")
+target_link_libraries(troupe_struct_generator PRIVATE PkgConfig::CAPNP)
+target_compile_options(troupe_struct_generator PRIVATE $<$<CONFIG:Release>:-O0>)
+set_target_properties(
+  troupe_struct_generator
+  PROPERTIES OUTPUT_NAME troupe-structs
+             EXPORT_NAME struct_generator
+             RUNTIME_OUTPUT_DIRECTORY "${PROJECT_BINARY_DIR}/lib/troupe")
+add_dependencies(installed_files troupe_struct_generator)
+install(TARGETS troupe_struct_generator EXPORT TroupeTargets
+        RUNTIME DESTINATION "${CMAKE_INSTALL_LIBDIR}/troupe" COMPONENT development)
+
 # libtroupe.so: the server and the SDK. ../actors adds the built-in components.
 sources_below(sources adapter embed observe reactor sdk)
 add_library(troupe SHARED ${sources})
@@ -138,7 +154,7 @@ install(EXPORT TroupeTargets NAMESPACE Troupe:: DESTINATION "${package_folder}"
         COMPONENT development)
 install(FILES cmake/FindCAF.cmake cmake/TroupePlugin.cmake cmake/plugin_exports.map
               cmake/command_exports.map cmake/TroupeTestCases.cmake cmake/embed_schemas.cmake
-              cmake/embed_files.cmake
+              cmake/embed_files.cmake cmake/TroupeStructs.cmake
               "${CMAKE_CURRENT_BINARY_DIR}/TroupeConfig.cmake"
               "${CMAKE_CURRENT_BINARY_DIR}/TroupeConfigVersion.cmake"
         DESTINATION "${package_folder}" COMPONENT development)

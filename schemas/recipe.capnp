@@ -36,6 +36,14 @@ annotation needsSession @0xc81d5e2f7a4b9306 (method) :Void;
 annotation sessionless @0xc81d5e2f7a4b9307 (method) :Void;
 # The handler accepts session zero, so a caller without a session does not cost a temporary one.
 
+# The following annotations shape only the C++ request structs (docs/cpp-requests.md).
+
+annotation timestamp @0xc81d5e2f7a4b9309 (field, param) :Void;
+# This integer is a time in milliseconds since the Unix epoch, and not a duration.
+
+annotation uniqueByDefault @0xc81d5e2f7a4b930a (method) :Text;
+# Names a Text member of the request. If the caller leaves it empty, the client sends a unique value.
+
 struct CallOptions {
   # The first parameter of every method that changes something or waits.
 

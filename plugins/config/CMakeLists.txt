@@ -14,6 +14,7 @@ troupe_add_plugin(
   DEFAULT_COMPONENT "config: { type: recipe.config, mount: /troupe/config }"
   SOURCES component.cpp key_store.cpp methods.cpp core/json_schema.cpp
   SCHEMAS "${TROUPE_SCHEMA_DIR}/recipe.capnp" "${schema}"
+  STRUCTS_NAMESPACE troupe::configuration
   CONSOLE_PAGE console/page.ts
   LIBRARIES nlohmann_json::nlohmann_json valijson
   COMMANDS commands/config_commands.cpp commands/value_files.cpp core/line_diff.cpp

@@ -21,7 +21,7 @@ struct Revision {
   kind @1 :Kind;
   author @2 :Text;
   # The caller's authenticated identity or address. Empty for a direct write.
-  timeMs @3 :Int64;
+  timeMs @3 :Int64 $Recipe.timestamp;
   message @4 :Text;
   zxid @5 :UInt64;
   # The revisions of one release have the same zxid.

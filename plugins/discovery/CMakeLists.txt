@@ -14,6 +14,7 @@ troupe_add_plugin(
   SOURCES component.cpp health_checker.cpp instance.cpp methods.cpp service_cache.cpp
           service_store.cpp upkeep.cpp
   SCHEMAS "${TROUPE_SCHEMA_DIR}/recipe.capnp" "${schema}"
+  STRUCTS_NAMESPACE troupe::services
   CONSOLE_PAGE console/page.ts
   LIBRARIES nlohmann_json::nlohmann_json
   COMMANDS commands/service_commands.cpp

@@ -13,6 +13,7 @@ troupe_add_plugin(
   DEFAULT_COMPONENT "groups: { type: recipe.group, mount: /troupe/groups }"
   SOURCES component.cpp methods.cpp group_store.cpp core/assignment.cpp
   SCHEMAS "${TROUPE_SCHEMA_DIR}/recipe.capnp" "${schema}"
+  STRUCTS_NAMESPACE troupe::groups
   CONSOLE_PAGE console/page.ts
   COMMANDS commands/group_commands.cpp
   COMMAND_LIBRARIES nlohmann_json::nlohmann_json

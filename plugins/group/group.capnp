@@ -36,7 +36,7 @@ struct Departure {
 struct View {
   number @0 :Int64;
   # From 1, without holes.
-  timeMs @1 :Int64;
+  timeMs @1 :Int64 $Recipe.timestamp;
   partitions @2 :UInt32;
   members @3 :List(Member);
   # In the order of their names.

@@ -56,6 +56,7 @@ troupe_add_plugin(
           core/wait_graph.cpp
           core/wait_graph_permits.cpp
   SCHEMAS "${TROUPE_SCHEMA_DIR}/recipe.capnp" "${schema}"
+  STRUCTS_NAMESPACE troupe::locks
   CONSOLE_PAGE console/page.ts
   LIBRARIES OpenSSL::Crypto Troupe::lock_client
   COMMANDS commands/lock_calls.cpp commands/lock_names.cpp commands/lock_verbs.cpp

@@ -15,7 +15,7 @@ interface Locks {
   # party never block each other.
 
   acquire @0 (call :Recipe.CallOptions, locks :List(WantedLock), who :Claimant $Recipe.jsonInline)
-      -> (outcome :AcquireOutcome $Recipe.jsonInline);
+      -> (outcome :AcquireOutcome $Recipe.jsonInline) $Recipe.uniqueByDefault("owner");
   # Takes all of these locks, or none. A party that holds a lock gets it again with the same token.
 
   release @1 (call :Recipe.CallOptions, path :Text, token :UInt64)
@@ -24,7 +24,7 @@ interface Locks {
 
   acquirePermits @2 (call :Recipe.CallOptions, path :Text, count :UInt32, permits :UInt32,
                      who :Claimant $Recipe.jsonInline)
-      -> (outcome :AcquireOutcome $Recipe.jsonInline);
+      -> (outcome :AcquireOutcome $Recipe.jsonInline) $Recipe.uniqueByDefault("owner");
   # Takes `count` permits of a semaphore that has `permits` in total.
 
   releasePermits @3 (call :Recipe.CallOptions, path :Text, token :UInt64)
@@ -177,7 +177,7 @@ struct Claim {
   token @3 :UInt64;            # The czxid of the znode.
   session @4 :UInt64;
   data @5 :Data;               # Empty if the caller may not read the znode.
-  sinceMs @6 :Int64;           # When the znode was created, in milliseconds since 1970.
+  sinceMs @6 :Int64 $Recipe.timestamp;  # When the znode was created, in milliseconds since 1970.
   native @7 :Bool;             # Created through this interface, not by a ZooKeeper client.
   ghost @8 :Bool;
   # The holder's session has expired, and the mount's `lock_delay` keeps the lock unavailable.

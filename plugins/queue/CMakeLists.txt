@@ -14,6 +14,7 @@ troupe_add_plugin(
   SOURCES component.cpp holder_index.cpp methods.cpp queue_store.cpp reviewer.cpp upkeep.cpp
           core/curator_frame.cpp core/review_schedule.cpp
   SCHEMAS "${TROUPE_SCHEMA_DIR}/recipe.capnp" "${schema}"
+  STRUCTS_NAMESPACE troupe::queues
   CONSOLE_PAGE console/page.ts
   COMMANDS commands/consumer.cpp commands/queue_commands.cpp
   COMMAND_LIBRARIES nlohmann_json::nlohmann_json

@@ -27,7 +27,7 @@ struct Message {
   deliveries @3 :UInt32;
   # How often `take` has returned the message, including this time.
   group @4 :Text;
-  putAtMs @5 :Int64;
+  putAtMs @5 :Int64 $Recipe.timestamp;
   # Milliseconds since the Unix epoch.
   reason @6 :Text;
   # Why the last delivery has failed.

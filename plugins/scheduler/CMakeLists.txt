@@ -28,6 +28,7 @@ troupe_add_plugin(
   DEFAULT_COMPONENT "tasks: { type: recipe.scheduler, mount: /troupe/tasks, inherit_acl: true }"
   SOURCES ${sources}
   SCHEMAS "${TROUPE_SCHEMA_DIR}/recipe.capnp" "${schema}"
+  STRUCTS_NAMESPACE troupe::tasks
   CONSOLE_PAGE console/page.ts
   LIBRARIES absl::time nlohmann_json::nlohmann_json
   COMMANDS ${commands}

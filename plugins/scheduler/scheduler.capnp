@@ -24,7 +24,8 @@ interface Scheduler {
   # Starts a run. A key starts no second run until its run is deleted or moves to the history: after
   # `keep_runs`, or earlier if the job has over 4,000 runs. Then the key starts a new run.
 
-  backfill @2 (call :Recipe.CallOptions, job :Text, fromMs :Int64, untilMs :Int64,
+  backfill @2 (call :Recipe.CallOptions, job :Text, fromMs :Int64 $Recipe.timestamp,
+               untilMs :Int64 $Recipe.timestamp,
                atATime :UInt32 $Recipe.jsonName("max_active")) -> () $Recipe.sessionless;
   # Starts a run for each fire time in a range, with a limit on the runs that are active at once.
 
@@ -56,8 +57,10 @@ interface Scheduler {
       -> (hearings :List(Hearing) $Recipe.jsonName("replies")) $Recipe.needsSession;
   # Reports the progress or the end of up to 256 assignments. Returns one reply for each report.
 
-  listRuns @9 (job :Text, state :UInt8 = 255 $Recipe.jsonEnum(.runStates), fromMs :Int64,
-               untilMs :Int64 = 9223372036854775807, limit :UInt32 = 100, after :Text)
+  listRuns @9 (job :Text, state :UInt8 = 255 $Recipe.jsonEnum(.runStates),
+               fromMs :Int64 $Recipe.timestamp,
+               untilMs :Int64 = 9223372036854775807 $Recipe.timestamp, limit :UInt32 = 100,
+               after :Text)
       -> (runs :List(RunFacts), next :Text) $Recipe.sessionless;
   # Lists the runs whose fire time is in a range: first the recent ones, then the history from the
   # newest day. Without `job` or `state`, it lists all. Pass `next` as `after` for the next page;
@@ -97,7 +100,7 @@ struct JobFacts {
   schedule @4 :Text;
   timezone @5 :Text;
   tasks @6 :UInt32;
-  nextMs @7 :Int64;             # The next fire time.
+  nextMs @7 :Int64 $Recipe.timestamp;  # The next fire time.
   activeRuns @8 :UInt32;
   runs @9 :List(RunFacts);      # The newest first.
 }
@@ -106,7 +109,7 @@ struct WorkerFacts {
   worker @0 :Text;
   settings @1 :WorkerSettings $Recipe.jsonInline;
   session @2 :UInt64;
-  sinceMs @3 :Int64;            # The time of the registration.
+  sinceMs @3 :Int64 $Recipe.timestamp;  # The time of the registration.
   tasks @4 :UInt32;             # The assigned tasks.
   assignments @5 :List(Text);   # The first 20 of them, as JOB.RUN.TASK.
 }
@@ -114,9 +117,9 @@ struct WorkerFacts {
 struct RunFacts {
   run @0 :Text;
   state @1 :UInt8 $Recipe.jsonEnum(.runStates);
-  dueMs @2 :Int64;              # The fire time.
-  begunMs @3 :Int64 $Recipe.jsonName("started_ms");
-  endedMs @4 :Int64;
+  dueMs @2 :Int64 $Recipe.timestamp;  # The fire time.
+  begunMs @3 :Int64 $Recipe.jsonName("started_ms") $Recipe.timestamp;
+  endedMs @4 :Int64 $Recipe.timestamp;
   tasks @5 :UInt32;
   overdue @6 :Bool;             # The run has missed its SLA.
   job @7 :Text;                 # Set only in a list of runs.
@@ -127,7 +130,7 @@ struct TaskFacts {
   task @0 :Text;
   state @1 :Text;               # In lower case, such as ready, running, succeeded or dead.
   reason @2 :Text;              # Why the task is in that state.
-  readyMs @3 :Int64;
+  readyMs @3 :Int64 $Recipe.timestamp;
   overdue @4 :Bool;             # The task has missed its SLA.
   attempts @5 :List(AttemptFacts);  # The last ten, oldest first.
 }
@@ -136,9 +139,9 @@ struct AttemptFacts {
   attempt @0 :UInt32;
   fence @1 :UInt64;
   worker @2 :Text;
-  assignedMs @3 :Int64;
-  startedMs @4 :Int64;
-  endedMs @5 :Int64;
+  assignedMs @3 :Int64 $Recipe.timestamp;
+  startedMs @4 :Int64 $Recipe.timestamp;
+  endedMs @5 :Int64 $Recipe.timestamp;
   reason @6 :Text;              # How the attempt ended.
   error @7 :Text;               # The first 200 bytes.
   log @8 :Text;                 # Where the worker keeps its log.

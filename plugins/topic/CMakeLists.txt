@@ -13,6 +13,7 @@ troupe_add_plugin(
   DEFAULT_COMPONENT "topics: { type: recipe.topic, mount: /troupe/topics }"
   SOURCES component.cpp methods.cpp topic_store.cpp
   SCHEMAS "${TROUPE_SCHEMA_DIR}/recipe.capnp" "${schema}"
+  STRUCTS_NAMESPACE troupe::topics
   CONSOLE_PAGE console/page.ts
   COMMANDS commands/topic_commands.cpp
   COMMAND_LIBRARIES nlohmann_json::nlohmann_json

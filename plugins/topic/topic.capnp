@@ -14,7 +14,7 @@ struct NewMessage {
 struct Message {
   offset @0 :Int64;
   data @1 :Data;
-  timeMs @2 :Int64;
+  timeMs @2 :Int64 $Recipe.timestamp;
   # The time of the publish, in milliseconds since the Unix epoch.
 }
 
@@ -91,7 +91,8 @@ interface Topics {
   leave @5 (topic :Text, group :Text, token :UInt64) -> () $Recipe.sessionless;
   # Lets the next consumer become active. A stale token changes nothing.
 
-  seek @6 (call :Recipe.CallOptions, topic :Text, group :Text, to :Text, timeMs :Int64 = -1)
+  seek @6 (call :Recipe.CallOptions, topic :Text, group :Text, to :Text,
+           timeMs :Int64 = -1 $Recipe.timestamp)
        -> (offset :Int64) $Recipe.sessionless;
   # Moves a group's cursor to `to` (`earliest`, `latest` or an offset), or to the first message at
   # or after `time_ms`. It creates a missing group, and fences the active consumer.

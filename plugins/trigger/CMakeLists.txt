@@ -14,6 +14,7 @@ troupe_add_plugin(
   SOURCES capture.cpp component.cpp dispatcher.cpp methods.cpp rule.cpp webhook.cpp
           core/path_pattern.cpp
   SCHEMAS "${TROUPE_SCHEMA_DIR}/recipe.capnp" "${schema}"
+  STRUCTS_NAMESPACE troupe::triggers
   LIBRARIES nlohmann_json::nlohmann_json
   COMMANDS commands/trigger_commands.cpp
   TESTS test/path_pattern_test.cpp test/fuzz/path_pattern_fuzz.cpp)

@@ -1,6 +1,7 @@
 # troupe_add_plugin(NAME SOURCES ... [SCHEMAS ...] [LIBRARIES ...] [TESTS ...]
 #                   [COMMANDS ...] [COMMAND_LIBRARIES ...] [CONSOLE_PAGE FILE]
-#                   [DEFAULT_COMPONENT YAML] [GUARD_VARIABLES PATH TOKEN])
+#                   [DEFAULT_COMPONENT YAML] [GUARD_VARIABLES PATH TOKEN]
+#                   [STRUCTS_NAMESPACE NAMESPACE])
 #
 # Makes libtroupe_NAME.so, a plugin that exports nothing but its constant, from SOURCES and the
 # Cap'n Proto SCHEMAS, linked with LIBRARIES. The same in Troupe's own tree and, after
@@ -8,6 +9,9 @@
 # the folder of the CMakeLists.txt, a generated one as "schemas/NAME.capnp.h". TROUPE_PLUGIN_NAME and
 # TROUPE_PLUGIN_VERSION (the project's version) are defined for the macro TROUPE_PLUGIN.
 # The library embeds the compiled SCHEMAS with their doc comments, for calls in JSON.
+#
+# The target plugin_NAME_structs has the request structs for the SCHEMAS (see troupe_add_structs), in
+# STRUCTS_NAMESPACE. Their default mount is that of DEFAULT_COMPONENT.
 #
 # COMMANDS are sources that add commands to `troupe` and `troupe shell` (troupe/commands/plugin.hpp).
 # They become troupe_NAME_commands.so beside the plugin, linked with COMMAND_LIBRARIES, and may call
@@ -28,13 +32,16 @@
 # TROUPE_PLUGIN_INSTALL=OFF makes no rule that installs it beside the others; TROUPE_PLUGIN_PCH:
 # headers to precompile for each plugin, worth their time from some ten sources on.
 
+include("${CMAKE_CURRENT_LIST_DIR}/TroupeStructs.cmake")
+
 function(troupe_add_plugin name)
-  cmake_parse_arguments(PARSE_ARGV 1 arg "" "CONSOLE_PAGE;DEFAULT_COMPONENT"
+  cmake_parse_arguments(PARSE_ARGV 1 arg "" "CONSOLE_PAGE;DEFAULT_COMPONENT;STRUCTS_NAMESPACE"
                         "SOURCES;SCHEMAS;LIBRARIES;TESTS;COMMANDS;COMMAND_LIBRARIES;GUARD_VARIABLES")
   if(arg_UNPARSED_ARGUMENTS OR NOT arg_SOURCES)
     message(FATAL_ERROR "usage: troupe_add_plugin(NAME SOURCES ... [SCHEMAS ...] "
                         "[LIBRARIES ...] [TESTS ...] [COMMANDS ...] [COMMAND_LIBRARIES ...] "
-                        "[CONSOLE_PAGE FILE] [DEFAULT_COMPONENT YAML] [GUARD_VARIABLES PATH TOKEN])")
+                        "[CONSOLE_PAGE FILE] [DEFAULT_COMPONENT YAML] [GUARD_VARIABLES PATH TOKEN] "
+                        "[STRUCTS_NAMESPACE NAMESPACE])")
   endif()
   if(NOT name MATCHES "^[a-z][a-z0-9_-]*$")
     message(FATAL_ERROR "troupe_add_plugin: \"${name}\" is not a plugin's name; "
@@ -59,6 +66,19 @@ function(troupe_add_plugin name)
   endif()
   _troupe_add_module(plugin_${name} libtroupe_${name} plugin_exports.map ${code})
   _troupe_embed_schemas(plugin_${name} ${arg_SCHEMAS})
+  if(arg_SCHEMAS AND NOT TARGET plugin_${name}_structs)
+    set(options)
+    if(arg_STRUCTS_NAMESPACE)
+      list(APPEND options NAMESPACE "${arg_STRUCTS_NAMESPACE}")
+    endif()
+    if("${arg_DEFAULT_COMPONENT}" MATCHES "[{, ]mount: *[\"']?([^ ,}\"']+)")
+      list(APPEND options MOUNT "${CMAKE_MATCH_1}")
+    endif()
+    troupe_add_structs(plugin_${name}_structs NAME ${name} ${options} SCHEMAS ${arg_SCHEMAS})
+    if(TROUPE_PLUGIN_SHIPPED)
+      _troupe_install_structs(plugin_${name}_structs ${name})
+    endif()
+  endif()
   if(arg_CONSOLE_PAGE)
     set(page "${CMAKE_CURRENT_BINARY_DIR}/generated/${name}_page.js")
     _troupe_bundle("${arg_CONSOLE_PAGE}" "${page}")

@@ -5,6 +5,28 @@ add_library(Troupe::troupe ALIAS troupe_all)
 set_target_properties(troupe_all PROPERTIES EXPORT_NAME troupe)
 install(TARGETS troupe_all EXPORT TroupeTargets)
 
+# Troupe::recipes: the client, and the request structs of every shipped recipe.
+add_library(troupe_recipes INTERFACE)
+add_library(Troupe::recipes ALIAS troupe_recipes)
+set_target_properties(troupe_recipes PROPERTIES EXPORT_NAME recipes)
+target_link_libraries(troupe_recipes INTERFACE troupe_client)
+target_link_libraries(troupe_all INTERFACE troupe_recipes)
+install(TARGETS troupe_recipes EXPORT TroupeTargets)
+
+# Installs TARGET, the request structs of the shipped plugin NAME, as Troupe::NAME_structs.
+function(_troupe_install_structs target name)
+  add_library(Troupe::${name}_structs ALIAS ${target})
+  set_target_properties(${target} PROPERTIES EXPORT_NAME ${name}_structs EXCLUDE_FROM_ALL OFF
+                                             OUTPUT_NAME troupe-${name}-structs)
+  target_link_libraries(troupe_recipes INTERFACE ${target})
+  add_dependencies(installed_files ${target})
+  install(TARGETS ${target} EXPORT TroupeTargets
+          ARCHIVE DESTINATION "${CMAKE_INSTALL_LIBDIR}" COMPONENT development)
+  get_target_property(header ${target} TROUPE_STRUCTS_HEADER)
+  install(FILES "${header}" DESTINATION "${CMAKE_INSTALL_INCLUDEDIR}/troupe/recipes"
+          COMPONENT development)
+endfunction()
+
 # troupe_public_library(TARGET NAME [DEVELOPMENT]): installs the shared library TARGET as
 # Troupe::NAME. Its file is named after TARGET, with hyphens. DEVELOPMENT: no server needs it.
 function(troupe_public_library target name)

@@ -1,6 +1,5 @@
 #include <troupe/client/send_call.hpp>
 
-#include <algorithm>
 #include <utility>
 
 #include <capnp/serialize.h>
@@ -8,21 +7,15 @@
 #include <troupe/client/codec/recipe_calls.hpp>
 #include <troupe/client/recipe.hpp>
 
+#include "runtime/client/codec/flat_words.hpp"
+
 namespace troupe {
 namespace {
 
+using client::codec::aligned_copy;
+using client::codec::blob_from;
+
 constexpr std::uint16_t invoke_ordinal = 1;  ///< Of `DetachedCalls.invoke`.
-
-/// Copies a flat message, because a blob's bytes need not be aligned.
-kj::Array<capnp::word> aligned_copy(const blob& message) {
-  auto words = kj::heapArray<capnp::word>(message.size() / sizeof(capnp::word));
-  std::copy_n(message.view().data(), words.asChars().size(), words.asChars().begin());
-  return words;
-}
-
-blob blob_from(kj::ArrayPtr<const char> bytes) {
-  return blob{std::string_view{bytes.begin(), bytes.size()}};
-}
 
 kj::Promise<blob> invoke_detached(const std::shared_ptr<client::codec::recipe_calls>& calls,
                                   const encoded_call& call) {

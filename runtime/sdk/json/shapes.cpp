@@ -12,27 +12,8 @@
 namespace troupe::sdk::json {
 namespace {
 
-/// Ids from schemas/recipe.capnp.
-constexpr std::uint64_t call_options_id = 0xf47c283ccc8e8c4b;
-constexpr std::uint64_t stands_id = 0xf2c0a7d3916b58e4;
-constexpr std::uint64_t name_id = 0xc81d5e2f7a4b9301;
-constexpr std::uint64_t inline_id = 0xc81d5e2f7a4b9302;
-constexpr std::uint64_t enum_id = 0xc81d5e2f7a4b9303;
-constexpr std::uint64_t error_id = 0xc81d5e2f7a4b9304;
-constexpr std::uint64_t hidden_id = 0xc81d5e2f7a4b9305;
-constexpr std::uint64_t needs_session_id = 0xc81d5e2f7a4b9306;
-constexpr std::uint64_t sessionless_id = 0xc81d5e2f7a4b9307;
-constexpr std::uint64_t required_id = 0xc81d5e2f7a4b9308;
-
 /// A generic struct that nests itself would never end.
 constexpr std::size_t max_structs = 1000;
-
-template <class Proto>
-std::optional<capnp::schema::Value::Reader> annotation(Proto proto, std::uint64_t id) {
-  for (const auto one : proto.getAnnotations())
-    if (one.getId() == id) return one.getValue();
-  return std::nullopt;
-}
 
 template <class Proto>
 public_name public_name_of(Proto proto) {
@@ -48,10 +29,6 @@ std::string unwrapped(std::string text) {
   for (std::size_t i = 1; i + 1 < text.size(); ++i)
     if (text[i] == '\n' && text[i - 1] != '\n' && text[i + 1] != '\n') text[i] = ' ';
   return text;
-}
-
-bool is_call_options(capnp::Type type) {
-  return type.isStruct() && type.asStruct().getProto().getId() == call_options_id;
 }
 
 /// Adds the ids of the interfaces whose capabilities a value of this type can contain.
@@ -104,32 +81,6 @@ void check_keys(const object_shape& shape) {
 }
 
 }  // namespace
-
-std::string snake_case(std::string_view name) {
-  const auto is_upper = [&](std::size_t i) { return name[i] >= 'A' && name[i] <= 'Z'; };
-  std::string result;
-  for (std::size_t i = 0; i < name.size(); ++i) {
-    const bool begins_word =
-        is_upper(i) && i > 0 && (!is_upper(i - 1) || (i + 1 < name.size() && !is_upper(i + 1)));
-    if (begins_word) result += '_';
-    result += is_upper(i) ? static_cast<char>(name[i] - 'A' + 'a') : name[i];
-  }
-  return result;
-}
-
-bool is_inlined(schema_field field) {
-  return field.getType().isStruct() && annotation(field.getProto(), inline_id);
-}
-
-bool is_hidden(schema_field field) { return annotation(field.getProto(), hidden_id).has_value(); }
-
-bool is_error_struct(capnp::StructSchema schema) {
-  return annotation(schema.getProto(), error_id).has_value();
-}
-
-capnp::Type innermost(capnp::Type type) {
-  return type.isList() ? innermost(type.asList().getElementType()) : type;
-}
 
 schema_shapes::schema_shapes(std::string_view compiled,
                              const std::vector<std::uint64_t>& interfaces) {

@@ -15,9 +15,10 @@
 
 #include <troupe/sdk/recipe_schema.hpp>
 
+#include "runtime/sdk/json/annotations.hpp"
+
 namespace troupe::sdk::json {
 
-using schema_field = capnp::StructSchema::Field;
 struct object_shape;
 
 /// A key of a JSON object, or a value of an enum.
@@ -58,13 +59,6 @@ struct method_shape {
 /// A struct that inlines itself would never end.
 inline constexpr std::size_t max_inline_depth = 8;
 
-/// Whether the field is a struct that is marked `$jsonInline`.
-bool is_inlined(schema_field field);
-/// Whether the field is marked `$jsonHidden`.
-bool is_hidden(schema_field field);
-/// Whether the struct is marked `$jsonError`.
-bool is_error_struct(capnp::StructSchema schema);
-
 /// Thrown for a schema that has no JSON form.
 class unusable_schema : public std::runtime_error {
   using std::runtime_error::runtime_error;
@@ -72,12 +66,6 @@ class unusable_schema : public std::runtime_error {
 
 inline constexpr std::string_view base64_suffix = "_base64";
 inline constexpr const char* wait_key = "wait_ms";
-
-/// `mostAttempts` gives `most_attempts`. A name in snake_case stays as it is.
-std::string snake_case(std::string_view name);
-
-/// Returns the type of a list's elements, through all levels of nesting.
-capnp::Type innermost(capnp::Type type);
 
 /// The loaded schemas of a recipe, and the shapes of its methods. Immutable after construction.
 class schema_shapes {
