@@ -6,7 +6,7 @@
 
 namespace queue_handler {
 
-namespace coordinator = troupe::role::coordinator;
+namespace role = troupe::role;
 namespace component = troupe::role::component;
 using namespace std::chrono_literals;
 
@@ -31,29 +31,29 @@ worker_options options_of(const troupe::sdk::option_values& options) {
 queue_handler_actor::queue_handler_actor(caf::actor_config& config, troupe::sdk::reactor_unit& home,
                                          troupe::sdk::component_context& context)
     : pinned_actor(config, home, context.number, context.supervisor),
-      coordinator_(context.wire<coordinator::actor>("coordinator")), timers_(context.ports.timers),
-      component_(context.name), path_(context.options.text("path")),
+      coordinator_(context.wire<role::coordinator::actor>("coordinator")),
+      timers_(context.ports.timers), component_(context.name), path_(context.options.text("path")),
       worker_(options_of(context.options), handler_called(context.options.text("handler"))),
       handled_(items_counter(context, "handled")), failed_(items_counter(context, "failed")) {}
 
 caf::behavior queue_handler_actor::make_behavior() {
-  return handlers<component::actor, coordinator::client>(
-      [this](const coordinator::wrote& m) {
+  return handlers<component::actor, role::coordinator::client>(
+      [this](const role::coordinator::wrote& m) {
         asking_ = false;
         carry_out(worker_.wrote(m.results));
       },
-      [this](const coordinator::read_done& m) {
+      [this](const role::coordinator::read_done& m) {
         asking_ = false;
         carry_out(worker_.read(m.result));
       },
-      [this](const coordinator::event&) { carry_out(worker_.changed()); },
-      [this](const coordinator::attached& m) { attached(m.client); },
-      [this](const coordinator::opened& m) { opened(m); },
-      [this](const coordinator::session_ended& m) {
+      [this](const role::coordinator::event&) { carry_out(worker_.changed()); },
+      [this](const role::coordinator::attached& m) { attached(m.client); },
+      [this](const role::coordinator::opened& m) { opened(m); },
+      [this](const role::coordinator::session_ended& m) {
         if (!stopping_) fail("its session ended: " + std::string{to_string(m.cause)});
       },
       [this](const component::start&) {
-        coordinator_.send(coordinator::attach{self<coordinator::client>()});
+        coordinator_.send(role::coordinator::attach{self<role::coordinator::client>()});
       },
       [this](const component::stop&) { stop(); },
       [this](const component::report_status& m) { report_status(m.token); });
@@ -67,10 +67,10 @@ void queue_handler_actor::attached(std::uint64_t client) {
 }
 
 void queue_handler_actor::open_session() {
-  coordinator_.send(coordinator::open{client_, 0, session_timeout});
+  coordinator_.send(role::coordinator::open{client_, 0, session_timeout});
 }
 
-void queue_handler_actor::opened(const coordinator::opened& message) {
+void queue_handler_actor::opened(const role::coordinator::opened& message) {
   if (message.error != troupe::error_code::ok) return after_a_while([this] { open_session(); });
   session_ = message.session;
   carry_out(worker_.begin());
@@ -100,12 +100,12 @@ void queue_handler_actor::carry_out(next_step next) {
 
 void queue_handler_actor::ask(troupe::write_op what) {
   asking_ = true;
-  coordinator_.send(coordinator::write{client_, 0, session_, {}, std::move(what)});
+  coordinator_.send(role::coordinator::write{client_, 0, session_, {}, std::move(what)});
 }
 
 void queue_handler_actor::ask(troupe::read_op what) {
   asking_ = true;
-  coordinator_.send(coordinator::read{client_, 0, session_, {}, std::move(what)});
+  coordinator_.send(role::coordinator::read{client_, 0, session_, {}, std::move(what)});
 }
 
 void queue_handler_actor::after_a_while(std::function<void()> what) {

@@ -4,9 +4,6 @@
 
 #include <caf/actor_system_config.hpp>
 #include <caf/message.hpp>
-#include <caf/scheduled_actor.hpp>
-
-#include <troupe/adapter/messages.hpp>
 
 namespace troupe::adapter {
 namespace {

@@ -1,13 +1,31 @@
-# Finds the C++ Actor Framework. Debian's libcaf-dev has neither a CMake config nor a pkg-config
-# file. Gives the imported target CAF::core, CAF_FOUND and CAF_VERSION.
+# Finds the C++ Actor Framework. Gives the imported target CAF::core, CAF_FOUND and CAF_VERSION.
 
+include(FindPackageHandleStandardArgs)
+
+# CAF 1.1 installs a CMake config. An application may load it too, and it refuses a CAF::core that
+# another file defined. These calls inherit the version that the caller asked for.
+if(CAF_ROOT)
+  find_package(CAF CONFIG QUIET PATHS ${CAF_ROOT} NO_DEFAULT_PATH)
+else()
+  find_package(CAF CONFIG QUIET)
+endif()
+if(CAF_FOUND)
+  find_package_handle_standard_args(CAF CONFIG_MODE)
+  return()
+endif()
+
+# Debian's libcaf-dev has neither a CMake config nor a pkg-config file.
 find_path(CAF_INCLUDE_DIR caf/config.hpp)
 find_library(CAF_CORE_LIBRARY caf_core)
 mark_as_advanced(CAF_INCLUDE_DIR CAF_CORE_LIBRARY)
 
+unset(CAF_VERSION)
+set(_caf_line "")
 if(CAF_INCLUDE_DIR)
   # CAF_VERSION is one number, two digits each for minor and patch: 1706 is 0.17.6.
   file(STRINGS "${CAF_INCLUDE_DIR}/caf/config.hpp" _caf_line REGEX "#define CAF_VERSION [0-9]+")
+endif()
+if(_caf_line)
   string(REGEX REPLACE ".*CAF_VERSION ([0-9]+).*" "\\1" _caf_number "${_caf_line}")
   math(EXPR _caf_major "${_caf_number} / 10000")
   math(EXPR _caf_minor "${_caf_number} / 100 % 100")
@@ -15,8 +33,7 @@ if(CAF_INCLUDE_DIR)
   set(CAF_VERSION "${_caf_major}.${_caf_minor}.${_caf_patch}")
 endif()
 
-include(FindPackageHandleStandardArgs)
-find_package_handle_standard_args(CAF REQUIRED_VARS CAF_CORE_LIBRARY CAF_INCLUDE_DIR
+find_package_handle_standard_args(CAF REQUIRED_VARS CAF_CORE_LIBRARY CAF_INCLUDE_DIR CAF_VERSION
                                   VERSION_VAR CAF_VERSION)
 
 if(CAF_FOUND AND NOT TARGET CAF::core)

@@ -2,7 +2,7 @@
 
 set(CMAKE_THREAD_PREFER_PTHREAD ON)
 find_package(Threads REQUIRED)
-find_package(CAF 0.17.6 REQUIRED)
+include(caf)
 find_package(OpenSSL REQUIRED COMPONENTS Crypto SSL)
 find_package(yaml-cpp REQUIRED)
 find_package(spdlog REQUIRED)

@@ -14,7 +14,6 @@
 
 namespace troupe::sdk {
 
-namespace coordinator = role::coordinator;
 using namespace std::chrono_literals;
 
 namespace {
@@ -63,7 +62,7 @@ recipe_actor::recipe_actor(caf::actor_config& config, reactor_unit& home,
       max_calls_(count_of(context, "max_calls")),
       max_calls_per_session_(count_of(context, "max_calls_per_session")),
       max_decisions_(count_of(context, "max_decisions")),
-      coordinator_(context.wire<coordinator::actor>("coordinator")),
+      coordinator_(context.wire<role::coordinator::actor>("coordinator")),
       broadcast_(context.wire<role::broadcast::actor>("broadcast")),
       host_(context.wire<role::recipe::host>("host")), schema_(std::move(schema)),
       served_schemas_(std::make_shared<served_schemas>(schema_)),
@@ -83,10 +82,10 @@ recipe_actor::resume_result recipe_actor::resume(adapter::run_context* unit,
 
 caf::behavior recipe_actor::make_behavior() {
   using namespace role;
-  return handlers<component::actor, role::recipe::actor, coordinator::client, coordinator::decider,
-                  broadcast::listener>(
-      [this](const coordinator::transacted& m) { transacted(m); },
-      [this](const coordinator::event& m) {
+  return handlers<component::actor, role::recipe::actor, role::coordinator::client,
+                  role::coordinator::decider, broadcast::listener>(
+      [this](const role::coordinator::transacted& m) { transacted(m); },
+      [this](const role::coordinator::event& m) {
         saw(m.zxid);
         if (!leads_ || halted_) return;
         guarded(handler_kind::hook, "on_change", [&] { on_change({m.kind, m.path, m.zxid}); });
@@ -106,20 +105,20 @@ caf::behavior recipe_actor::make_behavior() {
         if (!halted_) guarded(handler_kind::hook, "on_forget", [&] { on_forget(*call); });
       },
       [this](const role::recipe::released& m) { take(m); },
-      [this](const coordinator::read_done& m) { read_done(m); },
-      [this](const coordinator::wrote& m) {
+      [this](const role::coordinator::read_done& m) { read_done(m); },
+      [this](const role::coordinator::wrote& m) {
         if (keeper_) keeper_->on(m);
       },
       [this](const quarantine_changed& m) {
         if (keeper_) keeper_->on(m);
       },
-      [](const coordinator::opened&) { /* never asked for */ },
-      [](const coordinator::session_ended&) { /* there is none */ },
-      [this](const coordinator::attached& m) { attached(m.client); },
+      [](const role::coordinator::opened&) { /* never asked for */ },
+      [](const role::coordinator::session_ended&) { /* there is none */ },
+      [this](const role::coordinator::attached& m) { attached(m.client); },
       [this](const broadcast::serving_changed& m) { serving_changed(m); },
       [this](const sdk::reconfigure& m) { take_options(m.options); },
       [this](const component::start&) {
-        coordinator_.send(coordinator::attach{self<coordinator::client>()});
+        coordinator_.send(role::coordinator::attach{self<role::coordinator::client>()});
       },
       [this](const component::stop&) {
         stopping_ = true;
@@ -163,7 +162,7 @@ void recipe_actor::announce_mount() {
 
 void recipe_actor::claim_mount() {
   const mount_limits limits{max_mount_bytes_, holds_bulk_data_};
-  coordinator_.send(coordinator::guard_mount{client_, mount_, guard_, limits});
+  coordinator_.send(role::coordinator::guard_mount{client_, mount_, guard_, limits});
 }
 
 void recipe_actor::take_options(const option_values& options) {
@@ -191,7 +190,7 @@ void recipe_actor::serving_changed(const role::broadcast::serving_changed& messa
 void recipe_actor::set_watch() {
   const add_watch_op watch{mount_, watch_mode::persistent_recursive};
   watch_token_ = next_token_++;
-  coordinator_.send(coordinator::read{client_, watch_token_, {}, super_user(), watch});
+  coordinator_.send(role::coordinator::read{client_, watch_token_, {}, super_user(), watch});
 }
 
 void recipe_actor::watch_whole_tree(bool wanted) {
@@ -201,7 +200,7 @@ void recipe_actor::watch_whole_tree(bool wanted) {
 void recipe_actor::watch_subtrees(std::set<std::string> paths) {
   std::erase_if(paths, [&](const auto& path) { return is_at_or_below(path, mount_); });
   const auto request = [&](read_op op) {
-    coordinator_.send(coordinator::read{client_, 0, {}, super_user(), std::move(op)});
+    coordinator_.send(role::coordinator::read{client_, 0, {}, super_user(), std::move(op)});
   };
   for (const auto& path : paths)
     if (watched_subtrees_.erase(path) == 0)
@@ -210,7 +209,7 @@ void recipe_actor::watch_subtrees(std::set<std::string> paths) {
     request(remove_watches_op{path, watch_selector::persistent_recursive});
 }
 
-void recipe_actor::read_done(const coordinator::read_done& message) {
+void recipe_actor::read_done(const role::coordinator::read_done& message) {
   saw(message.zxid);
   if (keeper_) keeper_->on(message);
   if (!server_leads_ || stopping_ || message.token != watch_token_) return;
@@ -237,7 +236,7 @@ void recipe_actor::lose_lead() {
   }
   if (!std::exchange(leads_, false)) return;
   lead_->lasts = false;
-  coordinator_.send(coordinator::read{
+  coordinator_.send(role::coordinator::read{
       client_, 0, {}, {}, remove_watches_op{mount_, watch_selector::persistent_recursive}});
   watch_whole_tree(false);
   deciding_.clear();
@@ -259,7 +258,7 @@ void recipe_actor::submit(std::shared_ptr<const decision> what, finish_decision 
   deciding_[token] = {std::move(then), asked_by_};
   // By a message: who asks again at once must not do so for ever in one turn.
   if (!fits)
-    return self<coordinator::decider>().send(coordinator::transacted{
+    return self<role::coordinator::decider>().send(role::coordinator::transacted{
         token,
         {},
         error_code::throttled,
@@ -269,16 +268,16 @@ void recipe_actor::submit(std::shared_ptr<const decision> what, finish_decision 
     const quarantine::handler_run run{handler_kind::decision, name, {}, {},
                                       asked_by_ == call_identity{}};
     if (const auto denied = gate_->check(run, context_.ports.clock.wall())) {
-      return self<coordinator::decider>().send(coordinator::transacted{
+      return self<role::coordinator::decider>().send(role::coordinator::transacted{
           token, {}, denied->for_decision(), blob{std::string_view{denied->reason}}});
     }
   }
   if (context_.options.boolean("inherit_acl")) what = with_inherited_acls(std::move(what));
-  coordinator_.send(
-      coordinator::transact{client_, token, {}, std::move(what), self<coordinator::decider>()});
+  coordinator_.send(role::coordinator::transact{
+      client_, token, {}, std::move(what), self<role::coordinator::decider>()});
 }
 
-void recipe_actor::transacted(const coordinator::transacted& message) {
+void recipe_actor::transacted(const role::coordinator::transacted& message) {
   saw(message.zxid);
   const auto found = deciding_.find(message.token);
   if (found == deciding_.end()) return;

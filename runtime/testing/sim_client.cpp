@@ -50,26 +50,26 @@ public:
   user(caf::actor_config& config, sdk::reactor_unit& home, sdk::component_context& context,
        std::shared_ptr<state> known)
       : sdk::pinned_actor(config, home, context.number, context.supervisor),
-        state_(std::move(known)), gateway_(context.wire<coordinator::actor>("coordinator")),
+        state_(std::move(known)), gateway_(context.wire<role::coordinator::actor>("coordinator")),
         broadcast_(context.wire<broadcast::actor>("broadcast")) {}
 
   caf::behavior make_behavior() override {
-    return handlers<role::component::actor, coordinator::client, broadcast::listener>(
-        [this](const coordinator::attached& m) {
+    return handlers<role::component::actor, role::coordinator::client, broadcast::listener>(
+        [this](const role::coordinator::attached& m) {
           state_->gateway = gateway_;
           state_->client = m.client;
         },
-        [this](const coordinator::opened& m) {
+        [this](const role::coordinator::opened& m) {
           if (m.error == error_code::ok) state_->session = m.session;
         },
-        [this](coordinator::wrote& m) {
+        [this](role::coordinator::wrote& m) {
           answer(state_->writes, m.token, write_answer{std::move(m.results)});
         },
-        [this](coordinator::read_done& m) {
+        [this](role::coordinator::read_done& m) {
           answer(state_->reads, m.token, read_answer{std::move(m.result)});
         },
-        [this](const coordinator::event& m) { state_->events.push_back(m); },
-        [this](const coordinator::session_ended& m) {
+        [this](const role::coordinator::event& m) { state_->events.push_back(m); },
+        [this](const role::coordinator::session_ended& m) {
           if (state_->session == m.session) state_->session = {};
         },
         [this](const broadcast::serving_changed& m) {
@@ -77,7 +77,7 @@ public:
           state_->leading = m.leading;
         },
         [this](const role::component::start&) {
-          gateway_.send(coordinator::attach{self<coordinator::client>()});
+          gateway_.send(role::coordinator::attach{self<role::coordinator::client>()});
           broadcast_.send(broadcast::attach{self<broadcast::listener>()});
           report_ready();
         },
@@ -101,7 +101,7 @@ private:
   }
 
   const std::shared_ptr<state> state_;
-  const coordinator::actor gateway_;
+  const role::coordinator::actor gateway_;
   const broadcast::actor broadcast_;
 };
 

@@ -94,22 +94,23 @@ public:
   decider(caf::actor_config& config, sdk::reactor_unit& home, sdk::component_context& context,
           notes& all)
       : sdk::pinned_actor(config, home, context.number, context.supervisor), all_(all),
-        timers_(context.ports.timers), gateway_(context.wire<coordinator::actor>("coordinator")) {}
+        timers_(context.ports.timers),
+        gateway_(context.wire<role::coordinator::actor>("coordinator")) {}
 
   caf::behavior make_behavior() override {
-    return handlers<coordinator::client, coordinator::decider, role::component::actor>(
-        [this](const coordinator::attached& m) {
+    return handlers<role::coordinator::client, role::coordinator::decider, role::component::actor>(
+        [this](const role::coordinator::attached& m) {
           client_ = m.client;
           for (int i = 0; i < 3; ++i)
             ask();
           look();
         },
-        [this](const coordinator::transacted& m) { answered(m); },
-        [](const coordinator::opened&) {}, [](const coordinator::wrote&) {},
-        [](const coordinator::read_done&) {}, [](const coordinator::event&) {},
-        [](const coordinator::session_ended&) {},
+        [this](const role::coordinator::transacted& m) { answered(m); },
+        [](const role::coordinator::opened&) {}, [](const role::coordinator::wrote&) {},
+        [](const role::coordinator::read_done&) {}, [](const role::coordinator::event&) {},
+        [](const role::coordinator::session_ended&) {},
         [this](const role::component::start&) {
-          gateway_.send(coordinator::attach{self<coordinator::client>()});
+          gateway_.send(role::coordinator::attach{self<role::coordinator::client>()});
           report_ready();
         },
         [this](const role::component::stop&) { finish(); },
@@ -127,10 +128,10 @@ private:
     transact(id, std::make_shared<take_number>(id));
   }
   void transact(std::uint64_t token, std::shared_ptr<const decision> what) {
-    gateway_.send(
-        coordinator::transact{client_, token, {}, std::move(what), self<coordinator::decider>()});
+    gateway_.send(role::coordinator::transact{
+        client_, token, {}, std::move(what), self<role::coordinator::decider>()});
   }
-  void answered(const coordinator::transacted& m) {
+  void answered(const role::coordinator::transacted& m) {
     if (m.token == 0) {
       if (m.error == error_code::ok) all_.list = m.reply.view();
       return;
@@ -151,7 +152,7 @@ private:
 
   notes& all_;
   sdk::timers& timers_;
-  coordinator::actor gateway_;
+  role::coordinator::actor gateway_;
   std::uint64_t client_ = 0;
   int idle_ = 0;
   sdk::timer pause_;

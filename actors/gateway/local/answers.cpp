@@ -9,8 +9,6 @@
 
 namespace troupe::local {
 
-namespace coordinator = role::coordinator;
-
 namespace {
 
 /// The first part of a result of which names are still to come, if any.
@@ -63,8 +61,8 @@ void local_gateway::take(role::tree::write_reply& reply) {
   if (request->kind == kind::transact) {
     auto error = reply.results.empty() ? error_code::ok : reply.results.front().error;
     if (request->metered) {
-      coordinator::transact asked{request->client, request->token, request->session,
-                                  std::move(request->metered), std::move(request->to)};
+      role::coordinator::transact asked{request->client, request->token, request->session,
+                                        std::move(request->metered), std::move(request->to)};
       const auto outcome = turns_.finished(asked, error);
       if (!outcome) return;
       error = *outcome;
@@ -73,7 +71,7 @@ void local_gateway::take(role::tree::write_reply& reply) {
     return tell(*asking, decided{std::move(request->to),
                                  {request->token, reply.zxid, error, std::move(reply.reply)}});
   }
-  tell(*asking, coordinator::wrote{request->token, reply.zxid, std::move(reply.results)});
+  tell(*asking, role::coordinator::wrote{request->token, reply.zxid, std::move(reply.results)});
 }
 
 void local_gateway::handshake_done(gateways::session_client& holder,
@@ -82,7 +80,8 @@ void local_gateway::handshake_done(gateways::session_client& holder,
   const auto request = answered(reply.sequence);
   if (request) {
     --owner.opening;
-    tell(owner, coordinator::opened{request->token, reply.error, reply.session, reply.timeout});
+    tell(owner,
+         role::coordinator::opened{request->token, reply.error, reply.session, reply.timeout});
   } else {
     core_.release(owner, reply.session);
   }
@@ -97,7 +96,7 @@ void local_gateway::take(role::tree::read_reply& reply) {
   auto* asking = request ? find(request->client) : nullptr;
   if (!asking) return;
   if (request->watch) asking->watches.answered(*request->watch, reply.result);
-  coordinator::read_done outcome{request->token, reply.zxid, std::move(reply.result)};
+  role::coordinator::read_done outcome{request->token, reply.zxid, std::move(reply.result)};
   if (unfinished_part(outcome.result))
     asking->later.emplace_back(std::move(outcome));
   else
@@ -108,7 +107,7 @@ void local_gateway::take(role::tree::read_piece& piece) {
   auto* const waiting = find(piece.connection);
   if (!waiting || waiting->later.empty()) return;
   auto& later = waiting->later;
-  auto& outcome = std::get<coordinator::read_done>(later.front());
+  auto& outcome = std::get<role::coordinator::read_done>(later.front());
   if (piece.given_up) {
     outcome.result = {};
     outcome.result.error = error_code::system_error;
@@ -119,7 +118,7 @@ void local_gateway::take(role::tree::read_piece& piece) {
   }
   // Everything up to the next list that is not complete.
   while (!later.empty()) {
-    auto* const next = std::get_if<coordinator::read_done>(&later.front());
+    auto* const next = std::get_if<role::coordinator::read_done>(&later.front());
     if (next && unfinished_part(next->result)) return;
     hand_over(*waiting, later.front());
     later.pop_front();
@@ -130,14 +129,14 @@ void local_gateway::take(role::tree::watch_event& event) {
   for (const auto number : event.connections) {
     if (auto* watching = find(number)) {
       watching->watches.fired(event.kind, event.path);
-      tell(*watching, coordinator::event{event.kind, event.path, event.zxid});
+      tell(*watching, role::coordinator::event{event.kind, event.path, event.zxid});
     }
   }
 }
 
 void local_gateway::session_ended(gateways::session_client& holder,
                                   const role::tree::session_ended& event) {
-  tell(static_cast<client&>(holder), coordinator::session_ended{event.session, event.cause});
+  tell(static_cast<client&>(holder), role::coordinator::session_ended{event.session, event.cause});
 }
 
 }  // namespace troupe::local

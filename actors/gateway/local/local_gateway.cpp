@@ -7,8 +7,6 @@
 
 namespace troupe::local {
 
-namespace coordinator = role::coordinator;
-
 namespace {
 
 /// Whether the read may set or remove a watch.
@@ -43,15 +41,17 @@ local_gateway::local_gateway(caf::actor_config& config, sdk::reactor_unit& home,
 
 caf::behavior local_gateway::make_behavior() {
   set_down_handler([this](const caf::down_msg& m) { client_down(m); });
-  return handlers<role::component::actor, coordinator::actor, role::tree::lane, role::session::lane,
-                  role::broadcast::listener, role::broadcast::asker, handle<end_of_turn>>(
-      [this](coordinator::write& m) { write(m); }, [this](coordinator::read& m) { read(m); },
-      [this](coordinator::transact& m) { transact(m); },
+  return handlers<role::component::actor, role::coordinator::actor, role::tree::lane,
+                  role::session::lane, role::broadcast::listener, role::broadcast::asker,
+                  handle<end_of_turn>>(
+      [this](role::coordinator::write& m) { write(m); },
+      [this](role::coordinator::read& m) { read(m); },
+      [this](role::coordinator::transact& m) { transact(m); },
       [this](const end_of_turn&) { send_turn(); },
-      [this](coordinator::guard_mount& m) { guard_mount(m); },
+      [this](role::coordinator::guard_mount& m) { guard_mount(m); },
       [this](role::tree::output& m) { take_output(m); },
-      [this](const coordinator::attach& m) { attach(m); },
-      [this](coordinator::open& m) { open(m); },
+      [this](const role::coordinator::attach& m) { attach(m); },
+      [this](role::coordinator::open& m) { open(m); },
       [this](const role::broadcast::serving_changed& m) { serving_changed(m); },
       [this](const role::broadcast::inspection& m) {
         if (gateways::quorum_probe::found_no_quorum(m)) stop_without_quorum();
@@ -134,11 +134,11 @@ void local_gateway::take_early() {
     std::visit(
         [this](auto& request) {
           using request_type = std::decay_t<decltype(request)>;
-          if constexpr (std::is_same_v<request_type, coordinator::open>) {
+          if constexpr (std::is_same_v<request_type, role::coordinator::open>) {
             open(request);
-          } else if constexpr (std::is_same_v<request_type, coordinator::write>) {
+          } else if constexpr (std::is_same_v<request_type, role::coordinator::write>) {
             write(request);
-          } else if constexpr (std::is_same_v<request_type, coordinator::transact>) {
+          } else if constexpr (std::is_same_v<request_type, role::coordinator::transact>) {
             transact(request);
           } else {
             read(request);
@@ -150,12 +150,12 @@ void local_gateway::take_early() {
 
 // ------------------------------------------------------------- from clients
 
-void local_gateway::attach(const coordinator::attach& message) {
+void local_gateway::attach(const role::coordinator::attach& message) {
   const auto number = next_client_++;
   clients_[number].handle = message.client;
   core_.add(clients_[number], number);
   monitor(caf::actor_cast<caf::actor>(message.client.pointer()));
-  message.client.send(coordinator::attached{number});
+  message.client.send(role::coordinator::attached{number});
 }
 
 local_gateway::client* local_gateway::find(std::uint64_t number) {
@@ -172,11 +172,11 @@ bool local_gateway::waits(M& message) {
   return true;
 }
 
-void local_gateway::open(coordinator::open& message) {
+void local_gateway::open(role::coordinator::open& message) {
   auto* asking = find(message.client);
   if (!asking || waits(message)) return;
   if (stopping_ || !core_.server().serving) {
-    asking->handle.send(coordinator::opened{message.token, error_code::throttled, {}, {}});
+    asking->handle.send(role::coordinator::opened{message.token, error_code::throttled, {}, {}});
     return;
   }
   ++asking->opening;
@@ -184,14 +184,15 @@ void local_gateway::open(coordinator::open& message) {
   pending_[ticket] = {message.client, message.token, kind::open, 1, {}, {}};
 }
 
-void local_gateway::write(coordinator::write& message) {
+void local_gateway::write(role::coordinator::write& message) {
   auto* asking = find(message.client);
   if (!asking || waits(message)) return;
   // The tree would answer it as an `open`, and so never release its room in the write window.
   const bool invalid = std::holds_alternative<create_session_op>(message.op);
   if (invalid || stopping_ || !core_.server().serving || pending_.size() >= max_waiting_) {
     const auto error = invalid ? error_code::bad_arguments : error_code::throttled;
-    asking->handle.send(coordinator::wrote{message.token, core_.applied(), {{error, {}, {}}}});
+    asking->handle.send(
+        role::coordinator::wrote{message.token, core_.applied(), {{error, {}, {}}}});
     return;
   }
   const auto results = results_of(message.op);
@@ -200,20 +201,20 @@ void local_gateway::write(coordinator::write& message) {
   pending_[ticket] = {message.client, message.token, kind::write, results, {}, {}};
 }
 
-void local_gateway::transact(coordinator::transact& message) {
+void local_gateway::transact(role::coordinator::transact& message) {
   auto* asking = find(message.client);
   if (!asking || waits(message)) return;
   if (stopping_ || !core_.server().serving || pending_.size() + turns_.waiting() >= max_waiting_ ||
       !message.decision) {
     const auto error = message.decision ? error_code::throttled : error_code::bad_arguments;
-    message.to.send(coordinator::transacted{message.token, core_.applied(), error, {}});
+    message.to.send(role::coordinator::transacted{message.token, core_.applied(), error, {}});
     return;
   }
   if (asking->is_recipe) return turns_.add(message);
   submit_decision(message, false);
 }
 
-void local_gateway::submit_decision(coordinator::transact& message, bool is_metered) {
+void local_gateway::submit_decision(role::coordinator::transact& message, bool is_metered) {
   auto metered = is_metered ? message.decision : nullptr;
   const auto ticket = core_.write(*core_.find(message.client), message.session, {}, 0,
                                   decide_op{std::move(message.decision)});
@@ -249,7 +250,7 @@ void local_gateway::send_turn() {
   sender_.send(turn);
 }
 
-void local_gateway::guard_mount(coordinator::guard_mount& message) {
+void local_gateway::guard_mount(role::coordinator::guard_mount& message) {
   auto* const owner = find(message.client);
   if (!owner) return;
   owner->is_recipe = true;
@@ -257,14 +258,14 @@ void local_gateway::guard_mount(coordinator::guard_mount& message) {
       role::tree::guard_mount{std::move(message.mount), std::move(message.guard), message.limits});
 }
 
-void local_gateway::read(coordinator::read& message) {
+void local_gateway::read(role::coordinator::read& message) {
   auto* asking = find(message.client);
   if (!asking || waits(message)) return;
   if (stopping_ || !core_.server().serving || pending_.size() >= max_waiting_) {
     read_result refused;
     refused.error = error_code::throttled;
     asking->handle.send(
-        coordinator::read_done{message.token, core_.applied(), std::move(refused)});
+        role::coordinator::read_done{message.token, core_.applied(), std::move(refused)});
     return;
   }
   auto& request = core_.read(*asking, message.session, message.who);

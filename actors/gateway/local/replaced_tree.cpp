@@ -5,8 +5,6 @@
 
 namespace troupe::local {
 
-namespace coordinator = role::coordinator;
-
 /// What was asked for before may never be answered: reads that waited for a write went with the
 /// tree, and the outcomes of writes may be part of it. Some writes are still to be done.
 void local_gateway::begin_anew(zxid seen) {
@@ -28,16 +26,17 @@ void local_gateway::give_up(const pending& request) {
   if (!asking) return;
   constexpr auto unknown = error_code::operation_timeout;
   if (request.kind == kind::open)
-    return tell(*asking, coordinator::opened{request.token, unknown, {}, {}});
+    return tell(*asking, role::coordinator::opened{request.token, unknown, {}, {}});
   if (request.kind == kind::transact)
     return tell(*asking, decided{request.to, {request.token, core_.applied(), unknown, {}}});
   if (request.kind == kind::write) {
     std::vector<write_result> results(request.results, write_result{unknown, {}, {}});
-    return tell(*asking, coordinator::wrote{request.token, core_.applied(), std::move(results)});
+    return tell(*asking,
+                role::coordinator::wrote{request.token, core_.applied(), std::move(results)});
   }
   read_result nothing;
   nothing.error = unknown;
-  tell(*asking, coordinator::read_done{request.token, core_.applied(), std::move(nothing)});
+  tell(*asking, role::coordinator::read_done{request.token, core_.applied(), std::move(nothing)});
 }
 
 }  // namespace troupe::local

@@ -4,6 +4,7 @@
 import re
 import sys
 
+from caf_adapter import check_caf_internals
 from layering import check_layering
 from links import check_links
 from recipe_names import check_recipe_names
@@ -108,6 +109,7 @@ def check_test_folder(file):
 
 FILE_RULES = {
     "layering": check_layering,
+    "caf-adapter": check_caf_internals,
     "length": check_length,
     "width": check_width,
     "tabs": check_tabs,

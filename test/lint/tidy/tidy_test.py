@@ -29,6 +29,9 @@ VIOLATIONS = [
     ("layering", "actors/gateway/sessions/a.cpp", '#include "actors/gateway/rpc/desk.hpp"\n'),
     ("layering", "plugins/lock/a.cpp", '#include "actors/tree/core/tree.hpp"\n'),
     ("layering", "plugins/lock/a.cpp", '#include "plugins/queue/queue.hpp"\n'),
+    ("caf-adapter", "actors/tree/a.cpp", "void run(caf::execution_unit* unit);\n"),
+    ("caf-adapter", "runtime/embed/a.cpp", "set_default_handler(drop);\n"),
+    ("caf-adapter", "runtime/embed/a.cpp", "#if CAF_MAJOR_VERSION == 0\n"),
     ("length", "runtime/base/a.cpp", "\n" * 501),
     ("width", "runtime/base/a.cpp", "x" * 101 + "\n"),
     ("tabs", "runtime/base/a.cpp", "\tint x;\n"),
@@ -60,6 +63,7 @@ VIOLATIONS = [
 ]
 
 CLEAN = [
+    ("runtime/adapter/a.cpp", "#if CAF_MAJOR_VERSION == 0\ncaf::execution_unit* unit;\n"),
     ("runtime/embed/builtins.cpp", '#include "actors/tree/component.hpp"\n'),
     ("actors/builtins.cpp", '#include "actors/tree/component.hpp"\n'),
     ("actors/tree/core/a.cpp", '#include "actors/tree/core/b.hpp"\n#include <troupe/base/zxid.hpp>\n'),

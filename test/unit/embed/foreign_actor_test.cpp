@@ -31,7 +31,7 @@ struct record {
 /// several writes in flight, each followed by a read, and checks that everything comes in order.
 class worker : public caf::event_based_actor {
 public:
-  worker(caf::actor_config& config, coordinator::actor gateway, std::string path, int count,
+  worker(caf::actor_config& config, role::coordinator::actor gateway, std::string path, int count,
          record& notes, std::function<void()> when_done)
       : caf::event_based_actor(config), gateway_(std::move(gateway)), path_(std::move(path)),
         count_(count), notes_(notes), done_(std::move(when_done)) {}
@@ -39,24 +39,24 @@ public:
   caf::behavior make_behavior() override {
     set_down_handler([this](const caf::down_msg&) { end("the coordinator has ended"); });
     monitor(caf::actor_cast<caf::actor>(gateway_.pointer()));
-    gateway_.send(
-        coordinator::attach{coordinator::client{caf::actor_cast<caf::strong_actor_ptr>(this)}});
+    gateway_.send(role::coordinator::attach{
+        role::coordinator::client{caf::actor_cast<caf::strong_actor_ptr>(this)}});
     return {
-        [this](const coordinator::attached& m) {
+        [this](const role::coordinator::attached& m) {
           client_ = m.client;
-          gateway_.send(coordinator::open{client_, 1, 10s});
+          gateway_.send(role::coordinator::open{client_, 1, 10s});
         },
-        [this](const coordinator::opened& m) { opened(m); },
-        [this](const coordinator::wrote& m) { wrote(m); },
-        [this](const coordinator::read_done& m) { read(m); },
-        [this](const coordinator::event& m) { event(m); },
-        [this](const coordinator::session_ended&) {},
+        [this](const role::coordinator::opened& m) { opened(m); },
+        [this](const role::coordinator::wrote& m) { wrote(m); },
+        [this](const role::coordinator::read_done& m) { read(m); },
+        [this](const role::coordinator::event& m) { event(m); },
+        [this](const role::coordinator::session_ended&) {},
     };
   }
   void on_exit() override { gateway_.reset(); }
 
 private:
-  void opened(const coordinator::opened& message) {
+  void opened(const role::coordinator::opened& message) {
     session_ = message.session;
     create_op create;
     create.path = path_;
@@ -66,16 +66,18 @@ private:
   }
   void ask_again() {
     for (int i = 0; i < 10 && next_ < count_; ++i, ++next_) {
-      gateway_.send(coordinator::read{client_, tokens_++, session_, {}, exists_op{path_, true}});
+      gateway_.send(
+          role::coordinator::read{client_, tokens_++, session_, {}, exists_op{path_, true}});
       write(set_data_op{path_, blob{std::to_string(next_)}});
-      gateway_.send(coordinator::read{client_, tokens_++, session_, {}, get_data_op{path_, false}});
+      gateway_.send(
+          role::coordinator::read{client_, tokens_++, session_, {}, get_data_op{path_, false}});
     }
   }
   void write(write_op what) {
-    gateway_.send(coordinator::write{client_, tokens_++, session_, {}, std::move(what)});
+    gateway_.send(role::coordinator::write{client_, tokens_++, session_, {}, std::move(what)});
   }
 
-  void wrote(const coordinator::wrote& message) {
+  void wrote(const role::coordinator::wrote& message) {
     // A refusal need not wait for what was asked before.
     if (message.results.front().error != error_code::ok) {
       end(std::string{to_string(message.results.front().error)});
@@ -83,7 +85,7 @@ private:
     }
     expect("write", message.token);
   }
-  void read(const coordinator::read_done& message) {
+  void read(const role::coordinator::read_done& message) {
     if (message.result.error == error_code::throttled) {
       end("THROTTLEDOP");
       return;
@@ -99,7 +101,7 @@ private:
       ask_again();
     }
   }
-  void event(const coordinator::event& message) {
+  void event(const role::coordinator::event& message) {
     ++events_;
     if (message.path != path_) notes_.out_of_order.push_back("event of " + message.path);
   }
@@ -115,7 +117,7 @@ private:
     done_();
   }
 
-  coordinator::actor gateway_;
+  role::coordinator::actor gateway_;
   const std::string path_;
   const int count_;
   record& notes_;
@@ -187,23 +189,23 @@ TEST_CASE("embed: actors that monitor the coordinator hear of its end on their o
 TEST_CASE("embed: actors that end with requests in flight hold up nobody") {
   // The read waits in the tree for the write before it, and goes with its actor.
   struct leaver : caf::event_based_actor {
-    leaver(caf::actor_config& config, coordinator::actor where)
+    leaver(caf::actor_config& config, role::coordinator::actor where)
         : caf::event_based_actor(config), gateway(std::move(where)) {}
     caf::behavior make_behavior() override {
-      gateway.send(
-          coordinator::attach{coordinator::client{caf::actor_cast<caf::strong_actor_ptr>(this)}});
-      return {[this](const coordinator::attached& m) {
+      gateway.send(role::coordinator::attach{
+          role::coordinator::client{caf::actor_cast<caf::strong_actor_ptr>(this)}});
+      return {[this](const role::coordinator::attached& m) {
         create_op create;
         create.path = "/n-";
         create.acl = {{permission_all, {"world", "anyone"}}};
         create.sequential = true;
-        gateway.send(coordinator::write{m.client, 1, {}, {}, std::move(create)});
-        gateway.send(coordinator::read{m.client, 2, {}, {}, get_data_op{"/", false}});
+        gateway.send(role::coordinator::write{m.client, 1, {}, {}, std::move(create)});
+        gateway.send(role::coordinator::read{m.client, 2, {}, {}, get_data_op{"/", false}});
         quit();
       }};
     }
     void on_exit() override { gateway.reset(); }
-    coordinator::actor gateway;
+    role::coordinator::actor gateway;
   };
   application app;
   const scratch directory;
@@ -233,8 +235,8 @@ TEST_CASE("embed: the reactor runs no actor of the application") {
   // The one who is told of the coordinator's end is not run by the thread that ends it: that thread
   // would do the application's work from then on, and stop in the middle of it.
   struct listener : caf::event_based_actor {
-    listener(caf::actor_config& config, const coordinator::actor& whom, std::thread::id& where,
-             test::signal& heard)
+    listener(caf::actor_config& config, const role::coordinator::actor& whom,
+             std::thread::id& where, test::signal& heard)
         : caf::event_based_actor(config) {
       set_down_handler([this, &where, &heard](const caf::down_msg&) {
         where = std::this_thread::get_id();

@@ -65,40 +65,40 @@ public:
   user(caf::actor_config& config, sdk::reactor_unit& home, sdk::component_context& context,
        script& lines)
       : sdk::pinned_actor(config, home, context.number, context.supervisor), script_(lines) {
-    script_.gateway = context.wire<coordinator::actor>("coordinator");
+    script_.gateway = context.wire<role::coordinator::actor>("coordinator");
   }
 
   caf::behavior make_behavior() override {
-    return handlers<coordinator::client, coordinator::decider, role::component::actor>(
-        [this](const coordinator::transacted& m) {
+    return handlers<role::coordinator::client, role::coordinator::decider, role::component::actor>(
+        [this](const role::coordinator::transacted& m) {
           script_.note("transacted " + std::to_string(m.token) + " " +
                        std::string{to_string(m.error)} + " " + std::string{m.reply.view()});
         },
-        [this](const coordinator::attached& m) {
+        [this](const role::coordinator::attached& m) {
           script_.client = m.client;
           script_.note("attached");
         },
-        [this](const coordinator::opened& m) {
+        [this](const role::coordinator::opened& m) {
           script_.session = m.session;
           script_.note("opened " + std::string{to_string(m.error)});
         },
-        [this](const coordinator::wrote& m) {
+        [this](const role::coordinator::wrote& m) {
           script_.note("wrote " + std::to_string(m.token) + " " +
                        std::string{to_string(m.results.at(0).error)});
         },
-        [this](const coordinator::read_done& m) {
+        [this](const role::coordinator::read_done& m) {
           if (!m.result.names.empty()) script_.lists[m.token] = m.result.names.to_vector();
           script_.note("read " + std::to_string(m.token) + " " +
                        std::string{to_string(m.result.error)} + " " +
                        std::string{m.result.data.view()});
         },
-        [this](const coordinator::event& m) { script_.note("event " + m.path); },
-        [this](const coordinator::session_ended& m) {
+        [this](const role::coordinator::event& m) { script_.note("event " + m.path); },
+        [this](const role::coordinator::session_ended& m) {
           script_.note("ended " + std::string{to_string(m.cause)});
         },
         [this](const role::component::start&) {
-          script_.decider = self<coordinator::decider>();
-          script_.gateway.send(coordinator::attach{self<coordinator::client>()});
+          script_.decider = self<role::coordinator::decider>();
+          script_.gateway.send(role::coordinator::attach{self<role::coordinator::client>()});
           report_ready();
         },
         [this](const role::component::stop&) { finish(); },

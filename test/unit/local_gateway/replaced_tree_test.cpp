@@ -32,21 +32,22 @@ public:
     using tree = handle<role::tree::attach_lane, role::tree::read, role::tree::watchers_gone>;
     using session = handle<role::session::attach_lane, role::session::open, role::session::touch>;
     using broadcast = handle<role::broadcast::attach, role::broadcast::submit>;
-    return handlers<tree, session, broadcast, coordinator::client, role::component::supervisor>(
+    return handlers<tree, session, broadcast, role::coordinator::client,
+                    role::component::supervisor>(
         [](const role::tree::attach_lane&) {}, [this](const role::tree::read& m) { read(m); },
         [](const role::tree::watchers_gone&) {}, [](const role::session::attach_lane&) {},
         [this](const role::session::open& m) { opens_.push_back(m.sessions.at(0).origin); },
         [](const role::session::touch&) {}, [](const role::broadcast::attach&) {},
         [this](const role::broadcast::submit& m) { submitted(m); },
-        [](const coordinator::attached&) {},
-        [this](const coordinator::opened& m) { note("opened", m.token, m.error); },
-        [this](const coordinator::wrote& m) {
+        [](const role::coordinator::attached&) {},
+        [this](const role::coordinator::opened& m) { note("opened", m.token, m.error); },
+        [this](const role::coordinator::wrote& m) {
           for (const auto& one : m.results)
             note("wrote", m.token, one.error);
         },
-        [this](const coordinator::read_done& m) { note("read", m.token, m.result.error); },
-        [this](const coordinator::event& m) { told_.push_back("event " + m.path); },
-        [](const coordinator::session_ended&) {}, [](const role::component::ready&) {},
+        [this](const role::coordinator::read_done& m) { note("read", m.token, m.result.error); },
+        [this](const role::coordinator::event& m) { told_.push_back("event " + m.path); },
+        [](const role::coordinator::session_ended&) {}, [](const role::component::ready&) {},
         [](const role::component::stopped&) {}, [](const role::component::failed&) {},
         [](const role::component::status_report&) {});
   }

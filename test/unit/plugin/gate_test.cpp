@@ -48,7 +48,9 @@ TEST_CASE("the program fits itself", "[plugin]") {
 }
 
 TEST_CASE("the fingerprint is that of this compile", "[plugin]") {
-  CHECK(std::string{sdk::fingerprint.caf} == "0.17.6");
+  CHECK(sdk::fingerprint.caf == std::to_string(CAF_MAJOR_VERSION) + '.' +
+                                    std::to_string(CAF_MINOR_VERSION) + '.' +
+                                    std::to_string(CAF_PATCH_VERSION));
   CHECK(std::string{sdk::fingerprint.standard_library}.starts_with("libstdc++ "));
 #if defined(_GLIBCXX_ASSERTIONS)
   CHECK(std::string{sdk::fingerprint.stdlib_checks} == "_GLIBCXX_ASSERTIONS");

@@ -205,5 +205,19 @@ TEST_CASE_METHOD(shop_fixture, "adapter: on_exit returns before a monitor is not
   CHECK(result_of(exited->get_future()));
 }
 
+TEST_CASE("adapter: timers arrive in the order of their delays", "[adapter]") {
+  troupe::test::caf_world world;
+  const auto arrived = std::make_shared<std::promise<std::string>>();
+  world.system.spawn([arrived](caf::event_based_actor* self) -> caf::behavior {
+    adapter::send_after(*self, std::chrono::hours{1}, receipt{"late"});
+    adapter::send_after(*self, std::chrono::milliseconds{1}, receipt{"early"});
+    return {[arrived, self](const receipt& first) {
+      arrived->set_value(first.item);
+      self->quit();
+    }};
+  });
+  CHECK(result_of(arrived->get_future()) == "early");
+}
+
 }  // namespace
 }  // namespace adapter_test

@@ -7,6 +7,8 @@
 
 #include <troupe/roles/handle.hpp>
 
+#if CAF_MAJOR_VERSION == 0  // adapter_test.cpp has the cases for both versions
+
 namespace envelope_test {
 
 struct note {
@@ -40,3 +42,5 @@ TEST_CASE("envelope: what has one owner is not copied behind its back") {
   CHECK_THROWS_AS(sent.copy_content_to_message(), std::logic_error);
   CHECK_THROWS_AS(sent.copy(0), std::logic_error);
 }
+
+#endif

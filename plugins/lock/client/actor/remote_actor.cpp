@@ -9,12 +9,11 @@
 #include <caf/send.hpp>
 #include <caf/system_messages.hpp>
 #include <kj/debug.h>
+#include <kj/time.h>
 
 #include <troupe/client/recipe.hpp>
 
 namespace troupe::client {
-
-namespace coordinator = role::coordinator;
 
 namespace {
 
@@ -41,19 +40,20 @@ remote_actor::remote_actor(caf::actor_config& config, sdk::reactor_unit& home, s
 caf::behavior remote_actor::make_behavior() {
   tasks_ = std::make_unique<kj::TaskSet>(static_cast<kj::TaskSet::ErrorHandler&>(*this));
   set_down_handler([this](const caf::down_msg& m) { gone(m.source); });
-  return handlers<coordinator::actor, remote::lock_service, remote::call_service,
+  return handlers<role::coordinator::actor, remote::lock_service, remote::call_service,
                   handle<end_remote>>(
-      [this](const coordinator::attach& m) { attach(m); },
-      [this](const coordinator::open& m) { open(m); }, [this](coordinator::write& m) { write(m); },
-      [this](coordinator::read& m) { read(m); },
-      [](const coordinator::transact& m) {
-        m.to.send(
-            coordinator::transacted{m.token,
-                                    {},
-                                    error_code::unimplemented,
-                                    blob{std::string_view{"decisions never leave their process"}}});
+      [this](const role::coordinator::attach& m) { attach(m); },
+      [this](const role::coordinator::open& m) { open(m); },
+      [this](role::coordinator::write& m) { write(m); },
+      [this](role::coordinator::read& m) { read(m); },
+      [](const role::coordinator::transact& m) {
+        m.to.send(role::coordinator::transacted{
+            m.token,
+            {},
+            error_code::unimplemented,
+            blob{std::string_view{"decisions never leave their process"}}});
       },
-      [](const coordinator::guard_mount&) { /* only where the tree is */ },
+      [](const role::coordinator::guard_mount&) { /* only where the tree is */ },
       [this](acquire_locks& m) { acquire(m); }, [this](acquire_permits& m) { acquire(m); },
       [this](const release_locks& m) { release(m); }, [this](proclaim_value& m) { proclaim(m); },
       [this](observe_election& m) { observe(m); }, [this](call_session& m) { call(m); },
@@ -74,11 +74,11 @@ void remote_actor::taskFailed(kj::Exception&& error) {
 
 // -------------------------------------------------------------------- clients
 
-void remote_actor::attach(const coordinator::attach& message) {
+void remote_actor::attach(const role::coordinator::attach& message) {
   const auto number = next_++;
   clients_[number] = message.client;
   watch(message.client);
-  message.client.send(coordinator::attached{number});
+  message.client.send(role::coordinator::attached{number});
 }
 
 /// Once for each actor: CAF keeps every monitor until the actor's end.
@@ -109,7 +109,7 @@ void remote_actor::end() {
 
 // ------------------------------------------------------------------- sessions
 
-void remote_actor::open(const coordinator::open& message) {
+void remote_actor::open(const role::coordinator::open& message) {
   const auto client = clients_.find(message.client);
   if (client == clients_.end()) return;
   const auto number = next_++;
@@ -120,14 +120,14 @@ void remote_actor::open(const coordinator::open& message) {
   listener told;
   told.on_state = [this, number](session_state now) { state_changed(number, now); };
   told.on_event = [to = client->second](const event& one) {
-    to.send(coordinator::event{one.kind, one.path, one.zxid});
+    to.send(role::coordinator::event{one.kind, one.path, one.zxid});
   };
   auto& made = sessions_[number];
   made.of = message.client;
   made.session = std::make_unique<client::session>(around, std::move(how), std::move(told));
   const auto tell = [to = client->second, token = message.token](error_code error, session_id id,
                                                                  milliseconds timeout) {
-    to.send(coordinator::opened{token, error, id, timeout});
+    to.send(role::coordinator::opened{token, error, id, timeout});
   };
   tasks_->add(made.session->when_connected().then(
       [tell, &one = *made.session] { tell(error_code::ok, one.id(), one.timeout()); },
@@ -142,7 +142,7 @@ void remote_actor::state_changed(std::uint64_t number, session_state now) {
   const auto client = clients_.find(found->second.of);
   const auto id = found->second.session->id();
   if (now == session_state::lost && client != clients_.end() && id)
-    client->second.send(coordinator::session_ended{id, close_cause::expired});
+    client->second.send(role::coordinator::session_ended{id, close_cause::expired});
   tasks_->add(kj::evalLater([this, number] { forget(number); }));
 }
 
@@ -163,11 +163,11 @@ remote_actor::open_session* remote_actor::find(client_number of, session_id id) 
   return nullptr;
 }
 
-void remote_actor::write(coordinator::write& message) {
+void remote_actor::write(role::coordinator::write& message) {
   const auto client = clients_.find(message.client);
   if (client == clients_.end()) return;
   const auto tell = [to = client->second, token = message.token](answer&& got) {
-    to.send(coordinator::wrote{token, got.zxid, results_of(got)});
+    to.send(role::coordinator::wrote{token, got.zxid, results_of(got)});
   };
   auto* const by = find(message.client, message.session);
   if (by == nullptr) {
@@ -186,12 +186,12 @@ void remote_actor::write(coordinator::write& message) {
   tasks_->add(by->session->submit(std::move(message.op)).then(kj::cp(tell)));
 }
 
-void remote_actor::read(coordinator::read& message) {
+void remote_actor::read(role::coordinator::read& message) {
   const auto client = clients_.find(message.client);
   if (client == clients_.end()) return;
   const auto tell = [to = client->second, token = message.token](answer&& got) {
     if (!got.ok()) got.read.error = to_error_code(got.why.what);
-    to.send(coordinator::read_done{token, got.zxid, std::move(got.read)});
+    to.send(role::coordinator::read_done{token, got.zxid, std::move(got.read)});
   };
   auto* const by = find(message.client, message.session);
   if (by == nullptr) {

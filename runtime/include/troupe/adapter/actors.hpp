@@ -3,21 +3,26 @@
 /// These parts of CAF's API are the same on both versions, so call them directly:
 /// - requests: `request(...).then(...)`, `make_response_promise`, `delegate`, `caf::result`;
 /// - monitors: `monitor(actor)`, `demonitor`, `set_down_handler`, `link_to`, `set_exit_handler`,
-///   `set_error_handler`, and `attach_functor([](const caf::error&) {...})`;
-/// - timers: `delayed_send(this, delay, tick{})`. It cannot be cancelled on 0.17, so put a
-///   generation number in the message. A pinned actor uses `sdk::ports` instead.
+///   `set_error_handler`, and `attach_functor([](const caf::error&) {...})`.
 ///
 /// CAF 1.1 marks several of them as deprecated. It also calls `on_exit` after it has notified the
-/// monitors, not before; pinned actors keep the order of 0.17.
+/// monitors, not before; pinned actors keep the order of 0.17. Its actors have a base class named
+/// `coordinator`, so inside an actor class write `role::coordinator::` in full.
 #pragma once
 
+#include <chrono>
 #include <cstddef>
 #include <functional>
 #include <string>
 #include <typeinfo>
+#include <utility>
 
+#include <caf/actor_clock.hpp>
 #include <caf/error.hpp>
 #include <caf/fwd.hpp>
+#include <caf/scheduled_actor.hpp>
+
+#include <troupe/adapter/messages.hpp>
 
 namespace troupe::adapter {
 
@@ -36,6 +41,15 @@ struct unmatched_message {
 /// empty error CAF sends nothing, so the fallback can answer through `make_response_promise`.
 void set_fallback(caf::scheduled_actor& self,
                   std::function<caf::error(const unmatched_message&)> fallback);
+
+/// A timer for an actor on CAF's scheduler: sends it the declared struct `message` after `delay`.
+/// The timer keeps the actor alive and cannot be cancelled, so put a generation number in the
+/// message. The simulator does not control CAF's clock; a pinned actor uses `sdk::ports` instead.
+template <class M>
+void send_after(caf::scheduled_actor& self, std::chrono::nanoseconds delay, M&& message) {
+  self.clock().schedule_message(self.clock().now() + delay, caf::strong_actor_ptr{self.ctrl()},
+                                make_element(std::forward<M>(message)));
+}
 
 /// Sets the number of threads of CAF's scheduler.
 void set_scheduler_threads(caf::actor_system_config& config, std::size_t threads);

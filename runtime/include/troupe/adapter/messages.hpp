@@ -1,7 +1,7 @@
 /// Declares structs as CAF messages and enums as error codes, on CAF 0.17 and 1.1 alike.
 ///
 /// A declared type works with CAF's own API: as the argument of a handler, and in `send`,
-/// `request(...).then(...)`, `delayed_send` and `response_promise::deliver`. It needs no `inspect`
+/// `request(...).then(...)` and `response_promise::deliver`. It needs no `inspect`
 /// and no type id, and an application registers nothing. It never leaves the process.
 ///
 /// CAF 1.1 refuses to compile a message of an undeclared type, even `std::vector<int>` or

@@ -3,8 +3,7 @@
 
 #include <version>
 
-#include <caf/config.hpp>
-
+#include <troupe/adapter/version.hpp>
 #include <troupe/sdk/plugin.h>
 #include <troupe/sdk_abi.hpp>
 
@@ -77,15 +76,7 @@ namespace troupe::sdk {
 // of another library that happens to define the same symbol first.
 
 /// Version of CAF's headers, such as "0.17.6".
-constexpr char caf_version_text[] = {
-    '0' + CAF_MAJOR_VERSION,
-    '.',
-    '0' + CAF_MINOR_VERSION / 10,
-    '0' + CAF_MINOR_VERSION % 10,
-    '.',
-    '0' + (CAF_PATCH_VERSION < 10 ? CAF_PATCH_VERSION : CAF_PATCH_VERSION / 10),
-    CAF_PATCH_VERSION < 10 ? '\0' : '0' + CAF_PATCH_VERSION % 10,
-    '\0'};
+constexpr char caf_version_text[] = TROUPE_CAF_VERSION_TEXT;
 
 /// What the program and a plugin compare.
 constexpr troupe_plugin_fingerprint fingerprint{

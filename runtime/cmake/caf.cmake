@@ -1,0 +1,19 @@
+# Finds a CAF that runtime/adapter supports: 0.17.6 or 1.1, as a shared library.
+
+find_package(CAF REQUIRED)
+if(NOT CAF_VERSION MATCHES "^(0\\.17\\.6|1\\.1\\.[0-9]+)$")
+  message(FATAL_ERROR "Troupe supports CAF 0.17.6 and 1.1, but CMake found ${CAF_VERSION}. "
+                      "Configure a new build directory with -DCAF_ROOT=PREFIX, where PREFIX "
+                      "holds a supported version.")
+endif()
+
+get_target_property(_caf_type CAF::core TYPE)
+if(_caf_type STREQUAL "STATIC_LIBRARY")
+  message(FATAL_ERROR "CAF ${CAF_VERSION} in ${CAF_DIR} is a static library, but Troupe and its "
+                      "plugins must share one copy. Build CAF with -DBUILD_SHARED_LIBS=ON.")
+endif()
+
+if(CAF_VERSION VERSION_GREATER_EQUAL 1)
+  # CAF 1.1 deprecates the requests and monitors that both versions have.
+  add_compile_options(-Wno-deprecated-declarations)
+endif()
