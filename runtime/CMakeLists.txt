@@ -82,6 +82,9 @@ add_library(troupe_commands SHARED ${sources})
 troupe_public_library(troupe_commands commands)
 add_dependencies(troupe_commands troupe_sdk_abi)
 target_include_directories(troupe_commands PRIVATE "${PROJECT_SOURCE_DIR}")
+# It does not link CAF, but the plugins' fingerprint reads CAF's version.
+target_include_directories(troupe_commands SYSTEM
+                           PRIVATE "$<TARGET_PROPERTY:CAF::core,INTERFACE_INCLUDE_DIRECTORIES>")
 target_link_libraries(troupe_commands PUBLIC troupe_client PRIVATE nlohmann_json::nlohmann_json)
 
 # libtroupe-testing.so: the simulator.

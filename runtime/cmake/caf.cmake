@@ -1,7 +1,7 @@
-# Finds a CAF that runtime/adapter supports: 0.17.6 or 1.1, as a shared library.
+# Finds a CAF that runtime/adapter supports: 0.17 or 1.1, as a shared library.
 
 find_package(CAF REQUIRED)
-if(NOT CAF_VERSION MATCHES "^(0\\.17\\.6|1\\.1\\.[0-9]+)$")
+if(NOT CAF_VERSION MATCHES "^(0\\.17\\.[6-9]|1\\.1\\.[0-9]+)$")
   message(FATAL_ERROR "Troupe supports CAF 0.17.6 and 1.1, but CMake found ${CAF_VERSION}. "
                       "Configure a new build directory with -DCAF_ROOT=PREFIX, where PREFIX "
                       "holds a supported version.")

@@ -7,7 +7,8 @@ add_test(NAME tidy_finds_violations COMMAND "${Python3_EXECUTABLE}" -B "${tidy}/
 add_test(NAME unity_groups COMMAND "${Python3_EXECUTABLE}" -B "${tidy}/unity_groups_test.py")
 add_test(NAME build_scripts COMMAND "${Python3_EXECUTABLE}" -B "${tidy}/build_scripts_test.py")
 add_test(NAME find_caf COMMAND "${Python3_EXECUTABLE}" -B "${tidy}/find_caf_test.py")
-set_tests_properties(tidy tidy_finds_violations unity_groups build_scripts PROPERTIES LABELS tidy)
+set_tests_properties(tidy tidy_finds_violations unity_groups build_scripts find_caf
+                     PROPERTIES LABELS tidy)
 
 troupe_process_test(lint:finds_violations lint_test.py 300)
 troupe_process_test(lint:skips test_skips.py 60)

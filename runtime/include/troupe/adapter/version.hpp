@@ -3,12 +3,12 @@
 
 #include <caf/config.hpp>
 
-/// The version as a string literal. CAF 0.17 defines only a number.
-#if CAF_MAJOR_VERSION == 0
-static_assert(CAF_VERSION == 1706, "Troupe supports CAF 0.17.6 and 1.1");
-#define TROUPE_CAF_VERSION_TEXT "0.17.6"
-#else
-static_assert(CAF_MAJOR_VERSION == 1 && CAF_MINOR_VERSION == 1,
-              "Troupe supports CAF 0.17.6 and 1.1");
+/// Initialises an array of char with the version, such as "0.17.6". CAF 0.17 defines only a number.
+#if CAF_MAJOR_VERSION == 0 && CAF_MINOR_VERSION == 17
+#define TROUPE_CAF_VERSION_TEXT                                                                    \
+  { '0', '.', '1', '7', '.', '0' + CAF_PATCH_VERSION, '\0' }
+#elif CAF_MAJOR_VERSION == 1 && CAF_MINOR_VERSION == 1
 #define TROUPE_CAF_VERSION_TEXT CAF_VERSION_STR
+#else
+#error "Troupe supports CAF 0.17 and 1.1"
 #endif
