@@ -13,4 +13,4 @@ troupe_add_plugin(
   TESTS test/barrier_test.cpp)
 
 add_executable(meet client/meet.cpp)
-target_link_libraries(meet PRIVATE plugin_barrier_code)
+target_link_libraries(meet PRIVATE plugin_barrier_structs)

@@ -16,8 +16,9 @@ install(TARGETS troupe_recipes EXPORT TroupeTargets)
 # Installs TARGET, the request structs of the shipped plugin NAME, as Troupe::NAME_structs.
 function(_troupe_install_structs target name)
   add_library(Troupe::${name}_structs ALIAS ${target})
-  set_target_properties(${target} PROPERTIES EXPORT_NAME ${name}_structs EXCLUDE_FROM_ALL OFF
+  set_target_properties(${target} PROPERTIES EXPORT_NAME ${name}_structs
                                              OUTPUT_NAME troupe-${name}-structs)
+  set_property(TARGET ${target} PROPERTY EXCLUDE_FROM_ALL)
   target_link_libraries(troupe_recipes INTERFACE ${target})
   add_dependencies(installed_files ${target})
   install(TARGETS ${target} EXPORT TroupeTargets

@@ -27,6 +27,29 @@ troupe_do_not_optimise(native_client)
 troupe_process_test(clients:native native/test_native.py 180
                     ENVIRONMENT "NATIVE_CLIENT_PROGRAM=$<TARGET_FILE:native_client>")
 
+# The request structs: the generator on a schema with every shape, and the shipped ones on a server.
+troupe_add_structs(odd_structs NAME odd MOUNT /odd SCHEMAS native/structs/odd.capnp)
+add_library(odd_schema STATIC)
+troupe_add_schemas(odd_schema native/structs/odd.capnp)
+target_include_directories(odd_schema SYSTEM PUBLIC "${TROUPE_GENERATED_SCHEMA_DIR}")
+target_link_libraries(odd_schema PUBLIC Troupe::client)
+troupe_do_not_optimise(odd_structs odd_schema)
+troupe_small_test_program(structs_tests structs native/structs/codec_test.cpp)
+target_link_libraries(structs_tests PRIVATE odd_structs odd_schema)
+if(TARGET plugin_scheduler)
+  add_executable(structs_client native/structs/client_cases.cpp)
+  target_link_libraries(structs_client PRIVATE Troupe::recipes Catch2::Catch2WithMain)
+  troupe_do_not_optimise(structs_client)
+  troupe_process_test(clients:structs native/test_structs.py 120
+                      ARGUMENTS -k all_recipes
+                      ENVIRONMENT "STRUCTS_CLIENT_PROGRAM=$<TARGET_FILE:structs_client>")
+  if(NOT TROUPE_SANITIZE) # A sanitized package does not link into a plain program.
+    troupe_process_test(install:cpp_client native/test_structs.py 300
+                        ARGUMENTS -k installed_package
+                        ENVIRONMENT "TROUPE_BUILD=${CMAKE_BINARY_DIR}")
+  endif()
+endif()
+
 if(TARGET plugin_scheduler)
   troupe_process_test(clients:python_client python/test_python_client.py 120)
   troupe_process_test(clients:python_failover python/test_python_failover.py 180 SERIAL)

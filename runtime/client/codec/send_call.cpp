@@ -17,6 +17,9 @@ using client::codec::blob_from;
 
 constexpr std::uint16_t invoke_ordinal = 1;  ///< Of `DetachedCalls.invoke`.
 
+/// This process has encoded the message, so reading it needs no limit.
+constexpr capnp::ReaderOptions own_message{.traversalLimitInWords = UINT64_MAX};
+
 kj::Promise<blob> invoke_detached(const std::shared_ptr<client::codec::recipe_calls>& calls,
                                   const encoded_call& call) {
   using invoke_params = api::DetachedCalls::InvokeParams;
@@ -27,7 +30,7 @@ kj::Promise<blob> invoke_detached(const std::shared_ptr<client::codec::recipe_ca
                                             .is_wrapper = true};
   const auto words = aligned_copy(call.params);
   const auto write_params = [&](capnp::AnyPointer::Builder into) {
-    capnp::FlatArrayMessageReader params{words, {.traversalLimitInWords = 2 * words.size()}};
+    capnp::FlatArrayMessageReader params{words, own_message};
     auto wrapper = into.initAs<invoke_params>();
     wrapper.setInterfaceId(call.method->interface_id);
     wrapper.setMethod(call.method->ordinal);
@@ -56,7 +59,7 @@ call_error call_error_from(const kj::Exception& exception, const std::string& mo
 blob params_for_attempt(const encoded_call& call, std::uint64_t request_id, milliseconds wait) {
   if (!call.method->options_pointer) return call.params;
   const auto words = aligned_copy(call.params);
-  capnp::FlatArrayMessageReader params{words, {.traversalLimitInWords = 2 * words.size()}};
+  capnp::FlatArrayMessageReader params{words, own_message};
   capnp::MallocMessageBuilder message{static_cast<unsigned>(words.size())};
   auto root = message.getRoot<capnp::AnyPointer>();
   root.set(params.getRoot<capnp::AnyPointer>());
