@@ -43,9 +43,10 @@ class Structs(unittest.TestCase):
         work = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
         (work / "CMakeLists.txt").write_text(first_block("cmake"))
         (work / "hello.cpp").write_text(first_block("cpp").replace("127.0.0.1:2190", self.address))
-        self.output_of("cmake", "--install", os.environ["TROUPE_BUILD"], "--prefix", work / "prefix")
+        prefix = work / "prefix"
+        self.output_of("cmake", "--install", os.environ["TROUPE_BUILD"], "--prefix", prefix)
         self.output_of("cmake", "-G", "Ninja", "-S", work, "-B", work / "build",
-                       f"-DCMAKE_PREFIX_PATH={work / 'prefix'}", "-DCMAKE_DISABLE_FIND_PACKAGE_CAF=ON")
+                       f"-DCMAKE_PREFIX_PATH={prefix}", "-DCMAKE_DISABLE_FIND_PACKAGE_CAF=ON")
         self.output_of("cmake", "--build", work / "build")
         self.assertEqual(self.output_of(work / "build/hello"), first_block("text"))
         self.assertNotIn("libcaf", self.output_of("ldd", work / "build/hello"))

@@ -17,7 +17,7 @@
 #include <troupe/recipes/topic.hpp>
 #include <troupe/recipes/trigger.hpp>
 
-#if defined(KJ_NORETURN) || defined(CAPNP_VERSION) || defined(CAF_VERSION)
+#if defined(KJ_NORETURN) || defined(CAPNP_VERSION) || defined(CAF_CRITICAL)
 #error "the headers of the request structs must not include KJ, Cap'n Proto or CAF"
 #endif
 
