@@ -9,7 +9,7 @@
 #include <caf/send.hpp>
 #include <caf/system_messages.hpp>
 #include <kj/debug.h>
-#include <kj/time.h>
+#include <kj/timer.h>
 
 #include <troupe/client/recipe.hpp>
 
