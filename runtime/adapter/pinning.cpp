@@ -41,6 +41,12 @@ pinned_base::resume_result pinned_base::resume(run_context* /*caller*/, std::siz
   return caf::event_based_actor::resume(context(), max_messages);
 }
 
+// The linking actor adds its half of the link only if this returns true.
+bool pinned_base::add_backlink(caf::abstract_actor* other) {
+  caf::event_based_actor::add_backlink(other);
+  return false;
+}
+
 #if CAF_MAJOR_VERSION == 0
 
 void pinned_base::enqueue(caf::mailbox_element_ptr message, run_context* /*sender*/) {

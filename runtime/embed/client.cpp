@@ -40,6 +40,13 @@ answer<zxid> state_of(const std::string& what, const std::string& path, answer<R
   return seen;
 }
 
+/// The problem of a request struct that the client did not send, or that got no answer.
+troupe::client::problem unanswered_problem(const error& why) {
+  using troupe::client::fault;
+  return {.what = engine::is_current_thread() ? fault::bad_arguments : fault::session_lost,
+          .text = why.message};
+}
+
 }  // namespace
 
 answer<client> client::open(const deployment& where, client_settings how) {
@@ -47,11 +54,14 @@ answer<client> client::open(const deployment& where, client_settings how) {
     return error{std::nullopt, engine::would_wait};
   }
   const auto gateway = where.engine_->coordinator(how.coordinator);
-  auto recipes = std::make_shared<recipe_caller>(where.engine_, how.who);
+  const actor_api::local_transport::options options{where.engine_, gateway, how.who,
+                                                    how.session_timeout, false};
+  auto recipes = std::make_shared<recipe_caller>(where.engine_);
   auto core = std::make_shared<client_core>(std::move(how));
-  const bool spawned = gateway && where.engine_->spawn([&](sdk::reactor_unit& unit) {
-    return sdk::spawn_pinned<client_actor>(unit, gateway, core);
-  });
+  const auto spawn = [&](sdk::reactor_unit& unit, sdk::ports& ports) {
+    return sdk::spawn_pinned<client_actor>(unit, ports, options, core);
+  };
+  const bool spawned = gateway && where.engine_->spawn(spawn);
   if (!spawned) return error{std::nullopt, "no session was opened: the deployment has ended"};
   if (auto why = core->wait_open()) {
     core->leave();
@@ -135,18 +145,36 @@ answer<zxid> client::remove_watches(std::string path, watch_selector which) {
 }
 
 answer<role::coordinator::wrote> client::write(write_op what) {
-  return core_->write(std::move(what));
+  auto reply = core_->submit({std::move(what)});
+  if (!reply) return reply.error();
+  return role::coordinator::wrote{0, reply->zxid, std::move(reply->writes)};
 }
 
 answer<role::coordinator::read_done> client::read(read_op what) {
-  return core_->read(std::move(what));
+  auto reply = core_->submit({std::move(what)});
+  if (!reply) return reply.error();
+  return role::coordinator::read_done{0, reply->zxid, std::move(reply->read)};
+}
+
+troupe::client::answer client::send(tree_call request) {
+  auto reply = core_->submit(std::move(request));
+  if (reply) return *std::move(reply);
+  troupe::client::answer failed;
+  failed.why = unanswered_problem(reply.error());
+  return failed;
+}
+
+call_result<blob> client::send(encoded_call request) {
+  auto reply = core_->call(core_->next_id(), std::move(request));
+  if (!reply) return to_call_error(unanswered_problem(reply.error()));
+  return *std::move(reply);
 }
 
 answer<std::string> client::call(const std::string& component, const std::string& method,
                                  std::string_view json) {
   if (engine::is_current_thread()) return error{std::nullopt, engine::would_wait};
   if (auto why = core_->ended()) return *std::move(why);
-  return recipes_->call(session(), component, method, json);
+  return recipes_->call(*core_, component, method, json);
 }
 
 answer<zxid> client::close() {

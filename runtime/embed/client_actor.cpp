@@ -6,30 +6,34 @@
 
 namespace troupe::embed {
 
-client_actor::client_actor(caf::actor_config& config, sdk::reactor_unit& home,
-                           role::coordinator::actor gateway, std::shared_ptr<client_core> core)
-    : sdk::pinned_actor(config, home, 0, {}), gateway_(std::move(gateway)), core_(std::move(core)) {
-}
+client_actor::client_actor(caf::actor_config& config, sdk::reactor_unit& home, sdk::ports& ports,
+                           actor_api::local_transport::options options,
+                           std::shared_ptr<client_core> core)
+    : sdk::pinned_actor(config, home, 0, {}), ports_(ports), options_(std::move(options)),
+      core_(std::move(core)) {}
 
 caf::behavior client_actor::make_behavior() {
-  set_down_handler([this](const caf::down_msg&) { quit(); });
-  monitor(caf::actor_cast<caf::actor>(gateway_.pointer()));
-  gateway_.send(role::coordinator::attach{self<role::coordinator::client>()});
-  return handlers<role::coordinator::client>(
-      [this](role::coordinator::wrote& m) { core_->take(m); },
-      [this](role::coordinator::read_done& m) { core_->take(m); },
-      [this](const role::coordinator::event& m) { core_->take(m); },
-      [this](const role::coordinator::attached& m) {
-        core_->attached(gateway_, m.client, caf::actor_cast<caf::strong_actor_ptr>(this));
+  set_down_handler([this](const caf::down_msg& down) {
+    if (down.source == options_.gateway.pointer()->address()) return quit();
+    transport_->on_down(down.source);
+  });
+  core_->attached(caf::actor_cast<caf::strong_actor_ptr>(this));
+  transport_ = std::make_unique<actor_api::local_transport>(*this, ports_, options_, *core_);
+  return transport_->start().or_else(caf::message_handler{
+      [this](thread_request<tree_call>& request) {
+        transport_->submit(request.id, std::move(request.call));
       },
-      [this](const role::coordinator::opened& m) { core_->take(m); },
-      [this](const role::coordinator::session_ended& m) { core_->take(m); });
+      [this](thread_request<encoded_call>& request) {
+        transport_->call(request.id, std::move(request.call));
+      },
+  });
 }
 
 void client_actor::on_exit() {
+  transport_.reset();
   core_->lose("the coordinator has ended");
   core_.reset();
-  gateway_.reset();
+  options_ = {};
 }
 
 }  // namespace troupe::embed

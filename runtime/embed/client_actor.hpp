@@ -3,27 +3,29 @@
 
 #include <memory>
 
-#include <troupe/roles/coordinator.hpp>
 #include <troupe/sdk/actor.hpp>
 
 #include "runtime/embed/client_core.hpp"
+#include "runtime/embed/session/local_transport.hpp"
 
 namespace troupe::embed {
 
-/// Hands what the coordinator tells to those who wait for it. Lives on the reactor, so that no
+/// Runs the transport for the threads that wait in `client_core`. Lives on the reactor, so that no
 /// thread of the application's scheduler is needed, which the waiting ones may all occupy.
 class client_actor final : public sdk::pinned_actor {
 public:
-  client_actor(caf::actor_config& config, sdk::reactor_unit& home, role::coordinator::actor gateway,
-               std::shared_ptr<client_core> core);
+  client_actor(caf::actor_config& config, sdk::reactor_unit& home, sdk::ports& ports,
+               actor_api::local_transport::options options, std::shared_ptr<client_core> core);
 
   caf::behavior make_behavior() override;
   void on_exit() override;
   const char* name() const override { return "troupe.client"; }
 
 private:
-  role::coordinator::actor gateway_;
+  sdk::ports& ports_;
+  actor_api::local_transport::options options_;
   std::shared_ptr<client_core> core_;
+  std::unique_ptr<actor_api::transport> transport_;
 };
 
 }  // namespace troupe::embed

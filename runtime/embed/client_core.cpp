@@ -8,12 +8,11 @@
 
 namespace troupe::embed {
 
-namespace coordinator = role::coordinator;
-
 // ------------------------------------------------ for the application's threads
 
-template <class Answer, class Request, class Op>
-answer<Answer> client_core::ask(waiting<Answer>& table, Op what) {
+template <class Answer, class Call>
+answer<Answer> client_core::ask(waiting<Answer>& table, std::optional<std::uint64_t> id,
+                                Call request) {
   if (engine::is_current_thread()) {
     return error{std::nullopt, engine::would_wait};
   }
@@ -22,19 +21,19 @@ answer<Answer> client_core::ask(waiting<Answer>& table, Op what) {
     // Sent under the lock, so that the order of calls is the order in which they arrive.
     const std::lock_guard guard{mutex_};
     if (over_) return *over_;
-    const auto token = next_token_++;
-    future = table[token].get_future();
-    gateway_.send(Request{client_, token, session_.session, how_.who, std::move(what)});
+    if (!id) id = next_id();
+    future = table[*id].get_future();
+    handle<thread_request<Call>>{actor_}.send(thread_request<Call>{*id, std::move(request)});
   }
   return future.get();
 }
 
-answer<coordinator::wrote> client_core::write(write_op what) {
-  return ask<coordinator::wrote, coordinator::write>(writes_, std::move(what));
+answer<troupe::client::answer> client_core::submit(tree_call call) {
+  return ask(tree_requests_, std::nullopt, std::move(call));
 }
 
-answer<coordinator::read_done> client_core::read(read_op what) {
-  return ask<coordinator::read_done, coordinator::read>(reads_, std::move(what));
+answer<call_result<blob>> client_core::call(std::uint64_t id, encoded_call request) {
+  return ask(recipe_calls_, id, std::move(request));
 }
 
 std::optional<error> client_core::wait_open() { return open_.get_future().get(); }
@@ -55,57 +54,52 @@ void client_core::leave() {
 
 // -------------------------------------------------------- for the client's actor
 
-void client_core::attached(const coordinator::actor& gateway, std::uint64_t client,
-                           caf::strong_actor_ptr actor) {
+void client_core::attached(caf::strong_actor_ptr actor) {
   const std::lock_guard guard{mutex_};
-  gateway_ = gateway;
-  client_ = client;
   actor_ = std::move(actor);
-  gateway_.send(coordinator::open{client_, 0, how_.session_timeout});
 }
 
-void client_core::take(const coordinator::opened& message) {
+void client_core::on_opened(session_id id, milliseconds timeout) {
   const std::lock_guard guard{mutex_};
-  if (open_told_) return;
-  open_told_ = true;
-  session_ = message;
-  if (message.error == error_code::ok) {
-    open_.set_value(std::nullopt);
-  } else {
-    const auto name = std::string{to_string(message.error)};
-    over_ = error{message.error, "no session was opened: " + name};
-    open_.set_value(over_);
-  }
+  if (std::exchange(open_told_, true)) return;
+  session_ = id;
+  timeout_ = timeout;
+  open_.set_value(std::nullopt);
 }
 
 template <class Answer>
-void client_core::answer_one(waiting<Answer>& table, Answer& message) {
+void client_core::answer_one(waiting<Answer>& table, std::uint64_t id, Answer&& reply) {
   const std::lock_guard guard{mutex_};
-  const auto found = table.find(message.token);
+  const auto found = table.find(id);
   if (found == table.end()) return;
-  found->second.set_value(std::move(message));
+  found->second.set_value(std::forward<Answer>(reply));
   table.erase(found);
 }
 
-void client_core::take(coordinator::wrote& message) { answer_one(writes_, message); }
+void client_core::on_tree_answer(std::uint64_t id, troupe::client::answer&& reply) {
+  answer_one(tree_requests_, id, std::move(reply));
+}
 
-void client_core::take(coordinator::read_done& message) { answer_one(reads_, message); }
+void client_core::on_call_answer(std::uint64_t id, call_result<blob>&& reply) {
+  answer_one(recipe_calls_, id, std::move(reply));
+}
 
-void client_core::take(const coordinator::event& message) {
+void client_core::on_event(const troupe::client::event& fired) {
   if (!how_.on_event) return;
+  const event message{fired.kind, fired.path, fired.zxid};
   if (notifier_.push([self = shared_from_this(), message] { self->how_.on_event(message); }))
     return;
   const std::lock_guard guard{mutex_};
   end({std::nullopt, "too many events wait for on_event, which is slower than they come"});
 }
 
-void client_core::take(const coordinator::session_ended& message) {
+void client_core::on_lost(const call_error& reason) {
   const std::lock_guard guard{mutex_};
+  const error why{troupe::client::to_error_code(reason.kind), reason.message};
   // What was asked before is answered before the coordinator ends.
-  end({error_code::session_expired,
-       message.cause == close_cause::client
-           ? "the session is closed"
-           : "the session has ended: " + std::string{to_string(message.cause)}});
+  if (std::exchange(open_told_, true)) return end(why);
+  over_ = why;
+  open_.set_value(over_);
 }
 
 void client_core::end(error why) {
@@ -128,11 +122,10 @@ void client_core::fail_all(waiting<Answer>& table) {
 void client_core::lose(const std::string& reason) {
   const std::lock_guard guard{mutex_};
   end({std::nullopt, reason});
-  gateway_.reset();
   actor_ = nullptr;
   if (!std::exchange(open_told_, true)) open_.set_value(over_);
-  fail_all(writes_);
-  fail_all(reads_);
+  fail_all(tree_requests_);
+  fail_all(recipe_calls_);
 }
 
 }  // namespace troupe::embed

@@ -131,7 +131,8 @@ void engine::list_components(const compose::plan& running) {
   for (const auto& one : running.components) {
     if (is_coordinator(one)) coordinator_names_.push_back(one.name);
     if (one.type->gives.name != role::recipe::name) continue;
-    recipes_.emplace_back(one.name, one.wires.contains("host") ? one.wires.at("host") : "");
+    recipes_.push_back({one.name, one.options.has("mount") ? one.options.text("mount") : "",
+                        one.wires.contains("host") ? one.wires.at("host") : ""});
   }
   ++plan_version_;
 }
@@ -305,17 +306,32 @@ role::coordinator::actor engine::coordinator(const std::string& name) {
 }
 
 result<role::recipe::local_host> engine::host_of(const std::string& component) {
-  std::string host_name, known;
+  std::string known;
   const std::lock_guard guard{mutex_};
-  for (const auto& [name, host] : recipes_) {
-    known += (known.empty() ? "" : ", ") + name;
-    if (name == component) host_name = host;
+  for (const auto& recipe : recipes_) {
+    if (recipe.name == component) return running_host(recipe);
+    known += (known.empty() ? "" : ", ") + recipe.name;
   }
-  if (host_name.empty())
-    return failure{plan_.source + " has no recipe of that name" +
-                   (known.empty() ? "" : "; it has " + known)};
-  const auto found = recipe_hosts_.find(host_name);
-  if (found == recipe_hosts_.end()) return failure{"its host is no running gateway.rpc"};
+  return failure{plan_.source + " has no recipe of that name" +
+                 (known.empty() ? "" : "; it has " + known)};
+}
+
+result<role::recipe::local_host> engine::host_at(const std::string& mount) {
+  std::string known;
+  const std::lock_guard guard{mutex_};
+  for (const auto& recipe : recipes_) {
+    if (recipe.mount == mount) return running_host(recipe);
+    known += (known.empty() ? "" : ", ") + recipe.mount;
+  }
+  return failure{plan_.source + " mounts no recipe at " + mount +
+                 "; add the recipe, or set the request's `mount`" +
+                 (known.empty() ? "" : " to one of " + known)};
+}
+
+result<role::recipe::local_host> engine::running_host(const hosted_recipe& recipe) const {
+  const auto found = recipe_hosts_.find(recipe.host);
+  if (found == recipe_hosts_.end())
+    return failure{"the host of recipe " + recipe.name + " is no running gateway.rpc"};
   return found->second;
 }
 
@@ -345,7 +361,8 @@ std::future<reload_report> engine::reload(const std::optional<yaml>& edited, boo
   return result;
 }
 
-bool engine::spawn(const std::function<caf::strong_actor_ptr(sdk::reactor_unit&)>& make) {
+bool engine::spawn(
+    const std::function<caf::strong_actor_ptr(sdk::reactor_unit&, sdk::ports&)>& make) {
   made_future_.wait();
   const std::lock_guard guard{mutex_};
   if (!host_) return false;
@@ -353,7 +370,7 @@ bool engine::spawn(const std::function<caf::strong_actor_ptr(sdk::reactor_unit&)
     std::erase_if(guests_, [](const auto& one) { return one.lock() == nullptr; });
     guests_limit_ = std::max<std::size_t>(64, guests_.size() * 2);
   }
-  const auto guest = make(host_->loop().unit());
+  const auto guest = make(host_->loop().unit(), host_->loop().ports());
   guests_.emplace_back(guest.get());
   return true;
 }

@@ -57,6 +57,10 @@ public:
   role::coordinator::actor coordinator(const std::string& name);
   /// Returns the host of the recipe `component`, or why there is none.
   result<role::recipe::local_host> host_of(const std::string& component);
+  /// Returns the host of the recipe at `mount`, or why there is none.
+  result<role::recipe::local_host> host_at(const std::string& mount);
+  /// Whether every component has started, so that the recipes are mounted.
+  [[nodiscard]] bool is_ready() const noexcept { return ready_told_; }
   std::future<std::vector<component_status>> status();
   /// Changes with every reload.
   [[nodiscard]] std::uint64_t plan_version() const noexcept { return plan_version_; }
@@ -65,9 +69,14 @@ public:
 
   /// Makes an actor on the first reactor by `make`; it is ended before the reactor is. False if the
   /// deployment has ended.
-  bool spawn(const std::function<caf::strong_actor_ptr(sdk::reactor_unit&)>& make);
+  bool spawn(const std::function<caf::strong_actor_ptr(sdk::reactor_unit&, sdk::ports&)>& make);
 
 private:
+  struct hosted_recipe {
+    std::string name, mount;
+    std::string host;  ///< The name of the component that hosts it.
+  };
+
   void work();
   outcome run();
   compose::observer observer();
@@ -79,6 +88,8 @@ private:
   void publish(const outcome& how);
   void system_ends();
   [[nodiscard]] std::string coordinator_named(const std::string& name) const;
+  /// Needs the mutex.
+  [[nodiscard]] result<role::recipe::local_host> running_host(const hosted_recipe& recipe) const;
   [[nodiscard]] bool on_own_thread() const noexcept;
 
   caf::actor_system& system_;
@@ -101,12 +112,13 @@ private:
   // On the thread only.
   std::size_t made_count_ = 0;
   bool made_told_ = false;
-  bool ready_told_ = false;
   bool published_ = false;
+
+  std::atomic<bool> ready_told_ = false;
 
   mutable std::mutex mutex_;
   std::vector<std::string> coordinator_names_;  ///< Of the running plan, as is `recipes_`.
-  std::vector<std::pair<std::string, std::string>> recipes_;  ///< Each with its host's name.
+  std::vector<hosted_recipe> recipes_;
   std::atomic<std::uint64_t> plan_version_ = 0;
   host* host_ = nullptr;
   bool stop_wanted_ = false;

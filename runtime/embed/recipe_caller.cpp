@@ -8,6 +8,7 @@
 
 #include <troupe/sdk/actor.hpp>
 
+#include "runtime/embed/client_core.hpp"
 #include "runtime/embed/engine.hpp"
 
 namespace troupe::embed {
@@ -56,7 +57,7 @@ answer<Reply> ask_host(engine& deployment, const role::recipe::local_host& host,
                        typename host_request_actor<Reply>::sender send_request) {
   std::promise<std::optional<Reply>> waiting;
   auto future = waiting.get_future();
-  const bool spawned = deployment.spawn([&](sdk::reactor_unit& unit) {
+  const bool spawned = deployment.spawn([&](sdk::reactor_unit& unit, sdk::ports&) {
     return sdk::spawn_pinned<host_request_actor<Reply>>(unit, host, std::move(send_request),
                                                         std::move(waiting));
   });
@@ -69,9 +70,14 @@ error error_of(const sdk::json_error& why) {
   return {error_code::bad_arguments, why.message, {}, why.code};
 }
 
+error error_of(const call_error& why) {
+  if (why.is(troupe::client::fault::connection_lost)) return {std::nullopt, why.message};
+  return {troupe::client::to_error_code(why.kind), why.message};
+}
+
 }  // namespace
 
-answer<std::string> recipe_caller::call(session_id session, const std::string& component,
+answer<std::string> recipe_caller::call(client_core& session, const std::string& component,
                                         const std::string& method, std::string_view json) {
   auto results = invoke(session, component, method, json);
   if (results) return results;
@@ -80,7 +86,7 @@ answer<std::string> recipe_caller::call(session_id session, const std::string& c
   return why;
 }
 
-answer<std::string> recipe_caller::invoke(session_id session, const std::string& component,
+answer<std::string> recipe_caller::invoke(client_core& session, const std::string& component,
                                           const std::string& method, std::string_view json) {
   const auto deployment = engine_.lock();
   if (!deployment) return error{std::nullopt, "the deployment has ended"};
@@ -91,23 +97,16 @@ answer<std::string> recipe_caller::invoke(session_id session, const std::string&
   const auto found = recipe->schema.find(method);
   if (!found) return error_of(found.error());
 
-  role::recipe::call made;
-  made.interface_id = (*found)->interface_id;
-  made.method = (*found)->ordinal;
-  made.session = session;
-  made.who = caller_;
-  made.request_id = next_request_id_++;
-  const auto params = recipe->schema.encode(**found, json, made.request_id);
+  const auto id = session.next_id();
+  const auto params = recipe->schema.encode(**found, json, id);
   if (!params) return error_of(params.error());
-  made.params = params->message;
-
-  const auto reply = ask_host<role::recipe::answered>(*deployment, *host, [&](const auto& from) {
-    made.from = from;
-    host->send(role::recipe::invoke{recipe->mount, std::move(made)});
-  });
+  // The parameters have their id and wait already. The call ends before `info` does.
+  const method_info info{method, (*found)->interface_id, (*found)->ordinal, {}, std::nullopt};
+  const auto reply =
+      session.call(id, {&info, recipe->mount, milliseconds{params->wait_ms}, params->message});
   if (!reply) return reply.error();
-  if (reply->error != error_code::ok) return error{reply->error, reply->why};
-  auto results = recipe->schema.decode(**found, reply->results);
+  if (!*reply) return error_of(reply->error());
+  auto results = recipe->schema.decode(**found, **reply);
   if (!results) return error_of(results.error());
   return *std::move(results);
 }

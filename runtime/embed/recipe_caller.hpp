@@ -1,7 +1,6 @@
 /// JSON calls from an embedding application's threads to the recipes of its deployment.
 #pragma once
 
-#include <atomic>
 #include <cstdint>
 #include <map>
 #include <memory>
@@ -19,11 +18,10 @@ namespace troupe::embed {
 /// Makes the calls of one client, and caches the schemas. Thread-safe.
 class recipe_caller {
 public:
-  recipe_caller(std::weak_ptr<engine> deployment, identities caller)
-      : engine_(std::move(deployment)), caller_(std::move(caller)) {}
+  explicit recipe_caller(std::weak_ptr<engine> deployment) : engine_(std::move(deployment)) {}
 
   /// Waits for the results. Must not run on the deployment's thread.
-  answer<std::string> call(session_id session, const std::string& component,
+  answer<std::string> call(client_core& session, const std::string& component,
                            const std::string& method, std::string_view json);
 
 private:
@@ -32,14 +30,12 @@ private:
     sdk::recipe_schema schema;
   };
 
-  answer<std::string> invoke(session_id session, const std::string& component,
+  answer<std::string> invoke(client_core& session, const std::string& component,
                              const std::string& method, std::string_view json);
   answer<known_recipe> find(engine& deployment, const role::recipe::local_host& host,
                             const std::string& component);
 
   const std::weak_ptr<engine> engine_;
-  const identities caller_;
-  std::atomic<std::uint64_t> next_request_id_{1};
   std::mutex mutex_;
   /// By component. A deployment never changes a recipe's mount or schema while it runs.
   std::map<std::string, known_recipe> known_;

@@ -46,10 +46,11 @@ void local_gateway::tell(client& whom, answer what) {
 void local_gateway::hand_over(client& whom, answer& what) {
   std::visit(
       [&](auto& one) {
-        if constexpr (std::is_same_v<std::decay_t<decltype(one)>, decided>)
-          one.to.send(std::move(one.what));
-        else
+        if constexpr (std::is_same_v<std::decay_t<decltype(one)>, decided>) {
+          if (!caf_requests_.respond(whom.number, one.what)) one.to.send(std::move(one.what));
+        } else if (!caf_requests_.respond(whom.number, one)) {
           whom.handle.send(std::move(one));
+        }
       },
       what);
 }

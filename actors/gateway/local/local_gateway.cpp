@@ -5,6 +5,9 @@
 
 #include <caf/system_messages.hpp>
 
+#include <troupe/adapter/actors.hpp>
+#include <troupe/sdk/log.hpp>
+
 namespace troupe::local {
 
 namespace {
@@ -29,7 +32,8 @@ local_gateway::local_gateway(caf::actor_config& config, sdk::reactor_unit& home,
     : sdk::pinned_actor(config, home, context.number, context.supervisor),
       broadcast_(context.wire<role::broadcast::actor>("broadcast")),
       tree_(context.wire<role::tree::actor>("tree")),
-      sessions_(context.wire<role::session::actor>("session")), timers_(context.ports.timers),
+      sessions_(context.wire<role::session::actor>("session")), clock_(context.ports.clock),
+      timers_(context.ports.timers),
       touch_interval_(context.options.duration("touch_interval")),
       max_waiting_(static_cast<std::size_t>(context.options.integer("max_waiting"))),
       // Requests are slower than one a nanosecond, so a restarted gateway, which has the same lane,
@@ -39,19 +43,43 @@ local_gateway::local_gateway(caf::actor_config& config, sdk::reactor_unit& home,
       sender_(context, [this] { core_.admit_backlog(); }),
       turns_(context.ports.clock, timers_, [this](auto& next) { submit_decision(next, true); }) {}
 
+template <class M>
+bool local_gateway::accept_request(M& message) {
+  if (!current_message_id().is_request()) return true;
+  auto promise = make_response_promise();
+  if (!find(message.client)) {
+    promise.deliver(caf::make_error(caf::sec::invalid_argument,
+                                    "the coordinator has no client " +
+                                        std::to_string(message.client) + "; send `attach` first"));
+    return false;
+  }
+  message.token = caf_requests_.add(message.client, message.token, std::move(promise));
+  return true;
+}
+
 caf::behavior local_gateway::make_behavior() {
+  ignore_stray_messages();
   set_down_handler([this](const caf::down_msg& m) { client_down(m); });
   return handlers<role::component::actor, role::coordinator::actor, role::tree::lane,
                   role::session::lane, role::broadcast::listener, role::broadcast::asker,
-                  handle<end_of_turn>>(
-      [this](role::coordinator::write& m) { write(m); },
-      [this](role::coordinator::read& m) { read(m); },
-      [this](role::coordinator::transact& m) { transact(m); },
+                  handle<end_of_turn>, role::coordinator::liveness>(
+      [this](role::coordinator::write& m) {
+        if (accept_request(m)) write(m);
+      },
+      [this](role::coordinator::read& m) {
+        if (accept_request(m)) read(m);
+      },
+      [this](role::coordinator::transact& m) {
+        if (accept_request(m)) transact(m);
+      },
       [this](const end_of_turn&) { send_turn(); },
       [this](role::coordinator::guard_mount& m) { guard_mount(m); },
       [this](role::tree::output& m) { take_output(m); },
       [this](const role::coordinator::attach& m) { attach(m); },
-      [this](role::coordinator::open& m) { open(m); },
+      [this](role::coordinator::open& m) {
+        if (accept_request(m)) open(m);
+      },
+      [this](const role::coordinator::heartbeat& m) { heartbeat(m); },
       [this](const role::broadcast::serving_changed& m) { serving_changed(m); },
       [this](const role::broadcast::inspection& m) {
         if (gateways::quorum_probe::found_no_quorum(m)) stop_without_quorum();
@@ -65,7 +93,27 @@ caf::behavior local_gateway::make_behavior() {
       [this](const role::component::report_status& m) { report_status(m.token); });
 }
 
+void local_gateway::ignore_stray_messages() {
+  adapter::set_fallback(*this, [this](const adapter::unmatched_message& message) {
+    log_stray(message.describe());
+    return caf::make_error(caf::sec::unexpected_message,
+                           std::string{"the coordinator takes only the messages of "
+                                       "troupe/roles/coordinator.hpp; see troupe::spawn_session"});
+  });
+  set_error_handler([this](const caf::error& error) { log_stray(caf::to_string(error)); });
+  set_exit_handler([this](const caf::exit_msg&) { log_stray("an exit message"); });
+}
+
+void local_gateway::log_stray(const std::string& description) {
+  constexpr std::size_t max_logged_bytes = 200;
+  if (const auto left_out = stray_messages_.take(clock_.now())) {
+    sdk::log::warning("stray_message", {{"message", description.substr(0, max_logged_bytes)},
+                                        {"left_out", *left_out}});
+  }
+}
+
 void local_gateway::on_exit() {
+  caf_requests_.fail_all();
   timer_.reset();
   quorum_probe_.stop();
   early_.clear();
@@ -151,11 +199,33 @@ void local_gateway::take_early() {
 // ------------------------------------------------------------- from clients
 
 void local_gateway::attach(const role::coordinator::attach& message) {
+  auto promise =
+      current_message_id().is_request() ? make_response_promise() : caf::response_promise{};
+  if (!message.client) {
+    if (promise.pending()) {
+      promise.deliver(
+          caf::make_error(caf::sec::invalid_argument, std::string{"`attach` names no client"}));
+    }
+    return;
+  }
   const auto number = next_client_++;
+  clients_[number].number = number;
   clients_[number].handle = message.client;
   core_.add(clients_[number], number);
   monitor(caf::actor_cast<caf::actor>(message.client.pointer()));
-  message.client.send(role::coordinator::attached{number});
+  if (promise.pending())
+    promise.deliver(role::coordinator::attached{number});
+  else
+    message.client.send(role::coordinator::attached{number});
+}
+
+void local_gateway::heartbeat(const role::coordinator::heartbeat& message) {
+  const auto* const sender = find(message.client);
+  if (!sender || !sender->held_sessions().contains(message.session)) return;
+  if (!core_.server().serves_at(clock_.now())) return;
+  core_.touch(message.session);
+  handle<role::coordinator::heartbeat_ack>{sender->handle.pointer()}.send(
+      role::coordinator::heartbeat_ack{message.sent});
 }
 
 local_gateway::client* local_gateway::find(std::uint64_t number) {
@@ -176,7 +246,7 @@ void local_gateway::open(role::coordinator::open& message) {
   auto* asking = find(message.client);
   if (!asking || waits(message)) return;
   if (stopping_ || !core_.server().serving) {
-    asking->handle.send(role::coordinator::opened{message.token, error_code::throttled, {}, {}});
+    refuse(*asking, role::coordinator::opened{message.token, error_code::throttled, {}, {}});
     return;
   }
   ++asking->opening;
@@ -191,8 +261,7 @@ void local_gateway::write(role::coordinator::write& message) {
   const bool invalid = std::holds_alternative<create_session_op>(message.op);
   if (invalid || stopping_ || !core_.server().serving || pending_.size() >= max_waiting_) {
     const auto error = invalid ? error_code::bad_arguments : error_code::throttled;
-    asking->handle.send(
-        role::coordinator::wrote{message.token, core_.applied(), {{error, {}, {}}}});
+    refuse(*asking, role::coordinator::wrote{message.token, core_.applied(), {{error, {}, {}}}});
     return;
   }
   const auto results = results_of(message.op);
@@ -207,7 +276,7 @@ void local_gateway::transact(role::coordinator::transact& message) {
   if (stopping_ || !core_.server().serving || pending_.size() + turns_.waiting() >= max_waiting_ ||
       !message.decision) {
     const auto error = message.decision ? error_code::throttled : error_code::bad_arguments;
-    message.to.send(role::coordinator::transacted{message.token, core_.applied(), error, {}});
+    refuse(*asking, decided{message.to, {message.token, core_.applied(), error, {}}});
     return;
   }
   if (asking->is_recipe) return turns_.add(message);
@@ -264,8 +333,8 @@ void local_gateway::read(role::coordinator::read& message) {
   if (stopping_ || !core_.server().serving || pending_.size() >= max_waiting_) {
     read_result refused;
     refused.error = error_code::throttled;
-    asking->handle.send(
-        role::coordinator::read_done{message.token, core_.applied(), std::move(refused)});
+    refuse(*asking,
+           role::coordinator::read_done{message.token, core_.applied(), std::move(refused)});
     return;
   }
   auto& request = core_.read(*asking, message.session, message.who);
@@ -281,6 +350,7 @@ void local_gateway::read(role::coordinator::read& message) {
 void local_gateway::client_down(const caf::down_msg& message) {
   for (auto& [number, one] : clients_) {
     if (!one.handle || one.handle.pointer()->address() != message.source) continue;
+    caf_requests_.fail(number);
     forget_reads(number);
     turns_.remove(number);
     for (const auto session : one.held_sessions())

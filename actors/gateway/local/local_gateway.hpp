@@ -1,6 +1,7 @@
 /// The gateway for actors of the same process.
 #pragma once
 
+#include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <deque>
@@ -16,7 +17,9 @@
 #include <troupe/roles/session.hpp>
 #include <troupe/roles/tree.hpp>
 #include <troupe/sdk/component_context.hpp>
+#include <troupe/sdk/log_budget.hpp>
 
+#include "actors/gateway/local/caf_requests.hpp"
 #include "actors/gateway/local/decision_turns.hpp"
 #include "actors/gateway/sessions/quorum_probe.hpp"
 #include "actors/gateway/sessions/turn_sender.hpp"
@@ -54,6 +57,7 @@ private:
                               role::coordinator::session_ended, decided>;
   struct client : gateways::session_client {
     role::coordinator::client handle;  ///< Empty after its actor has ended.
+    std::uint64_t number = 0;
     /// What the client is told when a list of children is complete that comes piece by piece: the
     /// first is always the answer with such a list.
     std::deque<answer> later;
@@ -83,7 +87,16 @@ private:
   void take_early();
   [[nodiscard]] bool all_answered() const;
 
+  /// Applications hold this actor's handle, so their mistakes must not end it.
+  void ignore_stray_messages();
+  void log_stray(const std::string& description);
+  /// If the message is a CAF request, makes its answer the response. Returns false if the request
+  /// has been refused.
+  template <class M>
+  bool accept_request(M& message);
+
   void attach(const role::coordinator::attach& message);
+  void heartbeat(const role::coordinator::heartbeat& message);
   void open(role::coordinator::open& message);
   /// Keeps a request until this server serves. False if it serves, or if too many wait.
   template <class M>
@@ -115,8 +128,10 @@ private:
   void session_ended(gateways::session_client& holder,
                      const role::tree::session_ended& event) override;
   std::optional<pending> answered(std::uint64_t sequence);
-  static void tell(client& whom, answer what);
-  static void hand_over(client& whom, answer& what);
+  void tell(client& whom, answer what);
+  void hand_over(client& whom, answer& what);
+  /// Answers at once, ahead of the client's earlier requests.
+  void refuse(client& whom, answer what) { hand_over(whom, what); }
 
   // replaced_tree.cpp
   /// The tree was replaced; all events up to `seen` have been told.
@@ -131,6 +146,7 @@ private:
   role::broadcast::actor broadcast_;
   role::tree::actor tree_;
   role::session::actor sessions_;
+  const sdk::clock& clock_;
   sdk::timers& timers_;
   const nanoseconds touch_interval_;
   const std::size_t max_waiting_;
@@ -150,6 +166,8 @@ private:
   bool stopping_ = false;
   gateways::quorum_probe quorum_probe_{timers_};
   sdk::timer timer_;
+  caf_requests caf_requests_;
+  sdk::log_budget stray_messages_{5, std::chrono::seconds{10}};
 };
 
 }  // namespace troupe::local

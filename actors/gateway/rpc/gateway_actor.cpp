@@ -107,7 +107,8 @@ caf::behavior gateway_actor::make_behavior() {
       [this](const role::recipe::mounted& m) { mounted(m); },
       [this](role::failures::changed& m) { recipes_->failed().replace(std::move(m.recipes)); },
       [this](const role::recipe::show& m) { recipes_->show(m); },
-      [this](const role::recipe::invoke& m) { recipes_->invoke(m); },
+      [this](role::recipe::invoke& m) { local_calls_.on(m); },
+      [this](const role::recipe::cancel& m) { local_calls_.on(m); },
       [this](const role::recipe::list_mounts& m) {
         m.from.send(role::recipe::mounts_listed{m.number, recipes_->mounts()});
       },

@@ -29,6 +29,7 @@
 #include "actors/gateway/rpc/desk.hpp"
 #include "actors/gateway/rpc/gateway_metrics.hpp"
 #include "actors/gateway/rpc/link.hpp"
+#include "actors/gateway/rpc/local_calls.hpp"
 #include "actors/gateway/rpc/recipe_desk.hpp"
 #include "actors/gateway/rpc/reload_relay.hpp"
 #include "actors/gateway/sessions/quorum_probe.hpp"
@@ -140,6 +141,7 @@ private:
 
   desk desk_;
   std::shared_ptr<recipe_desk> recipes_ = std::make_shared<recipe_desk>(recipe_surroundings());
+  local_calls local_calls_{*recipes_};
   session_admin session_admin_{desk_, limits_, ports_.clock, [this] { request_usage(); },
                                [this] { request_members(); }, faults_};
   reload_relay reloads_{session_admin_, limits_};

@@ -96,11 +96,6 @@ void recipe_desk::show(const role::recipe::show& message) {
        std::make_unique<forwarding_sink>(message.from, message.number));
 }
 
-void recipe_desk::invoke(const role::recipe::invoke& message) {
-  const auto& what = message.what;
-  call(message.mount, {}, what, std::make_unique<forwarding_sink>(what.from, what.number));
-}
-
 void recipe_desk::close() {
   for (const auto& [number, one] : std::exchange(calls_, {}))
     if (one.told) one.told->lost();

@@ -81,8 +81,6 @@ public:
   /// Another gateway of this server wants a recipe's page. It is refused where nobody leads: who
   /// asks does not wait for that.
   void show(const role::recipe::show& message);
-  /// Makes a call for another actor of this process, and sends the answer to that actor.
-  void invoke(const role::recipe::invoke& message);
   /// The gateway ends; nothing more is told to anybody, although calls may still hold this.
   void close();
 

@@ -88,6 +88,10 @@ public:
 #endif
 
 protected:
+  /// Makes a link one-way: the other actor ends with this one, but its failure, even a kill, sends
+  /// no exit message here.
+  bool add_backlink(caf::abstract_actor* other) final;
+
   /// Runs last. CAF refers to monitors weakly, so an actor that holds the only reference to one of
   /// its monitors releases it here, not in `on_exit`.
   virtual void on_monitors_notified() {}

@@ -10,6 +10,8 @@
 
 #include <troupe/base/operation.hpp>
 #include <troupe/base/result.hpp>
+#include <troupe/client/request.hpp>
+#include <troupe/client/znodes.hpp>
 #include <troupe/embed/deployment.hpp>
 #include <troupe/roles/coordinator.hpp>
 
@@ -112,12 +114,31 @@ public:
   answer<std::string> call(const std::string& component, const std::string& method,
                            std::string_view json = "{}");
 
+  /// Sends a request struct of the tree or of a recipe (docs/cpp-client.md), and waits for its
+  /// result.
+  template <any_request Request>
+  [[nodiscard]] call_result<result_for<Request>> call(const Request& request) {
+    using traits = request_traits<Request>;
+    if constexpr (tree_request<Request>) {
+      return traits::decode(send(traits::encode(request)));
+    } else {
+      auto encoded = traits::encode(request);
+      if (!encoded) return encoded.error();
+      const auto results = send(*std::move(encoded));
+      if (!results) return results.error();
+      return traits::decode(*results);
+    }
+  }
+
   /// Ends the session and waits until its ephemeral nodes are gone.
   answer<zxid> close();
 
 private:
   client(std::shared_ptr<client_core> core, std::shared_ptr<recipe_caller> recipes)
       : core_(std::move(core)), recipes_(std::move(recipes)) {}
+  troupe::client::answer send(tree_call request);
+  call_result<blob> send(encoded_call request);
+
   std::shared_ptr<client_core> core_;
   std::shared_ptr<recipe_caller> recipes_;
 };

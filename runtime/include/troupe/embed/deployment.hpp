@@ -21,6 +21,10 @@ namespace caf {
 class actor_system;
 }  // namespace caf
 
+namespace troupe {
+class endpoint;
+}  // namespace troupe
+
 namespace troupe::embed {
 
 /// Every mistake of a deployment's description at once, as `troupe check` prints them: file, line,
@@ -157,6 +161,7 @@ public:
 
 private:
   friend class client;
+  friend class troupe::endpoint;
   std::shared_ptr<engine> engine_;
 };
 

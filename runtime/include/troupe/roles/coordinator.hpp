@@ -1,5 +1,6 @@
 /// Role `coordinator`, version 1: coordination for actors in the same process: sessions, operations
-/// and watches without a wire format. Recipes and embedders use it.
+/// and watches without a wire format. Recipes and embedders use it. If a message reaches
+/// `gateway.local` through CAF's `request`, its answer is the response.
 #pragma once
 
 #include <cstdint>
@@ -121,6 +122,19 @@ struct read {
   read_op op;
 };
 
+/// Restarts the session's timeout. The client gets `heartbeat_ack` only if this member serves, so it
+/// knows a time before which the leader cannot expire the session.
+struct heartbeat {
+  std::uint64_t client = 0;
+  session_id session;
+  monotonic_time sent;
+};
+struct heartbeat_ack {
+  monotonic_time sent;  ///< Of the heartbeat.
+};
+/// What `gateway.local` offers beyond the role.
+using liveness = handle<heartbeat>;
+
 inline constexpr const char* name = "coordinator";
 inline constexpr int version = 1;
 
@@ -142,3 +156,5 @@ TROUPE_MESSAGE(troupe::role::coordinator::write)
 TROUPE_MESSAGE(troupe::role::coordinator::transact)
 TROUPE_MESSAGE(troupe::role::coordinator::guard_mount)
 TROUPE_MESSAGE(troupe::role::coordinator::read)
+TROUPE_MESSAGE(troupe::role::coordinator::heartbeat)
+TROUPE_MESSAGE(troupe::role::coordinator::heartbeat_ack)

@@ -126,8 +126,8 @@ struct invoke {
 
 /// A host, seen from recipes and from who shows them.
 using host = handle<mounted, show>;
-/// What `gateway.rpc` offers beyond the role of a host.
-using local_host = handle<list_mounts, invoke>;
+/// What `gateway.rpc` offers beyond the role of a host. An `invoke` that is cancelled gets no answer.
+using local_host = handle<list_mounts, invoke, cancel>;
 
 inline constexpr const char* name = "recipe";
 inline constexpr int version = 1;

@@ -1,0 +1,224 @@
+#include "runtime/embed/session/session_actor.hpp"
+
+#include <chrono>
+#include <exception>
+#include <string>
+#include <utility>
+#include <variant>
+
+#include <caf/send.hpp>
+#include <caf/system_messages.hpp>
+
+#include "runtime/embed/session/request_registry.hpp"
+
+namespace troupe::actor_api {
+namespace {
+
+/// A close waits so long for requests without a wait, such as a last acknowledgement.
+constexpr std::chrono::seconds max_drain_time{5};
+
+}  // namespace
+
+session_actor::session_actor(caf::actor_config& config, sdk::reactor_unit& home,
+                             sdk::timers& timers, caf::actor owner, std::size_t max_waiting,
+                             transport_factory make_transport)
+    : sdk::pinned_actor(config, home, 0, {}), timers_(timers), owner_(std::move(owner)),
+      max_waiting_(max_waiting), make_transport_(std::move(make_transport)) {}
+
+caf::behavior session_actor::make_behavior() {
+  keep_alive_ = caf::actor_cast<caf::strong_actor_ptr>(this);
+  transport_ = std::exchange(make_transport_, nullptr)(*this, *this);
+  subscriptions_.emplace(*this, timers_, *transport_, owner_.address(),
+                         [this] { return next_id_++; });
+  adapter::set_fallback(*this, [this](const auto& message) { return on_request(message); });
+  set_exception_handler([this](std::exception_ptr&) {
+    const auto reason = session_lost_error("the codec of a request has thrown an exception");
+    on_lost(reason);
+    return to_caf_error(reason);
+  });
+  set_error_handler([](const caf::error&) { /* A stray error concerns only its sender. */ });
+  set_exit_handler([this](const caf::exit_msg&) { begin_close(); });
+  set_down_handler([this](const caf::down_msg& down) {
+    if (down.source == owner_.address()) return begin_close();
+    subscriptions_->remove_subscriber(down.source);
+    transport_->on_down(down.source);
+  });
+  monitor(owner_);
+  return transport_->start().or_else(caf::message_handler{
+      [this](const session_info&) { on_info_request(); },
+      [this](const close_session&) { on_close_request(); },
+      [this](const unsubscribe& request) {
+        subscriptions_->remove(request.id);
+        return unsubscribe_result{};
+      },
+      [this](session_finished& finished) { quit(std::move(finished.reason)); },
+  });
+}
+
+void session_actor::on_exit() {
+  if (transport_)
+    on_lost(session_lost_error("the session's actor was killed, or its deployment "
+                               "has ended"));
+  drain_deadline_.reset();
+  subscriptions_.reset();
+  transport_.reset();
+  demonitor(owner_.address());
+  owner_ = nullptr;
+  keep_alive_ = nullptr;
+}
+
+// Requests.
+
+caf::error session_actor::refusal() const {
+  if (phase_ != phase::active) return to_caf_error(end_reason_);
+  const auto waiting = requests_.size() + info_requests_.size() + subscriptions_->size();
+  if (waiting < max_waiting_) return {};
+  return to_caf_error(to_call_error(
+      {.what = client::fault::too_many_waiting, .limit = max_waiting_, .size = waiting + 1}));
+}
+
+caf::error session_actor::on_request(const adapter::unmatched_message& message) {
+  const auto* const codec = message.type ? find_codec(*message.type) : nullptr;
+  if (!codec) {
+    return caf::make_error(caf::sec::unexpected_message,
+                           "a Troupe session takes request structs, not " + message.describe());
+  }
+  if (auto error = refusal()) return error;
+  const auto id = next_id_++;
+  if (const auto* const tree = std::get_if<tree_codec>(codec)) {
+    auto call = tree->encode(message.value);
+    requests_.emplace_hint(requests_.end(), id, pending_request{make_response_promise(), codec});
+    transport_->submit(id, std::move(call));
+  } else if (const auto* const recipe = std::get_if<recipe_codec>(codec)) {
+    auto call = recipe->encode(message.value);
+    if (!call) return to_caf_error(call.error());
+    subscriptions_->on_request(*message.type, message.value);
+    requests_.emplace_hint(
+        requests_.end(), id,
+        pending_request{make_response_promise(), codec, call->wait.count() != 0});
+    transport_->call(id, *std::move(call));
+  } else if (auto subscriber = caf::actor_cast<caf::actor>(current_sender())) {
+    auto logic = std::get<subscription_factory>(*codec).create(message.value);
+    make_response_promise().deliver(subscribed{id});
+    subscriptions_->add(id, std::move(logic), std::move(subscriber));
+  }
+  return {};
+}
+
+void session_actor::on_info_request() {
+  auto promise = make_response_promise();
+  if (auto error = refusal())
+    promise.deliver(std::move(error));
+  else if (info_)
+    promise.deliver(*info_);
+  else
+    info_requests_.push_back(std::move(promise));
+}
+
+void session_actor::on_tree_answer(std::uint64_t id, client::answer&& answer) {
+  complete(id,
+           [&](const request_codec& codec) { return std::get<tree_codec>(codec).decode(answer); });
+}
+
+void session_actor::on_call_answer(std::uint64_t id, call_result<blob>&& answer) {
+  if (!requests_.contains(id)) return subscriptions_->on_answer(id, answer);
+  complete(id, [&](const request_codec& codec) -> call_result<caf::message> {
+    if (!answer) return answer.error();
+    return std::get<recipe_codec>(codec).decode(*answer);
+  });
+}
+
+template <class Decode>
+void session_actor::complete(std::uint64_t id, const Decode& decode) {
+  auto entry = requests_.extract(id);
+  if (!entry) return;
+  auto& request = entry.mapped();
+  if (auto outcome = decode(*request.codec))
+    request.promise.deliver(*std::move(outcome));
+  else
+    request.promise.deliver(to_caf_error(outcome.error()));
+  close_if_drained();
+}
+
+// The session's life.
+
+void session_actor::on_opened(session_id id, milliseconds timeout) {
+  info_ = session_info_result{id, timeout};
+  for (auto& promise : std::exchange(info_requests_, {}))
+    promise.deliver(*info_);
+}
+
+void session_actor::on_event(const client::event& event) {
+  if (phase_ == phase::active)
+    caf::anon_send(owner_, watch_event{event.kind, event.path, event.zxid});
+}
+
+void session_actor::on_close_request() {
+  auto promise = make_response_promise();
+  if (phase_ == phase::ended) return promise.deliver(to_caf_error(end_reason_));
+  close_requests_.push_back(std::move(promise));
+  begin_close();
+}
+
+void session_actor::begin_close() {
+  if (phase_ != phase::active) return;
+  phase_ = phase::draining;
+  end_reason_ = session_lost_error("the session is closed");
+  subscriptions_->remove_subscriber(owner_.address());
+  subscriptions_->end_all(end_reason_);
+  cancel_requests(true);
+  if (!requests_.empty()) {
+    drain_deadline_ = timers_.after(max_drain_time, [this] {
+      cancel_requests(false);
+      close_if_drained();
+    });
+  }
+  close_if_drained();
+}
+
+void session_actor::close_if_drained() {
+  if (phase_ != phase::draining || !requests_.empty()) return;
+  phase_ = phase::closing;
+  transport_->close();
+}
+
+void session_actor::cancel_requests(bool only_waiting) {
+  const auto error = to_caf_error(end_reason_);
+  for (auto entry = requests_.begin(); entry != requests_.end();) {
+    if (only_waiting && !entry->second.may_wait) {
+      ++entry;
+      continue;
+    }
+    transport_->cancel(entry->first);
+    entry->second.promise.deliver(error);
+    entry = requests_.erase(entry);
+  }
+}
+
+void session_actor::on_lost(const call_error& reason) {
+  if (phase_ == phase::active) caf::anon_send(owner_, session_lost{address(), reason.message});
+  end(session_lost_error(reason.message));
+}
+
+void session_actor::on_closed(const std::optional<call_error>& error) { end(error); }
+
+void session_actor::end(const std::optional<call_error>& error) {
+  const auto previous = std::exchange(phase_, phase::ended);
+  if (previous == phase::ended) return;
+  if (previous == phase::active) end_reason_ = *error;
+  subscriptions_->end_all(end_reason_);
+  cancel_requests(false);
+  for (auto& promise : std::exchange(info_requests_, {}))
+    promise.deliver(to_caf_error(end_reason_));
+  for (auto& promise : std::exchange(close_requests_, {})) {
+    if (error)
+      promise.deliver(to_caf_error(*error));
+    else
+      promise.deliver(close_session_result{});
+  }
+  // A close that fails must not take linked actors with it.
+  self<handle<session_finished>>().send(
+      session_finished{previous == phase::active ? to_caf_error(end_reason_) : caf::error{}});
+}
+
+}  // namespace troupe::actor_api

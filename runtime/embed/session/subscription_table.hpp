@@ -1,0 +1,72 @@
+/// The subscriptions of one session.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <memory>
+#include <typeinfo>
+
+#include <troupe/embed/session.hpp>
+#include <troupe/sdk/actor.hpp>
+#include <troupe/sdk/ports.hpp>
+
+#include "runtime/embed/session/transport.hpp"
+
+namespace troupe::actor_api {
+
+/// Makes the calls of each subscription, and sends its messages as requests. The next call follows
+/// their responses, so a slow subscriber has at most one call's messages in its mailbox.
+class subscription_table {
+public:
+  /// @param owner the session's owner, which `self` monitors already.
+  /// @param next_id returns an unused request id of the session.
+  subscription_table(sdk::pinned_actor& self, sdk::timers& timers, transport& calls,
+                     caf::actor_addr owner, std::function<std::uint64_t()> next_id);
+  ~subscription_table();
+  subscription_table(const subscription_table&) = delete;
+  subscription_table& operator=(const subscription_table&) = delete;
+
+  void add(std::uint64_t id, std::unique_ptr<subscription> logic, caf::actor subscriber);
+  /// Ends a subscription without a message. Ignores an unknown id.
+  void remove(std::uint64_t id);
+  /// Ends the subscriptions that this recipe request makes obsolete.
+  void on_request(const std::type_info& type, const void* request);
+  /// Ignores the answers of other calls.
+  void on_answer(std::uint64_t call_id, const call_result<blob>& answer);
+  /// Ends the subscriptions of an actor that has ended or has closed the session.
+  void remove_subscriber(const caf::actor_addr& subscriber);
+  /// Ends all subscriptions, and sends their last messages.
+  void end_all(const call_error& reason);
+
+  [[nodiscard]] std::size_t size() const noexcept { return entries_.size(); }
+
+private:
+  struct entry {
+    std::unique_ptr<subscription> logic;
+    caf::actor subscriber;
+    std::uint64_t call_id = 0;       ///< The unanswered call, or zero.
+    std::size_t unacknowledged = 0;  ///< The messages that the subscriber has not handled yet.
+    milliseconds pause{0};           ///< The delay between their responses and the next call.
+    sdk::timer timer = {};
+  };
+
+  void make_call(std::uint64_t id);
+  void schedule_call(std::uint64_t id, milliseconds pause);
+  void deliver(std::uint64_t id, subscription::step&& step);
+  void fail(std::uint64_t id, const call_error& error);
+  void remove_if(const std::function<bool(const entry&)>& matches);
+
+  sdk::pinned_actor& self_;
+  sdk::timers& timers_;
+  transport& transport_;
+  const caf::actor_addr owner_;
+  const std::function<std::uint64_t()> next_id_;
+  std::map<std::uint64_t, entry> entries_;
+  std::map<std::uint64_t, std::uint64_t> ids_by_call_;
+  /// The number of subscriptions of each monitored subscriber. The owner is not among them.
+  std::map<caf::actor_addr, std::size_t> monitored_;
+};
+
+}  // namespace troupe::actor_api
