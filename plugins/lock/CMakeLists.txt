@@ -91,6 +91,9 @@ troupe_add_plugin(
         test/support/competitors.cpp
         test/support/desk_world.cpp
         test/support/codec/lock_caller.cpp)
+# troupe/recipes/lock_monitor.hpp; client/ installs it.
+target_include_directories(plugin_lock_structs
+                           INTERFACE "$<BUILD_INTERFACE:${CMAKE_CURRENT_SOURCE_DIR}/client/include>")
 if(TARGET plugin_lock_tests) # simulated servers load the library
   target_compile_definitions(plugin_lock_tests PRIVATE "LOCK_PLUGIN=\"$<TARGET_FILE:plugin_lock>\"")
   add_dependencies(plugin_lock_tests plugin_lock)

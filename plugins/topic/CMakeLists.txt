@@ -18,3 +18,10 @@ troupe_add_plugin(
   COMMANDS commands/topic_commands.cpp
   COMMAND_LIBRARIES nlohmann_json::nlohmann_json
   TESTS test/topic_test.cpp)
+
+# troupe/recipes/topic_subscription.hpp
+target_include_directories(plugin_topic_structs
+                           INTERFACE "$<BUILD_INTERFACE:${CMAKE_CURRENT_SOURCE_DIR}/include>")
+if(TROUPE_PLUGIN_SHIPPED)
+  install(DIRECTORY include/ DESTINATION "${CMAKE_INSTALL_INCLUDEDIR}" COMPONENT development)
+endif()

@@ -61,6 +61,11 @@ endif()
 
 if(TARGET plugin_queue)
   add_subdirectory(queue)
+  # An actor's calls to a server in its own process, directly and over the native port.
+  add_executable(embedded_bench embedded/session_load.cpp)
+  target_link_libraries(embedded_bench PRIVATE Troupe::troupe)
+  target_compile_definitions(embedded_bench PRIVATE "TROUPE_PLUGINS=\"${TROUPE_PLUGIN_DIR}\"")
+  add_dependencies(bench_programs embedded_bench)
 endif()
 
 # Adds ctest entry bench:NAME, which runs function test_NAME of test_mode.py.
@@ -89,6 +94,7 @@ if(TARGET troupe_program)
   endif()
   if(TARGET plugin_queue)
     troupe_bench_test(queue 120)
+    troupe_bench_test(embedded 60)
   endif()
   if(TARGET plugin_discovery)
     troupe_bench_test(service_watchers 60)

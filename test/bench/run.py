@@ -13,6 +13,7 @@ from runner import page, paired, tables
 from runner.backup import BACKUP
 from runner.catching_up import CATCHING_UP
 from runner.discovery import DISCOVERY
+from runner.embedded import EMBEDDED
 from runner.envelope import ENVELOPE
 from runner.ephemerals import EPHEMERALS
 from runner.http_api import HTTP_API
@@ -32,7 +33,7 @@ from support.servers import ROOT, ServerError
 RESULTS = ROOT / "build" / "bench"
 SINGLE = {**ALONE, **NATIVE, **CATCHING_UP, **HTTP_API, **QUEUES, **DISCOVERY, **SECURITY}
 SINGLE |= MIGRATION | BACKUP | INSTRUCTIONS | EPHEMERALS | ENVELOPE | NEIGHBOURS | SUBMIT_PATHS
-SINGLE |= UNDO
+SINGLE |= UNDO | EMBEDDED
 MOST_STOLEN = 0.02
 
 
@@ -53,6 +54,7 @@ def arguments():
                "`service-watchers` measure service discovery; `tls` and `encryption` measure "
                "the cost of security; `instructions` counts instructions with callgrind; "
                "`submit-paths` counts them for each way to decode a native call; "
+               "`embedded` counts them for an actor's calls with and without a socket; "
                "`close-ephemerals` closes a session with 400,000 ephemeral znodes; "
                "`neighbours`: a quiet client beside each heavy load in turn; "
                "`envelope` measures ten million znodes; `shares`: those that --update-docs needs.")

@@ -17,8 +17,8 @@ import tempfile
 from xml.etree import ElementTree
 
 from lying_proxy import LyingProxy
-from runner import (catching_up, discovery, envelope, ephemerals, http_api, native, page, paired,
-                    queues, security, single, snapshots, submit_paths, tables)
+from runner import (catching_up, discovery, embedded, envelope, ephemerals, http_api, native, page,
+                    paired, queues, security, single, snapshots, submit_paths, tables)
 from runner.ensembles import BareEnsemble, TroupeEnsemble
 from runner.neighbours import NEIGHBOURS
 from runner.servers import BareEpoll, BareKj, Troupe, binary
@@ -287,6 +287,14 @@ def test_page(folder):
         expect(words in file.read_text("utf-8"), f"the page lacks '{words}'")
     labels = [node.text for node in ElementTree.parse(file.with_suffix(".svg")).iter()]
     expect(set(page.COMPARED) <= set(labels), f"the chart lacks a workload: {labels}")
+
+
+def test_embedded(folder):
+    """An actor's calls succeed on both routes, and an unknown call is refused."""
+    for route in embedded.ROUTES:
+        for call in embedded.CALLS:
+            embedded.run_calls(folder, route, call, 8, 50)
+    expect_refusal("usage", lambda: embedded.run_calls(folder, "embedded", "guess", 1, 1))
 
 
 def test_micro(_folder):

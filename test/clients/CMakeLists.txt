@@ -27,6 +27,16 @@ troupe_do_not_optimise(native_client)
 troupe_process_test(clients:native native/test_native.py 180
                     ENVIRONMENT "NATIVE_CLIENT_PROGRAM=$<TARGET_FILE:native_client>")
 
+# The session actor, on embedded servers and over their native ports.
+if(TARGET plugin_barrier_structs AND TARGET plugin_queue AND TARGET plugin_topic)
+  troupe_small_test_program(actor_tests actors actors/contention_test.cpp actors/ensemble_test.cpp
+                            actors/session_test.cpp actors/stray_messages_test.cpp)
+  target_link_libraries(actor_tests PRIVATE plugin_barrier_structs)
+  if(NOT TROUPE_TEST_OBJECTS)
+    add_dependencies(actor_tests program_and_plugins)
+  endif()
+endif()
+
 # The request structs: the generator on a schema with every shape, and the shipped ones on a server.
 troupe_add_structs(odd_structs NAME odd MOUNT /odd SCHEMAS native/structs/odd.capnp)
 add_library(odd_schema STATIC)

@@ -14,22 +14,30 @@ MAX_PER_WRITE = 7000
 PIPELINED = ("--connections", 64, "--outstanding", 16)
 
 
+def callgrind(profile: pathlib.Path) -> list[str]:
+    """The prefix of a command whose instructions `counted` then reads from `profile`."""
+    valgrind = shutil.which("valgrind")
+    if valgrind is None:
+        raise BenchError("counting instructions needs valgrind; install that package")
+    return [valgrind, "--tool=callgrind", f"--callgrind-out-file={profile}"]
+
+
+def counted(profile: pathlib.Path) -> int:
+    total = re.search(r"^summary: (\d+)", profile.read_text(), re.MULTILINE)
+    if total is None:
+        raise BenchError(f"callgrind wrote no total to {profile}")
+    return int(total[1])
+
+
 class CountedTroupe(Troupe):
     """A server under callgrind, which counts the user-space instructions of all its threads."""
 
     def command(self) -> list[str]:
-        valgrind = shutil.which("valgrind")
-        if valgrind is None:
-            raise BenchError("counting instructions needs valgrind; install that package")
-        return [valgrind, "--tool=callgrind", f"--callgrind-out-file={self.folder}/profile",
-                *super().command()]
+        return [*callgrind(self.folder / "profile"), *super().command()]
 
     def stop_and_count(self) -> int:
         self.stop()
-        total = re.search(r"^summary: (\d+)", (self.folder / "profile").read_text(), re.MULTILINE)
-        if total is None:
-            raise BenchError(f"callgrind wrote no total to {self.folder}/profile")
-        return int(total[1])
+        return counted(self.folder / "profile")
 
 
 def count_run(folder: pathlib.Path, load: str, operations: int) -> tuple[int, int]:

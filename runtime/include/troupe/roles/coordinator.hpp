@@ -122,8 +122,8 @@ struct read {
   read_op op;
 };
 
-/// Restarts the session's timeout. The client gets `heartbeat_ack` only if this member serves, so it
-/// knows a time before which the leader cannot expire the session.
+/// Restarts the session's timeout. The client gets `heartbeat_ack` only if this member serves, so
+/// it knows a time before which the leader cannot expire the session.
 struct heartbeat {
   std::uint64_t client = 0;
   session_id session;

@@ -1,0 +1,75 @@
+/// The messages of a topic as messages to an actor (docs/actors.md).
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <utility>
+
+#include <troupe/embed/session.hpp>
+#include <troupe/recipes/topic.hpp>
+
+namespace troupe::topics {
+
+/// Subscribes the requester to a topic, which need not exist yet. The requester gets each message
+/// once and in order, also through leader changes.
+struct subscribe {
+  std::string topic = {};
+  std::optional<std::int64_t> offset = {};  ///< Of the first message. Default: the oldest one.
+  std::uint32_t max_unhandled = 100;        ///< Bounds the deliveries in the subscriber's mailbox.
+  std::string mount = {};
+};
+
+struct delivery {
+  std::string topic;
+  std::int64_t offset = 0;
+  std::string data;
+  std::optional<std::chrono::system_clock::time_point> time;  ///< Of the publish.
+  /// The messages before this one that the retention has deleted before they could be delivered.
+  std::int64_t missed = 0;
+};
+
+}  // namespace troupe::topics
+
+TROUPE_SESSION_MESSAGE(troupe::topics::delivery);
+
+namespace troupe::topics {
+
+/// Repeats `read`, each time from the offset at which the last page has ended.
+class topic_subscription final : public subscription {
+public:
+  explicit topic_subscription(const subscribe& request)
+      : next_{.topic = request.topic,
+              .offset = request.offset,
+              .max = request.max_unhandled,
+              .wait = wait_forever,
+              .mount = request.mount} {}
+
+  call_result<encoded_call> next_call() override { return request_traits<read>::encode(next_); }
+
+  call_result<step> on_answer(const call_result<blob>& answer) override {
+    auto page = answer ? request_traits<read>::decode(*answer) : answer.error();
+    if (!page) return page.error();
+    next_.offset = page->next_offset;
+    missed_ += page->missed;
+    step next;
+    for (auto& received : page->messages) {
+      next.messages.push_back(
+          caf::make_message(delivery{next_.topic, received.offset, std::move(received.data),
+                                     received.time, std::exchange(missed_, 0)}));
+    }
+    return next;
+  }
+
+private:
+  read next_;
+  std::int64_t missed_ = 0;  ///< Not yet reported in a delivery.
+};
+
+}  // namespace troupe::topics
+
+template <>
+struct troupe::subscription_traits<troupe::topics::subscribe> {
+  using type = topics::topic_subscription;
+};

@@ -1,0 +1,55 @@
+"""Instructions per call of an actor's session, embedded and over the native port.
+
+Client and server share one process on both routes, so each count covers both of them.
+"""
+
+import pathlib
+import subprocess
+from collections.abc import Sequence
+
+from .http_api import Figures
+from .instructions import callgrind, counted
+from .paired import Timing
+from .servers import BenchError, binary
+from .single import figure
+
+ROUTES = ("embedded", "native")
+CALLS = ("get", "set", "put")
+IN_FLIGHT = (1, 64)
+
+
+def run_calls(folder: pathlib.Path, route: str, call: str, in_flight: int, calls: int,
+              prefix: Sequence[str] = ()) -> None:
+    folder.mkdir(parents=True, exist_ok=True)
+    command = [*prefix, binary("embedded_bench"), str(folder), route, call, str(in_flight),
+               str(calls)]
+    done = subprocess.run(command, capture_output=True, text=True, timeout=600, check=False)
+    if done.returncode != 0:
+        raise BenchError(f"{' '.join(command)} failed: {done.stderr[-500:]}")
+
+
+def per_call(folder: pathlib.Path, route: str, call: str, in_flight: int, calls: int) -> float:
+    """Start and shutdown cost the same in a short and a long run, and cancel out."""
+    profile = folder / "profile"
+    totals = []
+    for count in (calls // 5, calls // 5 + calls):
+        run_calls(folder, route, call, in_flight, count, callgrind(profile))
+        totals.append(counted(profile))
+    return (totals[1] - totals[0]) / calls
+
+
+def embedded(folder: pathlib.Path, _timing: Timing, _kinds: list[str],
+             calls: int = 5000) -> Figures:
+    """The embedded call must cost fewer instructions than the same call over the native port."""
+    figures = []
+    for call in CALLS:
+        for in_flight in IN_FLIGHT:
+            local, native = (per_call(folder / "embedded", route, call, in_flight, calls)
+                             for route in ROUTES)
+            name = f"{call}, {in_flight} in flight"
+            figures += [figure(f"{name}, native port", native, "instructions"),
+                        figure(f"{name}, embedded", local, "instructions", int(native) - 1)]
+    return figures
+
+
+EMBEDDED = {"embedded": embedded}
