@@ -21,6 +21,10 @@ troupe_add_plugin(
   TESTS test/queue_test.cpp test/queue_faults_test.cpp test/curator_frame_test.cpp
         test/fuzz/curator_frame_fuzz.cpp)
 
+if(TROUPE_PLUGIN_SHIPPED)
+  add_subdirectory(client)
+endif()
+
 if(TROUPE_FUZZ)
   add_executable(fuzz_curator_frame test/fuzz/curator_frame_fuzz.cpp core/curator_frame.cpp)
   target_include_directories(fuzz_curator_frame PRIVATE "${CMAKE_CURRENT_SOURCE_DIR}")

@@ -4,6 +4,7 @@
 #include <string>
 #include <vector>
 
+#include <troupe/base/text.hpp>
 #include <troupe/sdk/foreign_znodes.hpp>
 #include <troupe/sdk/typed_recipe.hpp>
 
@@ -307,19 +308,11 @@ void ack(sdk::txn& txn, const settings& options, Queues::AckParams::Reader param
   results.setStale(kj::arrayPtr(std::as_const(stale).data(), stale.size()));
 }
 
-/// The longest prefix of at most `max_bytes` that ends between two characters.
-std::string_view utf8_prefix(std::string_view text, std::size_t max_bytes) {
-  if (text.size() <= max_bytes) return text;
-  while (max_bytes > 0 && (static_cast<unsigned char>(text[max_bytes]) & 0xc0U) == 0x80U)
-    --max_bytes;
-  return text.substr(0, max_bytes);
-}
-
 void nack(sdk::txn& txn, const settings& options, Queues::NackParams::Reader params,
           Queues::NackResults::Builder results) {
   auto queue = open_for_consumer(txn, options, params.getQueue());
   // A long reason is cut, because a refusal would leave the message in flight.
-  std::string reason{utf8_prefix(sdk::view_of(params.getReason()), max_text_bytes)};
+  std::string reason{troupe::utf8_prefix(sdk::view_of(params.getReason()), max_text_bytes)};
   results.setDead(queue.give_back(require_delivery(queue, params.getReceipt()),
                                   reason.empty() ? "the consumer returned the message" : reason,
                                   checked_ms("delay_ms", params.getDelayMs())));

@@ -35,6 +35,9 @@ troupe_add_plugin(
   COMMAND_LIBRARIES yaml-cpp
   TESTS ${tests})
 target_include_directories(plugin_scheduler_code SYSTEM PRIVATE "${LEMON_HEADERS}")
+if(TROUPE_PLUGIN_SHIPPED)
+  add_subdirectory(pool)
+endif()
 if(TROUPE_FUZZ)
   add_executable(fuzz_explanation test/fuzz/explanation_fuzz.cpp commands/explanation.cpp
                  core/explanation_lines.cpp)

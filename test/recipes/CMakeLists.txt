@@ -16,6 +16,16 @@ if(NOT TROUPE_TEST_OBJECTS)
   add_dependencies(contract_tests program_and_plugins)
 endif()
 
+# The singleton and the pools, on an embedded server.
+troupe_small_test_program(pattern_tests patterns patterns/queue_pool_test.cpp
+                          patterns/singleton_test.cpp)
+if(TARGET plugin_scheduler)
+  target_sources(pattern_tests PRIVATE patterns/task_pool_test.cpp)
+endif()
+if(NOT TROUPE_TEST_OBJECTS)
+  add_dependencies(pattern_tests program_and_plugins)
+endif()
+
 if(NOT TARGET troupe_program)
   return()
 endif()

@@ -1,4 +1,4 @@
-# The C++ client of the lock recipe. Both libraries are part of Troupe::troupe.
+# The C++ client of the lock recipe. All its libraries are part of Troupe::troupe.
 
 # Troupe::lock_client: troupe/client/lock.hpp and fencing_token.hpp. It links no server code.
 add_library(troupe_lock_client SHARED codec/lock.cpp codec/loss_listener.cpp)
@@ -18,5 +18,13 @@ add_library(troupe_remote SHARED actor/remote.cpp actor/remote_actor.cpp)
 target_link_libraries(troupe_remote PUBLIC Troupe::lock_client Troupe::server)
 target_include_directories(troupe_remote PRIVATE "${PROJECT_SOURCE_DIR}")
 troupe_public_library(troupe_remote remote)
+
+# Troupe::singleton: troupe/patterns/singleton.hpp, a CAF actor that runs in one of many processes.
+add_library(troupe_singleton SHARED actor/singleton.cpp)
+target_link_libraries(troupe_singleton PUBLIC Troupe::server plugin_lock_structs)
+target_include_directories(troupe_singleton
+                           PUBLIC "$<BUILD_INTERFACE:${CMAKE_CURRENT_SOURCE_DIR}/include>")
+target_compile_options(troupe_singleton PRIVATE ${TROUPE_COLD_CODE_OPTIONS})
+troupe_public_library(troupe_singleton singleton)
 
 install(DIRECTORY include/ DESTINATION "${CMAKE_INSTALL_INCLUDEDIR}" COMPONENT development)

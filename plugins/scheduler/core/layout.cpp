@@ -33,8 +33,6 @@ bool is_task(std::string_view text) noexcept {
 
 }  // namespace
 
-std::string entry_of(const task_name& task) { return task.job + "." + task.run + "." + task.task; }
-
 std::optional<task_name> task_of(std::string_view entry) {
   const auto first = entry.find('.'), last = entry.rfind('.');
   if (first == entry.npos || first == last) return std::nullopt;

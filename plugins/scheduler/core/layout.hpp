@@ -40,7 +40,9 @@ struct task_name {
 
 /// The name of an assignment, and of a task in the indexes: job.run.task. Also the key by which a
 /// worker makes its outside effects idempotent.
-std::string entry_of(const task_name& task);
+inline std::string entry_of(const task_name& task) {
+  return task.job + "." + task.run + "." + task.task;
+}
 /// Nothing for other texts.
 std::optional<task_name> task_of(std::string_view entry);
 

@@ -59,6 +59,13 @@ caf::actor spawn_lost_session(const caf::actor& owner) {
 endpoint::endpoint(const embed::deployment& deployment, identities caller, std::string coordinator)
     : target_(embedded{deployment.engine_, std::move(caller), std::move(coordinator)}) {}
 
+bool endpoint::has_ended() const {
+  const auto* const local = std::get_if<embedded>(&target_);
+  if (!local) return false;
+  const auto engine = local->engine.lock();
+  return !engine || engine->ended().wait_for(nanoseconds{0}) == std::future_status::ready;
+}
+
 caf::actor spawn_session(caf::abstract_actor* owner, const endpoint& servers,
                          std::optional<milliseconds> timeout) {
   const auto owner_handle = caf::actor_cast<caf::actor>(owner);

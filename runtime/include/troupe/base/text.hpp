@@ -40,6 +40,14 @@ constexpr bool is_utf8(std::string_view text) noexcept {
   return text.empty();
 }
 
+/// Returns at most `max_bytes` of `text`, without cutting a character in two.
+constexpr std::string_view utf8_prefix(std::string_view text, std::size_t max_bytes) {
+  if (text.size() <= max_bytes) return text;
+  while (max_bytes > 0 && (static_cast<unsigned char>(text[max_bytes]) & 0xc0U) == 0x80U)
+    --max_bytes;
+  return text.substr(0, max_bytes);
+}
+
 /// Removes spaces, tabs and carriage returns from both ends.
 constexpr std::string_view trim_blanks(std::string_view text) noexcept {
   constexpr std::string_view blanks = " \t\r";

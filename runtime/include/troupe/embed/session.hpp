@@ -49,6 +49,9 @@ public:
   endpoint(std::initializer_list<std::string> servers)
       : endpoint(std::vector<std::string>{servers}) {}
 
+  /// Whether the embedded deployment has ended, so that no session can open. False if remote.
+  [[nodiscard]] bool has_ended() const;
+
 private:
   friend caf::actor spawn_session(caf::abstract_actor*, const endpoint&,
                                   std::optional<milliseconds>);

@@ -1,0 +1,47 @@
+/// A pool of actors that consumes a queue (docs/actor-patterns.md). Link `Troupe::queue_pool`.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <optional>
+#include <string>
+
+#include <caf/actor.hpp>
+#include <caf/fwd.hpp>
+
+#include <troupe/embed/session.hpp>
+#include <troupe/recipes/queue.hpp>
+
+namespace troupe::queues {
+
+struct pool_options {
+  std::string queue = {};
+  std::uint32_t size = 1;  ///< The maximum number of workers, and of messages in flight.
+  /// The visibility timeout. The pool extends it for as long as a worker has the message.
+  milliseconds visibility{30'000};
+  milliseconds retry_delay{1'000};  ///< The delay before a failed message is delivered again.
+  /// Bounds the time for which a dead process keeps its messages. Default: that of the endpoint.
+  std::optional<milliseconds> session_timeout = {};
+  milliseconds stop_timeout{30'000};  ///< Workers that outlast a request to stop are then killed.
+  std::string mount = {};             ///< Default: /troupe/queues.
+};
+
+/// A worker's answer to a `queues::message`. The pool then acknowledges the message.
+struct handled {};
+
+/// Starts consuming, and returns the pool's actor.
+///
+/// The pool takes a message only for a free worker, and sends it as a request. If the worker
+/// answers with an error or ends, the message returns to the queue. A worker gets an exit message
+/// if its delivery is lost. An exit message to the pool lets the workers finish their messages
+/// first.
+///
+/// @param spawn_worker is called whenever a message needs a worker and none is idle.
+/// @throws std::invalid_argument if `size` or `visibility` is not positive.
+caf::actor spawn_pool(caf::actor_system& system, endpoint servers, pool_options options,
+                      std::function<caf::actor()> spawn_worker);
+
+}  // namespace troupe::queues
+
+TROUPE_SESSION_MESSAGE(troupe::queues::message);
+TROUPE_SESSION_MESSAGE(troupe::queues::handled);

@@ -1,0 +1,12 @@
+# Troupe::task_pool: troupe/patterns/task_pool.hpp, a pool of CAF actors that runs tasks. It shares
+# the state machine of `troupe worker`.
+add_library(troupe_task_pool SHARED task_pool.cpp ../worker/core/attempt_table.cpp
+                                    ../worker/core/command_output.cpp)
+target_link_libraries(troupe_task_pool PUBLIC Troupe::server plugin_scheduler_structs)
+target_include_directories(
+  troupe_task_pool PUBLIC "$<BUILD_INTERFACE:${CMAKE_CURRENT_SOURCE_DIR}/include>"
+  PRIVATE "${PROJECT_SOURCE_DIR}")
+target_compile_options(troupe_task_pool PRIVATE ${TROUPE_COLD_CODE_OPTIONS})
+troupe_public_library(troupe_task_pool task_pool)
+
+install(DIRECTORY include/ DESTINATION "${CMAKE_INSTALL_INCLUDEDIR}" COMPONENT development)

@@ -1,0 +1,65 @@
+/// A pool of actors that runs the scheduler's tasks (docs/actor-patterns.md). Link
+/// `Troupe::task_pool`.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include <caf/actor.hpp>
+#include <caf/fwd.hpp>
+
+#include <troupe/embed/session.hpp>
+#include <troupe/recipes/scheduler.hpp>
+
+namespace troupe::tasks {
+
+struct pool_options {
+  std::string worker =
+      {};  ///< The name under which the pool registers. One process has it at a time.
+  std::uint32_t size = 1;  ///< The maximum number of actors, and the worker's slots.
+  std::int64_t load = 0;   ///< The process's load from other work.
+  std::vector<std::string> labels = {};
+  std::vector<amount> resources = {};
+  /// With the job's `worker_grace`, bounds the time for which a dead process keeps its tasks.
+  /// Default: that of the endpoint.
+  std::optional<milliseconds> session_timeout = {};
+  milliseconds stop_timeout{30'000};  ///< Actors that outlast a request to stop are then killed.
+  std::string mount = {};             ///< Default: /troupe/tasks.
+};
+
+/// The request to an actor of the pool: one attempt of a task.
+struct work {
+  std::string job, run, task;
+  std::uint32_t attempt = 0;
+  std::uint64_t fence = 0;  ///< The fencing token of this attempt.
+  std::string payload;
+  std::string item;        ///< Of one task of a fan-out.
+  std::string parameters;  ///< Of the run.
+};
+
+/// The actor's answer. A `caf::error`, or the actor's end, is a failure of the class "actor".
+struct work_result {
+  std::string output = {};              ///< The result, or the message of a failure.
+  std::vector<std::string> items = {};  ///< For a task that fans out over this one.
+  std::string error_class = {};         ///< If not empty, the attempt has failed.
+  bool retry = true;                    ///< False makes a failure permanent.
+};
+
+/// Registers a worker, and returns the pool's actor.
+///
+/// The pool reports the start, the heartbeats and the end of each attempt. An actor gets an exit
+/// message if its attempt is cancelled, times out or is lost. An exit message to the pool returns
+/// the tasks that have not started, and lets the actors finish the others.
+///
+/// @param spawn_worker is called whenever a task needs an actor and none is idle.
+/// @throws std::invalid_argument if `size` is zero.
+caf::actor spawn_pool(caf::actor_system& system, endpoint servers, pool_options options,
+                      std::function<caf::actor()> spawn_worker);
+
+}  // namespace troupe::tasks
+
+TROUPE_SESSION_MESSAGE(troupe::tasks::work);
+TROUPE_SESSION_MESSAGE(troupe::tasks::work_result);

@@ -1,0 +1,263 @@
+#include <algorithm>
+#include <chrono>
+#include <optional>
+#include <stdexcept>
+#include <utility>
+
+#include <caf/actor_system.hpp>
+
+#include <troupe/base/text.hpp>
+#include <troupe/embed/worker_pool.hpp>
+#include <troupe/patterns/task_pool.hpp>
+
+#include "worker/core/attempt_table.hpp"
+#include "worker/core/command_output.hpp"
+
+namespace troupe::tasks {
+namespace {
+
+namespace attempts = ::scheduler::worker;
+using ::scheduler::assignment_text;
+using ::scheduler::report_text;
+
+/// A cancellation does not end a poll, so a pool that has tasks looks for one at this interval.
+constexpr milliseconds busy_poll{1'000};
+constexpr milliseconds idle_poll{30'000};
+
+std::string shortened(std::string_view text) {
+  return std::string{utf8_prefix(text, ::scheduler::most_words)};
+}
+
+report_text report_of(const result<work_result>& answer) {
+  if (!answer) return attempts::failure_report("actor", answer.error().message);
+  if (!answer->error_class.empty()) {
+    auto report =
+        attempts::failure_report(shortened(answer->error_class), shortened(answer->output));
+    report.retry = answer->retry;
+    return report;
+  }
+  // A report that exceeds the size of a call would be repeated for ever.
+  std::size_t item_bytes = 0;
+  for (const auto& item : answer->items)
+    item_bytes += item.size() + sizeof(std::uint64_t);
+  if (answer->output.size() > ::scheduler::most_result || item_bytes > attempts::max_items_bytes) {
+    auto report = attempts::failure_report(
+        "result-too-large", "the result is limited to " + std::to_string(::scheduler::most_result) +
+                                " bytes, and the items to " +
+                                std::to_string(attempts::max_items_bytes));
+    report.retry = false;
+    return report;
+  }
+  report_text report;
+  report.state = report_text::what::succeeded;
+  report.body = answer->output;
+  report.items = answer->items;
+  return report;
+}
+
+report_info to_request(const attempts::outgoing_report& outgoing) {
+  const auto& text = outgoing.report;
+  return {.name = outgoing.name,
+          .state = static_cast<report_state>(text.state),
+          .attempt = text.attempt,
+          .fence = text.fence,
+          .output = text.body,
+          .error_class = text.error_class,
+          .retry = text.retry,
+          .items = text.items};
+}
+
+assignment_text to_entry(const assignment& received) {
+  return {.task = {received.job, received.run, received.task},
+          .attempt = received.attempt,
+          .fence = received.fence,
+          .cancelled = received.cancelled,
+          .limits = {.start_to_close = received.timeout.count(),
+                     .heartbeat = received.heartbeat_timeout.count()},
+          .payload = received.payload,
+          .item = received.item};
+}
+
+/// Drives the same `attempt_table` as `troupe worker`, with actors in the place of commands.
+class task_pool final : public embed::worker_pool {
+public:
+  task_pool(caf::actor_config& config, endpoint servers, pool_options options,
+            std::function<caf::actor()> spawn_worker)
+      : worker_pool(config,
+                    {std::move(servers), "task pool " + options.worker, options.session_timeout,
+                     options.stop_timeout},
+                    std::move(spawn_worker)),
+        pool_(std::move(options)), table_(pool_.size) {}
+
+private:
+  static ::scheduler::instant now_ms() {
+    const auto elapsed = std::chrono::steady_clock::now().time_since_epoch();
+    return std::chrono::duration_cast<milliseconds>(elapsed).count();
+  }
+
+  [[nodiscard]] register_ registration() const {
+    return {.worker = pool_.worker,
+            .slots = pool_.size,
+            .load = pool_.load,
+            .labels = pool_.labels,
+            .resources = pool_.resources,
+            .draining = table_.is_draining(),
+            .mount = pool_.mount};
+  }
+
+  /// After a restart, the registration fails until the previous session of this name has expired.
+  void on_session() override {
+    call(registration(), [this](const call_result<register_result>& registered) {
+      if (!registered) return retry(registered.error(), [this] { on_session(); });
+      is_registered_ = true;
+      table_.registered();
+      poll_inbox({});
+      advance();
+    });
+  }
+
+  // The inputs have no grace period, so the table stops the running attempts at once.
+  void on_session_end() override {
+    is_registered_ = is_sending_ = false;
+    table_.session_lost(now_ms());
+    advance();
+  }
+
+  void on_stop() override {
+    table_.drain();
+    advance();
+  }
+
+  void poll_inbox(std::vector<std::string> known) {
+    const bool is_idle = known.empty() && table_.running() + table_.unreported() == 0;
+    call(tasks::poll{pool_.worker, std::move(known), is_idle ? idle_poll : busy_poll, pool_.mount},
+         [this](const call_result<poll_result>& polled) {
+           // The registration may be the cause, for example if its znode was deleted.
+           if (!polled) return retry(polled.error(), [this] { on_session(); });
+           std::vector<assignment_text> inbox;
+           std::vector<std::string> names;
+           for (const auto& received : polled->assignments) {
+             inbox.push_back(to_entry(received));
+             names.push_back(received.name);
+           }
+           table_.assigned(inbox);
+           advance();
+           poll_inbox(std::move(names));
+         });
+  }
+
+  void advance() {
+    const auto now = now_ms();
+    const auto next = table_.step(now);
+    for (const auto id : next.prepare)
+      read_inputs(id, table_.assignment(id).task);
+    for (const auto id : next.start)
+      start_attempt(id);
+    for (const auto id : next.stop)
+      abort_job(id);
+    send_reports(now);
+    set_alarm(now);
+    if (is_stopping() && table_.running() == 0 && (!is_registered_ || table_.unreported() == 0))
+      finish();
+  }
+
+  /// Timers cannot be cancelled, so a new one is set only for an earlier deadline.
+  void set_alarm(::scheduler::instant now) {
+    const auto deadline = table_.next_deadline(now);
+    if (!deadline || (alarm_ && *alarm_ <= *deadline)) return;
+    alarm_ = deadline;
+    after(milliseconds{*deadline - now}, [this, deadline] {
+      if (alarm_ == deadline) alarm_.reset();
+      advance();
+    });
+  }
+
+  void read_inputs(attempts::attempt_id id, const ::scheduler::task_name& task) {
+    call(describe_task{task.job, task.run, task.task, pool_.mount},
+         [this, id, task](const call_result<describe_task_result>& details) {
+           if (details) {
+             // A lost attempt may have started in an earlier session, so it must not start again.
+             const bool is_lost = details->state == "lost";
+             table_.prepared(id, {.command = {},
+                                  .parameters = details->parameters,
+                                  .upstream = {},
+                                  .state = is_lost ? ::scheduler::task_state::lost
+                                                   : ::scheduler::task_state::assigned,
+                                  .was_started = is_lost || details->state == "running"});
+           } else if (details.error().is(client::fault::no_auth) ||
+                      details.error().is(client::fault::no_node)) {
+             table_.unreadable(id, details.error().message);
+           } else {
+             return retry(details.error(), [this, id, task] { read_inputs(id, task); });
+           }
+           advance();
+         });
+  }
+
+  void start_attempt(attempts::attempt_id id) {
+    const auto& entry = table_.assignment(id);
+    start_job<work_result>(id,
+                           work{entry.task.job, entry.task.run, entry.task.task, entry.attempt,
+                                entry.fence, entry.payload, entry.item,
+                                table_.inputs(id).parameters},
+                           [this, id](const result<work_result>& answer) {
+                             table_.ended(id, report_of(answer));
+                             advance();
+                           });
+  }
+
+  void send_reports(::scheduler::instant now) {
+    if (!is_registered_ || is_sending_) return;
+    // The registration goes first: otherwise the scheduler would assign a returned task here again.
+    if (table_.is_draining() && !is_drain_announced_) {
+      return send_in_turn(registration(),
+                          [this](const register_result&) { is_drain_announced_ = true; });
+    }
+    const auto batch = table_.take_reports(now);
+    if (batch.empty()) return;
+    tasks::report reports{.worker = pool_.worker, .mount = pool_.mount};
+    for (const auto& outgoing : batch)
+      reports.reports.push_back(to_request(outgoing));
+    send_in_turn(std::move(reports), [this, batch](const report_result& answer) {
+      for (std::size_t i = 0; i < batch.size(); ++i) {
+        const auto reply = std::min(answer.replies.at(i), hearing::invalid);
+        table_.responded(batch[i], static_cast<attempts::report_response>(reply), now_ms());
+      }
+    });
+  }
+
+  /// The table allows one batch of reports in flight, and returns a failed batch again.
+  template <class Request, class Handler>
+  void send_in_turn(Request message, Handler on_success) {
+    is_sending_ = true;
+    call(std::move(message), [this, on_success](const call_result<result_for<Request>>& answer) {
+      const auto send_next = [this] {
+        is_sending_ = false;
+        advance();
+      };
+      if (!answer) return retry(answer.error(), send_next);
+      on_success(*answer);
+      send_next();
+    });
+  }
+
+  const pool_options pool_;
+  attempts::attempt_table table_;
+  std::optional<::scheduler::instant> alarm_;  ///< The deadline of the earliest pending timer.
+  bool is_registered_ = false;                 ///< In the current session.
+  bool is_sending_ =
+      false;  ///< A call of `send_in_turn`, or the pause after its failure, is pending.
+  bool is_drain_announced_ = false;
+};
+
+}  // namespace
+
+caf::actor spawn_pool(caf::actor_system& system, endpoint servers, pool_options options,
+                      std::function<caf::actor()> spawn_worker) {
+  if (options.size == 0)
+    throw std::invalid_argument{"troupe: the pool of worker \"" + options.worker +
+                                "\" needs a positive size"};
+  return system.spawn<task_pool>(std::move(servers), std::move(options), std::move(spawn_worker));
+}
+
+}  // namespace troupe::tasks

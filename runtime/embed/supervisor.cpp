@@ -1,0 +1,176 @@
+#include <stdexcept>
+#include <utility>
+
+#include <caf/send.hpp>
+#include <caf/system_messages.hpp>
+
+#include <troupe/adapter/actors.hpp>
+#include <troupe/embed/supervisor.hpp>
+#include <troupe/sdk/log.hpp>
+
+namespace troupe::embed {
+
+struct supervisor_timer {
+  std::uint64_t id = 0;
+};
+
+}  // namespace troupe::embed
+
+TROUPE_SESSION_MESSAGE(troupe::embed::supervisor_timer);
+
+namespace troupe::embed {
+namespace {
+
+constexpr milliseconds supervisor_pause{1'000};
+constexpr milliseconds warning_interval{60'000};
+
+}  // namespace
+
+supervisor::supervisor(caf::actor_config& config, settings options)
+    : caf::event_based_actor(config), options_(std::move(options)) {}
+
+caf::behavior supervisor::make_behavior() {
+  set_exit_handler([this](const caf::exit_msg& message) {
+    if (message.reason) begin_stop(message.reason);
+  });
+  set_down_handler([this](const caf::down_msg& message) {
+    if (children_.erase(message.source) == 0) return;
+    on_child_end(message.source, message.reason);
+    quit_if_done();
+  });
+  // Only a stray message can be an error here, and it must not end the children.
+  set_error_handler([this](const caf::error& error) { warn(to_call_error(error)); });
+  after(milliseconds{0}, [this] { open_session(); });
+  return {[this](const supervisor_timer& timer) {
+            if (const auto entry = timers_.extract(timer.id)) entry.mapped()();
+          },
+          [this](const session_lost& loss) {
+            if (session_ && loss.source == session_.address())
+              ends_session({troupe::client::fault::session_lost, "session_lost", loss.reason});
+          },
+          // Only a child that shares the session sets watches.
+          [this](const watch_event& event) {
+            for (const auto& [address, child] : children_)
+              caf::anon_send(child, event);
+          }};
+}
+
+void supervisor::on_exit() {
+  for (const auto& [address, child] : std::exchange(children_, {}))
+    caf::anon_send_exit(child, caf::exit_reason::kill);
+  timers_.clear();
+  session_ = nullptr;
+}
+
+void supervisor::open_session() {
+  if (is_stopping_) return;
+  if (options_.servers.has_ended()) return begin_stop({});
+  try {
+    session_ = spawn_session(this, options_.servers, options_.session_timeout);
+  } catch (const std::invalid_argument& error) {
+    return fail({troupe::client::fault::bad_arguments, "bad_arguments", error.what()});
+  }
+  on_session();
+}
+
+bool supervisor::ends_session(const call_error& error) {
+  // The code also matches a recipe's own refusal of that name.
+  if (error.code != "session_lost" && !error.is(troupe::client::fault::session_expired))
+    return false;
+  warn(error);
+  replace_session();
+  return true;
+}
+
+void supervisor::replace_session() {
+  if (!session_) return;
+  caf::anon_send_exit(std::exchange(session_, nullptr), caf::exit_reason::user_shutdown);
+  ++generation_;
+  after(supervisor_pause, [this] { open_session(); });
+  on_session_end();
+}
+
+void supervisor::retry(const call_error& error, std::function<void()> action) {
+  if (error.is(troupe::client::fault::bad_arguments)) return fail(error);
+  warn(error);
+  after(supervisor_pause, [this, generation = generation_, action = std::move(action)] {
+    if (generation == generation_) action();
+  });
+}
+
+void supervisor::warn(const call_error& error) {
+  const auto text = troupe::to_string(error);
+  if (std::exchange(last_warning_, text) == text) return;
+  sdk::log::warning("pattern_call_failed", {{"pattern", options_.label}, {"reason", text}});
+  after(warning_interval, [this, text] {
+    if (last_warning_ == text) last_warning_.clear();
+  });
+}
+
+void supervisor::after(milliseconds delay, std::function<void()> action) {
+  timers_.emplace(next_timer_, std::move(action));
+  adapter::send_after(*this, delay, supervisor_timer{next_timer_++});
+}
+
+bool supervisor::adopt(const caf::actor& child) {
+  if (!child) {
+    fail({troupe::client::fault::bad_arguments, "bad_arguments",
+          "the function that spawns an actor has returned a null handle"});
+    return false;
+  }
+  monitor(child);
+  children_.emplace(child.address(), child);
+  return true;
+}
+
+void supervisor::stop_child(const caf::actor_addr& child) {
+  const auto found = children_.find(child);
+  if (found == children_.end()) return;
+  caf::anon_send_exit(found->second, caf::exit_reason::user_shutdown);
+  after(options_.stop_timeout, [this, child] {
+    if (const auto left = children_.find(child); left != children_.end())
+      caf::anon_send_exit(left->second, caf::exit_reason::kill);
+  });
+}
+
+void supervisor::begin_stop(const caf::error& reason) {
+  if (std::exchange(is_stopping_, true)) return;
+  exit_reason_ = reason;
+  after(options_.stop_timeout, [this] {
+    for (const auto& [address, child] : children_)
+      caf::anon_send_exit(child, caf::exit_reason::kill);
+    finish();
+  });
+  on_stop();
+}
+
+void supervisor::fail(const call_error& error) {
+  if (is_finishing_) return;
+  sdk::log::error("pattern_failed",
+                  {{"pattern", options_.label}, {"reason", troupe::to_string(error)}});
+  exit_reason_ = to_caf_error(error);
+  finish();
+}
+
+void supervisor::finish() {
+  if (std::exchange(is_finishing_, true)) return;
+  is_stopping_ = true;
+  for (const auto& [address, child] : children_)
+    stop_child(address);
+  quit_if_done();
+}
+
+void supervisor::quit_if_done() {
+  if (!is_finishing_ || !children_.empty() || std::exchange(is_closing_, true)) return;
+  if (!session_) return quit(exit_reason_);
+  // The exit waits for the close, so that an observer of the exit finds the locks released.
+  ++generation_;
+  request(std::exchange(session_, nullptr), caf::infinite, close_session{})
+      .then([this](const close_session_result&) { quit(exit_reason_); },
+            [this](const caf::error& error) {
+              warn(to_call_error(error));
+              quit(exit_reason_);
+            });
+}
+
+}  // namespace troupe::embed

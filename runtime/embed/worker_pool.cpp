@@ -1,0 +1,62 @@
+#include <algorithm>
+#include <utility>
+
+#include <troupe/base/text.hpp>
+#include <troupe/embed/worker_pool.hpp>
+
+namespace troupe::embed {
+
+worker_pool::worker_pool(caf::actor_config& config, settings options,
+                         std::function<caf::actor()> spawn_worker)
+    : supervisor(config, std::move(options)), spawn_worker_(std::move(spawn_worker)) {}
+
+void worker_pool::on_exit() {
+  spawn_worker_ = nullptr;  // The function may hold handles that refer to this actor.
+  idle_.clear();
+  jobs_.clear();
+  supervisor::on_exit();
+}
+
+caf::actor worker_pool::assign_worker(job_id id, std::function<void(std::string)> on_worker_end) {
+  if (is_finishing()) return {};
+  if (idle_.empty()) {
+    auto spawned = spawn_worker_();
+    if (!adopt(spawned)) return {};
+    idle_.push_back(std::move(spawned));
+  }
+  auto worker = std::move(idle_.front());
+  idle_.pop_front();
+  jobs_.emplace(id, running_job{worker, std::move(on_worker_end)});
+  return worker;
+}
+
+bool worker_pool::release_worker(job_id id) {
+  const auto job = jobs_.find(id);
+  if (job == jobs_.end() || job->second.is_aborted) return false;
+  idle_.push_back(std::move(job->second.worker));
+  jobs_.erase(job);
+  return true;
+}
+
+void worker_pool::abort_job(job_id id) {
+  const auto job = jobs_.find(id);
+  if (job != jobs_.end() && !std::exchange(job->second.is_aborted, true))
+    stop_child(job->second.worker.address());
+}
+
+std::string worker_pool::reason_of(const caf::error& error) {
+  constexpr std::size_t max_reason_bytes = 500;
+  return std::string{utf8_prefix(adapter::error_text(error), max_reason_bytes)};
+}
+
+void worker_pool::on_child_end(const caf::actor_addr& child, const caf::error& reason) {
+  std::erase_if(idle_, [&](const caf::actor& worker) { return worker.address() == child; });
+  const auto job = std::ranges::find_if(
+      jobs_, [&](const auto& entry) { return entry.second.worker.address() == child; });
+  if (job == jobs_.end()) return;
+  const auto ended = jobs_.extract(job);
+  ended.mapped().on_worker_end("the worker ended without an answer" +
+                               (reason ? ": " + reason_of(reason) : std::string{}));
+}
+
+}  // namespace troupe::embed

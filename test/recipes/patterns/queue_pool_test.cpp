@@ -1,0 +1,98 @@
+#include <set>
+
+#include <troupe/patterns/queue_pool.hpp>
+
+#include "test/recipes/patterns/pattern_world.hpp"
+
+namespace troupe::test {
+namespace {
+
+struct queue_pool_world : pattern_world {
+  queue_pool_world(int messages, queues::pool_options options)
+      : pattern_world("queue", "/troupe/queues") {
+    for (int i = 0; i < messages; ++i)
+      call(queues::put{.queue = "orders", .data = std::to_string(i)});
+    options.queue = "orders";
+    pool = keep(queues::spawn_pool(app.system, servers, std::move(options),
+                                   workers<queues::handled>(started)));
+  }
+
+  queues::stats_result stats() { return call(queues::stats{"orders"}); }
+  void await_empty_queue() {
+    call_until(queues::stats{"orders"},
+               [](const auto& now) { return now.ready + now.in_flight + now.delayed == 0; });
+  }
+
+  using deliveries = channel<started_job<queues::message>>;
+  std::shared_ptr<deliveries> started = std::make_shared<deliveries>();
+  caf::actor pool;
+};
+
+}  // namespace
+
+TEST_CASE("queue pool: it takes a message only for a free worker", "[embed]") {
+  queue_pool_world world{5, {.size = 2}};
+  const auto slow = world.started->pop();
+  std::set<std::string> seen{slow.job.data};
+  for (std::uint32_t ready = 4; ready-- > 0;) {
+    const auto next = world.started->pop();
+    const auto stats = world.stats();
+    CHECK(stats.in_flight == 2);
+    CHECK(stats.ready == ready);
+    CHECK(next.worker != slow.worker);
+    seen.insert(next.job.data);
+    caf::anon_send(next.worker, queues::handled{});
+  }
+  caf::anon_send(slow.worker, queues::handled{});
+  world.await_empty_queue();
+  CHECK(seen.size() == 5);
+  CHECK(world.started->is_empty());
+}
+
+TEST_CASE("queue pool: an error or the end of a worker returns the message", "[embed]") {
+  queue_pool_world world{1, {.retry_delay = milliseconds{0}}};
+  const auto first = world.started->pop();
+  caf::anon_send(first.worker, std::string{"out of stock"});
+
+  const auto second = world.started->pop();
+  CHECK(second.job.reason == "out of stock");
+  CHECK(second.worker == first.worker);
+  caf::anon_send_exit(second.worker, caf::exit_reason::kill);
+
+  const auto third = world.started->pop();
+  CHECK(third.job.deliveries == 3);
+  CHECK(third.worker != first.worker);
+  caf::anon_send(third.worker, queues::handled{});
+  world.await_empty_queue();
+}
+
+TEST_CASE("queue pool: a slow worker keeps its message until the receipt is stale", "[embed]") {
+  queue_pool_world world{1, {.visibility = milliseconds{1'500}}};
+  const auto first = world.started->pop();
+  CHECK(world.call(queues::take{.queue = "orders", .wait = milliseconds{2'500}}).messages.empty());
+
+  world.call(queues::nack{"orders", first.job.receipt});
+  CHECK(exit_reason_of(first.worker) == caf::exit_reason::user_shutdown);
+  CHECK(world.started->pop().job.deliveries == 2);
+}
+
+TEST_CASE("queue pool: an exit message lets the workers finish, and takes no more", "[embed]") {
+  queue_pool_world world{2, {}};
+  const auto first = world.started->pop();
+  caf::anon_send_exit(world.pool, caf::exit_reason::user_shutdown);
+  caf::anon_send(first.worker, queues::handled{});
+  CHECK(exit_reason_of(world.pool) == caf::exit_reason::user_shutdown);
+  const auto stats = world.stats();
+  CHECK(stats.ready == 1);
+  CHECK(stats.in_flight + stats.delayed == 0);
+}
+
+TEST_CASE("queue pool: a worker that outlasts the stop timeout loses its message", "[embed]") {
+  queue_pool_world world{1, {.stop_timeout = milliseconds{100}}};
+  const auto first = world.started->pop();
+  caf::anon_send_exit(world.pool, caf::exit_reason::user_shutdown);
+  CHECK(exit_reason_of(first.worker) == caf::exit_reason::kill);
+  CHECK(world.call(queues::take{.queue = "orders", .wait = pattern_deadline}).messages.size() == 1);
+}
+
+}  // namespace troupe::test

@@ -1,0 +1,84 @@
+#include <troupe/patterns/task_pool.hpp>
+
+#include "test/recipes/patterns/pattern_world.hpp"
+
+namespace troupe::test {
+namespace {
+
+struct task_pool_world : pattern_world {
+  /// Starts a run of `job_tasks`, and a pool of one actor.
+  explicit task_pool_world(std::vector<tasks::task> job_tasks)
+      : pattern_world("scheduler", "/troupe/tasks") {
+    call(tasks::define_job{tasks::job{.name = "report", .tasks = std::move(job_tasks)}});
+    run = call(tasks::start_run{"report", "first", "for May"}).run;
+    pool = keep(tasks::spawn_pool(app.system, servers, {.worker = "ann"},
+                                  workers<tasks::work_result>(started)));
+  }
+
+  tasks::describe_task_result await_state(const std::string& task, const std::string& state) {
+    return call_until(tasks::describe_task{"report", run, task},
+                      [&](const auto& details) { return details.state == state; });
+  }
+
+  using attempts = channel<started_job<tasks::work>>;
+  std::shared_ptr<attempts> started = std::make_shared<attempts>();
+  std::string run;
+  caf::actor pool;
+};
+
+}  // namespace
+
+TEST_CASE("task pool: it runs tasks by priority within its size, and stores results", "[embed]") {
+  task_pool_world world{{{.name = "low"}, {.name = "high", .payload = "input", .priority = 9}}};
+  const auto first = world.started->pop();
+  CHECK(first.job.task == "high");
+  CHECK(first.job.payload == "input");
+  CHECK(first.job.parameters == "for May");
+  CHECK(world.call(tasks::describe_task{"report", world.run, "low"}).state == "ready");
+
+  caf::anon_send(first.worker, tasks::work_result{"output"});
+  CHECK(world.await_state("high", "succeeded").result == "output");
+  CHECK(world.started->pop().job.task == "low");
+}
+
+TEST_CASE("task pool: a failed attempt is repeated with a greater fence", "[embed]") {
+  task_pool_world world{{{.name = "sum", .max_attempts = 9, .backoff = milliseconds{1}}}};
+  const auto first = world.started->pop();
+  SECTION("an error") { caf::anon_send(first.worker, std::string{"no input"}); }
+  SECTION("a crash") { caf::anon_send_exit(first.worker, caf::exit_reason::kill); }
+
+  const auto second = world.started->pop();
+  CHECK(second.job.attempt == 2);
+  CHECK(second.job.fence > first.job.fence);
+  caf::anon_send(second.worker,
+                 tasks::work_result{.output = "bad input", .error_class = "input", .retry = false});
+  CHECK(world.await_state("sum", "dead").error == "bad input");
+}
+
+TEST_CASE("task pool: an oversized result fails its task and no other", "[embed]") {
+  task_pool_world world{{{.name = "large", .priority = 9}, {.name = "small"}}};
+  caf::anon_send(world.started->pop().worker, tasks::work_result{std::string(8 << 20, 'x')});
+  CHECK_THAT(world.await_state("large", "dead").error, Catch::Contains("limited to"));
+  CHECK(world.started->pop().job.task == "small");
+}
+
+TEST_CASE("task pool: a cancellation stops the actor", "[embed]") {
+  task_pool_world world{{{.name = "sum"}}};
+  const auto first = world.started->pop();
+  world.call(tasks::control{tasks::action::cancel_task, "report", world.run, "sum"});
+  CHECK(exit_reason_of(first.worker) == caf::exit_reason::user_shutdown);
+  world.await_state("sum", "cancelled");
+}
+
+TEST_CASE("task pool: an exit message lets the running task finish, and starts no other",
+          "[embed]") {
+  task_pool_world world{{{.name = "first", .priority = 9}, {.name = "second"}}};
+  const auto first = world.started->pop();
+  caf::anon_send_exit(world.pool, caf::exit_reason::user_shutdown);
+  caf::anon_send(first.worker, tasks::work_result{});
+  CHECK(exit_reason_of(world.pool) == caf::exit_reason::user_shutdown);
+  CHECK(world.call(tasks::describe_task{"report", world.run, "first"}).state == "succeeded");
+  CHECK(world.started->is_empty());
+}
+
+}  // namespace troupe::test
