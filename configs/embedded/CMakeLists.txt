@@ -1,17 +1,15 @@
 # Applications with a deployment inside. Builds here as part of the tests, and anywhere else
 # against an installed Troupe: cmake -B build && cmake --build build
 cmake_minimum_required(VERSION 3.25)
-project(embedded VERSION 0.1.0 LANGUAGES CXX)
+project(embedded VERSION 0.3.0 LANGUAGES CXX)
 
 if(NOT TARGET Troupe::troupe) # otherwise this is Troupe's own tree
-  find_package(Troupe 0.1 REQUIRED)
+  find_package(Troupe 0.3 REQUIRED)
   set(CMAKE_CXX_EXTENSIONS OFF)
 endif()
 
-add_executable(smallest smallest.cpp)
-add_executable(crew crew.cpp coordinated_actor.cpp crew_member.cpp)
-add_executable(foremen foremen.cpp coordinated_actor.cpp foreman.cpp)
-foreach(program smallest crew foremen)
-  target_compile_features(${program} PRIVATE cxx_std_20)
-  target_link_libraries(${program} PRIVATE Troupe::troupe)
-endforeach()
+add_executable(orders orders.cpp)
+target_link_libraries(orders PRIVATE Troupe::queue_pool Troupe::lock_structs)
+
+add_executable(bookkeeper bookkeeper.cpp)
+target_link_libraries(bookkeeper PRIVATE Troupe::singleton)

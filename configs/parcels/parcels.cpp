@@ -1,168 +1,127 @@
-// The logistics of parcels: a depot gives them to the scheduler, centres deliver them.
-//
-//     parcels HOST:PORT depot COUNT           hands in a job with so many parcels of three
-//                                             priorities, and tells what became of each
-//     parcels HOST:PORT centre NAME SLOTS MS  delivers parcels, one after another, MS each
-#include <cstdlib>
+// A depot submits parcels to the scheduler, and logistics centres deliver them.
+#include <charconv>
 #include <iostream>
+#include <map>
 #include <memory>
+#include <stdexcept>
 #include <string>
-#include <string_view>
+#include <syncstream>
+#include <thread>
+#include <vector>
 
-#include "codec/dispatch.hpp"
+#include <caf/all.hpp>
+#include <troupe/adapter/actors.hpp>
+#include <troupe/client/blocking_client.hpp>
+#include <troupe/patterns/task_pool.hpp>
+
+namespace tasks = troupe::tasks;
+using namespace std::chrono_literals;
+
+struct arrived {};
+TROUPE_SESSION_MESSAGE(arrived);
 
 namespace {
 
-using parcels::dispatch;
-namespace tasks = parcels::tasks;
+constexpr const char* mount = "/tasks";
+constexpr const char* usage = "usage: parcels HOST:PORT depot PARCELS\n"
+                              "       parcels HOST:PORT centre NAME COURIERS MS [LOAD]\n";
 
-/// The value of a line "key: value" of an assignment.
-std::string value_of(std::string_view text, std::string_view key) {
-  const auto head = text.substr(0, text.find("\n\n"));
-  for (std::size_t begin = 0; begin < head.size();) {
-    const auto line = head.substr(begin, head.find('\n', begin) - begin);
-    if (line.starts_with(key) && line.substr(key.size()).starts_with(": ")) {
-      return std::string{line.substr(key.size() + 2)};
-    }
-    begin += line.size() + 1;
-  }
-  return {};
-}
+// A centre is a pool of actors. The pool registers, reports, and survives a lost session.
 
-// ------------------------------------------------------------------------------- depot
-
-void define_job(dispatch& to, unsigned count) {
-  auto ask = to.scheduler().defineJobRequest();
-  ask.initCall().setRequestId(1);
-  auto job = ask.initJob();
-  job.setName("parcels");
-  job.setGraceMs(1'000);  // so long may a centre that fell silent come back for what it has
-  auto all = job.initTasks(count);
-  for (unsigned i = 0; i < count; ++i) {
-    all[i].setName("p" + std::to_string(i));
-    all[i].setPriority(static_cast<std::int32_t>(i % 3));
-  }
-  ask.send().wait(to.wait());
-}
-
-int run_depot(const std::string& server, unsigned count) {
-  dispatch to{server, 10'000};
-  define_job(to, count);
-  auto start = to.scheduler().startRunRequest();
-  start.initCall().setRequestId(2);
-  start.setJob("parcels");
-  start.setKey("today");
-  const std::string run = start.send().wait(to.wait()).getRun();
-  std::cout << "started " << run << std::endl;
-  for (;;) {
-    auto ask = to.scheduler().describeRunRequest();
-    ask.setJob("parcels");
-    ask.setRun(run);
-    const std::string text = ask.send().wait(to.wait()).getText();
-    if (!text.starts_with("run " + run + " ACTIVE")) {
-      std::cout << text << std::flush;
-      return text.starts_with("run " + run + " SUCCEEDED") ? 0 : 1;
-    }
-    to.pass(100);
-  }
-}
-
-// ------------------------------------------------------------------------------ centre
-
-struct parcel {
-  std::string name;
-  std::string report;  ///< that it is delivered
+struct delivery {
+  std::string parcel;
+  caf::response_promise answer;
 };
 
-class centre {
-public:
-  centre(std::string server, std::string name, std::string slots, std::uint32_t ms)
-      : server_(std::move(server)), name_(std::move(name)), slots_(std::move(slots)), ms_(ms) {}
+caf::behavior courier(caf::event_based_actor* self, const std::string& centre,
+                      std::chrono::milliseconds trip) {
+  const auto current = std::make_shared<delivery>();
+  return {[=](const tasks::work& parcel) {
+            *current = {parcel.task, self->make_response_promise()};
+            troupe::adapter::send_after(*self, trip, arrived{});
+            return current->answer;
+          },
+          [=](arrived) {
+            std::osyncstream{std::cout} << centre << " delivered " << current->parcel << std::endl;
+            current->answer.deliver(tasks::work_result{.output = centre});
+          }};
+}
 
-  /// Works for ever.
-  void run() {
-    for (;;) {
-      try {
-        open();
-        for (;;)
-          work();
-      } catch (const kj::Exception& lost) {
-        // The session may be over, and with it the right to everything that was on its way.
-        std::cout << name_ << " lost " << lost.getDescription().cStr() << std::endl;
-        to_.reset();
-      }
+int run_centre(const std::string& server, const std::string& name, std::uint32_t couriers,
+               std::chrono::milliseconds trip, std::uint32_t load) {
+  caf::actor_system_config config;
+  caf::actor_system system{config};
+  tasks::spawn_pool(
+      system, {server},
+      {.worker = name, .size = couriers, .load = load, .session_timeout = 2s, .mount = mount},
+      [&] { return system.spawn(courier, name, trip); });
+  system.await_all_actors_done();
+  return 1;  // The pool ends only for an invalid option, which it logs.
+}
+
+// The depot is a plain thread. It sends the same kind of structs, and waits for each result.
+
+template <class Request>
+troupe::result_for<Request> call(troupe::blocking_client& client, const Request& request) {
+  auto result = client.call(request);
+  if (!result) throw std::runtime_error{to_string(result.error())};
+  return *std::move(result);
+}
+
+void print_summary(const tasks::describe_run_result& run) {
+  std::map<std::string, std::pair<int, int>> centres;
+  for (const auto& parcel : run.tasks) {
+    for (const auto& attempt : parcel.attempts) {
+      auto& [delivered, lost] = centres[attempt.worker];
+      ++(attempt.reason == "completed" ? delivered : lost);
     }
   }
+  for (const auto& [name, parcels] : centres)
+    std::cout << name << ": " << parcels.first << " delivered, " << parcels.second << " lost\n";
+}
 
-private:
-  void open() {
-    to_ = std::make_unique<dispatch>(server_, session_timeout_ms);
-    for (;;) {
-      auto ask = to_->scheduler().registerRequest();
-      ask.setWorker(name_);
-      ask.setRecord("slots: " + slots_ + "\n");
-      bool known = true;
-      ask.send()
-          .then([](auto&&) { /* we are there */ }, [&known](kj::Exception&&) { known = false; })
-          .wait(to_->wait());
-      if (known) break;
-      to_->pass(100);  // an earlier session of ours still has the name
-    }
-    std::cout << name_ << " open" << std::endl;
+int run_depot(const std::string& server, std::uint32_t parcels) {
+  troupe::blocking_client client{{.servers = {server}}};
+  // A centre whose session has ended keeps its parcels for the grace period, in case it returns.
+  tasks::job job{.name = "parcels", .worker_grace = 1s};
+  for (std::uint32_t i = 0; i < parcels; ++i)
+    job.tasks.push_back({.name = "p" + std::to_string(i), .priority = static_cast<int>(i % 3)});
+  call(client, tasks::define_job{.job = job, .mount = mount});
+  const auto started =
+      call(client, tasks::start_run{.job = job.name, .key = "today", .mount = mount});
+  std::cout << "started " << started.run << std::endl;
+
+  for (;; std::this_thread::sleep_for(100ms)) {
+    const auto run = call(client, tasks::describe_run{job.name, started.run, mount});
+    if (!run.summary || run.summary->state == tasks::state::active) continue;
+    std::cout << run.text;
+    print_summary(run);
+    return run.summary->state == tasks::state::succeeded ? 0 : 1;
   }
+}
 
-  void work() {
-    // What was on its way when the session was lost: is it still ours?
-    if (!in_hand_.name.empty()) deliver();
-    auto ask = to_->scheduler().pollRequest();
-    ask.initCall().setTimeoutMs(300);
-    ask.setWorker(name_);
-    auto found = ask.send().wait(to_->wait());
-    for (const auto one : found.getAssignments()) {
-      const auto bytes = one.getText().asChars();
-      const std::string_view text{bytes.begin(), bytes.size()};
-      in_hand_ = {one.getName(), "state: succeeded\nattempt: " + value_of(text, "attempt") +
-                                     "\nfence: " + value_of(text, "fence") + "\n\n" + name_};
-      to_->pass(ms_);  // it is on its way
-      deliver();
-    }
-  }
-
-  void deliver() {
-    auto ask = to_->scheduler().reportRequest();
-    ask.setWorker(name_);
-    auto report = ask.initReports(1)[0];
-    report.setName(in_hand_.name);
-    report.setText(kj::StringPtr(in_hand_.report.c_str(), in_hand_.report.size()).asBytes());
-    auto heard = ask.send().wait(to_->wait());
-    const bool accepted = heard.getHearings()[0] == tasks::Hearing::ACCEPTED;
-    std::cout << name_ << (accepted ? " delivered " : " late ") << in_hand_.name << std::endl;
-    in_hand_ = {};
-  }
-
-  static constexpr std::uint32_t session_timeout_ms = 2'000;
-  const std::string server_, name_, slots_;
-  const std::uint32_t ms_;
-  std::unique_ptr<dispatch> to_;
-  parcel in_hand_;
-};
+std::uint32_t number(const std::string& text) {
+  std::uint32_t value = 0;
+  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), value);
+  if (error != std::errc{} || end != text.data() + text.size())
+    throw std::invalid_argument{"\"" + text + "\" is not a whole number"};
+  return value;
+}
 
 }  // namespace
 
-int main(int count, char** arguments) {
-  const std::string role = count > 2 ? arguments[2] : "";
-  const auto number = [&](int i) {
-    return static_cast<std::uint32_t>(std::strtoul(arguments[i], nullptr, 10));
-  };
+int main(int argc, char** argv) {
+  const std::vector<std::string> words{argv + 1, argv + argc};
   try {
-    if (role == "depot" && count == 4) return run_depot(arguments[1], number(3));
-    if (role == "centre" && count == 6) {
-      centre{arguments[1], arguments[3], arguments[4], number(5)}.run();
+    if (words.size() == 3 && words[1] == "depot") return run_depot(words[0], number(words[2]));
+    if ((words.size() == 5 || words.size() == 6) && words[1] == "centre") {
+      return run_centre(words[0], words[2], number(words[3]), number(words[4]) * 1ms,
+                        words.size() == 6 ? number(words[5]) : 0);
     }
-  } catch (const kj::Exception& wrong) {
-    std::cerr << "parcels: " << wrong.getDescription().cStr() << std::endl;
+  } catch (const std::exception& error) {
+    std::cerr << "parcels: " << error.what() << '\n';
     return 1;
   }
-  std::cerr << "usage: parcels HOST:PORT depot COUNT | parcels HOST:PORT centre NAME SLOTS MS\n";
+  std::cerr << usage;
   return 2;
 }

@@ -8,7 +8,6 @@ import pathlib
 import re
 import signal
 import subprocess
-import sys
 
 from kazoo import exceptions as errors
 
@@ -71,12 +70,21 @@ class Example(KazooCase):
     def depot(self, parcels):
         return Process(self, "depot", PROGRAM, f"127.0.0.1:{self.native}", "depot", str(parcels))
 
-    def centre(self, name):
+    def centre(self, name, couriers=SLOTS, ms=MS, load=0):
+        """Starts a centre, and waits until the scheduler knows it."""
+        zk = self.client()
+        wait_until(lambda: zk.exists("/tasks/asked"), "the scheduler")
         if name == "west":
-            return Process(self, name, sys.executable, "-B", str(EXAMPLE / "plain_centre.py"),
-                           self.server.hosts, name, str(SLOTS), str(MS))
-        return Process(self, name, PROGRAM, f"127.0.0.1:{self.native}", "centre", name, str(SLOTS),
-                       str(MS))
+            command = [EXAMPLE / "plain_centre.py", self.server.hosts, name, couriers, ms]
+        else:
+            command = [PROGRAM, f"127.0.0.1:{self.native}", "centre", name, couriers, ms, load]
+        process = Process(self, name, *map(str, command))
+        wait_until(lambda: zk.exists(f"/tasks/inbox/{name}"), f"the centre {name}")
+        return process
+
+    def await_success(self, depot):
+        wait_until(lambda: depot.popen.poll() is not None, "the end of the run", 60)
+        self.assertEqual(depot.popen.returncode, 0, depot.said()[-2000:])
 
 
 class PlainClientsOnly(Example):
@@ -86,12 +94,8 @@ class PlainClientsOnly(Example):
 
     def test_a_run(self):
         zk = self.client()
-        wait_until(lambda: zk.exists("/tasks/asked"), "the scheduler")
         west = self.centre("west")
-        wait_until(lambda: " open" in west.said(), "the centre")
-        depot = self.depot(20)
-        wait_until(lambda: depot.popen.poll() is not None, "the end of the run", 40)
-        self.assertEqual(depot.popen.returncode, 0, depot.said()[-2000:])
+        self.await_success(self.depot(20))
         self.assertEqual(sorted(west.lines("delivered")),
                          sorted(f"parcels.k-today.p{i}" for i in range(20)))
         self.assertEqual(zk.get_children("/tasks/inbox/west"), [])
@@ -109,34 +113,49 @@ class PlainClientsOnly(Example):
         self.assertIn(f"0x{zk.client_id[0]:x}", line)
 
 
+class Priority(Example):
+
+    def test_one_courier_delivers_the_urgent_parcels_first(self):
+        north = self.centre("north", couriers=1, ms=0)
+        self.await_success(self.depot(9))
+        self.assertEqual([int(name[1:]) % 3 for name in north.lines("delivered")],
+                         [2, 2, 2, 1, 1, 1, 0, 0, 0])
+
+
+class Load(Example):
+
+    def test_a_loaded_centre_gets_nothing_while_another_has_room(self):
+        north, south = self.centre("north", load=50), self.centre("south")
+        depot = self.depot(20)
+        self.await_success(depot)
+        self.assertEqual((len(north.lines("delivered")), len(south.lines("delivered"))), (0, 20))
+        self.assertIn("\nsouth: 20 delivered, 0 lost\n", depot.said())
+
+
 class Parcels(Example):
 
-    def start(self):
-        """All centres, then the depot."""
-        zk = self.client()
-        wait_until(lambda: zk.exists("/tasks/asked"), "the scheduler")
-        self.centres = {name: self.centre(name) for name in CENTRES}
-        for name, one in self.centres.items():
-            wait_until(lambda one=one: " open" in one.said(), f"the centre {name}")
-        return zk, self.depot(PARCELS)
-
     def test_parcels(self):
-        zk, depot = self.start()
-        north, south = self.centres["north"], self.centres["south"]
-        for one in (north, south):
-            wait_until(lambda one=one: len(one.lines("delivered")) >= 5, "the first parcels")
+        """The couriers of north and south never arrive, so both centres fail with parcels."""
+        zk = self.client()
+        north, south = (self.centre(name, ms=3_600_000) for name in ("north", "south"))
+        east, west = self.centre("east"), self.centre("west")
+        depot = self.depot(PARCELS)
+        for name in ("north", "south"):
+            wait_until(lambda name=name: self.inbox(zk, name), f"parcels at {name}")
         north.popen.send_signal(signal.SIGKILL)
         south.popen.send_signal(signal.SIGSTOP)
-        asleep = set(zk.get_children("/tasks/inbox/south"))
-        self.assertTrue(asleep)
-        wait_until(lambda: not asleep & set(self.inbox(zk, "south")),
-                   "what the sleeping centre had to be taken from it")
-        south.popen.send_signal(signal.SIGCONT)
-        wait_until(lambda: depot.popen.poll() is not None, "the end of the run", 40)
-        self.assertEqual(depot.popen.returncode, 0, depot.said()[-2000:])
-        wait_until(lambda: south.lines("late"), "the late parcel to be refused")
-        self.check_deliveries(asleep)
+        self.await_success(depot)
+
+        delivered = east.lines("delivered") + [name.split(".")[-1]
+                                               for name in west.lines("delivered")]
+        self.assertEqual(set(delivered), {f"p{i}" for i in range(PARCELS)})
+        for name in ("north", "south"):
+            self.assertRegex(depot.said(), rf"\n{name}: 0 delivered, [1-9]\d* lost\n")
         self.check_history(depot.said())
+
+        self.assertIsNone(zk.exists("/tasks/workers/south"))
+        south.popen.send_signal(signal.SIGCONT)
+        wait_until(lambda: zk.exists("/tasks/workers/south"), "the resumed centre to register")
 
     @staticmethod
     def inbox(zk, name):
@@ -144,18 +163,6 @@ class Parcels(Example):
             return zk.get_children(f"/tasks/inbox/{name}")
         except errors.NoNodeError:  # nothing is given to it
             return []
-
-    def check_deliveries(self, asleep):
-        """What centres were told: each parcel was accepted once, and what was late was not."""
-        accepted = collections.Counter(name for one in self.centres.values()
-                                       for name in one.lines("delivered"))
-        # A centre that was killed may have been accepted without having heard it.
-        self.assertGreaterEqual(len(accepted), PARCELS - 1)
-        self.assertEqual(set(accepted.values()), {1})
-        late = self.centres["south"].lines("late")
-        self.assertLessEqual(set(late), asleep)
-        self.assertFalse(set(late) & set(self.centres["south"].lines("delivered")))
-        self.assertTrue(self.centres["west"].lines("delivered"))
 
     def check_history(self, text):
         """Every parcel succeeded, with a reason for the centre of each attempt, under one fence

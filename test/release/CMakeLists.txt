@@ -8,20 +8,27 @@ endif()
 # The unit tests know this build folder as TOY_PLUGINS.
 add_subdirectory(plugins "${CMAKE_BINARY_DIR}/test/plugins")
 
-add_subdirectory("${PROJECT_SOURCE_DIR}/configs/embedded"
-                 "${CMAKE_BINARY_DIR}/test/embedded/programs")
+add_subdirectory(embedded/released)
 troupe_do_not_optimise(smallest) # The other two use the precompiled header, which is optimised.
-function(troupe_embedded_test part)
-  troupe_process_test(embedded:${part} embedded/test_embedded.py 300
+foreach(part smallest crew foremen)
+  troupe_process_test(embedded:${part} embedded/test_released.py 300
                       ARGUMENTS ${part} "${CMAKE_BINARY_DIR}" "$<TARGET_FILE_DIR:crew>")
-endfunction()
-foreach(part document smallest crew foremen)
-  troupe_embedded_test(${part})
 endforeach()
 
 if(NOT TARGET troupe_program)
   return()
 endif()
+
+add_subdirectory("${PROJECT_SOURCE_DIR}/configs/embedded"
+                 "${CMAKE_BINARY_DIR}/test/embedded/programs")
+troupe_do_not_optimise(orders bookkeeper)
+function(troupe_example_test name case)
+  troupe_process_test(
+    embedded:${name} embedded/test_examples.py 300 ARGUMENTS ${case}
+    ENVIRONMENT "TROUPE_BUILD=${CMAKE_BINARY_DIR}" "EXAMPLE_PROGRAMS=$<TARGET_FILE_DIR:orders>")
+endfunction()
+troupe_example_test(orders Orders)
+troupe_example_test(singleton Singleton)
 
 troupe_process_test(compat:rolling_upgrade compat/test_rolling_upgrade.py 240)
 
@@ -46,7 +53,7 @@ if(TROUPE_SANITIZE)
   return()
 endif()
 
-troupe_embedded_test(installed)
+troupe_example_test(installed Installed)
 foreach(part headers example)
   troupe_process_test(install:${part} plugins/test_install.py 600
                       ARGUMENTS ${part} "${CMAKE_BINARY_DIR}")

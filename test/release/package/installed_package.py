@@ -1,6 +1,6 @@
 """Inside the copy of the system that test_package.py makes: installs, runs and removes the packages.
 
-usage: installed_package.py LIBTROUPE-DEV.deb TROUPE.deb; configs/embedded is beside this file.
+usage: installed_package.py LIBTROUPE-DEV.deb TROUPE.deb; the examples are in ./embedded.
 """
 
 import gzip

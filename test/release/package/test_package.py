@@ -138,7 +138,7 @@ def main():
             skip("iproute2 is not installed")
         for path in (*packages, HERE / "installed_package.py", HERE / "systemctl.sh"):
             shutil.copy(path, folder / "mnt")
-        shutil.copytree(ROOT / "configs" / "embedded", folder / "mnt" / "embedded")
+        shutil.copytree(HERE.parent / "embedded" / "released", folder / "mnt" / "embedded")
         done = subprocess.run(enter(prefix, folder, "/usr/bin/python3", "-W", "ignore", "-B",
                                     "/mnt/installed_package.py",
                                     *(f"/mnt/{path.name}" for path in packages)), check=False)

@@ -49,7 +49,7 @@ class Subproject(unittest.TestCase):
         work = pathlib.Path(folder).resolve()
         cls.source, cls.build = work / "parent", work / "build"
         for origin, name in (("test/release/plugins/parent", "."), ("plugins/example", "example"),
-                             ("configs/embedded", "embedded")):
+                             ("test/release/embedded/released", "embedded")):
             shutil.copytree(ROOT / origin, cls.source / name, dirs_exist_ok=True)
         commit_working_tree(work / "troupe.git")
         run("cmake", "-G", "Ninja", "-S", cls.source, "-B", cls.build, "-DCMAKE_CXX_FLAGS=-DPARENT",

@@ -1,5 +1,5 @@
 # A project that builds Troupe from a git URL, for test_subproject.py. The test copies
-# plugins/example and configs/embedded beside this file.
+# plugins/example and test/release/embedded/released beside this file.
 cmake_minimum_required(VERSION 3.25)
 project(parent LANGUAGES CXX)
 enable_testing()

@@ -1,19 +1,16 @@
-"""The applications of configs/embedded: usage: test_embedded.py PART BUILD PROGRAMS.
+"""The embedding examples of release 0.1.0: usage: test_released.py PART BUILD PROGRAMS.
 
-* ``document``: docs/embedding.md shows the smallest of them, word for word;
 * ``smallest``: it runs, twice on the same data, and says what is wrong with a wrong description;
 * ``crew``: its actors elect a leader and do their work, while a kazoo client looks at it, adds to
   it and dismisses the leader; a second start goes on where the first was stopped;
 * ``foremen``: one with a server inside and two with that server elsewhere take turns at jobs by a
-  lock; one of them is killed;
-* ``installed``: the folder, copied elsewhere, builds against an installed Troupe, and runs.
+  lock; one of them is killed.
 """
 
 import logging
 import os
 import pathlib
 import re
-import shutil
 import signal
 import subprocess
 import sys
@@ -23,7 +20,7 @@ from kazoo.client import KazooClient
 from kazoo.exceptions import NoNodeError
 from support.servers import ROOT, wait_until
 
-FOLDER = ROOT / "configs" / "embedded"
+FOLDER = ROOT / "test" / "release" / "embedded" / "released"
 CONFIG = FOLDER / "crew.yaml"
 JOBS = [str(number * 1000) for number in range(1, 13)]
 PRIMES_BELOW = {"1000": 168, "7000": 900, "12000": 1438, "20000": 2262}
@@ -159,24 +156,6 @@ def test_smallest(_build, programs, home):
     out = run(programs / "smallest", wrong, cwd=home, expect=2)
     check("wrong.yaml:7:" in out and 'did you mean "tree.znode"' in out,
           "a wrong description is told with its place")
-
-
-def test_installed(build, _programs, home):
-    prefix = home / "prefix"
-    run("cmake", "--install", build, "--prefix", prefix)
-    source = home / "application"
-    shutil.copytree(FOLDER, source)
-    run("cmake", "-G", "Ninja", "-S", source, "-B", source / "build", "-DCMAKE_UNITY_BUILD=ON",
-        f"-DCMAKE_PREFIX_PATH={prefix}",
-        f"-DCMAKE_CXX_FLAGS={os.environ.get('CXXFLAGS', '')} -Wall -Wextra -Wpedantic -Werror")
-    run("cmake", "--build", source / "build")
-    try_smallest(source / "build", home)
-
-
-def test_document(_build, _programs, _home):
-    document = (ROOT / "docs" / "embedding.md").read_text()
-    check((FOLDER / "smallest.cpp").read_text() in document,
-          "docs/embedding.md shows configs/embedded/smallest.cpp as it is")
 
 
 def main():
