@@ -119,7 +119,7 @@ public:
   template <class Result, class Request>
   auto start(Request request) {
     auto response = self->request(session, max_test_wait, std::move(request));
-    return [response]() mutable {
+    return [response = std::move(response)]() mutable {
       std::optional<call_result<Result>> outcome;
       std::move(response).receive(
           [&](const Result& result) { outcome.emplace(result); },
