@@ -1,6 +1,9 @@
 """Keeps what differs between CAF 0.17 and 1.1 inside the adapter, because CI builds only 0.17."""
 
 import re
+from collections.abc import Iterator
+
+from source_tree import SourceFile
 
 ADAPTER = ("runtime/adapter/", "runtime/include/troupe/adapter/")
 # Sources of earlier releases stay as they were, and the envelope exists only on CAF 0.17.
@@ -15,7 +18,7 @@ INTERNALS = re.compile(
 )
 
 
-def check_caf_internals(file):
+def check_caf_internals(file: SourceFile) -> Iterator[tuple[int, str]]:
     """Yields (line, message) for each use of CAF's internals outside the adapter."""
     if not file.is_cpp or file.path.startswith(ADAPTER + EXEMPT):
         return
