@@ -93,8 +93,12 @@ struct SessionWish {
   credentials @2 :List(Credential);
 }
 
+# A token of `troupe token create` is the scheme "token" with the token as the secret. Over HTTP it is
+# `Authorization: Bearer TOKEN`. Both ports also take it as "digest" or Basic with `USER:TOKEN`.
+# An unknown, expired or revoked token is refused with `authFailed` (HTTP: 401), and a client must not
+# try it again. The server closes a connection whose token stops being valid.
 struct Credential {
-  scheme @0 :Text;             # "digest"
+  scheme @0 :Text;             # "digest" or "token"
   secret @1 :Data;             # of digest: user:password
 }
 
