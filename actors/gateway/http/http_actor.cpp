@@ -258,12 +258,13 @@ void http_actor::accepted(sdk::accepted_connection incoming) {
   auto& socket = incoming.stream;
   if (!make_room(*socket)) return refuse(*socket);
   const auto number = next_number_++;
+  const auto gone = [this, number] { self<handle<client_gone>>().send(client_gone{number}); };
+  listener_.on_revocation(incoming, gone);
   auto client = std::make_unique<http_client>(number, static_cast<client_owner&>(*this),
                                               request_timeout_, std::move(incoming.peer.address),
                                               incoming.subject());
   auto& made = *clients_.emplace(number, std::move(client)).first->second;
   accepting_ = &made;
-  const auto gone = [this, number] { self<handle<client_gone>>().send(client_gone{number}); };
   made.serve(server_->listenHttp(made.adopt(kj::mv(socket)))
                  .then([gone] { gone(); }, [gone](kj::Exception&&) { gone(); })
                  .eagerlyEvaluate(nullptr));

@@ -63,6 +63,10 @@ void gateway_actor::accepted(sdk::accepted_connection incoming) {
   ++per_address_[peer.address];
   link_peer client{number, name, peer.address, incoming.subject()};
   if (audit_) audit_->certificate(audit_protocol::native, peer.address, client.certificate_subject);
+  listener_.on_revocation(incoming, [this, number] {
+    if (const auto found = links_.find(number); found != links_.end())
+      found->second->end(sdk::certificate_revoked, true);
+  });
   auto made = new_link(ports_, kj::mv(socket), std::move(client), desk_, recipes_,
                        limits_, static_cast<link_owner&>(*this));
   if (leader_wait_.current() != sdk::leader_wait::stage::patient) ask_why_not_serving();

@@ -62,6 +62,12 @@ void gateway_actor::accepted(sdk::accepted_connection incoming) {
   auto& state = board_.accept(name, peer.address);
   state.add_certificate(incoming.subject());
   if (audit_) audit_->certificate(audit_protocol::zookeeper, peer.address, incoming.subject());
+  listener_.on_revocation(incoming, [this, number = state.number()] {
+    auto* const client = board_.find(number);
+    if (!client) return;
+    client->abort(sdk::certificate_revoked, true);
+    stream_changed(*client);
+  });
   auto stream = std::make_unique<socket_stream>(ports_, kj::mv(socket), state,
                                                 static_cast<stream_owner&>(*this));
   state.stream = stream.get();

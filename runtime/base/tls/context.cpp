@@ -176,7 +176,7 @@ private:
     const auto fail = [&](const std::string& problem) {
       return file_failure("CRL file", names_.crl, problem);
     };
-    const auto lists = decode_crls(contents_.crl);
+    auto lists = decode_crls(contents_.crl);
     if (!lists) return fail(lists.error().message);
     auto* const store = SSL_CTX_get_cert_store(ssl());
     for (const auto& list : *lists) {
@@ -188,6 +188,7 @@ private:
         return fail("is not usable: " + take_openssl_error());
     }
     X509_STORE_set_flags(store, X509_V_FLAG_CRL_CHECK | X509_V_FLAG_CRL_CHECK_ALL);
+    state_->revocation_lists = *std::move(lists);
     return std::nullopt;
   }
 
@@ -218,6 +219,16 @@ result<shared_context> context::load_for_client(const settings& names) {
   if (!read) return read.error();
   const auto now = std::chrono::system_clock::now().time_since_epoch();
   return context_loader{*read, {std::chrono::duration_cast<milliseconds>(now).count()}}.load(true);
+}
+
+bool context::revokes(const peer_chain& chain) const {
+  for (const auto& list : state_->revocation_lists) {
+    for (const auto& certificate : chain.certificates) {
+      X509_REVOKED* entry = nullptr;
+      if (X509_CRL_get0_by_cert(list.get(), &entry, certificate.get()) == 1) return true;
+    }
+  }
+  return false;
 }
 
 std::optional<wall_time> context::expiry() const noexcept { return state_->expiry; }

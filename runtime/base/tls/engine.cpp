@@ -43,6 +43,7 @@ struct engine::state {
   std::string rejected_subject;  ///< The subject of the certificate that failed verification.
   std::optional<status> final;   ///< `end` or `failed`, once the input has reached either.
   owner<SSL, SSL_free> ssl;
+  std::shared_ptr<peer_chain> chain;  ///< Null until `verified_chain` is called.
 };
 
 namespace {
@@ -271,6 +272,18 @@ const std::string& engine::error() const noexcept { return state_->error; }
 std::string engine::peer_subject() const {
   const auto* certificate = verified_peer(*state_);
   return certificate ? java_name(X509_get_subject_name(certificate)) : std::string{};
+}
+
+std::weak_ptr<const peer_chain> engine::verified_chain() const {
+  if (!state_->chain && verified_peer(*state_) != nullptr) {
+    state_->chain = std::make_shared<peer_chain>();
+    const auto* verified = SSL_get0_verified_chain(state_->ssl.get());
+    for (int i = 0; i < sk_X509_num(verified); ++i) {
+      X509_up_ref(sk_X509_value(verified, i));
+      state_->chain->certificates.emplace_back(sk_X509_value(verified, i));
+    }
+  }
+  return state_->chain;
 }
 
 bool engine::peer_matches(const std::string& host) const {

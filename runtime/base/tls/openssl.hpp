@@ -4,6 +4,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include <openssl/ssl.h>
 #include <openssl/x509.h>
@@ -22,9 +23,14 @@ struct deleter {
 template <class T, auto Free>
 using owner = std::unique_ptr<T, deleter<Free>>;
 
+struct peer_chain {
+  std::vector<owner<X509, X509_free>> certificates;
+};
+
 struct context::state {
   owner<SSL_CTX, SSL_CTX_free> ssl;
   std::optional<wall_time> expiry;
+  std::vector<owner<X509_CRL, X509_CRL_free>> revocation_lists;
 };
 
 /// Returns the reason of this thread's oldest OpenSSL error, and clears all of them.

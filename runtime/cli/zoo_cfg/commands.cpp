@@ -1,5 +1,6 @@
 #include "runtime/cli/zoo_cfg/commands.hpp"
 
+#include <algorithm>
 #include <filesystem>
 #include <ostream>
 #include <stdexcept>
@@ -44,6 +45,18 @@ compose::load_result load_contents(const deployment_request& request, const std:
                             compose::named_files::check, request.running);
 }
 
+/// Without `admins`, the admin policy trusts loopback clients, which ZooKeeper does not.
+void warn_without_administrator(const compose::plan& plan, std::ostream& err) {
+  const bool has_admins = std::ranges::any_of(plan.components, [](const auto& component) {
+    return component.type->name == "gateway.http" && !component.options.list("admins").empty();
+  });
+  if (has_admins) return;
+  err << harmless(plan.source)
+      << ": warning: no administrator is configured, so while the ACL of / is open, every user of "
+         "this machine can take a backup, which ignores ACLs; `troupe migrate --out` configures "
+         "one, and `troupe auth enable` also ends this\n";
+}
+
 /// Creates the files that do not yet exist with the same contents.
 void write_secret_files(const local_machine& host, const std::string& directory) {
   std::vector<security::new_file> files;
@@ -68,7 +81,9 @@ std::optional<compose::load_result> load(const deployment_request& request,
     contents = std::move(*bytes);
   }
   if (!is_zookeeper_file(request.path, *contents)) return std::nullopt;
-  return load_contents(request, *contents, around);
+  auto loaded = load_contents(request, *contents, around);
+  if (loaded.value && !request.running) warn_without_administrator(*loaded.value, around.err);
+  return loaded;
 }
 
 command_spec& declare_convert(command_spec& program, convert_request& request) {

@@ -7,6 +7,7 @@
 #include <troupe/sdk/component_context.hpp>
 #include <troupe/sdk/log.hpp>
 
+#include "runtime/sdk/listener/open_certificates.hpp"
 #include "runtime/sdk/listener/tls_acceptor.hpp"
 
 namespace troupe::sdk {
@@ -24,7 +25,9 @@ public:
                         tls_acceptor::settings{owner.component_, owner.tls_,
                                                settings_.handshake_timeout,
                                                events_.handshake_failed},
-                        *credentials_, handshaker_, events_.accepted);
+                        *credentials_, handshaker_,
+                        [this](accepted_connection connection) { secured(kj::mv(connection)); });
+      credentials_->on_reload = [this] { certificates.notify_revoked(credentials_->current()); };
     }
     task_ = bind(settings_.all_addresses)
                 .then([this](kj::Own<kj::ConnectionReceiver>&& receiver) {
@@ -57,6 +60,8 @@ public:
               });
     });
   }
+
+  open_certificates certificates;
 
 private:
   static constexpr auto accept_pause = 100 * kj::MILLISECONDS;
@@ -123,6 +128,14 @@ private:
     events_.accepted(kj::mv(connection));
   }
 
+  /// The handshake may have begun before the newest revocation list was loaded.
+  void secured(accepted_connection connection) {
+    const auto chain = connection.session ? connection.session->verified_chain().lock() : nullptr;
+    if (!chain || !credentials_->current().revokes(*chain))
+      return events_.accepted(kj::mv(connection));
+    if (events_.handshake_failed) events_.handshake_failed(connection.peer);
+  }
+
   void accept_failed(const kj::Exception& error) {
     if (events_.accept_failed) events_.accept_failed();
     const auto left_out = accept_log_.take();
@@ -170,6 +183,11 @@ void listener::start(listener_events events) {
 }
 
 void listener::stop() { running_.reset(); }
+
+void listener::on_revocation(const accepted_connection& connection, std::function<void()> revoked) {
+  if (connection.session != nullptr && !tls_.files.crl.empty())
+    running_->certificates.add(connection.session->verified_chain(), std::move(revoked));
+}
 
 tls::shared_context listener::tls_context() const {
   return running_ ? running_->tls_context() : nullptr;

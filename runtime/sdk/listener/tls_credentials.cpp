@@ -111,6 +111,7 @@ void tls_credentials::poll() {
 
 void tls_credentials::apply(const poll_outcome& outcome) {
   if (outcome.reloaded) current_ = outcome.reloaded;
+  if (outcome.reloaded && on_reload) on_reload();
   const auto now = ports_.clock.wall();
   const auto seconds_left = (current_->expiry().value_or(now).ms - now.ms) / 1000;
   expiry_.set(static_cast<double>(seconds_left));

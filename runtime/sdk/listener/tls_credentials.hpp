@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -22,6 +23,8 @@ public:
 
   [[nodiscard]] const tls::context& current() const noexcept { return *current_; }
   [[nodiscard]] const tls::shared_context& shared() const noexcept { return current_; }
+
+  std::function<void()> on_reload;  ///< Called after `current` has changed. May be null.
 
 private:
   /// What the polls remember. After `load`, only the worker's jobs use it.

@@ -40,6 +40,9 @@ inline constexpr std::size_t max_file_size = 16 * 1024 * 1024;
 /// Reads the files from the operating system. Blocks.
 result<files> read_files(const settings& names);
 
+/// The verified certificates of one peer, from its own to the CA's.
+struct peer_chain;
+
 class context;
 using shared_context = std::shared_ptr<const context>;
 
@@ -55,6 +58,9 @@ public:
 
   /// The first time at which the own chain, a revocation list or the last CA expires.
   [[nodiscard]] std::optional<wall_time> expiry() const noexcept;
+
+  /// Whether a revocation list names one of the certificates.
+  [[nodiscard]] bool revokes(const peer_chain& chain) const;
 
   struct state;
   explicit context(std::unique_ptr<state> loaded);
@@ -120,6 +126,8 @@ public:
   [[nodiscard]] std::string peer_subject() const;
   /// Whether the peer's verified certificate is valid for this DNS name or IP address.
   [[nodiscard]] bool peer_matches(const std::string& host) const;
+  /// Expires with the engine. Empty if the peer sent no certificate.
+  [[nodiscard]] std::weak_ptr<const peer_chain> verified_chain() const;
 
   struct state;
 

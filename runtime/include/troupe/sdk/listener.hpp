@@ -29,6 +29,9 @@ struct accepted_connection {
   [[nodiscard]] std::string subject() const { return session ? session->peer_subject() : ""; }
 };
 
+/// The reason for closing a connection after `listener::on_revocation`.
+inline constexpr const char* certificate_revoked = "its certificate is revoked (tls_crl)";
+
 struct listener_settings {
   std::string protocol;  ///< For the log.
   address where;
@@ -62,6 +65,10 @@ public:
   void start(listener_events events);
   /// Closes the port and drops unfinished handshakes. Call it before the actor exits.
   void stop();
+
+  /// Calls `revoked` once if a reloaded revocation list names the client's certificate while the
+  /// connection is open. Call it in `listener_events::accepted`, before the stream is used.
+  void on_revocation(const accepted_connection& connection, std::function<void()> revoked);
 
   /// The bound host and port. The port is 0 until the listener is ready.
   [[nodiscard]] const address& bound() const noexcept { return bound_; }
