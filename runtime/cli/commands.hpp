@@ -67,6 +67,7 @@ struct tree_request {
   double timeout_s = 10;
   bool json = false;
   security::tls_flags tls = {};
+  std::string token_file = {};
 };
 
 /// `new-plugin`'s own arguments.

@@ -91,7 +91,7 @@ public:
     };
     if (wait_for_connection(client_, wish, why, report_once)) return;
     if (client_.state() == client::session_state::lost)
-      throw not_admitted("the server gives no session: " + why);
+      throw not_admitted(rejection_text(wish, why));
     const auto failure = "no session at " + all_of(wish.servers) + ": " + why;
     auto facts = client_.server_facts();
     if (const auto awaited = waiting_for(facts); !awaited.empty()) {
@@ -153,6 +153,12 @@ public:
   }
   client::blocking_session& native() override { return client_; }
   std::unique_ptr<session> reopen() override { return std::make_unique<native_session>(settings_); }
+  void throw_if_rejected() override {
+    const auto reason = client_.call([](client::session& inner) {
+      return inner.is_rejected() ? std::optional{inner.last_failure()} : std::nullopt;
+    });
+    if (reason) throw not_admitted(rejection_text(settings_, *reason));
+  }
   std::string call(const std::string& mount, const std::string& method,
                    const std::string& params) override {
     throw_if_interrupted();
@@ -210,6 +216,7 @@ client::settings settings_of(const connect_request& wish) {
   how.servers = wish.servers_are_default ? find_default_servers() : wish.servers;
   how.session_timeout = wish.timeout;
   how.tls = wish.tls;
+  how.token_file = wish.token_file;
   for (const auto& [scheme, secret] : wish.identities)
     how.credentials.push_back({scheme, secret});
   return how;

@@ -23,6 +23,7 @@ struct connect_request {
   std::optional<troupe::tls::settings> tls = {};
   /// Called once, as soon as a server answers that it does not serve, with what it waits for.
   std::function<void(const std::string&)> on_not_serving = {};
+  std::string token_file = {};
 };
 
 /// A server has answered, but does not serve: it recovers its data or has no leader.

@@ -76,6 +76,7 @@ void add_tree_commands(command_spec& app, tree_request& request,
                "An identity, such as digest:USER:PASSWORD; may be repeated "
                "(default: $TROUPE_AUTH)");
   app.get_option("--auth")->check(problem_of_identity);
+  security::declare_token_file(app, request.token_file);
   security::declare_tls_flags(app, request.tls);
   add_verbs(app, [&](const job& wanted) { code = work_on_tree(request, wanted, around); });
   app.find_subcommand("status")->callback([&] { code = show_status(request, around); });
@@ -86,7 +87,7 @@ void add_tree_commands(command_spec& app, tree_request& request,
 /// The options of the commands that work on a tree stand for all; these commands have no use for
 /// them.
 void refuse_tree_options(command_spec& app, const std::string& command, bool allows_json = false) {
-  std::vector<std::string> options{"--server", "--json", "--timeout", "--auth"};
+  std::vector<std::string> options{"--server", "--json", "--timeout", "--auth", "--token-file"};
   options.insert(options.end(), security::tls_flag_names.begin(), security::tls_flag_names.end());
   for (const auto& option : options)
     if (app.get_option(option)->given() && !(allows_json && option == "--json"))

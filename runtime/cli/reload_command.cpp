@@ -12,6 +12,7 @@
 #include "runtime/cli/backup/support.hpp"
 #include "runtime/client/codec/reload_call.hpp"
 #include "runtime/client/dial.hpp"
+#include "runtime/client/login.hpp"
 
 namespace troupe::cli {
 namespace {
@@ -45,8 +46,9 @@ reload_answer request_reload(const client::settings& settings, bool dry_run) {
       failures += "; " + address + ": " + reload_error_text(error);
       continue;
     }
+    const auto credentials = backup::value_or_throw(client::credentials_for(settings, address));
     try {
-      auto call = client::codec::call_reload(kj::mv(stream), settings.credentials, dry_run);
+      auto call = client::codec::call_reload(kj::mv(stream), credentials, dry_run);
       return {address,
               timer.timeoutAfter(timeout + reload_patience, kj::mv(call)).wait(io.waitScope)};
     } catch (const kj::Exception& error) {

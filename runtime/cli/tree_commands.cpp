@@ -30,7 +30,11 @@ connect_request connection_of(const tree_request& request, const surroundings& a
     const auto colon = std::min(one.find(':'), one.size());
     wish.identities.emplace_back(one.substr(0, colon), one.substr(std::min(colon + 1, one.size())));
   }
-  wish.tls = security::resolve_tls(request.tls, around.variables);
+  const auto token = security::resolve_token(request.token_file, around.variables);
+  if (!token.value.empty()) wish.identities.emplace_back("token", token.value);
+  wish.token_file = token.file;
+  const bool has_token = !token.value.empty() || !token.file.empty();
+  wish.tls = security::resolve_tls(request.tls, has_token, around.variables);
   return wish;
 }
 
@@ -63,7 +67,12 @@ int work_on_tree(const tree_request& request, const job& wanted, const surroundi
   return with_printer(request, around, [&](printer& show) {
     const auto with = around.connect(connection_of(request, around));
     workplace here{*with, show, around.err};
-    return wanted(here);
+    try {
+      return wanted(here);
+    } catch (const not_connected&) {
+      with->throw_if_rejected();
+      throw;
+    }
   });
 }
 

@@ -10,6 +10,7 @@
 
 #include "runtime/client/core/watch_parts.hpp"
 #include "runtime/client/dial.hpp"
+#include "runtime/client/login.hpp"
 #include "runtime/client/state_machine.hpp"
 
 namespace troupe::client {
@@ -84,20 +85,27 @@ kj::Promise<void> session::state_machine::attempt() {
 
 kj::Promise<void> session::state_machine::open(kj::Own<kj::AsyncIoStream> stream) {
   if (over()) return kj::READY_NOW;  // since it began to connect
+  const auto credentials = credentials_for(how_, server_);
+  if (!credentials) {
+    return kj::Exception{kj::Exception::Type::FAILED, __FILE__, __LINE__,
+                         kj::str(credentials.error().message.c_str())};
+  }
   connection_ = codec::new_connection(kj::mv(stream), *this);
   const auto sent = now();
-  auto facts = connection_->hello(how_);
+  auto facts = connection_->hello(
+      {.servers = {}, .credentials = *credentials, .diagnose = how_.diagnose});
   // Both leave at once, unless it matters who this is.
   kj::Promise<std::variant<codec::granted_session, problem>> opening = nullptr;
   const bool only_a_leader = leader_tries_ > 0;
-  if (!only_a_leader) opening = connection_->open(wanted_, how_.credentials);
+  if (!only_a_leader) opening = connection_->open(wanted_, *credentials);
   return facts
-      .then([this, only_a_leader, opening = kj::mv(opening)](codec::server_facts&& said) mutable {
+      .then([this, only_a_leader, credentials,
+             opening = kj::mv(opening)](codec::server_facts&& said) mutable {
         facts_ = std::move(said);
         if (!only_a_leader) return kj::mv(opening);
         KJ_REQUIRE(facts_.leads || --leader_tries_ == 0, "the server does not lead");
         KJ_REQUIRE(connection_.get() != nullptr, "the connection was given up");
-        return connection_->open(wanted_, how_.credentials);
+        return connection_->open(wanted_, *credentials);
       })
       .then([this, sent](std::variant<codec::granted_session, problem>&& result) {
         if (const auto* granted = std::get_if<codec::granted_session>(&result))

@@ -55,6 +55,7 @@ kj::Promise<answer> session::resume_recipe(std::string name) {
 
 session_state session::state() const noexcept { return machine_->state(); }
 const std::string& session::last_failure() const noexcept { return machine_->last_failure(); }
+bool session::is_rejected() const noexcept { return machine_->is_rejected(); }
 session_id session::id() const noexcept { return machine_->id(); }
 milliseconds session::timeout() const noexcept { return machine_->timeout(); }
 zxid session::seen() const noexcept { return machine_->seen(); }

@@ -9,6 +9,7 @@
 
 #include "runtime/client/codec/refusal.hpp"
 #include "runtime/client/codec/sizes.hpp"
+#include "runtime/client/login.hpp"
 
 namespace troupe::client {
 namespace {
@@ -231,6 +232,7 @@ kj::Promise<problem> session::state_machine::authenticate(credential who) {
   return when_connected()
       .then([this, who]() -> kj::Promise<problem> {
         if (connection_.get() == nullptr) return problem{fault::connection_lost, {}, 0, 0, {}};
+        warn_of_exposed_token(who, how_, server_);
         return connection_->authenticate(who);
       })
       .then(

@@ -64,6 +64,7 @@ public:
 
   [[nodiscard]] session_state state() const noexcept { return state_; }
   [[nodiscard]] const std::string& last_failure() const noexcept { return why_lost_.text; }
+  [[nodiscard]] bool is_rejected() const noexcept { return why_lost_.what == fault::auth_failed; }
   [[nodiscard]] session_id id() const noexcept { return wanted_.id; }
   [[nodiscard]] milliseconds timeout() const noexcept { return wanted_.timeout; }
   [[nodiscard]] zxid seen() const noexcept { return std::max(wanted_.seen, streamed_); }

@@ -61,6 +61,16 @@ bool answers_handshake(const std::vector<std::string>& servers) {
 
 }  // namespace
 
+std::string rejection_text(const client::settings& connection, const std::string& reason) {
+  const auto is_token = [](const client::credential& login) { return login.scheme == "token"; };
+  const char* const remedy = !connection.token_file.empty()
+                                 ? ". Put a valid token in the token file"
+                             : std::ranges::any_of(connection.credentials, is_token)
+                                 ? ". Put a valid token in TROUPE_AUTH_TOKEN, or unset it"
+                                 : "";
+  return "the server gives no session: " + harmless(reason) + remedy;
+}
+
 bool wait_for_connection(client::blocking_session& session, const client::settings& connection,
                          std::string& reason, const std::function<void()>& while_waiting) {
   using clock = std::chrono::steady_clock;

@@ -45,8 +45,10 @@ caf::behavior supervisor::make_behavior() {
             if (const auto entry = timers_.extract(timer.id)) entry.mapped()();
           },
           [this](const session_lost& loss) {
-            if (session_ && loss.source == session_.address())
-              ends_session({troupe::client::fault::session_lost, "session_lost", loss.reason});
+            if (!session_ || loss.source != session_.address()) return;
+            ends_session({troupe::client::fault::session_lost, "session_lost", loss.reason});
+            if (loss.is_rejected)
+              fail({troupe::client::fault::auth_failed, "auth_failed", loss.reason});
           },
           // Only a child that shares the session sets watches.
           [this](const watch_event& event) {

@@ -79,6 +79,9 @@ public:
         client_.at.err << "troupe: cannot register: " << cli::harmless(refusal.what()) << '\n';
       else if (refusal.error == troupe::error_code::no_node)
         enter(state::removed, "the instance has been deregistered; the command keeps running");
+    } catch (const cli::not_admitted& rejection) {
+      client_.at.err << "troupe: " << rejection.what() << '\n';
+      enter(state::removed, "the instance is not registered again; the command keeps running");
     } catch (const cli::not_connected&) {
       lose_session();
     }

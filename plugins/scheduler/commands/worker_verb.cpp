@@ -18,10 +18,12 @@
 #include <kj/async-unix.h>
 
 #include <troupe/client/recipe.hpp>
+#include <troupe/client/token.hpp>
 #include <troupe/client/unfiltered_network.hpp>
 #include <troupe/commands/connecting.hpp>
 #include <troupe/config/diagnostic.hpp>
 
+#include "commands/hidden_variable.hpp"
 #include "commands/task_names.hpp"
 #include "commands/worker_output.hpp"
 #include "worker/process_launcher.hpp"
@@ -136,7 +138,7 @@ std::string find_worker_mount(const client::settings& connection, const std::str
   std::string reason;
   if (!wait_for_connection(session, connection, reason)) {
     if (session.state() == client::session_state::lost)
-      throw not_admitted("the server gives no session: " + reason);
+      throw not_admitted(rejection_text(connection, reason));
     throw not_connected("no session at " + config::one_of(connection.servers) + ": " + reason +
                         ". Start a server, or name one with --server HOST:PORT or TROUPE_SERVER");
   }
@@ -164,6 +166,7 @@ int run_worker(const worker_options& options, workers::worker_settings settings,
                standalone_workplace& at) {
   require_resources(options.slots);
   settings.connection = at.connection();
+  const hidden_variable token{client::token_variable}, token_file{client::token_file_variable};
   settings.mount = find_worker_mount(settings.connection, options.mount);
   background_log log{at.show, at.err};  // It outlives `signals`, so a signal can end its last wait.
   const ending_signals signals;
@@ -191,6 +194,11 @@ int run_worker(const worker_options& options, workers::worker_settings settings,
   const auto handling = handle_signals(*signal_stream, worker, output).eagerlyEvaluate(nullptr);
   try {
     const auto unreported = worker.run().wait(io.waitScope);
+    if (const auto& reason = worker.rejection()) {
+      log.error("troupe: the worker has stopped, because " +
+                rejection_text(settings.connection, *reason) + "\n");
+      return exit_refused;
+    }
     if (unreported == 0) return code;
     log.error("troupe: no server was reachable, so the outcome of " + std::to_string(unreported) +
               " task(s) is unreported; the scheduler will run them again\n");

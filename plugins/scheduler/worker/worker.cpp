@@ -71,6 +71,13 @@ void worker::taskFailed(kj::Exception&& error) { drained_->reject(kj::mv(error))
 // ---------------------------------------------------------------------------------- the session
 
 kj::Promise<void> worker::stay_registered() {
+  if (session_ && session_->is_rejected()) {
+    // No outcome can be reported any more, and the scheduler gives the tasks to other workers.
+    rejection_ = session_->last_failure();
+    note_lost_session();
+    abort();
+    return kj::NEVER_DONE;
+  }
   if (!session_ || session_->state() == client::session_state::lost) {
     if (session_) note_lost_session();
     calls_.reset();
@@ -109,6 +116,7 @@ void worker::note_lost_session() {
 kj::Promise<void> worker::recover(kj::Exception&& error) {
   const auto problem = client::problem_of(error);
   if (!was_registered_ && is_permanent(problem.what)) return kj::mv(error);
+  if (session_->is_rejected()) return kj::READY_NOW;
   auto reason = problem.text;
   if (session_->state() == client::session_state::lost) {
     note_lost_session();

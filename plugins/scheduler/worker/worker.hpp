@@ -52,6 +52,8 @@ public:
   /// Works until it has drained, and closes its session. Returns the number of outcomes that it
   /// could not report. Fails if the scheduler refuses the first registration.
   kj::Promise<std::size_t> run();
+  /// The server's reason if it has rejected the worker's credentials. The worker then aborts.
+  [[nodiscard]] const std::optional<std::string>& rejection() const { return rejection_; }
   /// Takes no more tasks, and lets the running commands finish.
   void drain();
   /// Takes no more tasks, and stops the running commands.
@@ -85,7 +87,8 @@ private:
   std::optional<worker_calls> calls_;
   bool was_registered_ = false;  ///< At least one registration has succeeded.
   bool is_offline_ = true;       ///< The worker has no registration in a live session.
-  std::string last_failure_;     ///< The last reason that was logged since the registration.
+  std::optional<std::string> rejection_;
+  std::string last_failure_;  ///< The last reason that was logged since the registration.
 
   /// One entry for each started attempt. It is fulfilled when the command must stop.
   std::map<attempt_id, kj::Own<kj::PromiseFulfiller<void>>> stops_;

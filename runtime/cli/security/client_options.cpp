@@ -4,6 +4,8 @@
 #include <string>
 #include <utility>
 
+#include <troupe/client/token.hpp>
+
 namespace troupe::cli::security {
 namespace {
 
@@ -18,7 +20,8 @@ std::optional<bool> tls_switch(const config::environment& variables) {
   throw usage_error("troupe: TROUPE_TLS must be true, false, 1 or 0");
 }
 
-void complete_from_variables(tls::settings& files, const config::environment& variables) {
+void complete_from_variables(tls::settings& files, bool has_token,
+                             const config::environment& variables) {
   const auto complete = [&](std::string& file, const char* variable) {
     if (file.empty()) file = variables(variable).value_or("");
   };
@@ -32,11 +35,23 @@ void complete_from_variables(tls::settings& files, const config::environment& va
   if (directory.empty()) return;
   if (files.ca.empty()) files.ca = directory / "ca.pem";
   std::error_code unreadable;
-  if (files.certificate.empty() && files.key.empty() &&
+  if (!has_token && files.certificate.empty() && files.key.empty() &&
       std::filesystem::exists(directory / "admin.pem", unreadable)) {
     files.certificate = directory / "admin.pem";
     files.key = directory / "admin-key.pem";
   }
+}
+
+std::string checked_token(const result<std::string>& token, const std::string& origin) {
+  if (!token) throw usage_error("troupe: " + origin, token.error().message);
+  return *token;
+}
+
+token_source token_in_file(const std::string& file, const std::string& origin) {
+  auto token = checked_token(client::read_token_file(file), origin);
+  std::error_code unreadable;
+  if (std::filesystem::is_regular_file(file, unreadable)) return {.file = file};
+  return {.value = std::move(token)};  // A pipe can be read only once.
 }
 
 }  // namespace
@@ -60,17 +75,34 @@ void declare_tls_flags(command_spec& program, tls_flags& flags) {
            "A file with the key's password (default: $TROUPE_TLS_PASSWORD_FILE)");
 }
 
-std::optional<tls::settings> resolve_tls(const tls_flags& flags,
+std::optional<tls::settings> resolve_tls(const tls_flags& flags, bool has_token,
                                          const config::environment& variables) {
   const auto switched = tls_switch(variables);
   auto files = flags.files;
-  if (switched.value_or(true)) complete_from_variables(files, variables);
+  if (switched.value_or(true)) complete_from_variables(files, has_token, variables);
   if (!flags.enabled && !switched.value_or(false) && files == tls::settings{}) return std::nullopt;
   if (const auto loaded = tls::context::load_for_client(files); !loaded)
     throw usage_error("troupe: " + loaded.error().message +
                       " (from a --tls-... option, a TROUPE_TLS_... variable or " +
                       directory_variable + ")");
   return files;
+}
+
+void declare_token_file(command_spec& program, std::string& file) {
+  program
+      .add_option("--token-file", file,
+                  "A file with a token of `troupe token create` (default: the token in "
+                  "$TROUPE_AUTH_TOKEN, or the file $TROUPE_AUTH_TOKEN_FILE)")
+      ->type_name("FILE")
+      ->check([](const std::string& word) { return word.empty() ? "the file name is empty" : ""; });
+}
+
+token_source resolve_token(const std::string& file_flag, const config::environment& variables) {
+  if (!file_flag.empty()) return token_in_file(file_flag, "--token-file");
+  if (const auto text = variables(client::token_variable).value_or(""); !text.empty())
+    return {.value = checked_token(client::trimmed_token(text), client::token_variable)};
+  const auto file = variables(client::token_file_variable).value_or("");
+  return file.empty() ? token_source{} : token_in_file(file, client::token_file_variable);
 }
 
 config::environment with_absolute_security_dir(config::environment variables) {

@@ -146,6 +146,7 @@ int shell::work(const job& wanted) {
   } catch (const interrupted&) {
     return exit_interrupted;
   } catch (const not_connected&) {
+    with_->throw_if_rejected();
     // A command that waits for a lock leaves the queue by closing the session.
     if (!take_interrupt()) throw;
   }

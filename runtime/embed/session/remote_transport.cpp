@@ -55,8 +55,10 @@ private:
   void on_state(client::session_state state) {
     if (state == client::session_state::connected && !std::exchange(is_open_, true))
       listener_.on_opened(session_.id(), session_.timeout());
-    if (state == client::session_state::lost)
-      listener_.on_lost(session_lost_error(session_.last_failure()));
+    if (state != client::session_state::lost) return;
+    const auto cause =
+        session_.is_rejected() ? client::fault::auth_failed : client::fault::session_lost;
+    listener_.on_lost(to_call_error({.what = cause, .text = session_.last_failure()}));
   }
 
   void taskFailed(kj::Exception&& error) override {

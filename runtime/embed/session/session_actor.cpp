@@ -196,7 +196,8 @@ void session_actor::cancel_requests(bool only_waiting) {
 }
 
 void session_actor::on_lost(const call_error& reason) {
-  if (phase_ == phase::active) caf::anon_send(owner_, session_lost{address(), reason.message});
+  const session_lost loss{address(), reason.message, reason.is(client::fault::auth_failed)};
+  if (phase_ == phase::active) caf::anon_send(owner_, loss);
   end(session_lost_error(reason.message));
 }
 

@@ -7,10 +7,12 @@
 
 from ._client import Client, Recipe, connect
 from ._config import Config, ConfigStatus, ConfigValue, Revision
-from ._errors import (BadVersion, Closed, Error, Fenced, LockLost, LockTimeout, NoAuth, NodeExists,
-                      NoNode, OutcomeUnknown, Quarantined, SessionExpired, TlsError, Unavailable)
+from ._errors import (AuthFailed, BadVersion, Closed, Error, Fenced, LockLost, LockTimeout, NoAuth,
+                      NodeExists, NoNode, OutcomeUnknown, Quarantined, SessionExpired, TlsError,
+                      Unavailable)
 from ._groups import Assignment, Group, Membership, MemberStatus, View
 from ._locks import HeldLock
+from ._login import CleartextTokenWarning
 from ._picker import Instance
 from ._queues import Message, Queue, QueueStats
 from ._services import Balancer, Service
@@ -23,12 +25,13 @@ from ._watch import Watch
 from ._worker import Task, Worker
 
 __all__ = [
-    "Assignment", "BadVersion", "Balancer", "Barrier", "BarrierBroken", "Client", "Closed",
-    "Config", "ConfigStatus", "ConfigValue", "Consumer", "Counter", "DeadLetter", "DoubleBarrier",
-    "Error", "Event", "Fenced", "Group", "GroupStats", "HeldLock", "Instance", "Latch", "LockLost",
-    "LockTimeout", "MemberStatus", "Membership", "Message", "MessagesMissed", "NoAuth", "NoNode",
-    "NodeExists", "OutcomeUnknown", "Page", "Quarantined", "Queue", "QueueStats", "RateLimit",
-    "Recipe", "Record", "Revision", "Service", "Session", "SessionExpired", "Stat", "Sync", "Task",
-    "TlsError", "Topic", "TopicStats", "Trigger", "Triggers", "Unavailable", "View", "Watch",
-    "Worker", "Znode", "connect",
+    "Assignment", "AuthFailed", "BadVersion", "Balancer", "Barrier", "BarrierBroken",
+    "CleartextTokenWarning", "Client", "Closed", "Config", "ConfigStatus", "ConfigValue",
+    "Consumer", "Counter", "DeadLetter", "DoubleBarrier", "Error", "Event", "Fenced", "Group",
+    "GroupStats", "HeldLock", "Instance", "Latch", "LockLost", "LockTimeout", "MemberStatus",
+    "Membership", "Message", "MessagesMissed", "NoAuth", "NoNode", "NodeExists", "OutcomeUnknown",
+    "Page", "Quarantined", "Queue", "QueueStats", "RateLimit", "Recipe", "Record", "Revision",
+    "Service", "Session", "SessionExpired", "Stat", "Sync", "Task", "TlsError", "Topic",
+    "TopicStats", "Trigger", "Triggers", "Unavailable", "View", "Watch", "Worker", "Znode",
+    "connect",
 ]

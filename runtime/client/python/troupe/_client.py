@@ -9,6 +9,7 @@ from ._config import Config
 from ._errors import Error, NoNode
 from ._groups import Group
 from ._locks import HeldLock, hold
+from ._login import Login
 from ._queues import Queue
 from ._services import Service
 from ._session import Session
@@ -26,21 +27,24 @@ def connect(servers: str | Sequence[str] = "127.0.0.1:2180", *,
             auth: tuple[str, str] | None = None, session_timeout: float = 10,
             timeout: float = 10, token: str | None = None, tls_ca: File | None = None,
             tls_certificate: File | None = None, tls_key: File | None = None,
-            tls_password: str | None = None) -> "Client":
+            tls_password: str | None = None, token_file: File | None = None) -> "Client":
     """Opens a session with an ensemble.
 
     `servers` are the members' HTTP addresses, as a list or separated by commas. `auth` is the user
-    and password of a digest identity, and `token` a bearer token. A call is retried for `timeout`
-    seconds, beside its wait. `tls_ca` replaces the system's CAs, and `tls_certificate` with
-    `tls_key` is the client certificate; all three are PEM files.
+    and password of a digest identity, `token` a bearer token, and `token_file` a file with one.
+    Without these three, TROUPE_AUTH_TOKEN or TROUPE_AUTH_TOKEN_FILE supplies the token. A call is
+    retried for `timeout` seconds, beside its wait. `tls_ca` replaces the system's CAs, and
+    `tls_certificate` with `tls_key` is the client certificate; all three are PEM files.
     """
     if timeout <= 0 or session_timeout <= 0:
         raise ValueError("timeout and session_timeout must be positive numbers of seconds")
     urls = servers.split(",") if isinstance(servers, str) else servers
     tls = (tls_ca, tls_certificate, tls_key, tls_password)
     context = new_context(*tls) if any(value is not None for value in tls) else None
-    transport = Transport(urls, auth, timeout, token, context)
+    login = Login(auth, token, token_file)
+    transport = Transport(urls, login, timeout, context)
     try:
+        login.warn_if_exposed(transport.connections.members)
         return Client(transport, session_timeout)
     except BaseException:
         transport.connections.close()

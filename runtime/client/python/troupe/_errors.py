@@ -34,9 +34,15 @@ class BadVersion(Error):
 
 
 class NoAuth(Error):
-    """An ACL forbids the request."""
+    """An ACL forbids the request, or the user has no grant for it."""
 
     code = "no_auth"
+
+
+class AuthFailed(Error):
+    """The server has rejected the credentials, such as a revoked token. The session is lost."""
+
+    code = "auth_failed"
 
 
 class SessionExpired(Error):
@@ -94,8 +100,8 @@ class Quarantined(Error):
 
 
 _BY_CODE = {kind.code: kind for kind in (
-    NoNode, NodeExists, BadVersion, NoAuth, SessionExpired, Unavailable, OutcomeUnknown, Fenced,
-    Quarantined)}
+    NoNode, NodeExists, BadVersion, NoAuth, AuthFailed, SessionExpired, Unavailable, OutcomeUnknown,
+    Fenced, Quarantined)}
 _BY_CODE["session_lost"] = SessionExpired  # The lock recipe's name for it.
 
 

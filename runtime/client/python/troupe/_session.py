@@ -7,7 +7,7 @@ import time
 import urllib.parse
 import uuid
 
-from ._errors import Closed, Error, SessionExpired
+from ._errors import AuthFailed, Closed, Error, SessionExpired
 from ._transport import JSON_CONTENT, Request, Response, Transport, log
 from ._values import Json, encode_json
 
@@ -28,6 +28,7 @@ class Session:
         self.timeout: float = opened["timeout_ms"] / 1000  #: In seconds, as the server granted it.
         self._header = {"Troupe-Session": opened["token"]}
         self._ended = threading.Event()
+        self._rejection: AuthFailed | None = None  # The error that has ended the session.
         self._write_mutex = threading.Lock()
         self._last_write_key = 0
         # Opening may have taken long, so the first deadline needs a keepalive of its own.
@@ -78,9 +79,15 @@ class Session:
         except SessionExpired:
             self._end()
             raise
+        except AuthFailed as error:
+            self._rejection = error
+            self._end()
+            raise
         except Closed:
             if not self.lost:
                 raise
+        if self._rejection is not None:
+            raise AuthFailed(str(self._rejection), self._rejection.problem)
         raise SessionExpired(f"session {self.id} was closed, has expired, or reached no member "
                              f"for {self.timeout:g} s")
 

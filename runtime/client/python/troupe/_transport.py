@@ -1,20 +1,19 @@
 """Requests with retries and failover. Every request must be safe to repeat."""
 
-import base64
 import contextlib
 import dataclasses
 import http.client
 import json
 import logging
 import random
-import re
 import ssl
 import threading
 import time
 from collections.abc import Iterator, Sequence
 
 from ._connections import Connection, Connections, Member
-from ._errors import Closed, Error, OutcomeUnknown, TlsError, Unavailable, error_from
+from ._errors import AuthFailed, Closed, Error, OutcomeUnknown, TlsError, Unavailable, error_from
+from ._login import Login
 from ._tls import answers_handshake, rejection
 from ._values import Json
 
@@ -96,24 +95,13 @@ class Attempts:
 class Transport:
     """Adds the credentials to requests, and repeats them until a member serves them."""
 
-    def __init__(self, urls: Sequence[str], auth: tuple[str, str] | None, timeout: float,
-                 token: str | None = None, tls: ssl.SSLContext | None = None) -> None:
+    def __init__(self, urls: Sequence[str], login: Login, timeout: float,
+                 tls: ssl.SSLContext | None = None) -> None:
         self.connections = Connections(urls, tls)
         self.timeout = timeout
         self._has_connected = False  # A member has served a request, so the TLS settings work.
         self._tls_errors: dict[Member, str | None] = {}  # Until then: each member's last one.
-        self._headers = {}
-        if token is not None:
-            if auth is not None:
-                raise ValueError("pass either auth or token")
-            # http.client would quote an invalid header in its exception.
-            if not re.fullmatch(r"[!-~]+", token.strip()):
-                raise ValueError("a token must be one word of printable ASCII characters")
-            self._headers["Authorization"] = f"Bearer {token.strip()}"
-        if auth is not None:
-            user, password = auth
-            credentials = base64.b64encode(f"{user}:{password}".encode()).decode()
-            self._headers["Authorization"] = f"Basic {credentials}"
+        self._login = login
 
     def send(self, request: Request, cancel: threading.Event | None = None,
              timeout: float | None = None) -> Response:
@@ -149,10 +137,15 @@ class Transport:
                  cancel: threading.Event) -> Iterator["Exchange"]:
         """Lends a connection for one attempt."""
         connection = self.connections.take(member, timeout, cancel)
-        pending = Exchange(connection, request, self._headers)
+        header = self._login.header
+        pending = Exchange(connection, request, {"Authorization": header} if header else {})
         try:
             pending.set_timeout(timeout + request.wait)
             yield pending
+        except AuthFailed as error:
+            if not self._login.renew(header):
+                raise
+            raise Unavailable("the token file has a new token", {"status": 503}) from error
         finally:
             self.connections.release(connection, reuse=pending.finish())
 

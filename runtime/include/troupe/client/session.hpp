@@ -108,6 +108,9 @@ public:
   /// Why the last attempt to connect failed, or why the session is lost; for people. Empty if
   /// nothing has failed yet.
   [[nodiscard]] const std::string& last_failure() const noexcept;
+  /// Whether the session is lost because a server has rejected its credentials, such as a revoked
+  /// token. A new session with the same credentials would be rejected too.
+  [[nodiscard]] bool is_rejected() const noexcept;
   [[nodiscard]] session_id id() const noexcept;  ///< zero until it is connected
   [[nodiscard]] milliseconds timeout() const noexcept;
   /// The newest state that this session was told of. Another client that reads `at_least` this sees

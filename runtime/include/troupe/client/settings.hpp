@@ -16,7 +16,7 @@ namespace troupe::client {
 
 struct credential {
   std::string scheme = "digest";
-  std::string secret;  ///< of digest: user:password
+  std::string secret;  ///< For "digest", USER:PASSWORD. For "token", the token.
 };
 
 struct settings {
@@ -37,6 +37,8 @@ struct settings {
   /// Asks for the members' reports in the handshake, which needs no session. `server_facts` then
   /// has their JSON as `member_reports`, or the reason for a refusal as `member_reports_refused`.
   bool diagnose = false;
+  /// A file with an access token. It is read for each connection, so a new token needs no restart.
+  std::string token_file = {};
 };
 
 /// Where a session stands.

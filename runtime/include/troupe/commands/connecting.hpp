@@ -14,4 +14,7 @@ namespace troupe::cli {
 bool wait_for_connection(client::blocking_session& session, const client::settings& connection,
                          std::string& reason, const std::function<void()>& while_waiting = {});
 
+/// Returns the message for a session that the server refuses, or has ended for its credentials.
+std::string rejection_text(const client::settings& connection, const std::string& reason);
+
 }  // namespace troupe::cli

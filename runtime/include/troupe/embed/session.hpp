@@ -120,6 +120,8 @@ struct watch_event {
 struct session_lost {
   caf::actor_addr source;  ///< The session's actor.
   std::string reason;
+  /// The server has rejected the credentials, so it would reject a new session too.
+  bool is_rejected = false;
 };
 
 /// To a subscriber: an error has ended its subscription.

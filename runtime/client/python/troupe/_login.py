@@ -1,0 +1,80 @@
+"""The client's password or token, as an Authorization header."""
+
+import base64
+import ipaddress
+import os
+import re
+import urllib.parse
+import warnings
+from collections.abc import Sequence
+
+from ._connections import Member
+from ._tls import File
+
+MAX_TOKEN_FILE_BYTES = 4096
+
+
+class CleartextTokenWarning(UserWarning):
+    """A token is sent to another machine without TLS."""
+
+
+def _bearer(token: str) -> str:
+    # http.client would quote an invalid header in its exception.
+    if not re.fullmatch(r"[!-~]+", token.strip()):
+        raise ValueError("a token must be one word of printable ASCII characters")
+    return f"Bearer {token.strip()}"
+
+
+def _bearer_from(file: File) -> str:
+    try:
+        with open(file, "rb") as stream:
+            return _bearer(stream.read(MAX_TOKEN_FILE_BYTES).decode("ascii", "replace"))
+    except OSError as error:
+        # The file's name stays out of the traceback, because it may be a misplaced token.
+        raise ValueError(f"the token file cannot be read: {error.strerror}") from None
+
+
+def _is_on_this_machine(member: Member) -> bool:
+    host = urllib.parse.urlsplit(member.url).hostname or ""
+    try:
+        return ipaddress.ip_address(host).is_loopback
+    except ValueError:
+        return host == "localhost"
+
+
+class Login:
+    """Without any argument, the token comes from TROUPE_AUTH_TOKEN or TROUPE_AUTH_TOKEN_FILE."""
+
+    def __init__(self, auth: tuple[str, str] | None, token: str | None,
+                 token_file: File | None) -> None:
+        given = sum(value is not None for value in (auth, token, token_file))
+        if given > 1:
+            raise ValueError("pass either auth or token or token_file")
+        if given == 0:
+            token = os.environ.get("TROUPE_AUTH_TOKEN") or None
+            token_file = None if token else os.environ.get("TROUPE_AUTH_TOKEN_FILE") or None
+        self._file = token_file
+        self.header: str | None = None
+        if token is not None:
+            self.header = _bearer(token)
+        elif token_file is not None:
+            self.header = _bearer_from(token_file)
+        elif auth is not None:
+            user, password = auth
+            self.header = "Basic " + base64.b64encode(f"{user}:{password}".encode()).decode()
+
+    def warn_if_exposed(self, members: Sequence[Member]) -> None:
+        exposed = [member.url for member in members
+                   if not member.uses_tls and not _is_on_this_machine(member)]
+        if exposed and (self.header or "").startswith("Bearer "):
+            warnings.warn(f"the token is sent to {', '.join(exposed)} without TLS, so it can be "
+                          "read on the network; use https://", CleartextTokenWarning, stacklevel=3)
+
+    def renew(self, rejected: str | None) -> bool:
+        """Reads the token file again. Returns whether there is another header than `rejected`."""
+        if self._file is not None and os.path.isfile(self._file):
+            try:
+                self.header = _bearer_from(self._file)
+            except ValueError:
+                return False  # The caller reports the rejection.
+        return self.header != rejected
