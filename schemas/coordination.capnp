@@ -355,6 +355,7 @@ struct Operation {
     choose @29 :Choose;                # if, then, else
     sessions @31 :ListSessions;        # a page of those of the whole deployment
     revert @32 :Revert;                # Only alone, and only for administrators.
+    access @33 :Access;                # Only alone, and only for administrators.
   }
   # Of a write: a higher number for each in its session, so that asking again, with the same
   # operation, gives the first answer instead of doing it twice. A session remembers its last 128
@@ -509,6 +510,43 @@ struct Revert {
   }
 }
 
+# Changes or shows users, roles, grants and tokens. The fields, the actions and their answers are those
+# of `access_op` in troupe/base/operation.hpp.
+struct Access {
+  action @0 :Action;
+  user @1 :Text;
+  role @2 :Text;
+  identities @3 :List(Identity);
+  path @4 :Text;
+  permissions @5 :Int32;       # read 1, write 14, admin 16
+  token @6 :Text;              # createToken: the token's SHA-256 in hexadecimal; revokeToken: its id
+  lifetimeMs @7 :Int64;        # 0: the token never expires
+  mode @8 :Mode;
+
+  enum Action {
+    status @0;
+    listUsers @1;
+    listRoles @2;
+    explain @3;
+    addUser @4;
+    removeUser @5;
+    removeIdentities @6;
+    assignRole @7;
+    unassignRole @8;
+    createToken @9;
+    revokeToken @10;
+    grant @11;
+    revoke @12;
+    removeRole @13;
+    setMode @14;
+  }
+  enum Mode {
+    off @0;
+    auditOnly @1;
+    on @2;
+  }
+}
+
 # Sets watches again in a new connection. What changed after `seen` fires at once.
 struct RestoreWatches {
   seen @0 :UInt64;             # zxid
@@ -552,6 +590,7 @@ struct Outcome {
     removed @13 :UInt32;       # removeTree: nodes
     chosen @14 :Chosen;        # choose
     sessions @15 :SessionPage;
+    json @16 :Text;            # access: the answer to a query; empty after a change
   }
 }
 

@@ -174,6 +174,21 @@ struct WriteRequest {
   # the fingerprint counts, and `op` is the script.
   keyed @6 :KeyedScript;
   revert @7 :RevertOp;         # As with a key, `op` is then a script that an older leader refuses.
+  access @8 :AccessOp;         # The same.
+}
+
+# The fields mean what those of `access_op` in operation.hpp do, and the enumerants have its numbers.
+struct AccessOp {
+  action @0 :UInt16;
+  user @1 :Data;
+  role @2 :Data;
+  subjects @3 :List(Identity);
+  path @4 :Data;
+  permissions @5 :Int32;
+  token @6 :Data;
+  lifetimeMs @7 :Int64;
+  mode @8 :UInt16;
+  required @9 :UInt16;
 }
 
 # The fields mean what those of `revert_op` in operation.hpp do, and the enumerants have its numbers.

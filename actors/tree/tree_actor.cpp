@@ -116,6 +116,7 @@ caf::behavior tree_actor::make_behavior() {
         lanes_[m.number] = m.lane;
         if (ready_) m.lane.send(role::tree::output{tree_.committed().applied(), {}});
       },
+      [](const role::tree::set_admins&) {},
       [this](const role::tree::inspect& m) { inspect(m); },
       [this](const role::tree::read_changes& m) { tell_changes(m); },
       [this](role::tree::guard_mount& m) {

@@ -29,6 +29,7 @@ txn_kind kind_of(const write_op& op) noexcept {
     txn_kind operator()(const script_op&) const { return txn_kind::multi; }
     txn_kind operator()(const decide_op&) const { return txn_kind::multi; }
     txn_kind operator()(const revert_op&) const { return txn_kind::multi; }
+    txn_kind operator()(const access_op&) const { return txn_kind::multi; }
   } kinds;
   return std::visit(kinds, op);
 }

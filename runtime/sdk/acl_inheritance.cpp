@@ -33,6 +33,11 @@ public:
   bool allows(std::string_view path, std::int32_t wanted, const identities& caller) override {
     return tree_.allows(path, wanted, caller);
   }
+  bool allows_object(std::string_view object, std::string_view node, std::int32_t wanted,
+                     const identities& caller) override {
+    return tree_.allows_object(object, node, wanted, caller);
+  }
+  [[nodiscard]] const access_policy& policy() const override { return tree_.policy(); }
   [[nodiscard]] zxid next_zxid() const override { return tree_.next_zxid(); }
   [[nodiscard]] wall_time now() const override { return tree_.now(); }
   error_code remove(std::string_view path, std::int32_t version) override {

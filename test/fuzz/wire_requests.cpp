@@ -130,6 +130,7 @@ struct body_writer {
   void operator()(const script_op&) { std::abort(); }
   void operator()(const decide_op&) { std::abort(); }
   void operator()(const revert_op&) { std::abort(); }
+  void operator()(const access_op&) { std::abort(); }
   void operator()(const list_sessions_op&) { std::abort(); }
   void operator()(const sync_op& one) { to.text(one.path); }
   void operator()(const exists_op& one) { to.text(one.path).boolean(one.watch); }

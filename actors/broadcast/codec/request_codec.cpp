@@ -143,6 +143,25 @@ void put_revert(wire::RevertOp::Builder into, const revert_op& op) {
     encoded.setParentLastSequence(step.parent_last_sequence);
   }
 }
+void put(wire::WriteOp::Builder into, const access_op&) {
+  put(into.initScript(1)[0], check_op{std::string{access_op::unsupported}});
+}
+void put_access(wire::AccessOp::Builder into, const access_op& op) {
+  into.setAction(static_cast<std::uint16_t>(op.what));
+  into.setUser(bytes_of(op.user));
+  into.setRole(bytes_of(op.role));
+  auto subjects = into.initSubjects(static_cast<unsigned>(op.subjects.size()));
+  for (unsigned i = 0; i < op.subjects.size(); ++i) {
+    subjects[i].setScheme(bytes_of(op.subjects[i].scheme));
+    subjects[i].setId(bytes_of(op.subjects[i].id));
+  }
+  into.setPath(bytes_of(op.path));
+  into.setPermissions(op.permissions);
+  into.setToken(bytes_of(op.token));
+  into.setLifetimeMs(op.lifetime.count());
+  into.setMode(static_cast<std::uint16_t>(op.mode));
+  into.setRequired(static_cast<std::uint16_t>(op.required));
+}
 void put(wire::WriteOp::Builder, const decide_op&) {
   TROUPE_CHECK(false, "a decision never leaves its process");
 }
@@ -292,6 +311,19 @@ std::shared_ptr<const std::vector<identity>> get_identities(List from) {
   return std::make_shared<const std::vector<identity>>(std::move(identities));
 }
 
+access_op get_access(wire::AccessOp::Reader from) {
+  return {enumerant(from.getAction(), access_op::action::set_mode, "access action"),
+          text_of(from.getUser()),
+          text_of(from.getRole()),
+          *get_identities(from.getSubjects()),
+          text_of(from.getPath()),
+          from.getPermissions(),
+          text_of(from.getToken()),
+          milliseconds{from.getLifetimeMs()},
+          enumerant(from.getMode(), access_mode::on, "access mode"),
+          enumerant(from.getRequired(), root_requirement::exclusive_grant, "requirement")};
+}
+
 }  // namespace
 
 void put(wire::WriteRequest::Builder into, const write_request& from) {
@@ -318,6 +350,7 @@ void put(wire::WriteRequest::Builder into, const write_request& from) {
     return put(op.initScript(1)[0], check_op{"this Idempotency-Key needs release 0.3.0"});
   }
   if (const auto* revert = std::get_if<revert_op>(&from.op)) put_revert(into.initRevert(), *revert);
+  if (const auto* access = std::get_if<access_op>(&from.op)) put_access(into.initAccess(), *access);
   std::visit([&](const auto& one) { put(op, one); }, from.op);
 }
 
@@ -333,6 +366,7 @@ write_request get(wire::WriteRequest::Reader from, const write_request* previous
   request.request_id = from.getRequestId();
   request.since = {from.getSince()};
   request.op = from.hasRevert() ? write_op{get(from.getRevert())} : get(from.getOp());
+  if (from.hasAccess()) request.op = get_access(from.getAccess());
   if (auto* const script = std::get_if<script_op>(&request.op); script && from.hasKeyed()) {
     const auto keyed = from.getKeyed();
     script->key = keyed.getKey();

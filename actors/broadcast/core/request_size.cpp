@@ -44,6 +44,8 @@ std::size_t bytes_in(const Op& op) {
   if constexpr (requires { op.items; }) bytes += bytes_in(op.items);
   if constexpr (requires { op.steps; }) bytes += bytes_in(op.steps);
   if constexpr (requires { op.untracked; }) bytes += bytes_in(op.untracked);
+  if constexpr (requires { op.subjects; })
+    bytes += bytes_in(op.subjects) + op.user.size() + op.role.size() + op.token.size();
   if constexpr (requires { op.when; })
     bytes += bytes_in(op.when) + bytes_in(op.then) + bytes_in(op.otherwise);
   return bytes;

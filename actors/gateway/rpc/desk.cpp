@@ -113,6 +113,11 @@ void desk::start(member& from, slot&& expected, operation& op) {
       return settle(from, expected,
                     {told(), std::vector<write_result>{{error_code::no_auth, {}, {}, reason}}});
     }
+    // The leader decides, and refuses a caller that `requires_admin` excludes.
+    if (auto* const access = std::get_if<access_op>(writes)) {
+      access->required =
+          gateways::requirement_of(policy_.decide(gateways::admin_action::undo, from.who));
+    }
     return write(from, std::move(expected), std::move(*writes), op.request_id);
   }
   if (const auto* const listing = std::get_if<read_op>(&op.what);

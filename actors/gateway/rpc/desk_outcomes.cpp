@@ -3,6 +3,7 @@
 #include <utility>
 #include <variant>
 
+#include <troupe/base/access_policy.hpp>
 #include <troupe/base/check.hpp>
 
 #include "actors/gateway/rpc/core/pages.hpp"
@@ -208,7 +209,11 @@ void desk::complete(member& from, slot&& expected, zxid at, read_result&& result
     behind.text = "no server has got so far";
     return settle(from, expected, {at, std::move(behind)});
   }
-  if (result.error != error_code::ok) return settle(from, expected, {at, as_problem(result.error)});
+  if (result.error != error_code::ok) {
+    auto why = as_problem(result.error);
+    why.text = denial_of(result);
+    return settle(from, expected, {at, std::move(why)});
+  }
   if (expected.listed) return listed(from, std::move(expected), at, std::move(result));
   // Results are large: each is moved only once.
   auto& shown = expected.of->result.outcomes[expected.index];

@@ -123,6 +123,7 @@ caf::behavior gateway_actor::make_behavior() {
         start_ticking();
       },
       [this](role::api::set_admins& m) {
+        tree_.send(role::tree::set_admins{m.admins});
         desk_.set_policy(gateways::admin_policy{std::move(m.admins)});
       },
       [this](role::backup::request& m) {

@@ -53,6 +53,8 @@ write_result write_result_of(api::Outcome::Reader from) {
   } else if (from.isSum()) {
     result.number = from.getSum().getValue();
     result.stat = stat_of(from.getSum().getStat());
+  } else if (from.isJson()) {
+    result.path = text_of(from.getJson());
   } else if (from.isRemoved()) {
     result.number = from.getRemoved();
   } else if (from.isStat()) {

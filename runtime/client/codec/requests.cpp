@@ -127,6 +127,22 @@ struct encoder {
       encoded.setParentLastSequence(step.parent_last_sequence);
     }
   }
+  void operator()(const access_op& op) {
+    auto access = into.initAccess();
+    access.setAction(static_cast<api::Access::Action>(op.what));
+    access.setUser(text_of(op.user));
+    access.setRole(text_of(op.role));
+    auto subjects = access.initIdentities(static_cast<unsigned>(op.subjects.size()));
+    for (unsigned i = 0; i < op.subjects.size(); ++i) {
+      subjects[i].setScheme(bytes_of(op.subjects[i].scheme));
+      subjects[i].setId(bytes_of(op.subjects[i].id));
+    }
+    access.setPath(text_of(op.path));
+    access.setPermissions(op.permissions);
+    access.setToken(text_of(op.token));
+    access.setLifetimeMs(op.lifetime.count());
+    access.setMode(static_cast<api::Access::Mode>(op.mode));
+  }
   void operator()(const decide_op&) { /* refused before */
   }
   void operator()(const create_session_op&) { /* refused before */
@@ -237,6 +253,13 @@ struct measure {
       bytes += (*this)(step.node);
     for (const auto& path : op.untracked)
       bytes += path.size() + 2 * sizeof(capnp::word);
+    return bytes;
+  }
+  std::size_t operator()(const access_op& op) const {
+    auto bytes =
+        2 * operation_bytes + op.user.size() + op.role.size() + op.path.size() + op.token.size();
+    for (const auto& subject : op.subjects)
+      bytes += operation_bytes + subject.scheme.size() + subject.id.size();
     return bytes;
   }
   std::size_t operator()(const choose_op& op) const {

@@ -1,10 +1,12 @@
 #include "runtime/sdk/audit/request_outline.hpp"
 
 #include <algorithm>
+#include <array>
 #include <cstddef>
 #include <utility>
 #include <variant>
 
+#include <troupe/base/access_policy.hpp>
 #include <troupe/base/membership.hpp>
 #include <troupe/base/znode_path.hpp>
 
@@ -12,6 +14,32 @@ namespace troupe::sdk::audit {
 namespace {
 
 constexpr std::size_t max_path_bytes = 4096;
+
+const char* name_of(access_op::action what) {
+  static constexpr std::array names{
+      "access_status", "list_users",   "list_roles",        "explain",
+      "add_user",      "remove_user",  "remove_identities", "assign_role",
+      "unassign_role", "create_token", "revoke_token",      "grant",
+      "revoke",        "remove_role",  "set_access_mode"};
+  return names.at(static_cast<std::size_t>(what));
+}
+
+/// Returns a text such as "role=billing permissions=read path=/shop", without any hash or token.
+std::string arguments_of(const access_op& op) {
+  std::string text;
+  const auto add = [&text](const char* name, std::string_view value) {
+    if (!value.empty()) text.append(text.empty() ? "" : " ").append(name).append("=").append(value);
+  };
+  add("user", op.user);
+  add("role", op.role);
+  for (const auto& [scheme, id] : op.subjects)
+    add("identity", scheme == "digest" ? scheme : std::string{scheme}.append(":").append(id));
+  add("permissions", grant_permissions_text(op.permissions));
+  add("path", op.path);
+  add("token", token_id(op.token));
+  if (op.what == access_op::action::set_mode) add("mode", to_string(op.mode));
+  return text;
+}
 
 /// Appends the steps of an operation to an outline.
 struct outliner {
@@ -37,6 +65,10 @@ struct outliner {
   void operator()(const revert_op& op) {
     steps.push_back(
         {audit_event::admin, op.steps.empty() ? "begin_undo" : "undo", bounded_path(op.path)});
+  }
+  void operator()(const access_op& op) {
+    steps.push_back({op.is_query() ? audit_event::read : audit_event::admin, name_of(op.what),
+                     bounded_path(arguments_of(op))});
   }
   void operator()(const check_op& op) { read("check", op.path); }
   void operator()(const check_absent_op& op) { read("check_absent", op.path); }
@@ -140,6 +172,7 @@ void describe_write(const request_outline& outline, std::span<const write_result
   if (!failed) return;
   records.resize(size_before);  // The earlier steps were rolled back.
   auto& record = records.emplace_back(record_of(*failed, results.front().error, common));
+  record.reason = denial_of(results.front());
   if (record.event == audit_event::read) record.event = audit_event::write;
 }
 
@@ -156,8 +189,9 @@ void describe_abandoned_write(const request_outline& outline, const audit_record
 void describe_read(const request_outline& outline, const read_result& result,
                    const audit_record& common, std::vector<audit_record>& records) {
   for (std::size_t i = 0; i < outline.size(); ++i) {
-    const auto error = i < result.items.size() ? result.items[i].error : result.error;
-    if (is_denial(error)) records.push_back(record_of(outline[i], error, common));
+    const auto& item = i < result.items.size() ? result.items[i] : result;
+    if (!is_denial(item.error)) continue;
+    records.emplace_back(record_of(outline[i], item.error, common)).reason = denial_of(item);
   }
 }
 

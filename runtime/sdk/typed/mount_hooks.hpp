@@ -24,6 +24,11 @@ public:
   bool allows(std::string_view path, std::int32_t wanted, const identities& caller) override {
     return view_.allows(path, wanted, caller);
   }
+  bool allows_object(std::string_view object, std::string_view node, std::int32_t wanted,
+                     const identities& caller) override {
+    return view_.allows_object(object, node, wanted, caller);
+  }
+  [[nodiscard]] const access_policy& policy() const override { return view_.policy(); }
   [[nodiscard]] zxid next_zxid() const override { return view_.next_zxid(); }
   [[nodiscard]] wall_time now() const override { return view_.now(); }
   created create(create_op /*op*/, session_id /*owner*/) override {

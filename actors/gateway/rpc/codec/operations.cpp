@@ -63,6 +63,8 @@ public:
       return alone(from);
     case op::REVERT:
       return write_op{revert(from.getRevert())};
+    case op::ACCESS:
+      return write_op{access(from.getAccess())};
     case op::SYNC:
       return write_op{sync_op{"/"}};
     case op::CHECK:
@@ -189,6 +191,25 @@ private:
     return {text(from.getPath()), zxid{from.getSince()},
             items<revert_step>(from.getSteps(), decode_step),
             items<std::string>(from.getUntracked(), [this](auto path) { return text(path); })};
+  }
+
+  access_op access(api::Access::Reader from) const {
+    if (from.getAction() > api::Access::Action::SET_MODE || from.getMode() > api::Access::Mode::ON)
+      bad("this release does not know that action or mode of access control");
+    const auto decode_identity = [this](api::Identity::Reader subject) {
+      spend(subject.getScheme().size() + subject.getId().size());
+      return identity{std::string{view_of(subject.getScheme())},
+                      std::string{view_of(subject.getId())}};
+    };
+    return {static_cast<access_op::action>(from.getAction()),
+            text(from.getUser()),
+            text(from.getRole()),
+            items<identity>(from.getIdentities(), decode_identity),
+            text(from.getPath()),
+            from.getPermissions(),
+            text(from.getToken()),
+            milliseconds{from.getLifetimeMs()},
+            static_cast<access_mode>(from.getMode())};
   }
 
   write_op alone(op_reader from) const {

@@ -4,6 +4,7 @@
 #include <string_view>
 #include <variant>
 
+#include <troupe/base/access_policy.hpp>
 #include <troupe/base/membership.hpp>
 
 #include "actors/gateway/rpc/codec/operations.hpp"
@@ -60,6 +61,19 @@ void put_member_answer(api::Outcome::Builder into, const write_result& from) {
   put(into.initError(), why, config_path);
 }
 
+void put_access_answer(api::Outcome::Builder into, const write_result& from) {
+  if (from.error == error_code::ok)
+    return put_text([&](unsigned n) { return into.initJson(n); }, from.path);
+  auto why = as_problem(from);
+  if (why.text.empty()) why.text = from.path;
+  // A leader of an older release has seen only a check of an invalid path.
+  if (from.path == access_op::unsupported) {
+    why = as_problem(error_code::unimplemented);
+    why.text = "access control needs release 0.3.0 or later on all members; finish the upgrade";
+  }
+  put(into.initError(), why, {});
+}
+
 /// Of a multi that failed, what would have been done was not.
 void put_failed(api::Outcome::Builder into, const write_result& from, op::Reader asked) {
   const auto path = path_of(asked);
@@ -74,6 +88,7 @@ void put(api::Outcome::Builder into, zxid at, const std::vector<write_result>& f
   // This is said of the whole write, not of its first step.
   if (!from.empty() && from.front().error == error_code::operation_timeout)
     return put_error(into, from.front().error, asked);
+  if (asked.isAccess() && !from.empty()) return put_access_answer(into, from.front());
   if (is_script(asked)) return put_script(into, at, from, asked);
   if (!asked.isMulti()) {
     if (from.empty()) return into.setDone();
@@ -92,7 +107,11 @@ void put(api::Outcome::Builder into, zxid at, const std::vector<write_result>& f
 }
 
 void put(api::Outcome::Builder into, zxid at, const read_result& from, op::Reader asked) {
-  if (from.error != error_code::ok) return put_error(into, from.error, asked);
+  if (from.error != error_code::ok) {
+    auto why = as_problem(from.error);
+    why.text = denial_of(from);
+    return put(into.initError(), why, path_of(asked));
+  }
   switch (asked.which()) {
   case op::GET: {
     auto node = into.initNode();

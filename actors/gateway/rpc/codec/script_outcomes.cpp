@@ -3,6 +3,8 @@
 #include <cstddef>
 #include <utility>
 
+#include <troupe/base/access_policy.hpp>
+
 #include "actors/gateway/rpc/codec/operations.hpp"
 #include "actors/gateway/rpc/codec/revert_errors.hpp"
 #include "actors/gateway/rpc/codec/values.hpp"
@@ -39,7 +41,8 @@ public:
 private:
   void put_error(api::Outcome::Builder into, const write_result& result, op::Reader asked) {
     if (asked.isRevert()) return put_revert_error(into.initError(), result, path_of(asked));
-    put(into.initError(), as_problem(result), result.path.empty() ? path_of(asked) : result.path);
+    const bool has_path = !result.path.empty() && denial_of(result).empty();
+    put(into.initError(), as_problem(result), has_path ? result.path : path_of(asked));
   }
   static void put_code(api::Outcome::Builder into, api::ErrorCode code, op::Reader asked) {
     auto error = into.initError();

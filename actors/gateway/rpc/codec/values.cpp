@@ -1,5 +1,7 @@
 #include "actors/gateway/rpc/codec/values.hpp"
 
+#include <troupe/base/access_policy.hpp>
+
 namespace troupe::rpc::codec {
 namespace {
 
@@ -111,6 +113,7 @@ problem as_problem(error_code error) {
 
 problem as_problem(const write_result& refused) {
   auto why = as_problem(refused.error);
+  why.text = denial_of(refused);
   const bool tree_is_full = refused.error == error_code::not_read_only && refused.number != 0;
   if (tree_is_full || refused.error == error_code::limit_exceeded)
     why.limit = static_cast<std::uint64_t>(refused.number);

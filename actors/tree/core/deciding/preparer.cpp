@@ -228,6 +228,7 @@ preparer::outcome preparer::prepare_op(const write_request& request, txn& into, 
           [](script_op&) { return never_here("scripts are prepared by prepare_script"); },
           [](decide_op&) { return never_here("decisions are made by decide"); },
           [](revert_op&) { return never_here("reverts are prepared by prepare_revert"); },
+          [](access_op&) { return error_code::unimplemented; },
           [&](auto& single) { return check_and_draft(in, single, into.changes); }},
       op);
 }

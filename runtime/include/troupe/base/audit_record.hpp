@@ -27,6 +27,7 @@ struct audit_record {
   troupe::zxid zxid = {};
   acl new_acl = {};
   wall_time time = {};
+  std::string reason = {};  ///< For a denial: `denial_of` the result, or a recipe's message.
 };
 
 /// Returns whether the error reports a missing permission or invalid credentials.

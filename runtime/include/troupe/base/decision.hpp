@@ -11,6 +11,7 @@
 #include <utility>
 #include <vector>
 
+#include <troupe/base/access_policy.hpp>
 #include <troupe/base/operation.hpp>
 #include <troupe/base/retry.hpp>
 
@@ -80,8 +81,18 @@ public:
   /// Whether the session exists and does not end with what is in flight.
   virtual bool is_open(session_id session) = 0;
   /// Whether somebody with the identities `who` has at least one of the permissions `wanted` (bits
-  /// of `permission`) at a node; false if there is none.
+  /// of `permission`) at a node; false if there is none. That takes a grant and the node's ACL.
   virtual bool allows(std::string_view path, std::int32_t wanted, const identities& who) = 0;
+  /// Like `allows`, but with the grant on `object`, which need not exist, and the ACL of `node`.
+  /// An empty `object` asks only the ACL, and an empty `node` only the grant. A view that wraps
+  /// another one must forward this function and `policy`.
+  virtual bool allows_object(std::string_view /*object*/, std::string_view node,
+                             std::int32_t wanted, const identities& who) {
+    return node.empty() || allows(node, wanted, who);
+  }
+  /// The users, roles and grants, with the changes in flight: for `is_admin`, `is_revoked` and the
+  /// text of a `denial`.
+  [[nodiscard]] virtual const access_policy& policy() const { return *access_policy::none(); }
 
   /// The zxid of everything that this decision does: czxid of what it creates.
   [[nodiscard]] virtual zxid next_zxid() const = 0;

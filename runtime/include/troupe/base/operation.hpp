@@ -185,9 +185,68 @@ struct revert_op {
   root_requirement required = root_requirement::exclusive_grant;  ///< The gateway sets it.
 };
 
+enum class access_mode : std::uint8_t {
+  off,         ///< Only ACLs apply.
+  audit_only,  ///< Only ACLs apply, and each server logs the requests that lack a grant.
+  on,          ///< A request needs a grant and the znode's ACL.
+};
+
+/// For administrators: changes or shows the access policy (base/access_policy.hpp). The leader
+/// answers it, and a change is one transaction. Repeating a change that adds something succeeds.
+///
+/// It has one result, whose `path` is the JSON of a query (docs/native-protocol.md), or the reason
+/// for an error: `no_auth`, `no_node` (no such user, role, token or grant), `node_exists` (another
+/// user has the identity), `not_empty` (a user has the role), `bad_arguments`, `limit_exceeded` or
+/// `unimplemented` (a member runs an older release).
+struct access_op {
+  /// Each comment names the fields that the action reads.
+  enum class action : std::uint8_t {
+    /// Answers `{"mode", "users", "roles", "grants", "tokens"}`; the last four are counts.
+    status,
+    /// `user`, or empty for all. Answers `{"users": [{"name", "admin", "identities": [TEXT],
+    /// "roles": [NAME], "tokens": [{"id", "created_ms", "expires_ms" or null, "expired"}]}]}`.
+    list_users,
+    /// `role`, or empty for all. Answers `{"roles": [{"name", "users": [NAME],
+    /// "grants": [{"path", "permissions": ["read", ...]}]}]}`.
+    list_roles,
+    /// `user`, one of `permissions`, `path`. Answers `{"allowed", "mode", "reason",
+    /// "grant": {"user", "role", "path", "permissions"} or null,
+    /// "acl": {"path", "allowed", "entry": TEXT or null}}`. `allowed` assumes the mode `on`.
+    explain,
+    add_user,           ///< `user`, `subjects`. Adds the identities if the user exists.
+    remove_user,        ///< `user`. Also revokes the user's tokens.
+    remove_identities,  ///< `user`, `subjects`
+    assign_role,        ///< `user`, `role`
+    unassign_role,      ///< `user`, `role`
+    create_token,       ///< `user`, `token` (the result of `token_hash`), `lifetime`
+    revoke_token,       ///< `token` (the result of `token_id`)
+    grant,              ///< `role`, `permissions`, `path`. Creates the role if necessary.
+    revoke,             ///< `role`, `permissions`, `path`
+    remove_role,        ///< `role`
+    set_mode,           ///< `mode`. `on` is refused unless the caller stays an administrator.
+  };
+
+  /// A leader of an older release sees only a check of this invalid path, and refuses it.
+  static constexpr std::string_view unsupported = "access control needs release 0.3.0";
+
+  action what = action::status;
+  std::string user = {};
+  std::string role = {};
+  std::vector<identity> subjects = {};
+  std::string path = {};
+  std::int32_t permissions = 0;  ///< From `parse_grant_permissions`.
+  std::string token = {};
+  milliseconds lifetime{0};  ///< Zero: the token never expires.
+  access_mode mode = access_mode::off;
+  /// The gateway sets it. It admits a caller that is no administrator, unless `requires_admin`.
+  root_requirement required = root_requirement::exclusive_grant;
+
+  [[nodiscard]] bool is_query() const noexcept { return what <= action::explain; }
+};
+
 using write_op =
     std::variant<create_op, delete_op, set_data_op, set_acl_op, multi_op, create_session_op,
-                 close_session_op, sync_op, script_op, decide_op, revert_op>;
+                 close_session_op, sync_op, script_op, decide_op, revert_op, access_op>;
 
 /// What became of one operation of a write. `path` and `stat` are set where the operation gives
 /// them: create (final path and Stat), set_data and set_acl (Stat), sync (path). In a script also:

@@ -125,6 +125,9 @@ using output_item =
 struct output {
   troupe::zxid applied;
   std::vector<output_item> items;
+  /// Set in a lane's first output, and whenever the policy has changed or a token has expired. It
+  /// holds for `items` already. Until the first one, a lane uses `access_policy::none`.
+  std::shared_ptr<const access_policy> policy = {};
 };
 
 /// Numbers for monitoring, and the lists behind ZooKeeper's dump and wch* commands, filled only
@@ -305,6 +308,12 @@ struct watchers_gone {
   std::vector<watcher_id> watchers;
 };
 
+/// The option `admins` of the deployment file, at the start and after a reload. The tree puts it
+/// into the policy that it uses, and that it sends to all lanes.
+struct set_admins {
+  std::vector<identity> admins;
+};
+
 /// Asks for an `inspection`.
 struct inspect {
   std::uint32_t lane = 0;
@@ -320,7 +329,7 @@ inline constexpr int version = 1;
 /// A component with role tree.
 using actor = handle<attach_sequencer, attach_sessions, attach_lane, load, load_finished, lead,
                      session_owned, stop_leading, prepare, deliver, read, watcher_identities,
-                     watchers_gone, inspect, guard_mount, read_changes>;
+                     watchers_gone, inspect, guard_mount, read_changes, set_admins>;
 
 }  // namespace troupe::role::tree
 
@@ -347,3 +356,4 @@ TROUPE_MESSAGE(troupe::role::tree::inspect)
 TROUPE_MESSAGE(troupe::role::tree::guard_mount)
 TROUPE_MESSAGE(troupe::role::tree::changes)
 TROUPE_MESSAGE(troupe::role::tree::read_changes)
+TROUPE_MESSAGE(troupe::role::tree::set_admins)

@@ -345,6 +345,11 @@ public:
   bool allows(std::string_view path, std::int32_t wanted, const identities& who) override {
     return whole_.allows(path, wanted, who);
   }
+  bool allows_object(std::string_view object, std::string_view node, std::int32_t wanted,
+                     const identities& caller) override {
+    return whole_.allows_object(object, node, wanted, caller);
+  }
+  [[nodiscard]] const access_policy& policy() const override { return whole_.policy(); }
   [[nodiscard]] zxid next_zxid() const override { return whole_.next_zxid(); }
   [[nodiscard]] wall_time now() const override { return whole_.now(); }
   created create(create_op op, session_id owner) override;

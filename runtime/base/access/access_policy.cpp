@@ -1,0 +1,253 @@
+#include <troupe/base/access_policy.hpp>
+
+#include <algorithm>
+#include <span>
+#include <utility>
+
+#include <openssl/crypto.h>
+
+#include <troupe/base/znode_path.hpp>
+
+namespace troupe {
+namespace {
+
+/// A denial shows at most this much of a path or an identity.
+constexpr std::size_t max_shown_bytes = 512;
+
+std::span<const identity> subjects_of(const identities& caller) {
+  return caller ? std::span{*caller} : std::span<const identity>{};
+}
+
+bool is_super_user(const identities& caller) {
+  return std::ranges::count(subjects_of(caller), std::string_view{"super"}, &identity::scheme) > 0;
+}
+
+identity identity_of(const access_token& token) {
+  return {std::string{token_scheme}, std::string{token_id(token.hash)}};
+}
+
+/// Visits only the grants whose stems are prefixes of `path`, and one other grant between two.
+const access_grant* covering_grant(const access_role& role, std::int32_t wanted,
+                                   std::string_view path) {
+  const auto first = role.grants.begin();
+  auto end = role.grants.end();
+  for (auto key = path;
+       (end = std::ranges::upper_bound(first, end, key, {}, &access_grant::stem)) != first;) {
+    const auto& grant = *--end;
+    if (grant.gives(wanted) && grant.covers(path)) return &grant;
+    const auto shared = std::ranges::mismatch(key, grant.stem()).in1 - key.begin();
+    key = key.substr(0, static_cast<std::size_t>(shared));
+  }
+  return nullptr;
+}
+
+std::string shown_text(std::string_view text) {
+  if (text.size() <= max_shown_bytes) return std::string{text};
+  auto size = max_shown_bytes;
+  while (size > 0 && (static_cast<unsigned char>(text[size]) & 0xc0U) == 0x80U)
+    --size;  // The cut must not fall inside a UTF-8 sequence.
+  return std::string{text.substr(0, size)} + "...";
+}
+
+const char* acl_permission_name(std::int32_t wanted) {
+  if ((wanted & permission_read) != 0) return "read";
+  if ((wanted & permission_write) != 0) return "write";
+  if ((wanted & permission_create) != 0) return "create";
+  return (wanted & permission_delete) != 0 ? "delete" : "admin";
+}
+
+}  // namespace
+
+bool access_grant::covers(std::string_view znode) const noexcept {
+  return path.ends_with('*') ? znode.starts_with(stem()) : is_at_or_below(znode, path);
+}
+
+const std::shared_ptr<const access_policy>& access_policy::none() {
+  static const auto empty = std::make_shared<const access_policy>();
+  return empty;
+}
+
+const access_policy::owner* access_policy::resolve(const identity& subject) const {
+  const auto found = owners_.find(subject);
+  if (found == owners_.end()) return nullptr;
+  const auto* const token = found->second.token;
+  return token != nullptr && has_expired(*token) ? nullptr : &found->second;
+}
+
+template <class Visitor>
+bool access_policy::any_owner(const identities& caller, Visitor visit) const {
+  static const identity anyone{"world", "anyone"};
+  const auto accepts = [&](const identity& subject) {
+    const auto* const found = resolve(subject);
+    return found != nullptr && visit(*found);
+  };
+  return std::ranges::any_of(subjects_of(caller), accepts) || accepts(anyone);
+}
+
+template <class Visitor>
+bool access_policy::any_role(const identities& caller, Visitor visit) const {
+  return any_owner(caller, [&](const owner& holder) {
+    return std::ranges::any_of(holder.user->roles, [&](const std::string& name) {
+      const auto role = roles_.find(name);
+      return role != roles_.end() && visit(holder, name, *role->second);
+    });
+  });
+}
+
+access_policy::match access_policy::find_grant(const identities& caller, std::int32_t wanted,
+                                               std::string_view path) const {
+  match found;
+  any_role(caller, [&](const owner& holder, const std::string& name, const access_role& role) {
+    const auto* const grant = covering_grant(role, wanted, path);
+    if (grant != nullptr) found = {holder.name, name, grant};
+    return grant != nullptr;
+  });
+  return found;
+}
+
+bool access_policy::would_grant(const identities& caller, std::int32_t wanted,
+                                std::string_view path) const {
+  return is_super_user(caller) || is_listed_admin(caller) ||
+         find_grant(caller, wanted, path).grant != nullptr;
+}
+
+bool access_policy::has_grant_below(const identities& caller, std::int32_t wanted,
+                                    std::string_view path) const {
+  const auto prefix = path == "/" ? std::string{path} : std::string{path} + '/';
+  return any_role(caller, [&](const owner&, const std::string&, const access_role& role) {
+    auto next =
+        std::ranges::lower_bound(role.grants, std::string_view{prefix}, {}, &access_grant::stem);
+    for (; next != role.grants.end() && next->path.starts_with(prefix); ++next)
+      if (next->gives(wanted)) return true;
+    return false;
+  });
+}
+
+bool access_policy::is_listed_admin(const identities& caller) const {
+  const auto subjects = subjects_of(caller);
+  return std::ranges::find_first_of(subjects, admins_) != subjects.end();
+}
+
+bool access_policy::is_admin(const identities& caller) const {
+  if (admins_.empty() ? is_super_user(caller) : is_listed_admin(caller)) return true;
+  return find_grant(caller, grant_admin, "/").grant != nullptr;
+}
+
+std::vector<std::string> access_policy::users_of(const identities& caller) const {
+  std::vector<std::string> names;
+  any_owner(caller, [&](const owner& holder) {
+    const auto place = std::ranges::lower_bound(names, holder.name);
+    if (place == names.end() || *place != holder.name) names.insert(place, holder.name);
+    return false;
+  });
+  return names;
+}
+
+std::string access_policy::describe(const identities& caller) const {
+  const auto subjects = subjects_of(caller);
+  for (const auto& subject : subjects)
+    if (const auto* const holder = resolve(subject)) return "user " + holder->name;
+  for (const auto& [scheme, id] : subjects) {
+    if (scheme == token_scheme) return "the revoked or expired token " + shown_text(id);
+    if (scheme == "x509" || scheme == "sasl") return scheme + ':' + shown_text(id);
+    // A password without a colon would be the whole name.
+    if (scheme == "digest") return "a digest login that belongs to no user";
+  }
+  const auto address = std::ranges::find(subjects, std::string_view{"ip"}, &identity::scheme);
+  return address == subjects.end() ? "an anonymous client" : "anonymous client " + address->id;
+}
+
+std::string access_policy::denial(const identities& caller, std::int32_t wanted,
+                                  std::string_view path) const {
+  if (is_at_or_below(path, access_path))
+    return "only the commands `troupe user`, `role`, `token` and `auth` can use " +
+           std::string{access_path};
+  if (grants(caller, wanted, path)) {
+    return describe(caller) + " lacks the permission " + acl_permission_name(wanted) + " on " +
+           shown_text(path) + ": an ACL does not give it";
+  }
+  return describe(caller) + " lacks the permission " + grant_permissions_text(wanted & -wanted) +
+         " on " + shown_text(path) + ": no role grants it; " +
+         (users_of(caller).empty() ? "log in as a user" : "ask an administrator for a grant");
+}
+
+identity_set::outcome access_policy::log_in(identity_set& caller, std::string_view token,
+                                            std::string_view user) const {
+  const access_token presented{token_hash(token)};
+  auto subject = identity_of(presented);
+  const auto* const holder = resolve(subject);
+  if (holder == nullptr || holder->token == nullptr || (!user.empty() && user != holder->name))
+    return identity_set::outcome::refused;
+  const auto& stored = holder->token->hash;
+  if (stored.size() != presented.hash.size() ||
+      CRYPTO_memcmp(stored.data(), presented.hash.data(), stored.size()) != 0)
+    return identity_set::outcome::refused;
+  const bool fits =
+      caller.add(std::move(subject)) && caller.add({std::string{user_scheme}, holder->name});
+  return fits ? identity_set::outcome::accepted : identity_set::outcome::too_many;
+}
+
+void access_policy::add_user_identities(identity_set& caller) const {
+  const auto before = caller.current();
+  for (const auto& subject : subjects_of(before))
+    if (const auto* const holder = resolve(subject))
+      caller.add({std::string{user_scheme}, holder->name});
+}
+
+bool access_policy::is_revoked(const identities& caller) const {
+  return std::ranges::any_of(subjects_of(caller), [&](const identity& subject) {
+    if (subject.scheme == token_scheme) return resolve(subject) == nullptr;
+    return subject.scheme == user_scheme &&
+           !any_owner(caller, [&](const owner& holder) { return holder.name == subject.id; });
+  });
+}
+
+std::string_view access_policy::owner_of(const identity& subject) const {
+  const auto found = owners_.find(subject);
+  return found == owners_.end() ? std::string_view{} : found->second.name;
+}
+
+std::optional<wall_time> access_policy::next_expiry() const {
+  std::optional<wall_time> next;
+  for (const auto& [name, user] : users_)
+    for (const auto& token : user->tokens)
+      if (token.expires != wall_time{} && !has_expired(token) && (!next || token.expires < *next))
+        next = token.expires;
+  return next;
+}
+
+void access_policy::set_user(const std::string& name, std::shared_ptr<const access_user> user) {
+  const auto release = [&](const identity& subject) {
+    if (owner_of(subject) == name) owners_.erase(subject);
+  };
+  if (const auto old = users_.find(name); old != users_.end()) {
+    std::ranges::for_each(old->second->identities, release);
+    std::ranges::for_each(old->second->tokens, release, identity_of);
+    users_.erase(old);
+  }
+  if (!user) return;
+  for (const auto& subject : user->identities)
+    owners_.emplace(subject, owner{name, user.get(), nullptr});
+  for (const auto& token : user->tokens)
+    owners_.emplace(identity_of(token), owner{name, user.get(), &token});
+  users_.emplace(name, std::move(user));
+}
+
+void access_policy::set_role(const std::string& name, std::shared_ptr<const access_role> role) {
+  if (role) {
+    roles_.insert_or_assign(name, std::move(role));
+  } else {
+    roles_.erase(name);
+  }
+}
+
+std::string_view denial_of(const write_result& result) noexcept {
+  const bool has_reason = result.error == error_code::no_auth && !result.path.starts_with('/');
+  return has_reason ? result.path : std::string_view{};
+}
+
+std::string_view denial_of(const read_result& result) noexcept {
+  return result.error == error_code::no_auth ? result.data.view() : std::string_view{};
+}
+
+}  // namespace troupe

@@ -1,0 +1,81 @@
+// The texts of tokens, permissions and modes.
+#include <algorithm>
+#include <array>
+
+#include <openssl/evp.h>
+#include <openssl/sha.h>
+
+#include <troupe/base/access_policy.hpp>
+#include <troupe/base/check.hpp>
+
+namespace troupe {
+namespace {
+
+constexpr std::string_view token_prefix = "troupe_";
+constexpr std::string_view token_digits = "0123456789abcdef";
+
+struct permission_word {
+  std::string_view word;
+  std::int32_t bits;
+};
+constexpr std::array<permission_word, 3> permission_words{
+    {{"read", grant_read}, {"write", grant_write}, {"admin", grant_admin}}};
+
+template <class Bytes>
+std::string as_token_digits(const Bytes& bytes) {
+  std::string text;
+  for (const auto byte : bytes) {
+    const auto value = static_cast<unsigned char>(byte);
+    text += token_digits[value / 16];
+    text += token_digits[value % 16];
+  }
+  return text;
+}
+
+}  // namespace
+
+std::optional<std::int32_t> parse_grant_permissions(std::string_view text) {
+  std::int32_t permissions = 0;
+  while (true) {
+    const auto comma = text.find(',');
+    const auto* const known =
+        std::ranges::find(permission_words, text.substr(0, comma), &permission_word::word);
+    if (known == permission_words.end()) return std::nullopt;
+    permissions |= known->bits;
+    if (comma == std::string_view::npos) return permissions;
+    text.remove_prefix(comma + 1);
+  }
+}
+
+std::string grant_permissions_text(std::int32_t permissions) {
+  std::string text;
+  for (const auto& [word, bits] : permission_words)
+    if ((permissions & bits) != 0) text.append(text.empty() ? "" : ",").append(word);
+  return text;
+}
+
+std::string_view to_string(access_mode mode) noexcept {
+  if (mode == access_mode::off) return "off";
+  return mode == access_mode::audit_only ? "audit-only" : "on";
+}
+
+std::string make_token(std::string_view entropy) {
+  TROUPE_CHECK(entropy.size() == token_entropy_bytes, "a token needs all of its random bytes");
+  return std::string{token_prefix} + as_token_digits(entropy);
+}
+
+bool is_token(std::string_view text) noexcept {
+  return text.size() == token_prefix.size() + 2 * token_entropy_bytes &&
+         text.starts_with(token_prefix) &&
+         text.find_first_not_of(token_digits, token_prefix.size()) == std::string_view::npos;
+}
+
+std::string token_hash(std::string_view token) {
+  std::array<unsigned char, SHA256_DIGEST_LENGTH> hash{};
+  const int hashed =
+      EVP_Digest(token.data(), token.size(), hash.data(), nullptr, EVP_sha256(), nullptr);
+  TROUPE_CHECK(hashed == 1, "OpenSSL must offer SHA-256");
+  return as_token_digits(hash);
+}
+
+}  // namespace troupe
