@@ -210,6 +210,10 @@ components:
     # Whether a TLS client must present a certificate. If left out: required with tls_ca, and none
     # without. (one of none, optional or required)
     # tls_client_certificates: required
+    # What a client's x509 identity is made of: the subject of its certificate, or the first
+    # alternative name of a type if it has one. If left out: subject. (one of subject, uri, dns or
+    # email)
+    # tls_identity: uri
     # The only cipher suites to offer, by their IANA names. If empty: those of TLS 1.3, and those
     # of TLS 1.2 with ECDHE and AES-GCM or ChaCha20. (list of texts)
     tls_cipher_suites: []
@@ -331,6 +335,10 @@ components:
     # Whether a TLS client must present a certificate. If left out: required with tls_ca, and none
     # without. (one of none, optional or required)
     # tls_client_certificates: required
+    # What a client's x509 identity is made of: the subject of its certificate, or the first
+    # alternative name of a type if it has one. If left out: subject. (one of subject, uri, dns or
+    # email)
+    # tls_identity: uri
     # The only cipher suites to offer, by their IANA names. If empty: those of TLS 1.3, and those
     # of TLS 1.2 with ECDHE and AES-GCM or ChaCha20. (list of texts)
     tls_cipher_suites: []
@@ -426,6 +434,10 @@ components:
     # Whether a TLS client must present a certificate. If left out: required with tls_ca, and none
     # without. (one of none, optional or required)
     # tls_client_certificates: required
+    # What a client's x509 identity is made of: the subject of its certificate, or the first
+    # alternative name of a type if it has one. If left out: subject. (one of subject, uri, dns or
+    # email)
+    # tls_identity: uri
     # The only cipher suites to offer, by their IANA names. If empty: those of TLS 1.3, and those
     # of TLS 1.2 with ECDHE and AES-GCM or ChaCha20. (list of texts)
     tls_cipher_suites: []
@@ -559,6 +571,10 @@ components:
     # Whether a TLS client must present a certificate. If left out: required with tls_ca, and none
     # without. (one of none, optional or required)
     # tls_client_certificates: required
+    # What a client's x509 identity is made of: the subject of its certificate, or the first
+    # alternative name of a type if it has one. If left out: subject. (one of subject, uri, dns or
+    # email)
+    # tls_identity: uri
     # The only cipher suites to offer, by their IANA names. If empty: those of TLS 1.3, and those
     # of TLS 1.2 with ECDHE and AES-GCM or ChaCha20. (list of texts)
     tls_cipher_suites: []

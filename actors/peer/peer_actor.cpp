@@ -70,7 +70,8 @@ peer_actor::peer_actor(caf::actor_config& config, sdk::reactor_unit& home,
                           .where = listen_,
                           .handshake_timeout = limits_.periods.silence,
                           .all_addresses =
-                              !context.options.has("listen") && listen_.host == "::"}) {
+                              !context.options.has("listen") && listen_.host == "::",
+                          .member_host = own_host(context.options, context.deployment.server)}) {
   set_routes(membership_.list);
   faults_.limit_stalls((limits_.periods.silence - limits_.periods.keep_alive) / 3);
 }
@@ -369,6 +370,7 @@ void peer_actor::report_status(std::uint64_t token) {
   if (!authenticates() && !sdk::is_loopback(listen_))
     report.facts.emplace_back("open_port", sdk::to_string(listen_));
   if (guard_.has_alarm()) report.facts.emplace_back("alarm", guard_.verdict().reason);
+  report.facts = listener_.with_tls_status(std::move(report.facts));
   supervisor_.send(std::move(report));
 }
 

@@ -277,6 +277,10 @@ std::vector<server_id> observers_of(const option_values& values) {
   return observers;
 }
 
+std::string own_host(const option_values& values, server_id self) {
+  return values.addresses("members").at(self.value).host;
+}
+
 sdk::address listen_address(const option_values& values, server_id self) {
   if (values.has("listen")) return values.address("listen");
   const auto& members = values.addresses("members");
@@ -296,6 +300,7 @@ sdk::declarations declare(const option_values& values, server_id self) {
   const auto* option = values.has("listen") ? "listen" : "members";
   const auto where = listen_address(values, self);
   sdk::declarations declared{.ports = {{option, where}}};
+  declared.ports.front().member_host = own_host(values, self);
   if (values.addresses("members").size() > 1) declared.traits.emplace_back(sdk::trait::ensemble);
   for (const auto id : voter_numbers(values))
     declared.traits.push_back(sdk::trait::voter(id));

@@ -17,6 +17,8 @@ std::vector<sdk::option_spec> options();
 /// What is wrong with them for every server, and what for this one.
 std::vector<sdk::option_problem> problems_of(const sdk::option_values& values);
 std::vector<sdk::option_problem> problems_for(const sdk::option_values& values, server_id self);
+/// The host of this server's entry in `members`.
+std::string own_host(const sdk::option_values& values, server_id self);
 
 /// Who votes, and how much it counts.
 quorum_system voters_of(const sdk::option_values& values);

@@ -2,6 +2,8 @@
 #include <ostream>
 #include <utility>
 
+#include <unistd.h>
+
 #include <troupe/base/text.hpp>
 
 #include "runtime/cli/commands.hpp"
@@ -47,7 +49,7 @@ connect_request connection_to(const std::string& servers, tree_request request,
 /// Runs `work` with the printer that the request selects, and reports connection errors.
 int with_printer(const tree_request& request, const surroundings& around,
                  const std::function<int(printer&)>& work) {
-  text_printer text{around.out};
+  text_printer text{around.out, ::isatty(STDOUT_FILENO) != 0};
   json_printer json{around.out};
   printer& show = request.json ? static_cast<printer&>(json) : text;
   try {

@@ -30,6 +30,8 @@ const char* tls_remedy(const std::string& reason, const client::settings& connec
   if (has("does not use TLS")) return "Omit the --tls options, or set TROUPE_TLS=false";
   if (has("certificate revoked") || has("certificate expired"))
     return "Get a new client certificate";
+  if (has("alert internal error"))
+    return "The fault is the server's, such as an expired `tls_crl`; its log has the reason";
   if (!has("peer rejected")) return nullptr;
   return connection.tls->certificate.empty()
              ? "Name a client certificate with --tls-certificate and --tls-key"

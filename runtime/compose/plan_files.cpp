@@ -37,8 +37,9 @@ void examine_file(const std::string& option, const std::filesystem::path& path,
 }
 
 /// Loads the TLS files as a listener would at its start.
-std::optional<sdk::option_problem> check_tls_files(const sdk::option_values& values,
+std::optional<sdk::option_problem> check_tls_files(const planned_component& component,
                                                    const std::filesystem::path& data_dir) {
+  const auto& values = component.options;
   auto options = sdk::tls_options::of(values);
   if (options.mode == sdk::tls_mode::off) return std::nullopt;
   for (const auto& [option, member] : sdk::tls_file_options)
@@ -48,7 +49,15 @@ std::optional<sdk::option_problem> check_tls_files(const sdk::option_values& val
   const auto loaded =
       files ? tls::context::load(*files, {std::chrono::duration_cast<milliseconds>(now).count()})
             : files.error();
-  if (loaded) return std::nullopt;
+  if (loaded) {
+    const bool as_client = options.client_certificates != tls::client_certificates::none;
+    for (const auto& port : component.declared.ports) {
+      if (port.member_host.empty()) continue;
+      if (auto error = (*loaded)->member_error(port.member_host, as_client))
+        return sdk::option_problem{"tls_certificate", *std::move(error), {}};
+    }
+    return std::nullopt;
+  }
   sdk::option_problem problem{"tls", loaded.error().message, {}};
   // The message quotes the faulty file first.
   auto first_position = std::string::npos;
@@ -108,7 +117,7 @@ void check_files(plan& checked, const config::deployment_file& file, named_files
     std::vector<sdk::option_problem> problems;
     if (type.check) problems = type.check(values);
     if (has_listener_options(type)) {
-      if (auto problem = check_tls_files(values, checked.data_dir))
+      if (auto problem = check_tls_files(component, checked.data_dir))
         problems.push_back(std::move(*problem));
     }
     if (problems.empty()) warn_about_unreadable_files(component, values, found);

@@ -4,6 +4,7 @@
 #include <sstream>
 #include <string>
 
+#include "runtime/base/path_text.hpp"
 #include "runtime/config/key_text.hpp"
 
 namespace troupe::config {
@@ -38,10 +39,26 @@ bool resembles_file_contents(const std::string& option, const std::string& text)
   return option == "tls_password_file" || text.find(':') != std::string::npos;
 }
 
+/// The file of these options holds just one secret, which can be short.
+bool may_be_short_secret(const std::string& option, const std::string& text,
+                         const std::filesystem::path& data_dir) {
+  constexpr std::size_t min_token_size = 16;
+  const bool holds_one = option.ends_with("_key_file") || option == "secret_file" ||
+                         option == "tls_password_file" ||
+                         (option == "tokens_file" && text.size() >= min_token_size);
+  std::error_code ignored;
+  return holds_one && !text.empty() && !looks_like_path(text) &&
+         (text.find('/') == std::string::npos ||
+          !std::filesystem::is_directory((data_dir / text).parent_path(), ignored));
+}
+
 void refuse_pasted_secret(const std::string& owner, located_entry& option,
-                          const std::filesystem::path& data_dir, report& errors) {
+                          const std::filesystem::path& data_dir, bool files_are_local,
+                          report& errors) {
   auto& value = option.value;
-  if (!value.is_scalar() || value.broken || !resembles_file_contents(option.key.text, value.text))
+  if (!value.is_scalar() || value.broken) return;
+  if (!resembles_file_contents(option.key.text, value.text) &&
+      !(files_are_local && may_be_short_secret(option.key.text, value.text, data_dir)))
     return;
   // `~` is expanded later, so a file in such a data directory cannot be looked up here.
   if (data_dir.native().starts_with('~') && value.text.find('\n') == std::string::npos) return;
@@ -59,7 +76,7 @@ void refuse_pasted_secret(const std::string& owner, located_entry& option,
 
 }  // namespace
 
-void refuse_pasted_secrets(located_value& root, report& errors) {
+void refuse_pasted_secrets(located_value& root, bool files_are_local, report& errors) {
   std::filesystem::path data_dir;
   if (const auto* node = root.find("node"))
     if (const auto* given = node->value.find("data_dir")) data_dir = given->value.text;
@@ -68,7 +85,7 @@ void refuse_pasted_secrets(located_value& root, report& errors) {
   for (auto& component : components->value.entries)
     for (auto& option : component.value.entries)
       if (names_file_with_secret(component.value, option.key.text))
-        refuse_pasted_secret(component.key.text, option, data_dir, errors);
+        refuse_pasted_secret(component.key.text, option, data_dir, files_are_local, errors);
 }
 
 }  // namespace troupe::config

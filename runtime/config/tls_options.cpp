@@ -31,6 +31,12 @@ void tls_options::declare(std::vector<option_spec>& specs) {
                                       "out: required with tls_ca, and none without.")
                       .not_required()
                       .for_example("required"));
+  specs.push_back(option_spec::choice("tls_identity", {"subject", "uri", "dns", "email"},
+                                      "What a client's x509 identity is made of: the subject of "
+                                      "its certificate, or the first alternative name of a type if "
+                                      "it has one. If left out: subject.")
+                      .not_required()
+                      .for_example("uri"));
   specs.push_back(option_spec::list("tls_cipher_suites",
                                     "The only cipher suites to offer, by their IANA names. If "
                                     "empty: those of TLS 1.3, and those of TLS 1.2 with ECDHE and "
@@ -47,6 +53,10 @@ tls_options tls_options::of(const option_values& values) {
     if (values.has(name)) options.files.*member = values.text(name);
   if (values.has("tls_cipher_suites"))
     options.files.cipher_suites = values.list("tls_cipher_suites");
+  const auto identity = values.has("tls_identity") ? values.text("tls_identity") : "";
+  if (identity == "uri") options.files.identity = tls::identity_source::uri;
+  if (identity == "dns") options.files.identity = tls::identity_source::dns;
+  if (identity == "email") options.files.identity = tls::identity_source::email;
   std::string policy = values.has("tls_ca") ? "required" : "none";
   if (values.has("tls_client_certificates")) policy = values.text("tls_client_certificates");
   if (policy == "optional") options.client_certificates = tls::client_certificates::optional;

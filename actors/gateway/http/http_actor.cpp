@@ -280,13 +280,12 @@ void http_actor::report_status(std::uint64_t token) {
   usage_.publish();
   connections_.set(static_cast<std::uint64_t>(clients_.size()));
   if (api_) held_bytes_.set(api_->input.held() + api_->output.held());
-  supervisor_.send(
-      role::component::status_report{token,
-                                     number_,
-                                     {{"listen", sdk::to_string(address_)},
-                                      {"port", std::to_string(listener_.bound().port)},
-                                      {"connections", std::to_string(clients_.size())},
-                                      {"api_waiting", std::to_string(api_ ? api_->waiting : 0)}}});
+  auto facts =
+      listener_.with_tls_status({{"listen", sdk::to_string(address_)},
+                                 {"port", std::to_string(listener_.bound().port)},
+                                 {"connections", std::to_string(clients_.size())},
+                                 {"api_waiting", std::to_string(api_ ? api_->waiting : 0)}});
+  supervisor_.send(role::component::status_report{token, number_, std::move(facts)});
 }
 
 }  // namespace troupe::http

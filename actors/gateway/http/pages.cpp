@@ -78,7 +78,7 @@ std::string failures_in(const role::overview::report& all) {
   std::string text;
   for (const auto& one : all.components) {
     for (const auto& [key, reason] : one.facts) {
-      if (key == "alarm") text += (text.empty() ? "" : "; ") + reason;
+      if (key == "alarm" || key == "tls_expired") text += (text.empty() ? "" : "; ") + reason;
       if (one.ready || key != "last_failure") continue;
       if (!text.empty()) text += "; ";
       text += "component '" + one.name + "' (" + one.type + ") is down: " + reason;

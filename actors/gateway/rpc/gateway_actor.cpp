@@ -427,9 +427,7 @@ void gateway_actor::report_status(std::uint64_t token) {
   const auto& desk = desk_.totals();
   counters_.connections = links_.size();
   metrics_.publish(counters_, desk, desk_.sessions(), desk_.following());
-  supervisor_.send(role::component::status_report{
-      token,
-      number_,
+  auto facts = listener_.with_tls_status(
       {{"listen", accepts_connections_ ? sdk::to_string(address_) : "none"},
        {"port", std::to_string(listener_.bound().port)},
        {"serving", desk_.serving() ? "true" : "false"},
@@ -448,7 +446,8 @@ void gateway_actor::report_status(std::uint64_t token) {
        {"bytes_received", std::to_string(counters_.bytes_received)},
        {"connections_refused", std::to_string(counters_.refused)},
        {"accepts_failed", std::to_string(counters_.accepts_failed)},
-       {"ended_for_cause", std::to_string(counters_.ended_for_cause)}}});
+       {"ended_for_cause", std::to_string(counters_.ended_for_cause)}});
+  supervisor_.send(role::component::status_report{token, number_, std::move(facts)});
 }
 
 }  // namespace troupe::rpc

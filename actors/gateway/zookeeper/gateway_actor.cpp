@@ -341,9 +341,7 @@ void gateway_actor::report_status(std::uint64_t token) {
   usage_.publish();
   const auto& totals = board_.totals();
   metrics_.publish(totals, board_.size());
-  supervisor_.send(role::component::status_report{
-      token,
-      number_,
+  auto facts = listener_.with_tls_status(
       {{"listen", sdk::to_string(address_)},
        {"port", std::to_string(listener_.bound().port)},
        {"serving", board_.serving() ? "true" : "false"},
@@ -357,7 +355,8 @@ void gateway_actor::report_status(std::uint64_t token) {
        {"connections_refused", std::to_string(totals.connections_refused)},
        {"accepts_failed", std::to_string(totals.accepts_failed)},
        {"closed_for_memory", std::to_string(totals.closed_for_memory)},
-       {"auth_failures", std::to_string(totals.auth_failures)}}});
+       {"auth_failures", std::to_string(totals.auth_failures)}});
+  supervisor_.send(role::component::status_report{token, number_, std::move(facts)});
 }
 
 }  // namespace troupe::zk

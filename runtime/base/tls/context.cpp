@@ -1,6 +1,7 @@
 #include <algorithm>
 #include <array>
 #include <ctime>
+#include <span>
 #include <utility>
 
 #include <openssl/err.h>
@@ -55,7 +56,11 @@ public:
     if (!names_.password_file.empty()) password_ = decode_password(contents_.password_file);
     state_->ssl.reset(SSL_CTX_new(TLS_method()));
     TROUPE_CHECK(ssl() != nullptr, "OpenSSL must offer TLS");
-    SSL_CTX_set_min_proto_version(ssl(), TLS1_2_VERSION);
+    state_->identity = names_.identity;
+    state_->certificate_file = names_.certificate;
+    // The system's OpenSSL configuration may be stricter.
+    if (SSL_CTX_get_min_proto_version(ssl()) < TLS1_2_VERSION)
+      SSL_CTX_set_min_proto_version(ssl(), TLS1_2_VERSION);
     // For TLS 1.2: only forward secrecy and authenticated encryption, as in TLS 1.3.
     SSL_CTX_set_cipher_list(ssl(), "ECDHE+AESGCM:ECDHE+CHACHA20");
     SSL_CTX_set_options(ssl(), SSL_OP_NO_RENEGOTIATION | SSL_OP_NO_TICKET | SSL_OP_NO_COMPRESSION);
@@ -72,6 +77,8 @@ public:
       return file_failure("certificate", names_.certificate,
                           "is not for servers; use one whose key usage includes serverAuth");
     if (auto error = load_authorities()) return *error;
+    if (auto error = load_chain()) return *error;
+    if (!is_client) announce_authorities();
     if (auto error = load_crls()) return *error;
     if (is_client && names_.ca.empty()) SSL_CTX_set_default_verify_paths(ssl());
     ERR_clear_error();
@@ -81,8 +88,10 @@ public:
 private:
   [[nodiscard]] SSL_CTX* ssl() const { return state_->ssl.get(); }
 
-  void expires_at(wall_time time) {
-    state_->expiry = std::min(state_->expiry.value_or(time), time);
+  void expires_at(const ASN1_TIME* end, const char* kind, const std::string& file) {
+    if (state_->expiry && *state_->expiry <= to_wall_time(end)) return;
+    state_->expiry = to_wall_time(end);
+    state_->first_to_expire = std::string{"the "} + kind + " '" + file + "'";
   }
 
   std::optional<failure> select_cipher_suites() {
@@ -94,6 +103,9 @@ private:
       auto& list = found->second.is_tls13 ? tls13 : tls12;
       list += (list.empty() ? "" : ":") + found->second.openssl_name;
     }
+    if (tls13.empty() && SSL_CTX_get_min_proto_version(ssl()) > TLS1_2_VERSION)
+      return failure{"the cipher suites are all for TLS 1.2, but the system's OpenSSL "
+                     "configuration has MinProtocol=TLSv1.3; add TLS_AES_256_GCM_SHA384"};
     if (tls12.empty()) SSL_CTX_set_min_proto_version(ssl(), TLS1_3_VERSION);
     if (tls13.empty()) SSL_CTX_set_max_proto_version(ssl(), TLS1_2_VERSION);
     SSL_CTX_set_dh_auto(ssl(), 1);  // The DHE suites need parameters.
@@ -113,15 +125,65 @@ private:
     };
     auto bundle = decode_certificates(contents_.certificate, password_);
     if (!bundle) return fail(bundle.error().message);
-    for (const auto& certificate : bundle->certificates) {
-      if (const auto error = validity_error(certificate.get(), now_)) return fail(*error);
-      expires_at(to_wall_time(X509_get0_notAfter(certificate.get())));
-      const auto accepted = certificate == bundle->certificates.front()
-                                ? SSL_CTX_use_certificate(ssl(), certificate.get())
-                                : SSL_CTX_add1_chain_cert(ssl(), certificate.get());
-      if (accepted != 1) return fail("is not usable: " + take_openssl_error());
+    auto* const own = bundle->certificates.front().get();
+    if (const auto error = validity_error(own, now_)) return fail(*error);
+    expires_at(X509_get0_notAfter(own), "certificate", names_.certificate);
+    if (SSL_CTX_use_certificate(ssl(), own) != 1)
+      return fail("is not usable: " + take_openssl_error());
+    if (auto error = load_key(*bundle)) return error;
+    chain_ = std::move(bundle->certificates);
+    return std::nullopt;
+  }
+
+  /// The issuer of `subject` among `candidates` that lasts longest, preferring the valid ones.
+  [[nodiscard]] X509* issuer_of(X509* subject, std::span<const certificate_ptr> candidates) const {
+    const auto rank = [&](const X509* certificate) {
+      return std::pair{!validity_error(certificate, now_),
+                       to_wall_time(X509_get0_notAfter(certificate))};
+    };
+    X509* best = nullptr;
+    for (const auto& candidate : candidates) {
+      if (X509_check_issued(candidate.get(), subject) != X509_V_OK) continue;
+      if (best == nullptr || rank(candidate.get()) > rank(best)) best = candidate.get();
     }
-    return load_key(*bundle);
+    return best;
+  }
+
+  /// Only the path from the own certificate to a CA must be valid. Other certificates of the file
+  /// are spare, such as an old cross-signed root, and are sent only if they are valid.
+  std::optional<failure> load_chain() {
+    X509* subject = chain_.empty() ? nullptr : chain_.front().get();
+    for (std::size_t depth = 1; depth < chain_.size(); ++depth) {
+      const auto* const authority = issuer_of(subject, authorities_);
+      if (authority != nullptr && !validity_error(authority, now_)) break;
+      subject = issuer_of(subject, chain_);
+      if (subject == nullptr) break;
+      if (const auto error = validity_error(subject, now_))
+        return file_failure("issuer's certificate in", names_.certificate,
+                            *error + ", or remove it if the other side trusts that issuer");
+      expires_at(X509_get0_notAfter(subject), "issuer's certificate in", names_.certificate);
+    }
+    for (std::size_t i = 1; i < chain_.size(); ++i) {
+      if (validity_error(chain_[i].get(), now_)) continue;
+      if (SSL_CTX_add1_chain_cert(ssl(), chain_[i].get()) != 1)
+        return file_failure("certificate", names_.certificate,
+                            "is not usable: " + take_openssl_error());
+    }
+    return std::nullopt;
+  }
+
+  /// A client with several keys selects one by these names. A list that is too long for Java's
+  /// handshake messages is left out, which means any CA.
+  void announce_authorities() {
+    constexpr int max_list_bytes = 16 * 1024;
+    int bytes = 0;
+    for (const auto& authority : authorities_)
+      bytes += 2 + i2d_X509_NAME(X509_get_subject_name(authority.get()), nullptr);
+    if (bytes > max_list_bytes) return;
+    for (const auto& authority : authorities_) {
+      const int added = SSL_CTX_add_client_CA(ssl(), authority.get());
+      TROUPE_CHECK(added == 1, "OpenSSL must copy a name");
+    }
   }
 
   std::optional<failure> load_key(certificate_bundle& bundle) {
@@ -146,7 +208,7 @@ private:
   /// A bundle may hold expired authorities, as long as one is valid.
   std::optional<failure> load_authorities() {
     if (names_.ca.empty()) return std::nullopt;
-    const auto bundle = decode_certificates(contents_.ca, password_);
+    auto bundle = decode_certificates(contents_.ca, password_);
     if (!bundle) return file_failure("CA file", names_.ca, bundle.error().message);
     if (std::ranges::none_of(bundle->certificates, [](const auto& one) {
           return X509_check_ca(one.get()) != 0 || X509_self_signed(one.get(), 0) == 1;
@@ -155,19 +217,20 @@ private:
     auto* const store = SSL_CTX_get_cert_store(ssl());
     // An intermediate authority in the file is a trust anchor, as in Java.
     X509_STORE_set_flags(store, X509_V_FLAG_PARTIAL_CHAIN);
-    std::optional<wall_time> last_expiry;
+    const ASN1_TIME* last_expiry = nullptr;
     std::string problem;
     for (const auto& authority : bundle->certificates) {
       if (X509_STORE_add_cert(store, authority.get()) != 1)
         return file_failure("CA file", names_.ca, "is not usable: " + take_openssl_error());
-      const auto expiry = to_wall_time(X509_get0_notAfter(authority.get()));
+      const auto* const expiry = X509_get0_notAfter(authority.get());
       if (const auto error = validity_error(authority.get(), now_))
         problem = *error;
-      else
-        last_expiry = std::max(last_expiry.value_or(expiry), expiry);
+      else if (!last_expiry || to_wall_time(expiry) > to_wall_time(last_expiry))
+        last_expiry = expiry;
     }
     if (!last_expiry) return file_failure("CA certificate", names_.ca, problem);
-    expires_at(*last_expiry);
+    expires_at(last_expiry, "CA certificate", names_.ca);
+    authorities_ = std::move(bundle->certificates);
     return std::nullopt;
   }
 
@@ -183,7 +246,7 @@ private:
       const auto* end = X509_CRL_get0_nextUpdate(list.get());
       if (const auto error = validity_error(X509_CRL_get0_lastUpdate(list.get()), end, now_))
         return fail(*error);
-      if (end) expires_at(to_wall_time(end));
+      if (end) expires_at(end, "CRL file", names_.crl);
       if (X509_STORE_add_crl(store, list.get()) != 1)
         return fail("is not usable: " + take_openssl_error());
     }
@@ -196,6 +259,8 @@ private:
   const settings& contents_;
   wall_time now_;
   optional_password password_;
+  std::vector<certificate_ptr> chain_;  ///< The certificate file's; the own one is the first.
+  std::vector<certificate_ptr> authorities_;
   std::unique_ptr<context::state> state_ = std::make_unique<context::state>();
 };
 
@@ -209,6 +274,24 @@ std::string take_openssl_error() {
 
 context::context(std::unique_ptr<state> loaded) : state_(std::move(loaded)) {}
 context::~context() = default;
+
+std::optional<std::string> context::expiry_error(wall_time now) const {
+  if (!state_->expiry || now < *state_->expiry) return std::nullopt;
+  return state_->first_to_expire + " expired at " + format_utc(*state_->expiry) + "; renew it";
+}
+
+std::optional<std::string> context::member_error(const std::string& host, bool as_client) const {
+  auto* const own = SSL_CTX_get0_certificate(state_->ssl.get());
+  if (own == nullptr) return std::nullopt;
+  const auto name = "the certificate '" + state_->certificate_file + "' ";
+  if (!is_valid_for_host(own, host))
+    return name + "is not valid for " + host + ", this member's host in `members`; issue one " +
+           "with that subject alternative name";
+  if (as_client && X509_check_purpose(own, X509_PURPOSE_SSL_CLIENT, 0) != 1)
+    return name + "is not for clients, but a member also connects to the others; issue one " +
+           "whose key usage includes serverAuth and clientAuth";
+  return std::nullopt;
+}
 
 result<shared_context> context::load(const files& from, wall_time now) {
   return context_loader{from, now}.load(false);

@@ -40,6 +40,8 @@ struct engine::state {
   byte_queue output;
   std::string host;  ///< The name that the server's certificate must have; empty on a server.
   std::string error;
+  identity_source identity = identity_source::subject;
+  bool crl_expired = false;      ///< The handshake failed for this side's own revocation list.
   std::string rejected_subject;  ///< The subject of the certificate that failed verification.
   std::optional<status> final;   ///< `end` or `failed`, once the input has reached either.
   owner<SSL, SSL_free> ssl;
@@ -91,6 +93,11 @@ int on_verification(int valid, X509_STORE_CTX* store) {
   }
   const auto* ssl =
       static_cast<SSL*>(X509_STORE_CTX_get_ex_data(store, SSL_get_ex_data_X509_STORE_CTX_idx()));
+  // OpenSSL's alert would tell the peer that its certificate has expired.
+  if (X509_STORE_CTX_get_error(store) == X509_V_ERR_CRL_HAS_EXPIRED) {
+    state_of(SSL_get_rbio(ssl)).crl_expired = true;
+    X509_STORE_CTX_set_error(store, X509_V_ERR_UNSPECIFIED);
+  }
   constexpr std::size_t max_logged_size = 256;
   if (const auto* certificate = X509_STORE_CTX_get_current_cert(store))
     state_of(SSL_get_rbio(ssl)).rejected_subject =
@@ -135,6 +142,9 @@ std::string verification_error(const engine::state& of, long code) {
 std::string connection_error(const engine::state& of) {
   const int reason = ERR_GET_REASON(ERR_peek_error());
   auto text = take_openssl_error();
+  if (of.crl_expired)
+    return "the revocation list in tls_crl has expired, so no certificate of its CA is accepted; "
+           "renew the list";
   if (const auto code = SSL_get_verify_result(of.ssl.get()); code != X509_V_OK)
     return verification_error(of, code);
   if (reason == SSL_R_WRONG_VERSION_NUMBER || reason == SSL_R_HTTP_REQUEST)
@@ -175,6 +185,7 @@ X509* verified_peer(const engine::state& of) {
 
 engine::engine(const context& with, std::optional<wall_time> now)
     : state_(std::make_unique<state>()) {
+  state_->identity = with.state_->identity;
   state_->ssl.reset(SSL_new(with.state_->ssl.get()));
   auto* const bio = BIO_new(queue_bio_method());
   TROUPE_CHECK(state_->ssl && bio, "OpenSSL must allocate a connection");
@@ -286,10 +297,20 @@ std::weak_ptr<const peer_chain> engine::verified_chain() const {
   return state_->chain;
 }
 
+std::string engine::peer_identity() const {
+  const auto* certificate = verified_peer(*state_);
+  auto name = certificate ? alternative_name(certificate, state_->identity) : std::string{};
+  return name.empty() ? peer_subject() : name;
+}
+
 bool engine::peer_matches(const std::string& host) const {
   auto* const certificate = verified_peer(*state_);
+  return certificate != nullptr && is_valid_for_host(certificate, host);
+}
+
+bool is_valid_for_host(X509* certificate, const std::string& host) {
   const auto name = certificate_name(host);
-  if (!certificate || name.empty() || name.starts_with('.')) return false;
+  if (name.empty() || name.starts_with('.')) return false;
   if (is_ip_address(name)) return X509_check_ip_asc(certificate, name.c_str(), 0) == 1;
   return X509_check_host(certificate, name.data(), name.size(), host_check_flags, nullptr) == 1;
 }

@@ -2,8 +2,10 @@
 // for ZooKeeper hold Java's.
 #include <algorithm>
 #include <string_view>
+#include <utility>
 
 #include <openssl/objects.h>
+#include <openssl/x509v3.h>
 
 #include "runtime/base/tls/openssl.hpp"
 
@@ -101,6 +103,23 @@ std::string java_name(const X509_NAME* name) {
     text.insert(0, text.empty() ? relative : relative + ",");
   }
   return text;
+}
+
+std::string alternative_name(const X509* certificate, identity_source type) {
+  if (type == identity_source::subject) return {};
+  const auto [wanted, keyword] = type == identity_source::uri   ? std::pair{GEN_URI, "URI="}
+                                 : type == identity_source::dns ? std::pair{GEN_DNS, "DNS="}
+                                                                : std::pair{GEN_EMAIL, "EMAIL="};
+  const owner<GENERAL_NAMES, GENERAL_NAMES_free> names{static_cast<GENERAL_NAMES*>(
+      X509_get_ext_d2i(certificate, NID_subject_alt_name, nullptr, nullptr))};
+  for (int i = 0; i < sk_GENERAL_NAME_num(names.get()); ++i) {
+    const auto* name = sk_GENERAL_NAME_value(names.get(), i);
+    if (name->type != wanted) continue;
+    const auto* text = reinterpret_cast<const char*>(ASN1_STRING_get0_data(name->d.ia5));
+    const auto size = static_cast<std::size_t>(ASN1_STRING_length(name->d.ia5));
+    return keyword + escape_attribute({text, size});
+  }
+  return {};
 }
 
 }  // namespace troupe::tls

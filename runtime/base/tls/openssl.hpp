@@ -29,6 +29,9 @@ struct peer_chain {
 
 struct context::state {
   owner<SSL_CTX, SSL_CTX_free> ssl;
+  identity_source identity = identity_source::subject;
+  std::string certificate_file;
+  std::string first_to_expire;  ///< Names the file to which `expiry` belongs.
   std::optional<wall_time> expiry;
   std::vector<owner<X509_CRL, X509_CRL_free>> revocation_lists;
 };
@@ -38,5 +41,11 @@ std::string take_openssl_error();
 
 /// Formats a name as Java's X500Principal.getName() does, which is a variant of RFC 2253.
 std::string java_name(const X509_NAME* name);
+
+/// Formats the first SAN of a type as a name with one attribute. Empty if there is none.
+std::string alternative_name(const X509* certificate, identity_source type);
+
+/// Whether the certificate is valid for a DNS name or an IP address.
+bool is_valid_for_host(X509* certificate, const std::string& host);
 
 }  // namespace troupe::tls

@@ -8,6 +8,8 @@
 
 #include <troupe/base/tls.hpp>
 
+#include "runtime/base/path_text.hpp"
+
 namespace troupe::tls {
 namespace {
 
@@ -48,6 +50,9 @@ result<files> read_files(const settings& names) {
     if (name.find("-----BEGIN") != std::string::npos)
       return failure{"PEM text was given in place of a file's name; write it to a file"};
     auto bytes = read_named_file(name);
+    if (!bytes && member == &settings::password_file && !looks_like_path(name))
+      return failure{"cannot read the password file: " + bytes.error().message +
+                     "; its name is not shown, because it may be the password itself"};
     if (!bytes) return failure{"cannot read '" + name + "': " + bytes.error().message};
     read.contents.*member = std::move(*bytes);
   }

@@ -3,6 +3,7 @@
 
 #include <iosfwd>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -14,7 +15,11 @@ namespace troupe::cli {
 /// Text for people.
 class text_printer final : public printer {
 public:
-  explicit text_printer(std::ostream& out) : out_(out) {}
+  /// A terminal gets no control characters of users' data. A pipe or file gets the exact bytes.
+  explicit text_printer(std::ostream& out, bool is_terminal = false)
+      : out_(out), is_terminal_(is_terminal) {}
+  /// Moves a terminal's cursor to the top, and erases the screen.
+  void clear_screen();
   void node(const std::string& path, const blob& data, const stat* facts) override;
   void facts(const std::string& path, const stat& facts) override;
   void names(const std::string& path, const std::vector<std::string>& names,
@@ -36,8 +41,10 @@ public:
 
 private:
   void table(const std::vector<std::pair<std::string, std::string>>& rows);
+  void write(std::string_view text);
 
   std::ostream& out_;
+  const bool is_terminal_;
 };
 
 /// One JSON object per line. Data that is not UTF-8 is given as "data_base64" instead of "data".

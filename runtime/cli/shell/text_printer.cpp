@@ -61,8 +61,20 @@ void text_printer::table(const rows& all) {
   }
 }
 
+void text_printer::write(std::string_view text) {
+  while (is_terminal_ && !text.empty()) {
+    const auto end = std::min(text.find_first_of("\n\t"), text.size());
+    out_ << harmless(text.substr(0, end)) << text.substr(end, 1);
+    text.remove_prefix(std::min(end + 1, text.size()));
+  }
+  out_ << text;
+}
+
+void text_printer::clear_screen() { out_ << "\x1b[H\x1b[J"; }
+
 void text_printer::node(const std::string&, const blob& data, const stat* about) {
-  out_ << data.view() << '\n';
+  write(data.view());
+  out_ << '\n';
   if (about) table(rows_of(*about));
 }
 
@@ -92,11 +104,13 @@ void text_printer::access(const std::string&, const acl& entries, const stat* ab
 void text_printer::created(const std::string& path) { out_ << path << '\n'; }
 
 void text_printer::text(const std::string&, const std::string& value) {
-  out_ << value << (value.ends_with('\n') ? "" : "\n");
+  write(value);
+  out_ << (value.ends_with('\n') ? "" : "\n");
 }
 
 void text_printer::document(const std::string&, const std::string&, const std::string& yaml) {
-  out_ << yaml << '\n';
+  write(yaml);
+  out_ << '\n';
 }
 
 void text_printer::number(const std::string&, std::int64_t value) { out_ << value << '\n'; }
@@ -112,7 +126,8 @@ void text_printer::told(const change_told& change) {
 }
 
 void text_printer::record(const std::string&, const std::string& text) {
-  out_ << text << std::flush;
+  write(text);
+  out_ << std::flush;
 }
 
 void text_printer::pairs(const rows& facts) { table(facts); }

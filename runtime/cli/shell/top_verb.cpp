@@ -64,24 +64,25 @@ std::string top_tables(const backup::json& report) {
   return text.str();
 }
 
-int show_top(const top_options& options, const std::string& prefix, workplace& at) {
+/// @param screen is cleared first; may be null.
+int show_top(const top_options& options, text_printer* screen, workplace& at) {
   const auto answer = at.with.native().call([](client::session& native) { return native.top(); });
   if (!answer.ok()) return backup::report_problem(at, "top", answer.why);
   auto report = backup::json::parse(answer.read.data.view());
   rank_rows(report.at("clients"), options.sort, options.limit);
   rank_rows(report.at("mounts"), options.sort, report.at("mounts").size());
-  at.show.record(backup::json_line(report), prefix + top_tables(report));
+  if (screen != nullptr) screen->clear_screen();
+  at.show.record(backup::json_line(report), top_tables(report));
   return exit_ok;
 }
 
 int run_top(const top_options& options, workplace& at) {
-  if (::isatty(STDOUT_FILENO) == 0 || dynamic_cast<text_printer*>(&at.show) == nullptr)
-    return show_top(options, "", at);
-  constexpr const char* clear_screen = "\x1b[H\x1b[J";
+  auto* const screen = dynamic_cast<text_printer*>(&at.show);
+  if (::isatty(STDOUT_FILENO) == 0 || screen == nullptr) return show_top(options, nullptr, at);
   const interrupt_handler ctrl_c;
   try {
     for (const wakeup pause;; pause.wait(milliseconds{1000}))
-      if (const int code = show_top(options, clear_screen, at); code != exit_ok || at.show.failed())
+      if (const int code = show_top(options, screen, at); code != exit_ok || at.show.failed())
         return code;
   } catch (const interrupted&) {
     return exit_ok;

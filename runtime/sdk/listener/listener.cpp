@@ -193,6 +193,19 @@ tls::shared_context listener::tls_context() const {
   return running_ ? running_->tls_context() : nullptr;
 }
 
+listener::status listener::with_tls_status(status facts) const {
+  const auto context = tls_context();
+  if (!context) return facts;
+  const auto subject = "component '" + component_ + "': ";
+  if (const auto error = context->expiry_error(ports_.clock.wall()))
+    facts.emplace_back("tls_expired", subject + *error);
+  if (settings_.member_host.empty()) return facts;
+  const bool as_client = tls_.client_certificates != tls::client_certificates::none;
+  if (const auto error = context->member_error(settings_.member_host, as_client))
+    facts.emplace_back("warning", subject + *error);
+  return facts;
+}
+
 kj::Promise<kj::Own<kj::AsyncIoStream>> listener::connect(kj::Own<kj::NetworkAddress> to,
                                                           std::string host) {
   if (tls_.mode != tls_mode::off && !running_) {

@@ -31,6 +31,7 @@ result<std::string> read_tls_file(disk& from, const std::string& name) {
 result<tls::files> read_tls_files(disk& from, const tls::settings& names) {
   tls::files files;
   files.names.cipher_suites = names.cipher_suites;
+  files.names.identity = names.identity;
   for (const auto& [option, member] : tls_file_options) {
     if ((names.*member).empty()) continue;
     auto bytes = read_tls_file(from, names.*member);

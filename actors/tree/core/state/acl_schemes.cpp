@@ -8,6 +8,8 @@
 
 #include <arpa/inet.h>
 
+#include "actors/tree/core/state/distinguished_name.hpp"
+
 namespace troupe::tree {
 namespace {
 
@@ -67,37 +69,6 @@ bool is_principal(std::string_view id) {
          realm.find_first_of("@/") == std::string_view::npos;
 }
 
-/// One `type=value` of a distinguished name: a keyword or dotted number before the sign.
-bool is_name_part(std::string_view part) {
-  const auto first = part.find_first_not_of(' ');
-  const auto sign = part.find('=');
-  if (first == std::string_view::npos || sign == std::string_view::npos || sign <= first)
-    return false;
-  return std::all_of(part.begin() + static_cast<std::ptrdiff_t>(first),
-                     part.begin() + static_cast<std::ptrdiff_t>(sign), [](unsigned char c) {
-                       return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') ||
-                              (c >= '0' && c <= '9') || c == '.' || c == '-' || c == ' ';
-                     });
-}
-
-/// A distinguished name in the manner of RFC 2253: parts between separators that are neither
-/// escaped nor quoted.
-bool is_distinguished_name(std::string_view id) {
-  bool quoted = false;
-  std::size_t start = 0;
-  for (std::size_t i = 0; i < id.size(); ++i) {
-    if (id[i] == '\\') {
-      if (++i == id.size()) return false;
-    } else if (id[i] == '"') {
-      quoted = !quoted;
-    } else if (!quoted && (id[i] == ',' || id[i] == ';' || id[i] == '+')) {
-      if (!is_name_part(id.substr(start, i - start))) return false;
-      start = i + 1;
-    }
-  }
-  return !quoted && is_name_part(id.substr(start));
-}
-
 }  // namespace
 
 bool is_valid_id(const scheme_set& allowed, std::string_view scheme, std::string_view id) {
@@ -114,6 +85,7 @@ bool is_authenticated(std::string_view scheme) noexcept {
 
 bool matches(std::string_view scheme, std::string_view theirs, std::string_view wanted) {
   if (scheme == "ip") return is_in_range(theirs, wanted);
+  if (scheme == "x509") return theirs == wanted || is_same_name(theirs, wanted);
   if (scheme == "sasl" && theirs == "super") return true;
   return is_authenticated(scheme) && theirs == wanted;
 }

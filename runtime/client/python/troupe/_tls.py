@@ -58,6 +58,8 @@ def rejection(error: Exception) -> str | None:
         return "the port does not speak TLS; use http://, or set its option `tls`"
     if reason.endswith("ALERT_CERTIFICATE_REQUIRED"):
         return "the server requires a client certificate; pass tls_certificate and tls_key"
+    if reason.endswith("ALERT_INTERNAL_ERROR"):
+        return "the server has a fault, such as an expired tls_crl; its log has the reason"
     if "ALERT" in reason and ("CERTIFICATE" in reason or reason.endswith("UNKNOWN_CA")):
         cause = reason.partition("ALERT_")[2].lower().replace("_", " ")
         return f"the server has rejected the client certificate ({cause}); check tls_certificate"

@@ -16,6 +16,10 @@
 
 namespace troupe::tls {
 
+/// The part of a peer's certificate that identifies the peer: the subject, or the first subject
+/// alternative name (SAN) of one type.
+enum class identity_source : std::uint8_t { subject, uri, dns, email };
+
 /// File names, and the cipher suites. An empty name means that there is no such file.
 struct settings {
   std::string certificate{};    ///< A PEM chain, own certificate first, or a PKCS#12 file.
@@ -25,6 +29,7 @@ struct settings {
   std::string crl{};            ///< Revocation lists, as PEM or DER.
   /// IANA names. If there are any, only these suites and their versions of TLS are offered.
   std::vector<std::string> cipher_suites{};
+  identity_source identity = identity_source::subject;
   bool operator==(const settings&) const = default;
 };
 
@@ -55,6 +60,13 @@ public:
 
   /// Reads the files and loads them at the current time. Without a CA, it trusts the system's.
   static result<shared_context> load_for_client(const settings& names);
+
+  /// Names the certificate, CA file or revocation list that has expired since it was loaded.
+  [[nodiscard]] std::optional<std::string> expiry_error(wall_time now) const;
+  /// The reason why other members reject the own certificate as that of the member on `host`.
+  /// @param as_client whether they also ask for the certificate when this member connects.
+  [[nodiscard]] std::optional<std::string> member_error(const std::string& host,
+                                                        bool as_client) const;
 
   /// The first time at which the own chain, a revocation list or the last CA expires.
   [[nodiscard]] std::optional<wall_time> expiry() const noexcept;
@@ -124,6 +136,9 @@ public:
   /// The subject of the peer's verified certificate, as Java's X500Principal.getName() prints it.
   /// Empty if the peer sent no certificate.
   [[nodiscard]] std::string peer_subject() const;
+  /// The SAN that `settings::identity` selects, such as `URI=spiffe://acme/ann`, or else the
+  /// subject. No subject has the keywords `URI`, `DNS` and `EMAIL`.
+  [[nodiscard]] std::string peer_identity() const;
   /// Whether the peer's verified certificate is valid for this DNS name or IP address.
   [[nodiscard]] bool peer_matches(const std::string& host) const;
   /// Expires with the engine. Empty if the peer sent no certificate.

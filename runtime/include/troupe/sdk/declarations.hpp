@@ -48,6 +48,8 @@ struct port_use {
   /// A wire to which the port passes requests, or empty. The port is also anonymous if the wire's
   /// target lacks `trait::authentication`.
   std::string forwards_to = {};
+  /// For a port between members: the host for which its TLS certificate must be valid.
+  std::string member_host = {};
 };
 
 /// A text option that holds the mount of another recipe. Any other path is a warning.

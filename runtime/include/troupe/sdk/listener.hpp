@@ -5,6 +5,8 @@
 #include <functional>
 #include <memory>
 #include <string>
+#include <utility>
+#include <vector>
 
 #include <kj/async-io.h>
 
@@ -25,8 +27,8 @@ struct accepted_connection {
   /// Null for a plain connection. Invalid once `stream` is destroyed or made a `byte_stream`.
   const tls::engine* session = nullptr;
 
-  /// The subject of the verified client certificate; empty without one.
-  [[nodiscard]] std::string subject() const { return session ? session->peer_subject() : ""; }
+  /// The identity in the verified client certificate (option `tls_identity`); empty without one.
+  [[nodiscard]] std::string subject() const { return session ? session->peer_identity() : ""; }
 };
 
 /// The reason for closing a connection after `listener::on_revocation`.
@@ -42,6 +44,8 @@ struct listener_settings {
   bool all_addresses = false;
   /// The component is `dispensable`, so its failures are logged as warnings.
   bool dispensable = false;
+  /// For a port between members: the host for which the own certificate must be valid.
+  std::string member_host = {};
 };
 
 /// The callbacks run in events of the reactor. They must not stop or destroy the listener.
@@ -75,6 +79,9 @@ public:
   [[nodiscard]] const tls_options& tls() const noexcept { return tls_; }
   /// The current certificate and CA. Null without TLS, and while the listener is stopped.
   [[nodiscard]] tls::shared_context tls_context() const;
+  /// Returns a component's status, with the faults of the TLS files in use added for `/health`.
+  using status = std::vector<std::pair<std::string, std::string>>;
+  [[nodiscard]] status with_tls_status(status facts) const;
 
   /// Connects to the same port of another server, with this listener's certificate and CA. The
   /// server's certificate must be valid for `host`. In the mode `optional`, a server that does not
