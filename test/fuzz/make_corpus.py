@@ -229,6 +229,10 @@ def plugin_file():
     write("plugin_file", "half", library[:200])
 
 
+def distinguished_name():
+    write("distinguished_name", "spaced", b"CN=a\\, b+UID=c,2.5.4.5=#1301\ncn = a\\, b + uid=c")
+
+
 def tokens_file():
     write("tokens_file", "valid", b"\xef\xbb\xbf# ci\r\n0123456789abcdef sasl:ci\r\nsha256:"
           + b"ab" * 32 + b" x509:CN=A B")
@@ -435,5 +439,6 @@ if __name__ == "__main__":
     zookeeper_files()
     for make in (jute, frames, connection, journal, snapshot, transaction, server_files,
                  peer_greeting, peer_link, zab_message, election_notification, recipe_message,
-                 native, deployment, tokens_file, packed_storage, tree_lines, plugin_file):
+                 native, deployment, distinguished_name,
+                 tokens_file, packed_storage, tree_lines, plugin_file):
         make()

@@ -6,6 +6,7 @@ std::span<const target> targets() noexcept {
   static constexpr target all[] = {
       {"connection", connection},
       {"deployment", deployment},
+      {"distinguished_name", distinguished_name},
       {"election_notification", election_notification},
       {"frames", frames},
       {"http_api", http_api},

@@ -54,28 +54,32 @@ class Authority:
         self._own = self.issue(name, days=365)
         self.pem = self._own.pem
 
-    def issue(self, name, subject=None, days=30, host="127.0.0.1"):
+    def issue(self, name, subject=None, days=30, host="127.0.0.1", names=(), usages=()):
+        """`names` are further alternative names, and `usages` the OIDs of extended key usages."""
         key = ec.generate_private_key(ec.SECP256R1())
-        subject = subject or x509.Name([x509.NameAttribute(x509.NameOID.COMMON_NAME, name)])
-        hosts = x509.SubjectAlternativeName([x509.IPAddress(ipaddress.ip_address(host))])
-        certificate = (
+        if subject is None:
+            subject = x509.Name([x509.NameAttribute(x509.NameOID.COMMON_NAME, name)])
+        hosts = x509.SubjectAlternativeName([x509.IPAddress(ipaddress.ip_address(host)), *names])
+        builder = (
             x509.CertificateBuilder().subject_name(subject).public_key(key.public_key())
             .issuer_name(self._own.certificate.subject if self._own else subject)
             .serial_number(x509.random_serial_number())
             .not_valid_before(_days_from_now(-10)).not_valid_after(_days_from_now(days))
             .add_extension(x509.BasicConstraints(ca=not self._own, path_length=None), True)
-            .add_extension(hosts, False)
-            .sign(self._own.key if self._own else key, hashes.SHA256()))
+            .add_extension(hosts, not subject))
+        if usages:
+            builder = builder.add_extension(x509.ExtendedKeyUsage(usages), False)
+        certificate = builder.sign(self._own.key if self._own else key, hashes.SHA256())
         made = Credential(certificate, key, self._folder / f"{name}.pem",
                           self._folder / f"{name}.key")
         made.write(made.pem, made.key_file)
         return made
 
-    def crl(self, *revoked):
-        """The bytes of a revocation list that lasts for 60 days."""
+    def crl(self, *revoked, days=60):
+        """The bytes of a revocation list."""
         builder = x509.CertificateRevocationListBuilder() \
             .issuer_name(self._own.certificate.subject) \
-            .last_update(_days_from_now(-1)).next_update(_days_from_now(60))
+            .last_update(_days_from_now(-1)).next_update(_days_from_now(days))
         for credential in revoked:
             builder = builder.add_revoked_certificate(
                 x509.RevokedCertificateBuilder().revocation_date(_days_from_now(-1))

@@ -34,7 +34,7 @@ class FailedRecipe(CommandCase):
     def test_check_reads_the_token_key(self):
         def check(name, code=2):
             return self.check("single.yaml", f"locks.token_key_file={name}", code)
-        self.assertRegex(check("key"), r'"locks" cannot start: .*cannot read key: No such file')
+        self.assertRegex(check("./key"), r'"locks" cannot start: .*cannot read ./key: No such file')
         self.assertIn("Is a directory", check("."))
         for contents, reason in (("\n", "key is empty"), ("short", "a key of 5 characters")):
             (self.home / "key").write_text(contents)
@@ -46,9 +46,9 @@ class FailedRecipe(CommandCase):
 
     def test_check_reads_the_secret_of_the_peers(self):
         def check(code=2):
-            return self.check("ensemble-3.yaml", "peers.secret_file=secret", code)
+            return self.check("ensemble-3.yaml", "peers.secret_file=./secret", code)
         (self.home / "data").mkdir()
-        self.assertIn("secret_file: cannot read data/secret: No such file", check())
+        self.assertIn("secret_file: cannot read data/./secret: No such file", check())
         for contents, reason in (("\r\n", "it is empty"), ("s" * 4097, "longer than 4096 bytes")):
             (self.home / "data" / "secret").write_text(contents)
             self.assertIn(reason, check())

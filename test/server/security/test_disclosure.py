@@ -1,6 +1,11 @@
 #!/usr/bin/python3
 """Reports escape clients' text, leave out secrets, and obey the list of enabled commands."""
 
+import contextlib
+import os
+import pty
+import subprocess
+
 from support import servers, wire
 from support.case import main
 from support.commands import CommandCase
@@ -19,6 +24,21 @@ class ClientText(CommandCase):
         self.assertEqual([line.split() for line in lines],
                          [["world:anyone", "ra"], [f"digest:{ESCAPED}:hash", "r"]])
         self.assertIn(ESCAPED, self.troupe("--auth", f"digest:{CONTROL}:pw", "whoami").stdout)
+
+    def test_data_is_escaped_on_a_terminal_and_exact_in_a_pipe(self):
+        data = "a\x1b]0;title\x07\tb\nc"
+        self.troupe("create", "/escapes", data)
+        self.assertEqual(self.troupe("get", "/escapes").stdout, data + "\n")
+        screen, terminal = pty.openpty()
+        self.addCleanup(os.close, screen)
+        subprocess.run([servers.troupe_program(), "--server", self.native, "get", "/escapes"],
+                       stdout=terminal, timeout=30, check=True)
+        os.close(terminal)
+        shown = b""
+        with contextlib.suppress(OSError):  # The end of a terminal's output is an error.
+            while chunk := os.read(screen, 4096):
+                shown += chunk
+        self.assertEqual(shown, b"a\\x1b]0;title\\x07\tb\r\nc\r\n")
 
     def test_errors(self):
         self.assertIn(ESCAPED, self.troupe("get", f"/{CONTROL}", code=3).stderr)

@@ -100,6 +100,9 @@ class InitSecurity(unittest.TestCase):
         for option, value in (("log.encryption_key_file", hex_key), ("http.tls_key", "${PEM}"),
                               ("locks.token_key_file", base64_key[:43] + "="),
                               ("http.tls_password_file", "hunter2"),
+                              ("locks.token_key_file", "hunter2"),
+                              ("log.encryption_key_file", "hunter2/x+Q="),
+                              ("http.tokens_file", "hunter2-hunter2-hunter2"),
                               ("http.tokens_file", "hunter2 sasl:ci"),
                               ("clients.sasl_users_file", "ann:hunter2")):
             for verb in ("check", "run"):
@@ -111,6 +114,9 @@ class InitSecurity(unittest.TestCase):
             file = self.home / f"{number}.yaml"
             file.write_text(shipped.read_text().replace(before, after))
             refused(message, "check", file)
+        refused("peers.secret_file names no file", "run", shipped.with_name("ensemble-3.yaml"),
+                "--set", "peers.secret_file=hunter2")
+        refused("cannot read the password file", "whoami", "--tls-password-file=hunter2")
         refused("PEM text", "whoami", f"--tls-certificate={pem}")
         with self.assertRaisesRegex(ValueError, "^PEM text"):
             troupe.connect(tls_certificate=self.keys / "admin.pem", tls_key=pem)

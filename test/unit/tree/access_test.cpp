@@ -1,6 +1,8 @@
 // Protocol section 8: access control.
 #include <catch2/catch.hpp>
 
+#include <troupe/base/prng.hpp>
+
 #include "actors/tree/core/state/access.hpp"
 #include "test/unit/tree/fixture.hpp"
 
@@ -9,6 +11,7 @@ using namespace troupe::tree::test;
 using troupe::tree::fix_up;
 using troupe::tree::is_allowed;
 using troupe::tree::is_valid_id;
+using troupe::tree::matches;
 using troupe::tree::scheme_set;
 
 TEST_CASE("tree: evaluation of access control lists", "[tree][acl]") {
@@ -57,6 +60,13 @@ TEST_CASE("tree: ids that may stand in a list", "[tree][acl]") {
       {"ip", "fe80::1/129", false},
       {"ip", "", false},
       {"x509", "CN=a,O=b\\,c", true},
+      {"x509", "cn = a, O=b+UID=\\ c\\ ", true},
+      {"x509", "URI=spiffe://a/b,1.2.840.113549.1.9.1=#1601", true},
+      {"x509", "CN=\"a\"", false},
+      {"x509", "CN=a;O=b", false},
+      {"x509", "CN=a,", false},
+      {"x509", "CN=M\\C3\\BCller", false},
+      {"x509", "EMAILADDRESS=a@b", false},
       {"x509", "CN", false},
       {"x509", "", false},
       {"x509", "CN=\"a", false},
@@ -75,6 +85,29 @@ TEST_CASE("tree: ids that may stand in a list", "[tree][acl]") {
   }
   CHECK_FALSE(is_valid_id({}, "sasl", "user"));
   CHECK_FALSE(is_valid_id({}, "x509", "CN=a"));
+}
+
+TEST_CASE("tree: an x509 entry matches whatever its spaces, and no other name", "[tree][acl]") {
+  prng random{GENERATE(range(std::uint64_t{1}, std::uint64_t{50}))};
+  const std::vector<std::string> values{"a", "A", "a b", "a\\, b", "a\\,b", "\\ a", "a\\ ", "a\\\\"};
+  const auto spaces = [&] { return std::string(random.below(3), ' '); };
+  std::vector<std::pair<std::string, std::string>> names(8);  // As printed, and as typed.
+  for (auto& [printed, typed] : names) {
+    for (auto left = 1 + random.below(2); left > 0; --left) {
+      const auto& value = values[random.below(values.size())];
+      const std::string separator = left == 1 ? "" : random.chance(1, 2) ? "," : "+";
+      printed += "CN=" + value + separator;
+      typed += spaces() + (random.chance(1, 2) ? "CN" : "cn") + spaces() + "=" + spaces() + value +
+               spaces() + separator;
+    }
+  }
+  for (const auto& [printed, typed] : names) {
+    CHECK(is_valid_id({.x509 = true}, "x509", typed));
+    for (const auto& other : names) {
+      CAPTURE(other.first, typed);
+      CHECK(matches("x509", other.first, typed) == (other.first == printed));
+    }
+  }
 }
 
 TEST_CASE("tree: fix-up of lists", "[tree][acl]") {

@@ -26,9 +26,10 @@ struct credential {
 /// Ed25519 signatures have a fixed size, so a simulation with the same seed sends the same sizes.
 class authority {
 public:
-  explicit authority(const std::string& name, const authority* parent = nullptr)
+  explicit authority(const std::string& name, const authority* parent = nullptr,
+                     std::int64_t days = 3650)
       : last_serial_(parent ? 1000 : 0) {
-    certificate_ = unsigned_certificate(name, key_.get(), 3650);
+    certificate_ = unsigned_certificate(name, key_.get(), days);
     add_extension(certificate_.get(), NID_basic_constraints, "critical,CA:TRUE");
     (parent ? parent : this)->sign(certificate_.get());
   }

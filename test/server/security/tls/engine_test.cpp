@@ -163,6 +163,34 @@ TEST_CASE("loading names the faulty file and the fault") {
   CHECK(context_of(pki.server)->expiry() == days_later(30));
 }
 
+TEST_CASE("only the certificates between the own one and its CA must be valid") {
+  const test_pki pki;
+  authority issuer{"issuer", &pki.ca, 10};
+  auto own = issuer.issue("host", "DNS:a.example");
+  own.certificate += authority{"spare", nullptr, 2}.pem() + issuer.pem();
+  const auto files = files_of(own, pki.ca.pem());
+  CHECK(load_error(files, days_later(3)).empty());
+  CHECK(engine_pair{pki.client, files, "a.example", days_later(3)}.connected);
+  CHECK(context_of(files)->expiry() == days_later(10));
+  CHECK_THAT(load_error(files, days_later(11)), Contains("(CN=issuer) expired at"));
+  CHECK_FALSE(context_of(files)->expiry_error(days_later(9)));
+  CHECK_THAT(context_of(files)->expiry_error(days_later(10)).value_or(""),
+             Contains("the issuer's certificate in 'own.pem' expired at"));
+}
+
+TEST_CASE("an alternative name is an identity only by option, and is escaped") {
+  test_pki pki;
+  pki.client = files_of(pki.ca.issue("user", "DNS:a,DNS:b,URI:x:a+CN=admin"), pki.ca.pem());
+  const auto identity = [&](tls::identity_source source) {
+    pki.server.names.identity = source;
+    return engine_pair{pki.client, pki.server}.server.peer_identity();
+  };
+  CHECK(identity(tls::identity_source::subject) == "CN=user");
+  CHECK(identity(tls::identity_source::dns) == "DNS=a");
+  CHECK(identity(tls::identity_source::uri) == "URI=x:a\\+CN\\=admin");
+  CHECK(identity(tls::identity_source::email) == "CN=user");
+}
+
 TEST_CASE("a PEM file may hold the key too, and come from an editor on Windows") {
   const test_pki pki;
   std::string edited = "\xEF\xBB\xBF";
