@@ -5,6 +5,7 @@
 #include <troupe/config/diagnostic.hpp>
 #include <troupe/version.hpp>
 
+#include "runtime/cli/access/commands.hpp"
 #include "runtime/cli/backup/commands.hpp"
 #include "runtime/cli/commands.hpp"
 #include "runtime/cli/doctor/doctor_command.hpp"
@@ -248,6 +249,7 @@ int parse_and_do(int argc, const char* const* argv, const surroundings& around) 
     declare_reload(app, host.take_standalone);
     history::add_changes_verb(app, host.take);
     undo::declare_undo(app, host.take);
+    access_control::declare_commands(app, host.take);
     doctor::declare_doctor(host);
     doctor::declare_recipe(host);
     migrate::declare_migrate(app, around, [&](const standalone_job& wanted) {

@@ -5,6 +5,7 @@
 #include <ostream>
 #include <sstream>
 
+#include "runtime/cli/access/commands.hpp"
 #include "runtime/cli/commands.hpp"
 #include "runtime/cli/history/changes_command.hpp"
 #include "runtime/cli/interrupt.hpp"
@@ -131,6 +132,7 @@ std::unique_ptr<parser> shell::new_parser(step& chosen) {
   add_top_verb(made->root(), take);
   history::add_changes_verb(made->root(), take);
   undo::declare_undo(made->root(), take);
+  access_control::declare_commands(made->root(), take);
   add_own_verbs(this, made->root(), [&chosen](step wanted) { chosen = std::move(wanted); });
   return made;
 }

@@ -3,8 +3,10 @@
 #include <variant>
 #include <vector>
 
+#include <troupe/base/access_policy.hpp>
 #include <troupe/base/check.hpp>
 
+#include "actors/gateway/http/api/access_routes.hpp"
 #include "actors/gateway/http/api/errors.hpp"
 #include "actors/gateway/http/api/headers.hpp"
 #include "actors/gateway/http/api/routes.hpp"
@@ -19,6 +21,14 @@ std::string take_http_line(std::string_view& input) {
   return std::string{line};
 }
 
+void plan_access_route(const http::api_request& request) {
+  const auto plan = http::plan_access(request, std::string(token_entropy_bytes, 'x'));
+  const auto& op = std::get<access_op>(std::get<role::api::write>(plan.action).op);
+  TROUPE_CHECK(plan.administrative, "only administrators use the routes of access control");
+  TROUPE_CHECK(op.is_query() == (request.method == "GET" || request.method == "HEAD"),
+               "a GET never changes the policy");
+}
+
 /// Plans the request, and renders a write with as many results as it could have.
 void plan_and_render(const http::api_request& request) {
   http::check_origin(request, {"zoo"});
@@ -31,6 +41,7 @@ void plan_and_render(const http::api_request& request) {
                      again->password == token->password,
                  "a token survives formatting and parsing");
   }
+  if (http::is_access_route(request.target.path)) return plan_access_route(request);
   const auto plan = http::plan_request(request, {});
   const auto* write = std::get_if<role::api::write>(&plan.action);
   if (!write) return;

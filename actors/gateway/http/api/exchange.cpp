@@ -7,9 +7,11 @@
 #include <utility>
 #include <variant>
 
+#include <troupe/base/access_policy.hpp>
 #include <troupe/base/fifo.hpp>
 #include <troupe/base/znode_path.hpp>
 
+#include "actors/gateway/http/api/access_routes.hpp"
 #include "actors/gateway/http/api/body_reader.hpp"
 #include "actors/gateway/http/api/errors.hpp"
 #include "actors/gateway/http/api/headers.hpp"
@@ -121,6 +123,8 @@ private:
                         "the API needs a gateway.rpc component; add one to the deployment"};
       }
       if (recipe_catalog::serves(request_)) return dispatch_to_recipes();
+      if (is_access_route(request_.target.path))
+        return execute(plan_access(request_, context_.ports.entropy.secret(token_entropy_bytes)));
       return execute(plan_request(request_, context_.settings.limits));
     });
   }

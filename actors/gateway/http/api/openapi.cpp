@@ -107,6 +107,105 @@ constexpr const char* openapi_paths = R"({
       "summary": "Starts to hand the leadership to another voter. Administrative.",
       "body": "Transfer",
       "responses": {"200": "Transfer"}}},
+  "/v1/auth": {
+    "get": {
+      "operationId": "access_status",
+      "summary": "Returns the mode of access control, and the size of its policy. Administrative.",
+      "responses": {"200": "AccessStatus"}},
+    "put": {
+      "operationId": "set_access_mode",
+      "summary": "Sets the mode: off, audit-only or on. Administrative.",
+      "body": "AccessMode",
+      "responses": {"204": null}}},
+  "/v1/auth/explain": {
+    "get": {
+      "operationId": "explain_access",
+      "summary": "Returns the grant and ACL entry that decide a request. Administrative.",
+      "parameters": ["explained-user", "permission", "explained-path"],
+      "responses": {"200": "Explanation"}}},
+  "/v1/users": {
+    "get": {
+      "operationId": "list_users",
+      "summary": "Lists the users with their roles, identities and tokens. Administrative.",
+      "responses": {"200": "Users"}}},
+  "/v1/users/{user}": {
+    "get": {
+      "operationId": "show_user",
+      "summary": "Describes a user. Administrative.",
+      "parameters": ["user"],
+      "responses": {"200": "User"}},
+    "post": {
+      "operationId": "add_user",
+      "summary": "Creates a user, or adds identities to one. Administrative.",
+      "parameters": ["user"],
+      "body": "UserIdentities",
+      "responses": {"204": null}},
+    "delete": {
+      "operationId": "remove_user",
+      "summary": "Removes a user, with its tokens and connections. Administrative.",
+      "parameters": ["user"],
+      "responses": {"204": null}}},
+  "/v1/users/{user}/remove-identities": {
+    "post": {
+      "operationId": "remove_identities",
+      "summary": "Removes identities from a user. Administrative.",
+      "parameters": ["user"],
+      "body": "UserIdentities",
+      "responses": {"204": null}}},
+  "/v1/users/{user}/roles/{role}": {
+    "put": {
+      "operationId": "assign_role",
+      "summary": "Gives a role to a user. Administrative.",
+      "parameters": ["user", "role"],
+      "responses": {"204": null}},
+    "delete": {
+      "operationId": "unassign_role",
+      "summary": "Takes a role from a user. Administrative.",
+      "parameters": ["user", "role"],
+      "responses": {"204": null}}},
+  "/v1/users/{user}/tokens": {
+    "post": {
+      "operationId": "create_token",
+      "summary": "Creates a token, which only this response shows. Administrative.",
+      "parameters": ["user"],
+      "body": "TokenOptions",
+      "responses": {"201": "NewToken"}}},
+  "/v1/tokens/{token}": {
+    "delete": {
+      "operationId": "revoke_token",
+      "summary": "Revokes a token, and closes its connections. Administrative.",
+      "parameters": ["token"],
+      "responses": {"204": null}}},
+  "/v1/roles": {
+    "get": {
+      "operationId": "list_roles",
+      "summary": "Lists the roles with their grants and users. Administrative.",
+      "responses": {"200": "Roles"}}},
+  "/v1/roles/{role}": {
+    "get": {
+      "operationId": "show_role",
+      "summary": "Describes a role. Administrative.",
+      "parameters": ["role"],
+      "responses": {"200": "Role"}},
+    "delete": {
+      "operationId": "remove_role",
+      "summary": "Removes a role that no user has. Administrative.",
+      "parameters": ["role"],
+      "responses": {"204": null}}},
+  "/v1/roles/{role}/grant": {
+    "post": {
+      "operationId": "grant",
+      "summary": "Gives permissions to a role, and creates it if necessary. Administrative.",
+      "parameters": ["role"],
+      "body": "Grant",
+      "responses": {"204": null}}},
+  "/v1/roles/{role}/revoke": {
+    "post": {
+      "operationId": "revoke",
+      "summary": "Takes permissions from one grant of a role. Administrative.",
+      "parameters": ["role"],
+      "body": "Grant",
+      "responses": {"204": null}}},
   "/v1/identity": {
     "get": {
       "operationId": "identity",
@@ -129,11 +228,18 @@ struct openapi_parameter {
   const char* place;
   const char* type;
   const char* description;
+  const char* request_name = name;  ///< Differs if a parameter of another place has this name.
 };
 
 constexpr openapi_parameter openapi_parameters[] = {
     {"path", "path", "string", "The znode's path without its leading slash."},
     {"id", "path", "string", "A session's id, in decimal or with 0x."},
+    {"user", "path", "string", "A user's name."},
+    {"role", "path", "string", "A role's name."},
+    {"token", "path", "string", "A token's id."},
+    {"explained-user", "query", "string", "A user's name.", "user"},
+    {"explained-path", "query", "string", "A znode's path.", "path"},
+    {"permission", "query", "string", "read, write or admin."},
     {"stat", "query", "boolean", "Selects the znode's stat."},
     {"acl", "query", "boolean", "Selects the znode's ACL."},
     {"children", "query", "boolean", "Selects a page of children, in name order."},
@@ -213,6 +319,24 @@ constexpr const char* openapi_objects = R"({
   "MemberReports": {"member": "integer", "quorum_risk": "string", "members": "ReportingMember[]",
                     "differences": "Difference[]"},
   "Transfer": {"id": "integer"},
+  "AccessMode": {"mode": "string"},
+  "AccessStatus": {"mode": "string", "users": "integer", "roles": "integer", "grants": "integer",
+                   "tokens": "integer"},
+  "Token": {"id": "string", "created_ms": "integer", "expires_ms": "integer", "expired": "boolean"},
+  "TokenOptions": {"lifetime_ms": "integer"},
+  "NewToken": {"token": "string", "id": "string", "user": "string"},
+  "User": {"name": "string", "admin": "boolean", "identities": "string[]", "roles": "string[]",
+           "tokens": "Token[]"},
+  "Users": {"users": "User[]"},
+  "UserIdentities": {"identities": "string[]"},
+  "Grant": {"path": "string", "permissions": "string[]"},
+  "Role": {"name": "string", "users": "string[]", "grants": "Grant[]"},
+  "Roles": {"roles": "Role[]"},
+  "DecidingGrant": {"user": "string", "role": "string", "path": "string",
+                    "permissions": "string[]"},
+  "DecidingAcl": {"path": "string", "allowed": "boolean", "entry": "string"},
+  "Explanation": {"allowed": "boolean", "mode": "string", "reason": "string",
+                  "grant": "DecidingGrant", "acl": "DecidingAcl"},
   "Identity": {"scheme": "string", "id": "string"},
   "Caller": {"identities": "Identity[]", "admin": "boolean", "has_admins": "boolean"},
   "Problem": {"status": "integer", "title": "string", "code": "string", "detail": "string",
@@ -256,8 +380,8 @@ void expand_operation(json& operation) {
 
 json openapi_components() {
   json components;
-  for (const auto& [name, place, type, description] : openapi_parameters) {
-    components["parameters"][name] = {{"name", name},
+  for (const auto& [name, place, type, description, request_name] : openapi_parameters) {
+    components["parameters"][name] = {{"name", request_name},
                                       {"in", place},
                                       {"required", std::string_view{place} == "path"},
                                       {"description", description},
@@ -270,6 +394,9 @@ json openapi_components() {
     object = json{{"type", "object"}, {"properties", object}};
   }
   schemas["Znode"]["anyOf"] = {schema_for("Stat"), schema_for("Acl"), schema_for("Children")};
+  schemas["Token"]["properties"]["expires_ms"]["nullable"] = true;
+  schemas["DecidingAcl"]["properties"]["entry"]["nullable"] = true;
+  schemas["DecidingGrant"]["nullable"] = true;
   schemas["Operation"]["properties"]["op"]["enum"] = {
       "create", "set",   "set_acl",      "delete", "delete_tree",
       "add",    "check", "check_absent", "guard",  "choose"};

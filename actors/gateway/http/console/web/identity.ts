@@ -20,7 +20,8 @@ interface Caller {
 export async function loadIdentity(authorization?: string): Promise<Identity> {
   const headers = authorization ? { Authorization: authorization } : undefined;
   const caller = await json<Caller>("/v1/identity", { headers });
-  const subject = caller.identities.filter(({ scheme }) => scheme !== "ip").pop();
+  const subject = caller.identities.find(({ scheme }) => scheme === "user") ??
+    caller.identities.filter(({ scheme }) => scheme !== "ip").pop();
   const name = subject?.scheme === "digest" ? subject.id.split(":")[0] : subject?.id;
   let login: Identity["login"] = caller.has_admins && !caller.admin ? "advised" : "unnecessary";
   try {

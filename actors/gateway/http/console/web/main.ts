@@ -11,6 +11,7 @@ import { updateTimes } from "./toolkit/format";
 import { ui } from "./toolkit/index";
 import { refreshAll } from "./toolkit/live";
 import { errorNotice } from "./toolkit/widgets";
+import { accessView } from "./views/access";
 import { componentsView } from "./views/components";
 import { ensembleView } from "./views/ensemble";
 import { loginView } from "./views/login";
@@ -89,6 +90,8 @@ async function render(current: Visit): Promise<Child> {
     return treeView(current);
   case "sessions":
     return sessionsView(current);
+  case "access":
+    return accessView(current);
   case "top":
     return topView(current);
   default:

@@ -14,6 +14,7 @@ const icons = {
   tree: "M4 4h8v4H4zM7 8v10h6M7 12h6m0-2h7v4h-7zm0 6h7v4h-7z",
   sessions: "M9 11a3.5 3.5 0 1 0 0-7 3.5 3.5 0 0 0 0 7m-6 9a6 6 0 0 1 12 0" +
     "m1-15.7a3.5 3.5 0 0 1 0 6.4m2 4a6 6 0 0 1 3 5.3",
+  access: "M5 11h14v10H5zM8 11V7a4 4 0 0 1 8 0v4m-4 4v2",
   top: "M4 6h16M4 12h10M4 18h5",
   api: "m8 7-5 5 5 5m8-10 5 5-5 5",
   recipe: "m12 3 8 4.5v9L12 21l-8-4.5v-9zM4 7.5l8 4.5 8-4.5M12 12v9",
@@ -89,6 +90,7 @@ export function updateSidebar(visit: Visit, identity: Identity | undefined, reci
       entry("Tree", icons.tree, "tree"),
       identity.admin && entry("Sessions", icons.sessions, "sessions"),
       identity.admin && entry("Top clients", icons.top, "top"),
+      identity.admin && entry("Access", icons.access, "access"),
       recipes.length > 0 && [
         h("h2", null, "Recipes"), ordered.map(recipeEntry), entry("All methods", icons.api, "api")],
     ]),

@@ -13,7 +13,7 @@ const passwordFields: Field[] = [
 ];
 const tokenFields: Field[] = [
   { name: "token", label: "Bearer token", kind: "password", required: true,
-    help: "A token from the server's tokens_file." },
+    help: "A token from troupe token create, or from the server's tokens_file." },
 ];
 
 function authorizationOf({ user, password, token }: Record<string, string>): string {

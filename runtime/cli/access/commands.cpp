@@ -1,0 +1,267 @@
+#include "runtime/cli/access/commands.hpp"
+
+#include <functional>
+#include <memory>
+#include <ostream>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include <troupe/base/access_policy.hpp>
+
+#include "runtime/cli/access/views.hpp"
+#include "runtime/cli/parser.hpp"
+#include "runtime/reactor/system_ports.hpp"
+
+namespace troupe::cli::access_control {
+namespace {
+
+using action = access_op::action;
+
+/// The arguments of any command of this file.
+struct access_arguments {
+  access_op op;  ///< Receives the names, the path and the token's id.
+  std::vector<std::string> identities;
+  std::string permissions;
+  std::int64_t lifetime_ms = 0;
+  bool audit_only = false;
+
+  [[nodiscard]] access_op request(action what) const {
+    auto made = op;
+    made.what = what;
+    for (const auto& text : identities) {
+      const auto colon = text.find(':');
+      made.subjects.push_back({text.substr(0, colon), text.substr(colon + 1)});
+    }
+    made.permissions = parse_grant_permissions(permissions).value_or(0);
+    made.lifetime = milliseconds{lifetime_ms};
+    return made;
+  }
+};
+
+using access_handler = std::function<int(const access_arguments&, workplace&)>;
+
+/// Sends `op`, and passes the leader's answer to `print`.
+int ask_leader(workplace& at, access_op op, const std::function<void(const std::string&)>& print) {
+  const auto result = at.with.write(std::move(op)).at(0);
+  if (result.error != error_code::ok) return refused(at, "", result.error);
+  print(result.path);
+  return exit_ok;
+}
+
+int change_policy(workplace& at, access_op op) {
+  return ask_leader(at, std::move(op), [&at](const std::string&) { at.show.done(); });
+}
+
+access_handler changing(action what) {
+  return [what](const access_arguments& given, workplace& at) {
+    return change_policy(at, given.request(what));
+  };
+}
+
+/// Prints the part of a query's answer that `select` returns, by default all of it.
+access_handler showing(action what, std::string (*as_text)(const json&),
+                       json (*select)(const json&) = nullptr) {
+  return [=](const access_arguments& given, workplace& at) {
+    return ask_leader(at, given.request(what), [&](const std::string& answer) {
+      auto document = json::parse(answer);
+      if (select != nullptr) document = select(document);
+      at.show.record(backup::json_line(document), as_text(document));
+    });
+  };
+}
+
+int remove_user_or_identities(const access_arguments& given, workplace& at) {
+  return change_policy(at, given.request(given.identities.empty() ? action::remove_user
+                                                                  : action::remove_identities));
+}
+
+/// The server receives only the token's hash.
+int create_token(const access_arguments& given, workplace& at) {
+  const auto token = make_token(reactor::system_entropy{}.secret(token_entropy_bytes));
+  auto op = given.request(action::create_token);
+  op.token = token_hash(token);
+  const json created{{"token", token}, {"id", token_id(op.token)}, {"user", op.user}};
+  return ask_leader(at, std::move(op), [&](const std::string&) {
+    at.show.record(backup::json_line(created), token + '\n');
+  });
+}
+
+int revoke_token(const access_arguments& given, workplace& at) {
+  auto op = given.request(action::revoke_token);
+  if (is_token(op.token)) op.token = std::string{token_id(token_hash(op.token))};
+  return change_policy(at, std::move(op));
+}
+
+int enable_access_control(const access_arguments& given, workplace& at) {
+  auto op = given.request(action::set_mode);
+  op.mode = given.audit_only ? access_mode::audit_only : access_mode::on;
+  return change_policy(at, std::move(op));
+}
+
+/// Declares one subcommand. Each method adds an argument, and returns the object for chaining.
+class access_command {
+public:
+  access_command(command_spec& group, const take_job& take, const char* name, const char* summary,
+                 access_handler run)
+      : command_(*group.add_subcommand(name, summary)) {
+    command_.callback([take, run = std::move(run), given = given_] {
+      take([run, given](workplace& at) { return run(*given, at); });
+    });
+  }
+
+  access_command& user(bool is_required = true) {
+    return word("USER", given_->op.user, "The user's name", is_required);
+  }
+  access_command& role() { return word("ROLE", given_->op.role, "The role's name"); }
+  access_command& token() {
+    return word("ID", given_->op.token, "The id from `token list`, or the token itself");
+  }
+
+  access_command& identities(const char* help) {
+    command_.add_option("--identity", given_->identities, help)
+        ->type_name("SCHEME:ID")
+        ->check([](const std::string& text) {
+          return text.find(':') == text.npos ? "write SCHEME:ID, such as x509:CN=ann or sasl:ann"
+                                             : "";
+        });
+    return *this;
+  }
+
+  access_command& permissions_and_path() {
+    command_
+        .add_option("PERMISSIONS", given_->permissions, "read, write or admin; several by commas")
+        ->required()
+        ->check([](const std::string& text) {
+          return parse_grant_permissions(text) ? ""
+                                               : "write read, write or admin, as in read,write";
+        });
+    return path("A znode with its subtree. The last part may end in *");
+  }
+
+  access_command& permission_and_path() {
+    command_.add_option("PERMISSION", given_->permissions, "read, write or admin")
+        ->required()
+        ->one_of({"read", "write", "admin"});
+    return path("A znode, which need not exist");
+  }
+
+  access_command& lifetime() {
+    command_
+        .add_option("--expires", given_->lifetime_ms,
+                    "The token's lifetime, such as 30d (default: until it is revoked)")
+        ->duration_ms(bare_number::refused)
+        ->check([](const std::string& ms) {
+          return ms == "0" ? "write a positive duration, or omit the option" : "";
+        });
+    return *this;
+  }
+
+  access_command& audit_only() {
+    command_.add_flag("--audit-only", given_->audit_only,
+                      "Deny nothing, but log each request that lacks a grant");
+    return *this;
+  }
+
+private:
+  /// An empty name would select all users or roles.
+  access_command& word(const char* name, std::string& into, const char* help,
+                       bool is_required = true) {
+    command_.add_option(name, into, help)
+        ->required(is_required)
+        ->check([](const std::string& text) { return text.empty() ? "it is empty" : ""; });
+    return *this;
+  }
+
+  /// `role grant ops write /teams/$NAME` must not grant /teams when the variable is empty.
+  access_command& path(const char* help) {
+    keep_trailing_slash(command_.add_option("PATH", given_->op.path, help)
+                            ->required()
+                            ->check(backup::znode_path_problem));
+    return *this;
+  }
+
+  command_spec& command_;
+  const std::shared_ptr<access_arguments> given_ = std::make_shared<access_arguments>();
+};
+
+void declare_user(command_spec& group, const take_job& take) {
+  access_command{group, take, "add", "Create a user, or add identities to one",
+                 changing(action::add_user)}
+      .user()
+      .identities("A certificate, SASL name or other identity that logs in as this user");
+  access_command{group, take, "list", "List the users", showing(action::list_users, users_text)};
+  const auto only_user = [](const json& answer) { return answer.at("users").at(0); };
+  access_command{group, take, "show", "Show a user's roles, identities and tokens",
+                 showing(action::list_users, user_text, only_user)}
+      .user();
+  access_command{group, take, "grant", "Give a role to a user", changing(action::assign_role)}
+      .user()
+      .role();
+  access_command{group, take, "revoke", "Take a role from a user", changing(action::unassign_role)}
+      .user()
+      .role();
+  access_command{group, take, "remove", "Remove a user, with its tokens and connections",
+                 remove_user_or_identities}
+      .user()
+      .identities("Remove only this identity, and keep the user");
+}
+
+void declare_token(command_spec& group, const take_job& take) {
+  access_command{group, take, "create", "Print a new token. It cannot be shown again", create_token}
+      .user()
+      .lifetime();
+  access_command{group, take, "list", "List the ids of all tokens, or of one user's",
+                 showing(action::list_users, tokens_text, tokens_in)}
+      .user(false);
+  access_command{group, take, "revoke", "Revoke a token, and close its connections", revoke_token}
+      .token();
+}
+
+void declare_role(command_spec& group, const take_job& take) {
+  access_command{group, take, "grant", "Give permissions to a role, and create it if necessary",
+                 changing(action::grant)}
+      .role()
+      .permissions_and_path();
+  access_command{group, take, "revoke", "Take permissions from one grant of a role",
+                 changing(action::revoke)}
+      .role()
+      .permissions_and_path();
+  access_command{group, take, "list", "List the roles", showing(action::list_roles, roles_text)};
+  const auto only_role = [](const json& answer) { return answer.at("roles").at(0); };
+  access_command{group, take, "show", "Show a role's grants and users",
+                 showing(action::list_roles, role_text, only_role)}
+      .role();
+  access_command{group, take, "remove", "Remove a role that no user has",
+                 changing(action::remove_role)}
+      .role();
+}
+
+void declare_auth(command_spec& group, const take_job& take) {
+  access_command{group, take, "enable", "Deny every request that no role grants",
+                 enable_access_control}
+      .audit_only();
+  access_command{group, take, "disable", "Apply only ACLs, and keep the users and roles",
+                 changing(action::set_mode)};
+  access_command{group, take, "status", "Show the mode, and count users, roles, grants and tokens",
+                 showing(action::status, backup::summary_text)};
+  access_command{group, take, "explain", "Show the grant or ACL entry that decides a request",
+                 showing(action::explain, explanation_text)}
+      .user()
+      .permission_and_path();
+}
+
+}  // namespace
+
+void declare_commands(command_spec& program, const take_job& take) {
+  const auto declare_group = [&](const char* name, const char* summary, auto declare) {
+    if (program.find_subcommand(name) != nullptr) return;
+    declare(*program.add_subcommand(name, summary)->require_subcommand(), take);
+  };
+  declare_group("user", "Add, list and remove users, and give them roles", declare_user);
+  declare_group("token", "Create, list and revoke the users' tokens", declare_token);
+  declare_group("role", "Grant permissions on subtrees to roles", declare_role);
+  declare_group("auth", "Switch access control on or off, or explain a decision", declare_auth);
+}
+
+}  // namespace troupe::cli::access_control
