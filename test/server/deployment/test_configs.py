@@ -22,9 +22,9 @@ from support.servers import STOP_DEADLINE_S, four_letter, wait_until
 
 # Members of ensembles do not serve alone; test_ensemble_configs.py starts those.
 ENSEMBLES = {"ensemble-3.yaml": 3, "ensemble-5.yaml": 5, "observers.yaml": 5, "three-sites.yaml": 9}
-# secure.yaml needs keys and TLS clients; test_secure_deployment.py starts it.
+# The secure files need keys and TLS clients; tests in test/server/security start them.
 CONFIGS = sorted(file for file in (servers.ROOT / "configs").glob("*.yaml")
-                 if file.name not in (*ENSEMBLES, "secure.yaml"))
+                 if file.name not in (*ENSEMBLES, "secure.yaml", "secure-ensemble.yaml"))
 EXIT_OK, EXIT_USAGE, EXIT_TERMINATED_AT_ONCE = 0, 2, 128 + signal.SIGTERM
 OPEN_PORT = re.compile(r".*: warning: .* on 0\.0\.0\.0:21\d\d, .* without authentication\n.*\n")
 COMPONENT = re.compile(r"^  (\S+) \((\S+)\)(?: uses (.*))?$", re.MULTILINE)
