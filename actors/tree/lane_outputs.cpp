@@ -66,18 +66,20 @@ void lane_outputs::add_one(effect::read_piece& e) {
   put(e.to.lane, role::tree::read_piece{e.to.connection, std::move(e.names), e.given_up});
 }
 
-void lane_outputs::send(bool to_all, const role::tree::session_listener& sessions) {
+void lane_outputs::send(bool to_all, const role::tree::session_listener& sessions,
+                        const std::shared_ptr<const access_policy>& policy) {
   // Sessions first: whoever hears of a new session from a lane may ask the session component.
   if (!sessions_.changes.empty() || !sessions_.secret.empty()) sessions.send(std::move(sessions_));
   // On one reactor lanes are served one after the other, and somebody waits for what has items.
   std::erase_if(outputs_, [](const auto& one) { return one.second.items.empty(); });
   for (auto& [number, output] : outputs_) {
     output.applied = applied_;
+    output.policy = policy;
     lanes_.at(number).send(std::move(output));
   }
   if (!to_all) return;
   for (const auto& [number, lane] : lanes_)
-    if (!outputs_.contains(number)) lane.send(role::tree::output{applied_, {}});
+    if (!outputs_.contains(number)) lane.send(role::tree::output{applied_, {}, policy});
 }
 
 }  // namespace troupe::tree

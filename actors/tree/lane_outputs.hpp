@@ -25,7 +25,9 @@ public:
   /// What `lane` gets, so far. Null if there is no such lane.
   [[nodiscard]] role::tree::output* of(std::uint32_t lane);
   /// Sends what was added; with `to_all`, every other lane gets `applied` after that. Once.
-  void send(bool to_all, const role::tree::session_listener& sessions);
+  /// Each output carries `policy`, which is null unless it has changed.
+  void send(bool to_all, const role::tree::session_listener& sessions,
+            const std::shared_ptr<const access_policy>& policy = nullptr);
 
 private:
   void add_one(effect::write_outcome& e);

@@ -73,6 +73,8 @@ tree_actor::tree_actor(caf::actor_config& config, sdk::reactor_unit& home,
       tree_(options_of(context.options, context.ports.disk)),
       decision_owner_(
           sdk::make_handler_owner(context, context.options.duration("decision_watchdog"))),
+      publisher_(tree_.committed().access(), context.ports,
+                 [this] { self<handle<expiry_tick>>().send(expiry_tick{}); }),
       all_metrics_(context.metrics), metrics_(*all_metrics_) {
   if (const auto& faults = decision_owner_->board)
     faults->quarantine().set_decision_limit(decision_owner_->limit);
@@ -80,7 +82,7 @@ tree_actor::tree_actor(caf::actor_config& config, sdk::reactor_unit& home,
 
 caf::behavior tree_actor::make_behavior() {
   return handlers<role::tree::actor, role::component::actor, storage::snapshot_client,
-                  handle<reap_tick, snapshot_step, list_step, session_end_step>>(
+                  handle<reap_tick, snapshot_step, list_step, session_end_step, expiry_tick>>(
       [this](role::tree::read& m) { read(m); }, [this](role::tree::prepare& m) { prepare(m); },
       [this](role::tree::deliver& m) { deliver(m); },
       [this](role::tree::watcher_identities& m) {
@@ -114,9 +116,17 @@ caf::behavior tree_actor::make_behavior() {
       [this](const role::tree::attach_lane& m) {
         tree_.lane_began(m.number);
         lanes_[m.number] = m.lane;
-        if (ready_) m.lane.send(role::tree::output{tree_.committed().applied(), {}});
+        if (ready_)
+          m.lane.send(role::tree::output{tree_.committed().applied(), {}, publisher_.published()});
       },
-      [](const role::tree::set_admins&) {},
+      [this](role::tree::set_admins& m) {
+        tree_.committed().access().set_admins(std::move(m.admins));
+        flush_policy();
+      },
+      [this](const expiry_tick&) {
+        publisher_.expire_tokens();
+        flush_policy();
+      },
       [this](const role::tree::inspect& m) { inspect(m); },
       [this](const role::tree::read_changes& m) { tell_changes(m); },
       [this](role::tree::guard_mount& m) {
@@ -143,6 +153,7 @@ void tree_actor::on_exit() {
   reap_timer_.reset();
   list_timer_.reset();
   session_end_timer_.reset();
+  publisher_.stop();
   snapshot_.reset();
   // Backward handles; keeping them would keep a cycle of actors alive.
   sequencer_.reset();
@@ -230,8 +241,9 @@ void tree_actor::prepare(role::tree::prepare& message) {
     else
       answer.proposals.emplace_back(std::move(std::get<verdict>(outcome)));
   }
-  answer.older_releases = tree_.preparing().retries().take_report();
+  answer.older_releases = tree_.preparing().report_older_releases();
   tell_complaints();
+  publisher_.log_missing_grants();
   if (tree_.preparing().exhausted() && !std::exchange(told_exhausted_, true))
     log::error("zxids_exhausted", {{"epoch", answer.epoch},
                                    {"effect", "writes are refused until a new epoch begins"}});
@@ -354,6 +366,7 @@ void tree_actor::read(role::tree::read& message) {
     to->items.emplace_back(std::in_place_type<role::tree::read_reply>, std::move(reply));
   }
   outputs.send(false, sessions_);
+  publisher_.log_missing_grants();
   schedule_lists();
 }
 
@@ -388,8 +401,15 @@ void tree_actor::flush() {
   // Every lane learns how far the tree is, whether or not something concerns it: gateways compare
   // it with what their clients have seen elsewhere.
   const auto applied = tree_.committed().applied();
-  outputs.send(std::exchange(told_applied_, applied) != applied, sessions_);
+  const auto policy = ready_ ? publisher_.take_change() : nullptr;
+  outputs.send(std::exchange(told_applied_, applied) != applied || policy, sessions_, policy);
+  publisher_.log_missing_grants();
   schedule_lists();
+}
+
+/// The end of a snapshot's load flushes anyway.
+void tree_actor::flush_policy() {
+  if (ready_ && !loader_) flush();
 }
 
 void tree_actor::tell_everything() {

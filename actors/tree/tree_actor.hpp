@@ -24,6 +24,7 @@
 #include "actors/tree/core/tree.hpp"
 #include "actors/tree/courtesy.hpp"
 #include "actors/tree/lane_outputs.hpp"
+#include "actors/tree/policy_publisher.hpp"
 #include "actors/tree/size_monitor.hpp"
 #include "actors/tree/tree_metrics.hpp"
 
@@ -40,6 +41,8 @@ struct snapshot_step {
 struct list_step {};
 /// To itself: delete more ephemeral znodes of a session that has ended.
 struct session_end_step {};
+/// To itself: a token may have expired.
+struct expiry_tick {};
 
 /// Translates between messages and the core, encodes what the core decided, and gives each lane
 /// what concerns it in one message per message handled. How much is in flight is bounded by those
@@ -89,6 +92,7 @@ private:
   void schedule_lists();
 
   void flush();
+  void flush_policy();
   [[nodiscard]] lane_outputs new_outputs() const;
   void tell_everything();
 
@@ -111,6 +115,7 @@ private:
 
   tree tree_;
   const std::shared_ptr<const sdk::handler_owner> decision_owner_;
+  policy_publisher publisher_;
   zxid quarantines_published_;  ///< The mzxid of `quarantine_path`; zero if it did not exist.
   sdk::log_budget size_refusals_{1, std::chrono::seconds{10}};
   sdk::log_budget share_refusals_{1, std::chrono::seconds{10}};  ///< Of mounts and retry records.
@@ -152,3 +157,4 @@ TROUPE_MESSAGE(troupe::tree::reap_tick)
 TROUPE_MESSAGE(troupe::tree::snapshot_step)
 TROUPE_MESSAGE(troupe::tree::list_step)
 TROUPE_MESSAGE(troupe::tree::session_end_step)
+TROUPE_MESSAGE(troupe::tree::expiry_tick)

@@ -5,6 +5,8 @@
 #include <utility>
 #include <vector>
 
+#include <troupe/base/access_policy.hpp>
+
 namespace troupe::cli {
 namespace {
 
@@ -87,6 +89,7 @@ int walk(workplace& at, const std::string& path,
     if (answer.error == error_code::no_node && level > 0) continue;
     const bool is_private = level > 0 && here.ends_with("/.sdk");
     if (skips_private && is_private && answer.error == error_code::no_auth) continue;
+    if (level > 0 && here == access_path && answer.error == error_code::no_auth) continue;
     if (answer.error != error_code::ok) return refused(at, here, answer.error);
     if (const int code = visit(here, level)) return code;
     auto names = answer.names.to_vector();

@@ -14,8 +14,8 @@ void desk::start_page(member& from, slot&& expected) {
     if (listings_.tracks(path)) expected.scan->snapshot.emplace();
   }
   // Both reads need the permission READ.
-  auto op =
-      expected.uses_index ? read_op{exists_op{path, false}} : read_op{get_children_op{path, false}};
+  auto op = expected.uses_index ? read_op{exists_op{.path = path, .needs_read_grant = true}}
+                                : read_op{get_children_op{path, false}};
   read(from, std::move(expected)) = std::move(op);
 }
 

@@ -177,9 +177,13 @@ applier::fault applier::apply_one(const change::set_secret& c) {
 void applier::fire(event_kind kind, std::string_view path, std::vector<watcher_id> watchers,
                    const acl& list) {
   if (watchers.empty()) return;
-  if ((allowed_to_anyone(list) & permission_read) == 0 && state_.acls().is_enforced()) {
+  const auto& access = state_.access();
+  const bool is_open = (allowed_to_anyone(list) & permission_read) != 0;
+  if (!is_open || access.mode() != access_mode::off) {
+    known_permissions known;
     std::erase_if(watchers, [&](watcher_id one) {
-      return !is_allowed(list, permission_read, watches_.identities_of(one));
+      return !access.allows({watches_.identities_of(one), permission_read, path},
+                            is_open ? nullptr : &list, known);
     });
   }
   if (watchers.empty()) return;

@@ -6,7 +6,8 @@
 
 #include <openssl/crypto.h>
 
-#include <troupe/base/znode_path.hpp>
+#include <troupe/base/membership.hpp>
+#include <troupe/base/text.hpp>
 
 namespace troupe {
 namespace {
@@ -26,27 +27,11 @@ identity identity_of(const access_token& token) {
   return {std::string{token_scheme}, std::string{token_id(token.hash)}};
 }
 
-/// Visits only the grants whose stems are prefixes of `path`, and one other grant between two.
-const access_grant* covering_grant(const access_role& role, std::int32_t wanted,
-                                   std::string_view path) {
-  const auto first = role.grants.begin();
-  auto end = role.grants.end();
-  for (auto key = path;
-       (end = std::ranges::upper_bound(first, end, key, {}, &access_grant::stem)) != first;) {
-    const auto& grant = *--end;
-    if (grant.gives(wanted) && grant.covers(path)) return &grant;
-    const auto shared = std::ranges::mismatch(key, grant.stem()).in1 - key.begin();
-    key = key.substr(0, static_cast<std::size_t>(shared));
-  }
-  return nullptr;
-}
-
+/// The result is UTF-8, as the protocols require of a message.
 std::string shown_text(std::string_view text) {
-  if (text.size() <= max_shown_bytes) return std::string{text};
-  auto size = max_shown_bytes;
-  while (size > 0 && (static_cast<unsigned char>(text[size]) & 0xc0U) == 0x80U)
-    --size;  // The cut must not fall inside a UTF-8 sequence.
-  return std::string{text.substr(0, size)} + "...";
+  const auto start = utf8_prefix(text, max_shown_bytes);
+  if (!is_utf8(start)) return "(not UTF-8)";
+  return std::string{start} + (start.size() < text.size() ? "..." : "");
 }
 
 const char* acl_permission_name(std::int32_t wanted) {
@@ -58,8 +43,41 @@ const char* acl_permission_name(std::int32_t wanted) {
 
 }  // namespace
 
-bool access_grant::covers(std::string_view znode) const noexcept {
-  return path.ends_with('*') ? znode.starts_with(stem()) : is_at_or_below(znode, path);
+/// Visits only the grants whose stems are prefixes of `path`, and one other grant between two.
+const access_grant* access_role::find(std::int32_t wanted, std::string_view path) const {
+  const auto first = grants.begin();
+  auto end = grants.end();
+  for (auto key = path;
+       (end = std::ranges::upper_bound(first, end, key, {}, &access_grant::stem)) != first;) {
+    const auto& grant = *--end;
+    if (grant.gives(wanted) && grant.covers(path)) return &grant;
+    const auto shared = std::ranges::mismatch(key, grant.stem()).in1 - key.begin();
+    key = key.substr(0, static_cast<std::size_t>(shared));
+  }
+  return nullptr;
+}
+
+bool caller_grants::allow(std::int32_t wanted, std::string_view path,
+                          const access_grant** used) const {
+  if (is_unrestricted) return true;
+  for (const auto* const role : roles) {
+    const auto* const grant = role->find(wanted, path);
+    if (grant == nullptr) continue;
+    if (used != nullptr) *used = grant;
+    return true;
+  }
+  return is_user && (wanted & permission_read) != 0 && path == config_path;
+}
+
+bool caller_grants::allow_below(std::int32_t wanted, std::string_view path) const {
+  const auto prefix = path == "/" ? std::string{path} : std::string{path} + '/';
+  return std::ranges::any_of(roles, [&](const access_role* role) {
+    auto next =
+        std::ranges::lower_bound(role->grants, std::string_view{prefix}, {}, &access_grant::stem);
+    for (; next != role->grants.end() && next->path.starts_with(prefix); ++next)
+      if (next->gives(wanted) && next->path != path) return true;
+    return false;
+  });
 }
 
 const std::shared_ptr<const access_policy>& access_policy::none() {
@@ -84,48 +102,37 @@ bool access_policy::any_owner(const identities& caller, Visitor visit) const {
   return std::ranges::any_of(subjects_of(caller), accepts) || accepts(anyone);
 }
 
-template <class Visitor>
-bool access_policy::any_role(const identities& caller, Visitor visit) const {
-  return any_owner(caller, [&](const owner& holder) {
-    return std::ranges::any_of(holder.user->roles, [&](const std::string& name) {
-      const auto role = roles_.find(name);
-      return role != roles_.end() && visit(holder, name, *role->second);
-    });
-  });
-}
-
 access_policy::match access_policy::find_grant(const identities& caller, std::int32_t wanted,
                                                std::string_view path) const {
   match found;
-  any_role(caller, [&](const owner& holder, const std::string& name, const access_role& role) {
-    const auto* const grant = covering_grant(role, wanted, path);
-    if (grant != nullptr) found = {holder.name, name, grant};
-    return grant != nullptr;
+  any_owner(caller, [&](const owner& holder) {
+    return std::ranges::any_of(holder.user->roles, [&](const std::string& name) {
+      const auto role = roles_.find(name);
+      const auto* const grant = role == roles_.end() ? nullptr : role->second->find(wanted, path);
+      if (grant != nullptr) found = {holder.name, name, grant};
+      return grant != nullptr;
+    });
   });
   return found;
 }
 
-bool access_policy::would_grant(const identities& caller, std::int32_t wanted,
-                                std::string_view path) const {
-  return is_super_user(caller) || is_listed_admin(caller) ||
-         find_grant(caller, wanted, path).grant != nullptr;
-}
-
-bool access_policy::has_grant_below(const identities& caller, std::int32_t wanted,
-                                    std::string_view path) const {
-  const auto prefix = path == "/" ? std::string{path} : std::string{path} + '/';
-  return any_role(caller, [&](const owner&, const std::string&, const access_role& role) {
-    auto next =
-        std::ranges::lower_bound(role.grants, std::string_view{prefix}, {}, &access_grant::stem);
-    for (; next != role.grants.end() && next->path.starts_with(prefix); ++next)
-      if (next->gives(wanted)) return true;
+caller_grants access_policy::grants_of(const identities& caller) const {
+  caller_grants found{is_super_user(caller) || is_listed_admin(caller)};
+  if (found.is_unrestricted) return found;
+  any_owner(caller, [&](const owner& holder) {
+    found.is_user = true;
+    for (const auto& name : holder.user->roles)
+      if (const auto role = roles_.find(name); role != roles_.end())
+        found.roles.push_back(role->second.get());
     return false;
   });
+  return found;
 }
 
+/// `admins` may name a `user` identity, which a connection keeps after a revocation.
 bool access_policy::is_listed_admin(const identities& caller) const {
   const auto subjects = subjects_of(caller);
-  return std::ranges::find_first_of(subjects, admins_) != subjects.end();
+  return std::ranges::find_first_of(subjects, admins_) != subjects.end() && !is_revoked(caller);
 }
 
 bool access_policy::is_admin(const identities& caller) const {

@@ -20,8 +20,30 @@ error_code check_session(const check_context& in) {
   return fine ? error_code::ok : error_code::session_expired;
 }
 
-bool may(const check_context& in, const node_view& at, std::int32_t wanted) {
-  return in.pending.permissions().allow(*at.acl, wanted, in.who) || in.options.skip_acl;
+/// The grants at or below a znode that let a client try to create it without a grant for it. An
+/// attempt that is bound to fail tells the client whether the ancestors of its znodes exist. A
+/// missing ancestor may be shared with other users, so it must be empty, lasting and open.
+std::int32_t grants_for_ancestor(const check_context& in, const create_op& op,
+                                 std::string_view path, const node_view& parent, const acl& list) {
+  if (in.pending.access().mode() == access_mode::off || op.sequential) return 0;
+  if (!parent.exists || in.pending.exists(path)) return permission_all;
+  const bool lasts = op.kind == node_kind::persistent || op.kind == node_kind::container;
+  const bool is_open = (allowed_to_anyone(list) & permission_all) == permission_all;
+  return lasts && is_open && op.data.size() == 0 ? permission_create : 0;
+}
+
+/// Returns why the caller may not make this change below /zookeeper, whatever the ACL says.
+std::optional<std::string> system_denial(const check_context& in, mount_guard::write::kind what,
+                                         std::string_view path) {
+  const auto& policy = in.pending.access().policy();
+  if (path == access_path && what == mount_guard::write::kind::create && in.who != policy_writer())
+    return policy.denial(in.who, permission_create, path);
+  if (in.who && std::ranges::count(*in.who, "super", &identity::scheme) != 0) return std::nullopt;
+  if (path == quarantine_path) return std::string{};
+  if (!is_at_or_below(path, quota_root) || !policy.requires_admin() || policy.is_admin(in.who))
+    return std::nullopt;
+  return policy.describe(in.who) + " is no administrator, and only administrators change " +
+         std::string{quota_root};
 }
 
 void give_acl(const check_context& in, node_view& to, const acl& list) {
@@ -70,9 +92,12 @@ session_id writer_of(const check_context& in) {
 /// Guards are asked last, so that they see only what would happen.
 error_code ask_guards(const check_context& in, mount_guard::write::kind what, std::string_view path,
                       const create_op* creation = nullptr) {
-  if (path == quarantine_path &&
-      (!in.who || std::ranges::count(*in.who, "super", &identity::scheme) == 0)) [[unlikely]]
-    return error_code::no_auth;
+  if (path.starts_with("/zookeeper/")) [[unlikely]] {
+    if (auto reason = system_denial(in, what, path)) {
+      in.pending.denial() = *std::move(reason);
+      return error_code::no_auth;
+    }
+  }
   if (!in.guards) [[likely]]
     return error_code::ok;
   return in.guards->ask({what, path, creation && creation->sequential,
@@ -130,6 +155,14 @@ bool fits_end_of_session(const check_context& in, std::string_view path) {
 
 }  // namespace
 
+bool may(const check_context& in, const access_request& request, const node_view& at) {
+  const auto& access = in.pending.access();
+  if (access.allows(request, at.exists ? at.acl : nullptr, in.pending.permissions())) [[likely]]
+    return true;
+  in.pending.denial() = access.denial(request);
+  return false;
+}
+
 bool is_special(std::string_view path) noexcept {
   return path == "/" || path == "/zookeeper" || path == "/zookeeper/quota" ||
          path == "/zookeeper/config";
@@ -154,15 +187,23 @@ error_code check_and_draft(const check_context& in, create_op& op, std::vector<t
   if (const auto error = check_create_mode(in, op); error != error_code::ok) return error;
   if (!has_parent(op.path)) return error_code::bad_arguments;
   // A decision that gives no ACL inherits the parent's. For a client, an empty ACL is invalid.
-  const bool inherits = op.acl.empty() && in.who == server_itself();
+  const bool inherits = op.acl.empty() && (in.who == server_itself() || in.who == policy_writer());
   auto fixed = fix_up(std::move(op.acl), in.who, in.options.schemes);
   if (!fixed && !inherits) return error_code::invalid_acl;
   auto parent = in.pending.look(parent_path(op.path));
-  if (!parent.exists) return error_code::no_node;
-  if (inherits) fixed = *parent.acl;
-  if (!may(in, parent, permission_create)) return error_code::no_auth;
+  if (inherits && !parent.exists) return error_code::no_node;
+  if (inherits) fixed = in.who == policy_writer() ? policy_acl() : *parent.acl;
   auto path = std::move(op.path);
+  const auto prefix_size = path.size();
   if (op.sequential) path += sequence_suffix(parent.children_created);
+  const auto or_below = grants_for_ancestor(in, op, path, parent, *fixed);
+  if (!may(in, {in.who, permission_create, path, or_below}, parent)) {
+    // The number of a sequential znode would tell how many children the parent has had.
+    path.resize(prefix_size);
+    in.pending.denial() = in.pending.access().denial({in.who, permission_create, path});
+    return error_code::no_auth;
+  }
+  if (!parent.exists) return error_code::no_node;
   if (!is_valid_path(path) || base_name(path).size() > node::max_name_size)
     return error_code::bad_arguments;
   if (in.pending.exists(path)) return error_code::node_exists;
@@ -208,8 +249,8 @@ error_code check_and_draft(const check_context& in, delete_op& op, std::vector<t
   if (const auto error = check_session(in); error != error_code::ok) return error;
   if (!has_parent(op.path) || is_special(op.path)) return error_code::bad_arguments;
   auto parent = in.pending.look(parent_path(op.path));
+  if (!may(in, {in.who, permission_delete, op.path}, parent)) return error_code::no_auth;
   if (!parent.exists) return error_code::no_node;
-  if (!may(in, parent, permission_delete)) return error_code::no_auth;
   auto node = in.pending.look(op.path);
   if (!node.exists) return error_code::no_node;
   if (!version_fits(op.version, node.version)) return error_code::bad_version;
@@ -227,8 +268,8 @@ error_code check_and_draft(const check_context& in, set_data_op& op,
   if (const auto error = check_session(in); error != error_code::ok) return error;
   if (!is_valid_path(op.path)) return error_code::bad_arguments;
   auto node = in.pending.look(op.path);
+  if (!may(in, {in.who, permission_write, op.path}, node)) return error_code::no_auth;
   if (!node.exists) return error_code::no_node;
-  if (!may(in, node, permission_write)) return error_code::no_auth;
   // Only a reconfiguration changes the members.
   if (node.version == config_stat_version && op.path == config_path)
     return error_code::bad_arguments;
@@ -256,8 +297,8 @@ error_code check_and_draft(const check_context& in, set_acl_op& op, std::vector<
   auto fixed = fix_up(std::move(op.acl), in.who, in.options.schemes);
   if (!fixed) return error_code::invalid_acl;
   auto node = in.pending.look(op.path);
+  if (!may(in, {in.who, permission_admin, op.path}, node)) return error_code::no_auth;
   if (!node.exists) return error_code::no_node;
-  if (!may(in, node, permission_admin)) return error_code::no_auth;
   if (!version_fits(op.version, node.aversion)) return error_code::bad_version;
   if (const auto error = ask_guards(in, mount_guard::write::kind::set_acl, op.path);
       error != error_code::ok)
@@ -274,8 +315,8 @@ error_code check_and_draft(const check_context& in, check_op& op, std::vector<tx
   if (const auto error = check_session(in); error != error_code::ok) return error;
   if (!is_valid_path(op.path)) return error_code::bad_arguments;
   const auto node = in.pending.look(op.path);
+  if (!may(in, {in.who, permission_read, op.path}, node)) return error_code::no_auth;
   if (!node.exists) return error_code::no_node;
-  if (!may(in, node, permission_read)) return error_code::no_auth;
   if (!version_fits(op.version, node.version)) return error_code::bad_version;
   into.emplace_back(change::checked{std::move(op.path)});
   return error_code::ok;

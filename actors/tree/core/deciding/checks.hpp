@@ -31,6 +31,10 @@ public:
   virtual std::optional<bool> is_holder(tree_view& tree, const guard_op& what) = 0;
 };
 
+/// Authorises a request with the ACL of `at`, which need not exist: without a grant, a caller must
+/// not learn whether a znode does. A refusal sets `overlay::denial`.
+[[nodiscard]] bool may(const check_context& in, const access_request& request, const node_view& at);
+
 /// Each checks `op` in ZooKeeper's order; if it passes, puts its effects into the draft and appends
 /// the change to `into`, moving data out of `op`. Returns the first error; `limit_exceeded` if the
 /// transaction, or the one that ends the session, would be too long to be sent to other servers.

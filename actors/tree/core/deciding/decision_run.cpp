@@ -82,7 +82,19 @@ bool decision_run::is_open(session_id session) {
 bool decision_run::allows(std::string_view path, std::int32_t wanted, const identities& who) {
   spend(1);
   const auto view = pending_.look(path);
-  return view.exists && (pending_.permissions().allow(*view.acl, wanted, who) || options_.skip_acl);
+  return view.exists &&
+         pending_.access().allows({who, wanted, path}, view.acl, pending_.permissions());
+}
+
+bool decision_run::allows_object(std::string_view object, std::string_view node,
+                                 std::int32_t wanted, const identities& who) {
+  const auto& access = pending_.access();
+  if (node.empty()) return object.empty() || access.allows({who, wanted, object});
+  spend(1);
+  const auto view = pending_.look(node);
+  if (!view.exists) return false;
+  return object.empty() ? access.passes_acl(*view.acl, wanted, who, pending_.permissions())
+                        : access.allows({who, wanted, object}, view.acl, pending_.permissions());
 }
 
 template <class Op>

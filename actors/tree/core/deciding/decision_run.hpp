@@ -46,6 +46,9 @@ public:
                                           std::size_t limit) override;
   bool is_open(session_id session) override;
   bool allows(std::string_view path, std::int32_t wanted, const identities& who) override;
+  bool allows_object(std::string_view object, std::string_view node, std::int32_t wanted,
+                     const identities& who) override;
+  [[nodiscard]] const access_policy& policy() const override { return pending_.access().policy(); }
   [[nodiscard]] zxid next_zxid() const override { return pending_.draft_at(); }
   [[nodiscard]] wall_time now() const override { return pending_.draft_time(); }
 

@@ -148,7 +148,27 @@ void overlay::remove(pending_node& which) {
   if (spare_.size() < most_spare) spare_.push_back(std::move(gone));
 }
 
+void overlay::change_access(const std::vector<txn_change>& changes) {
+  if (!pending_access_) pending_access_ = std::make_unique<authorizer>(access_->fork());
+  access_ = pending_access_.get();
+  pending_access_at_ = draft_at_;
+  for (const auto& one : changes) {
+    if (const auto* const created = std::get_if<change::create_node>(&one))
+      pending_access_->set_record(created->path, created->data.view());
+    else if (const auto* const changed = std::get_if<change::set_data>(&one))
+      pending_access_->set_record(changed->path, changed->data.view());
+    else if (const auto* const deleted = std::get_if<change::delete_node>(&one))
+      pending_access_->set_record(deleted->path, std::nullopt);
+  }
+}
+
+void overlay::use_committed_access() {
+  pending_access_.reset();
+  access_ = &committed_.access();
+}
+
 void overlay::applied(zxid at) {
+  if (pending_access_ && pending_access_at_ <= at) use_committed_access();
   for (; !marks_.empty() && marks_.front().at <= at; marks_.pop_front())
     forget(marks_.front());
   for (; !request_marks_.empty() && request_marks_.front().first <= at; request_marks_.pop_front())
@@ -182,6 +202,7 @@ void overlay::forget(const mark& done) {
 
 void overlay::clear() {
   drop();
+  use_committed_access();
   nodes_.clear();
   sessions_.clear();
   owned_.clear();

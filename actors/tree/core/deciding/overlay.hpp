@@ -56,12 +56,13 @@ struct node_view {
 /// who submit may have outstanding.
 class overlay {
 public:
-  explicit overlay(const state& committed) : committed_(committed) {}
+  explicit overlay(const state& committed) : committed_(committed), access_(&committed.access()) {}
 
   /// The draft that is made next would get this zxid and this time.
   void begin(zxid at, wall_time now) noexcept {
     if (now != draft_time_) counted_nodes_ = 0;
     permissions_.clear();
+    denial_.clear();
     draft_at_ = at;
     draft_time_ = now;
     draft_bytes_ = 0;
@@ -86,6 +87,13 @@ public:
   }
   /// Of the lists that the draft has looked at.
   [[nodiscard]] known_permissions& permissions() noexcept { return permissions_; }
+  /// The access policy with the changes in flight.
+  [[nodiscard]] const authorizer& access() const noexcept { return *access_; }
+  /// The draft, which is about to be merged, has these changes of the policy's znodes.
+  void change_access(const std::vector<txn_change>& changes);
+  /// Why the draft's newest check has answered `no_auth`. Empty if there is nothing to add.
+  [[nodiscard]] std::string& denial() noexcept { return denial_; }
+  [[nodiscard]] const std::string& denial() const noexcept { return denial_; }
 
   /// The node as the draft sees it.
   [[nodiscard]] node_view look(std::string_view path) const;
@@ -182,6 +190,7 @@ private:
     return counter != 0 && zxid::of(draft_at_.epoch(), counter) > committed_.applied();
   }
   [[nodiscard]] std::int64_t time_of(std::uint32_t counter) const noexcept;
+  void use_committed_access();
   void forget(const mark& done);
   void remove(pending_node& which);
   static void link(pending_node& parent, pending_node& child) noexcept;
@@ -202,6 +211,10 @@ private:
   tree_growth draft_growth_;
   std::size_t counted_nodes_ = 0;
   known_permissions permissions_;
+  std::string denial_;
+  const authorizer* access_;  ///< `pending_access_`, or else the committed one.
+  std::unique_ptr<authorizer> pending_access_;  ///< Null unless a change of it is in flight.
+  zxid pending_access_at_;                      ///< The newest such change.
   struct request_in_flight {
     std::uint64_t id = 0;
     zxid at;

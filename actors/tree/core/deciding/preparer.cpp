@@ -6,6 +6,7 @@
 #include <troupe/base/check.hpp>
 #include <troupe/base/znode_path.hpp>
 
+#include "actors/tree/core/deciding/access_run.hpp"
 #include "actors/tree/core/deciding/checks.hpp"
 #include "actors/tree/core/deciding/revert_run.hpp"
 #include "actors/tree/core/state/access.hpp"
@@ -131,6 +132,8 @@ std::variant<txn, verdict> preparer::prepare(write_request request, wall_time no
     return prepare_script(request, *script, now);
   if (auto* revert = std::get_if<revert_op>(&request.op))
     return prepare_revert(request, *revert, now);
+  if (const auto* access = std::get_if<access_op>(&request.op))
+    return prepare_access(request, *access, now);
 
   auto decided = begin(request, kind, now);
   const auto before = decided.changes.size();
@@ -228,7 +231,7 @@ preparer::outcome preparer::prepare_op(const write_request& request, txn& into, 
           [](script_op&) { return never_here("scripts are prepared by prepare_script"); },
           [](decide_op&) { return never_here("decisions are made by decide"); },
           [](revert_op&) { return never_here("reverts are prepared by prepare_revert"); },
-          [](access_op&) { return error_code::unimplemented; },
+          [](access_op&) { return never_here("the policy is changed by prepare_access"); },
           [&](auto& single) { return check_and_draft(in, single, into.changes); }},
       op);
 }
@@ -278,6 +281,31 @@ std::variant<txn, verdict> preparer::prepare_revert(const write_request& request
   return decided;
 }
 
+/// A full tree must not keep an operator from revoking a user, so the size is not checked.
+std::variant<txn, verdict> preparer::prepare_access(const write_request& request,
+                                                    const access_op& op, wall_time now) {
+  auto decided = begin(request, txn_kind::multi, now);
+  const auto before = decided.changes.size();
+  auto result =
+      draft_access(context_of(request), op, retries_.has_older_members(), decided.changes);
+  if (result.error != error_code::ok || decided.changes.size() == before) {
+    overlay_.drop();
+    return verdict{
+        request.origin, request.session, last_proposed_, {std::move(result)}, txn_kind::multi};
+  }
+  overlay_.change_access(decided.changes);
+  decided.changes.emplace_back(
+      change::answered{{change::answered::result{}}, decided.request_id != 0});
+  finish(decided);
+  return decided;
+}
+
+older_releases preparer::report_older_releases() {
+  const auto report = retries_.take_report();
+  // An older release would serve every client without asking for a grant.
+  return overlay_.access().mode() == access_mode::on ? older_releases::excluded : report;
+}
+
 /// ZooKeeper's clients know no error for this, so the log says what they are not told.
 preparer::outcome preparer::refuse_too_long(const write_request& request) {
   guards_.complain({complaint::kind::too_long,
@@ -324,6 +352,8 @@ verdict preparer::refuse(const write_request& request, outcome error, std::size_
                                : i == failed_at ? error
                                                 : error_code::runtime_inconsistency;
   }
+  if (error == error_code::no_auth && failed_at < refusal.results.size())
+    refusal.results[failed_at].path = overlay_.denial();
   return refusal;
 }
 

@@ -90,6 +90,9 @@ public:
   [[nodiscard]] size_budget& budget() noexcept { return budget_; }
   [[nodiscard]] const size_budget& budget() const noexcept { return budget_; }
 
+  /// Whether releases before 0.3.0 may serve the transactions proposed since the last call.
+  [[nodiscard]] older_releases report_older_releases();
+
   /// Transactions up to `at` are in the committed state.
   void applied(zxid at);
   /// Keeps the memory of an applied transaction for a later one.
@@ -134,6 +137,9 @@ private:
   void leave(std::vector<remains> what, txn& into);
 
   std::variant<txn, verdict> prepare_revert(const write_request& request, revert_op& revert,
+                                            wall_time now);
+
+  std::variant<txn, verdict> prepare_access(const write_request& request, const access_op& op,
                                             wall_time now);
 
   // preparer_members.cpp

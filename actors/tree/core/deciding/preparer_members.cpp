@@ -21,11 +21,15 @@ std::variant<txn, verdict> preparer::prepare_members(const write_request& reques
 
   auto decided = begin(request, txn_kind::set_data, now);
   auto config = overlay_.look(config_path);
-  const bool allowed = ruling.needs == 0 || options_.skip_acl ||
-                       overlay_.permissions().allow(*config.acl, ruling.needs, request.who);
+  const auto& access = overlay_.access();
+  const bool allowed =
+      ruling.needs == 0 ||
+      (access.mode() == access_mode::on && access.policy().is_admin(request.who)) ||
+      may(context_of(request), {request.who, ruling.needs, config_path}, config);
   if (!allowed || ruling.what == member_ruling::action::answer) {
     overlay_.drop();
     if (allowed) return answer(ruling.error, ruling.text);
+    if (!overlay_.denial().empty()) return answer(error_code::no_auth, overlay_.denial());
     return answer(error_code::no_auth,
                   "the ACL of /zookeeper/config does not allow this; log in as "
                   "one of super_users, for example with --auth");

@@ -103,8 +103,7 @@ std::optional<write_result> check_revert(const check_context& in, const revert_o
                                          bool has_older_members) {
   if (!in.session || !in.pending.is_open(in.session))
     return write_result{error_code::session_expired, {}, {}};
-  // An empty list is open.
-  if (!meets(revert.required, in.options.skip_acl ? acl{} : *in.pending.look("/").acl, in.who))
+  if (!in.pending.access().admits(revert.required, *in.pending.look("/").acl, in.who))
     return revert_refusal(error_code::no_auth, revert_op::refusal::not_admin);
   if (has_older_members)
     return revert_refusal(error_code::unimplemented, revert_op::refusal::older_members);

@@ -63,6 +63,7 @@ error_code script_run::run(std::vector<script_step>& steps, std::size_t depth) {
   for (auto& one : steps) {
     view_.spend(1);
     refused_ = {};
+    in_.pending.denial().clear();
     refused_.path = path_in(one);
     const auto error =
         std::visit(overloaded{[&](choose_op& choice) { return choose(choice, depth); },
@@ -72,6 +73,8 @@ error_code script_run::run(std::vector<script_step>& steps, std::size_t depth) {
     // A choice whose steps failed has said so already.
     if (results_.empty() || results_.back().error == error_code::ok) {
       refused_.error = error;
+      if (error == error_code::no_auth && !in_.pending.denial().empty())
+        refused_.path = in_.pending.denial();
       results_.push_back(std::move(refused_));
     }
     return error;
@@ -136,6 +139,7 @@ error_code script_run::step(guard_op& op) {
 
 error_code script_run::step(create_if_absent_op& op) {
   if (op.node.sequential) return error_code::bad_arguments;
+  if (!may_see(op.node.path, permission_create)) return error_code::no_auth;
   if (!in_.pending.exists(op.node.path)) return step(op.node);
   if (in_.session && !in_.pending.is_open(in_.session)) return error_code::session_expired;
   // That it is there anybody may know, but not its Stat.
@@ -153,6 +157,8 @@ error_code script_run::step(create_with_parents_op& op) {
   // To ask for each of them would take time in the square of the depth.
   const auto missing = std::partition_point(ancestors.begin(), ancestors.end(),
                                             [&](auto one) { return in_.pending.exists(one); });
+  // The refusal of a missing ancestor would tell which ones exist.
+  if (!may_see(path, permission_create)) return error_code::no_auth;
   std::int64_t made = 0;
   for (auto one = missing; one != ancestors.end(); ++one) {
     create_op ancestor{std::string{*one}, blob{std::string_view{}}, op.ancestors};
@@ -190,6 +196,7 @@ error_code script_run::collect(std::string_view path, std::size_t most,
 
 error_code script_run::step(delete_tree_op& op) {
   if (op.most == 0 || is_special(op.path)) return error_code::bad_arguments;
+  if (!may(in_, {in_.who, permission_delete, op.path}, {})) return error_code::no_auth;
   if (!in_.pending.exists(op.path)) return error_code::no_node;
   if (!may_gather_) return error_code::throttled;
   std::vector<std::string> doomed;
@@ -205,6 +212,7 @@ error_code script_run::step(delete_tree_op& op) {
 }
 
 error_code script_run::step(add_op& op) {
+  if (!may(in_, {in_.who, permission_read, op.path}, {})) return error_code::no_auth;
   const auto before = view_.node(op.path);
   if (!before) return error_code::no_node;
   // The sum is told, and with it what was there.
@@ -228,6 +236,8 @@ error_code script_run::choose(choose_op& op, std::size_t depth) {
     view_.spend(1);
     const auto error = test(condition);
     if (error == error_code::bad_arguments || error == error_code::session_expired) return error;
+    // With access control on, a denial must not choose the other branch silently.
+    if (error == error_code::no_auth && !in_.pending.denial().empty()) return error;
     if (error != error_code::ok) holds = false;
   }
   (void)noted(holds ? 1 : 0);
@@ -253,12 +263,14 @@ error_code script_run::test(const check_op& op) {
 error_code script_run::test(const check_absent_op& op) {
   if (in_.session && !in_.pending.is_open(in_.session)) return error_code::session_expired;
   if (!is_valid_path(op.path)) return error_code::bad_arguments;
+  if (!may_see(op.path, permission_read)) return error_code::no_auth;
   return in_.pending.exists(op.path) ? error_code::node_exists : error_code::ok;
 }
 
 error_code script_run::test(const guard_op& op) {
   if (in_.session && !in_.pending.is_open(in_.session)) return error_code::session_expired;
   if (!is_valid_path(op.path)) return error_code::bad_arguments;
+  if (!may(in_, {in_.who, permission_read, op.path}, {})) return error_code::no_auth;
   if (!holds(op)) return error_code::fenced;
   if (!may_read(op.path)) return error_code::no_auth;
   passed_.push_back(op);

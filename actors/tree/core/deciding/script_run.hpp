@@ -58,7 +58,13 @@ private:
   error_code test(const guard_op& op);
   bool holds(const guard_op& op);
   [[nodiscard]] bool may_read(std::string_view path) {
-    return view_.allows(path, permission_read, in_.who);
+    view_.spend(1);
+    const auto node = in_.pending.look(path);
+    return node.exists && may(in_, {in_.who, permission_read, path}, node);
+  }
+  /// Whether a grant lets the caller know if `path` exists. A denial names `wanted`.
+  [[nodiscard]] bool may_see(std::string_view path, std::int32_t wanted) {
+    return may(in_, {in_.who, wanted, path, permission_all}, {});
   }
 
   /// Everything at and below `path`, parents first; `limit_exceeded` if that is more than `most`,

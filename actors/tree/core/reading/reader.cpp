@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include <troupe/base/znode_path.hpp>
+
 #include "actors/tree/core/state/access.hpp"
 
 namespace troupe::tree {
@@ -34,15 +36,17 @@ public:
   reader(const state& committed, watch_table& watches, listing_line& listings,
          std::vector<effect::any>& effects, const read_asker& asker)
       : state_(committed), watches_(watches), listings_(listings), effects_(effects),
-        asker_(asker) {}
+        asker_(asker), access_(committed.access()) {}
 
   read_result operator()(const exists_op& op) {
     if (op.path.find('\0') != std::string::npos) return failed(error_code::bad_arguments);
     const node* which = state_.find(op.path);
-    if (which && !may(*which, permission_read)) return failed(error_code::no_auth);
+    const auto or_below = op.needs_read_grant ? 0 : permission_all;
+    if (!may(op.path, which, permission_read, or_below)) return denied(op.path);
     // A watch on a node that is not there waits for its creation.
     if (op.watch) watch(op.path, watch_data);
-    return which ? described(*which) : failed(error_code::no_node);
+    if (!which) return failed(error_code::no_node);
+    return has_grant(op.path, permission_read) ? described(*which) : read_result{};
   }
 
   read_result operator()(const get_data_op& op) {
@@ -53,11 +57,13 @@ public:
 
   read_result operator()(const get_acl_op& op) {
     const node* which = state_.find(op.path);
+    if (!may(op.path, which, permission_read | permission_admin)) return denied(op.path);
     if (!which) return failed(error_code::no_node);
-    if (!may(*which, permission_read | permission_admin)) return failed(error_code::no_auth);
     auto result = described(*which);
     const acl& list = *state_.acl_of(*which).list;
-    result.acl = may(*which, permission_admin) ? list : masked(list);
+    const bool shows_hashes = has_grant(op.path, permission_admin) &&
+                              access_.passes_acl(list, permission_admin, asker_.who, permissions_);
+    result.acl = shows_hashes ? list : masked(list);
     return result;
   }
 
@@ -69,8 +75,8 @@ public:
 
   read_result operator()(const get_all_children_number_op& op) {
     const node* top = state_.find(op.path);
+    if (!may(op.path, top, permission_read)) return denied(op.path);
     if (!top) return failed(error_code::no_node);
-    if (!may(*top, permission_read)) return failed(error_code::no_auth);
     read_result result;
     result.number = static_cast<std::int32_t>(state_.nodes().num_descendants(*top));
     return result;
@@ -128,9 +134,12 @@ public:
   }
 
   read_result operator()(const set_watches_op& op) {
+    // Without a grant the watch is only set. It fires for changes after a later grant.
     for (const auto& path : op.data) {
       const node* which = state_.find(path);
-      if (!which)
+      if (!may_watch(path))
+        watch(path, watch_data);
+      else if (!which)
         tell(event_kind::node_deleted, path);
       else if (which->mzxid > op.relative)
         tell(event_kind::node_data_changed, path);
@@ -138,14 +147,16 @@ public:
         watch(path, watch_data);
     }
     for (const auto& path : op.exist) {
-      if (state_.find(path))
+      if (may_watch(path) && state_.find(path))
         tell(event_kind::node_created, path);
       else
         watch(path, watch_data);
     }
     for (const auto& path : op.child) {
       const node* which = state_.find(path);
-      if (!which)
+      if (!may_watch(path))
+        watch(path, watch_child);
+      else if (!which)
         tell(event_kind::node_deleted, path);
       else if (state_.nodes().pzxid(*which) > op.relative)
         tell(event_kind::node_children_changed, path);
@@ -160,6 +171,7 @@ public:
   }
 
   read_result operator()(const add_watch_op& op) {
+    if (!may_watch(op.path)) return denied(op.path);
     watch(op.path, op.mode == watch_mode::persistent ? watch_persistent : watch_recursive);
     return {};
   }
@@ -175,9 +187,27 @@ public:
   }
 
 private:
-  [[nodiscard]] bool may(const node& which, std::int32_t wanted) const {
-    const auto& entry = state_.acl_of(which);
-    return (entry.anyone_may & wanted) != 0 || permissions_.allow(*entry.list, wanted, asker_.who);
+  /// `which` may be null: without a grant, a caller must not learn whether a znode exists.
+  [[nodiscard]] bool may(std::string_view path, const node* which, std::int32_t wanted,
+                         std::int32_t or_below = 0) const {
+    const auto* const entry = which ? &state_.acl_of(*which) : nullptr;
+    const acl* list = entry && (entry->anyone_may & wanted) == 0 ? entry->list.get() : nullptr;
+    return access_.allows({asker_.who, wanted, path, or_below}, list, permissions_);
+  }
+  /// For what a request may do without. Unlike `may`, it reports nothing in the mode `audit_only`.
+  [[nodiscard]] bool has_grant(std::string_view path, std::int32_t wanted) const {
+    return access_.mode() != access_mode::on || access_.allows({asker_.who, wanted, path});
+  }
+  /// The ACL is checked for each event.
+  [[nodiscard]] bool may_watch(std::string_view path) const {
+    return access_.allows({asker_.who, permission_read, path}) &&
+           !is_at_or_below(path, access_path);
+  }
+  [[nodiscard]] read_result denied(std::string_view path) const {
+    auto result = failed(error_code::no_auth);
+    const auto reason = access_.denial({asker_.who, permission_read, path});
+    if (!reason.empty()) result.data = blob{std::string_view{reason}};
+    return result;
   }
   [[nodiscard]] read_result described(const node& which) const {
     read_result result;
@@ -186,8 +216,8 @@ private:
   }
   [[nodiscard]] read_result data_at(const std::string& path) const {
     const node* which = state_.find(path);
+    if (!may(path, which, permission_read)) return denied(path);
     if (!which) return failed(error_code::no_node);
-    if (!may(*which, permission_read)) return failed(error_code::no_auth);
     auto result = described(*which);
     result.data = state_.data_of(*which);
     return result;
@@ -195,8 +225,8 @@ private:
   /// `alone`: it is all that the read asks for.
   [[nodiscard]] read_result children_at(const std::string& path, bool alone) {
     const node* which = state_.find(path);
+    if (!may(path, which, permission_read)) return denied(path);
     if (!which) return failed(error_code::no_node);
-    if (!may(*which, permission_read)) return failed(error_code::no_auth);
     const auto& nodes = state_.nodes();
     if (nodes.name_bytes(*which) > most_list_bytes) return failed(error_code::system_error);
     auto result = described(*which);
@@ -224,6 +254,7 @@ private:
   listing_line& listings_;
   std::vector<effect::any>& effects_;
   const read_asker& asker_;
+  const authorizer& access_;
   mutable known_permissions permissions_;
 };
 

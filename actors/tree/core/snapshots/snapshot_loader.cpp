@@ -124,6 +124,7 @@ std::string snapshot_loader::add_one(const snapshot::end& r) {
   if (r.digest != state_.digest_ || digest_ != state_.digest_)
     return "the snapshot's content does not come to its digest";
   rebuild_quotas();
+  state_.rebuild_access();
   feed_.finish();
   state_.set_applied(at_);
   complete_ = true;

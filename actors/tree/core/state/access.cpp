@@ -34,6 +34,8 @@ bool lets_in(const identity& entry, const std::vector<identity>& who) {
 bool is_allowed(const acl& list, std::int32_t wanted, const identities& who) {
   static const std::vector<identity> nobody;
   if (list.empty()) return true;
+  if (is_policy_acl(list)) [[unlikely]]
+    return who == policy_writer();
   const auto& ids = who ? *who : nobody;
   for (const auto& one : ids)
     if (one.scheme == "super"sv) return true;
@@ -64,6 +66,16 @@ const identities& server_itself() {
   static const identities itself =
       std::make_shared<const std::vector<identity>>(std::vector<identity>{{"super", ""}});
   return itself;
+}
+
+const identities& policy_writer() {
+  static const identities writer = std::make_shared<const std::vector<identity>>(*server_itself());
+  return writer;
+}
+
+const acl& policy_acl() {
+  static const acl list{{0, {"troupe", "access"}}};
+  return list;
 }
 
 std::int32_t allowed_to_anyone(const acl& list) {

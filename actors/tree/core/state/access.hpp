@@ -47,6 +47,15 @@ bool meets(root_requirement required, const acl& root, const identities& caller)
 /// The server itself, which may do everything.
 const identities& server_itself();
 
+/// The caller that writes the znodes of the access policy. Checks know it by its address.
+const identities& policy_writer();
+/// The ACL of those znodes, which marks them as the policy's, because no client can set it.
+/// `is_allowed` refuses every caller but `policy_writer`, even a super user.
+const acl& policy_acl();
+inline bool is_policy_acl(const acl& list) {
+  return list.size() == 1 && list.front().permissions == 0 && list == policy_acl();
+}
+
 /// The permissions that `is_allowed` grants whoever asks.
 std::int32_t allowed_to_anyone(const acl& list);
 

@@ -76,11 +76,23 @@ bool is_valid_id(const scheme_set& allowed, std::string_view scheme, std::string
   if (scheme == "ip") return allowed.ip && parse_range(id).has_value();
   if (scheme == "x509") return allowed.x509 && is_distinguished_name(id);
   if (scheme == "sasl") return allowed.sasl && is_principal(id);
-  return false;
+  return scheme == "user" && is_user_name(id);
+}
+
+bool is_user_name(std::string_view name) noexcept {
+  constexpr std::size_t max_bytes = 64;
+  constexpr std::string_view punctuation = "_.@-";
+  const auto is_alphanumeric = [](char c) {
+    return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9');
+  };
+  return !name.empty() && name.size() <= max_bytes && is_alphanumeric(name.front()) &&
+         std::all_of(name.begin(), name.end(), [&](char c) {
+           return is_alphanumeric(c) || punctuation.find(c) != std::string_view::npos;
+         });
 }
 
 bool is_authenticated(std::string_view scheme) noexcept {
-  return scheme == "digest" || scheme == "sasl" || scheme == "x509";
+  return scheme == "digest" || scheme == "sasl" || scheme == "x509" || scheme == "user";
 }
 
 bool matches(std::string_view scheme, std::string_view theirs, std::string_view wanted) {

@@ -26,4 +26,7 @@ bool is_authenticated(std::string_view scheme) noexcept;
 /// same scheme.
 bool matches(std::string_view scheme, std::string_view theirs, std::string_view wanted);
 
+/// Whether `name` is valid for a user or a role of the access policy.
+bool is_user_name(std::string_view name) noexcept;
+
 }  // namespace troupe::tree

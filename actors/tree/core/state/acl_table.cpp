@@ -42,7 +42,8 @@ std::uint32_t acl_table::acquire(const acl& list) {
   while (by_number_.contains(next_));
   bytes_ += memory_of(list);
   auto kept = std::make_shared<const acl>(list);
-  const auto anyone_may = is_enforced_ ? allowed_to_anyone(list) : permission_all;
+  const auto anyone_may =
+      is_enforced_ || is_policy_acl(list) ? allowed_to_anyone(list) : permission_all;
   by_number_.emplace(next_, entry{kept, hash_of(list), 1, anyone_may});
   by_content_.emplace(std::move(kept), next_);
   return next_;
@@ -69,7 +70,7 @@ std::uint64_t acl_table::bytes_to_add(const acl& list) const {
 void acl_table::stop_enforcing() {
   is_enforced_ = false;
   for (auto& [number, stored] : by_number_)
-    stored.anyone_may = permission_all;
+    if (!is_policy_acl(*stored.list)) stored.anyone_may = permission_all;
 }
 
 void acl_table::clear() {

@@ -44,7 +44,6 @@ public:
   void clear();
   /// Makes `anyone_may` grant every permission, for the present lists and all later ones.
   void stop_enforcing();
-  [[nodiscard]] bool is_enforced() const noexcept { return is_enforced_; }
 
 private:
   absl::flat_hash_map<std::uint32_t, entry> by_number_;

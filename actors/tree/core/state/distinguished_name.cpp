@@ -84,4 +84,15 @@ bool is_same_name(std::string_view first, std::string_view second) {
   }
 }
 
+std::string canonical_name(std::string_view id) {
+  std::string name;
+  while (const auto attribute = take_attribute(id)) {
+    for (const char c : attribute->keyword)
+      name += c >= 'a' && c <= 'z' ? static_cast<char>(c - 'a' + 'A') : c;
+    name.append("=").append(attribute->value);
+    if (attribute->separator != '\0') name += attribute->separator;
+  }
+  return name;
+}
+
 }  // namespace troupe::tree

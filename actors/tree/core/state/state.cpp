@@ -123,6 +123,7 @@ state::fault state::apply(const change::create_node& c, zxid at, wall_time now,
   enrol(*made, c.path);
   quotas_.adjust(c.path, 1, static_cast<std::int64_t>(c.data.size()));
   register_quota(c.path);
+  if (is_access_record(c.path, *made)) access_.set_record(c.path, c.data.view());
   which = made;
   return nullptr;
 }
@@ -136,6 +137,7 @@ state::fault state::apply(const change::delete_node& c, zxid at, acl_pointer& li
   if (observer_) observer_->about_to_change(*which, true);
   if (listings_) listings_->about_to_change(*which, true);
   dismiss(*which, c.path);
+  if (is_access_record(c.path, *which)) access_.set_record(c.path, std::nullopt);
   quotas_.adjust(c.path, -1, -static_cast<std::int64_t>(nodes_.data(*which).size()));
   if (const auto& entry = acl_of(*which); (entry.anyone_may & permission_read) == 0)
     list = entry.list;
@@ -163,6 +165,7 @@ state::fault state::apply(const change::set_data& c, zxid at, wall_time now, con
   changed->version = c.version;
   changed->mzxid = at;
   changed->mtime_ms = now.ms;
+  if (is_access_record(c.path, *changed)) access_.set_record(c.path, c.data.view());
   return nullptr;
 }
 
@@ -238,6 +241,14 @@ void state::set_mount(const std::string& path, mount_limits limits) {
 void state::register_quota(std::string_view path) {
   if (const auto quota = quota_place_of(path))
     quotas_.add(quota->subject, quota->kind, usage_below(quota->subject));
+}
+
+void state::rebuild_access() {
+  access_.clear_records();
+  const node* top = find(access_path);
+  for (const node* n = top; n; n = nodes_.next_in_preorder(*n, top))
+    if (const auto path = nodes_.path_of(*n); is_access_record(path, *n))
+      access_.set_record(path, nodes_.data(*n));
 }
 
 quota_usage state::usage_below(std::string_view subject) const {

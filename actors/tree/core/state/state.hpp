@@ -10,6 +10,7 @@
 #include <troupe/base/stat.hpp>
 #include <troupe/base/txn.hpp>
 
+#include "actors/tree/core/policy/authorizer.hpp"
 #include "actors/tree/core/state/acl_table.hpp"
 #include "actors/tree/core/state/child_order.hpp"
 #include "actors/tree/core/state/mount_table.hpp"
@@ -58,7 +59,10 @@ public:
   /// Counts the bytes of a recipe's mount from now on.
   void set_mount(const std::string& path, mount_limits limits);
   void remove_mount(const std::string& path) { mounts_.remove(path); }
-  void stop_enforcing_acls() { acls_.stop_enforcing(); }
+  void stop_enforcing_acls() {
+    acls_.stop_enforcing();
+    access_.stop_enforcing_acls();
+  }
   /// The transaction is complete.
   void set_applied(zxid at) noexcept { applied_ = at; }
 
@@ -76,6 +80,8 @@ public:
   [[nodiscard]] const mount_table& mounts() const noexcept { return mounts_; }
   [[nodiscard]] const retry_store& retries() const noexcept { return retries_; }
   [[nodiscard]] retry_store& retries() noexcept { return retries_; }
+  [[nodiscard]] const authorizer& access() const noexcept { return access_; }
+  [[nodiscard]] authorizer& access() noexcept { return access_; }
   [[nodiscard]] const node_store& nodes() const noexcept { return nodes_; }
   /// The names of the children of `parent`, which has some. The first call builds an index.
   [[nodiscard]] const child_order::names& ordered_children(const node& parent) const {
@@ -113,6 +119,11 @@ private:
   void dismiss(const node& which, const std::string& path);
   [[nodiscard]] std::uint64_t node_hash(std::uint64_t place, const node& which) const;
   void register_quota(std::string_view path);
+  [[nodiscard]] bool is_access_record(std::string_view path, const node& which) const {
+    return path.starts_with(access_path) && is_policy_acl(*acl_of(which).list);
+  }
+  /// `clear` keeps the old policy, so that access control never lapses while a snapshot loads.
+  void rebuild_access();
   /// What a quota stats node shows instead of its data; null for other nodes.
   [[nodiscard]] const quota_usage* usage_shown_by(const node& which) const;
   [[nodiscard]] quota_usage usage_below(std::string_view subject) const;
@@ -125,6 +136,7 @@ private:
   quota_table quotas_;
   mount_table mounts_;
   retry_store retries_;
+  authorizer access_;
   absl::flat_hash_set<const node*> reapable_;
   zxid applied_;
   std::uint64_t digest_ = 0;

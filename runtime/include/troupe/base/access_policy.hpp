@@ -9,12 +9,15 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <unordered_map>
+#include <utility>
 #include <vector>
 
 #include <troupe/base/acl.hpp>
 #include <troupe/base/identity_set.hpp>
 #include <troupe/base/operation.hpp>
 #include <troupe/base/time.hpp>
+#include <troupe/base/znode_path.hpp>
 
 namespace troupe {
 
@@ -55,7 +58,9 @@ struct access_grant {
   std::string path;
   std::int32_t permissions = 0;
 
-  [[nodiscard]] bool covers(std::string_view znode) const noexcept;
+  [[nodiscard]] bool covers(std::string_view znode) const noexcept {
+    return path.ends_with('*') ? znode.starts_with(stem()) : is_at_or_below(znode, path);
+  }
   /// Whether the grant has at least one of the `permission` bits in `wanted`.
   [[nodiscard]] bool gives(std::int32_t wanted) const noexcept {
     return (permissions & (wanted | grant_admin)) != 0;
@@ -69,6 +74,9 @@ struct access_grant {
 
 struct access_role {
   std::vector<access_grant> grants = {};  ///< Sorted by stem, then by path. Paths are unique.
+
+  /// Returns a grant that gives one of the permissions `wanted` at `path`, or null.
+  [[nodiscard]] const access_grant* find(std::int32_t wanted, std::string_view path) const;
   bool operator==(const access_role&) const = default;
 };
 
@@ -85,6 +93,20 @@ struct access_user {
   std::vector<std::string> roles = {};
   std::vector<access_token> tokens = {};
   bool operator==(const access_user&) const = default;
+};
+
+/// All grants of one caller. Valid as long as the policy is unchanged.
+struct caller_grants {
+  bool is_unrestricted = false;  ///< A super user, or an administrator of the deployment file.
+  bool is_user = false;          ///< Every user may read `/zookeeper/config`, as Curator does.
+  std::vector<const access_role*> roles = {};
+
+  /// Whether the caller has one of the permissions `wanted` at `path`. If a role's grant decides,
+  /// and `used` is not null, that grant is stored there.
+  [[nodiscard]] bool allow(std::int32_t wanted, std::string_view path,
+                           const access_grant** used = nullptr) const;
+  /// Whether a role gives one of the permissions `wanted` strictly below `path`.
+  [[nodiscard]] bool allow_below(std::int32_t wanted, std::string_view path) const;
 };
 
 /// The policy that one server has applied. The tree sends each gateway an immutable copy with
@@ -120,13 +142,18 @@ public:
   }
   /// What `grants` returns with the mode `on`.
   [[nodiscard]] bool would_grant(const identities& caller, std::int32_t wanted,
-                                 std::string_view path) const;
+                                 std::string_view path) const {
+    return grants_of(caller).allow(wanted, path);
+  }
+  [[nodiscard]] caller_grants grants_of(const identities& caller) const;
   [[nodiscard]] match find_grant(const identities& caller, std::int32_t wanted,
                                  std::string_view path) const;
   /// Whether the caller has a grant of `wanted` strictly below `path`. Such a caller may see that
   /// `path` exists, and may open a recipe that is mounted there.
   [[nodiscard]] bool has_grant_below(const identities& caller, std::int32_t wanted,
-                                     std::string_view path) const;
+                                     std::string_view path) const {
+    return grants_of(caller).allow_below(wanted, path);
+  }
 
   /// Whether the caller has an identity of the deployment file's `admins`, has the grant `admin` on
   /// `/`, or is a super user while that option is empty. This holds in every mode.
@@ -190,14 +217,17 @@ private:
     const access_token* token = nullptr;
   };
 
+  struct identity_hash {
+    std::size_t operator()(const identity& subject) const noexcept {
+      return std::hash<std::string>{}(subject.id);
+    }
+  };
+
   /// Null if no user has the identity, or if it is an expired token.
   [[nodiscard]] const owner* resolve(const identity& subject) const;
   /// Calls `visit` with the caller's owners, until it returns true.
   template <class Visitor>
   bool any_owner(const identities& caller, Visitor visit) const;
-  /// Calls `visit` with the caller's owners and each of their roles, until it returns true.
-  template <class Visitor>
-  bool any_role(const identities& caller, Visitor visit) const;
   [[nodiscard]] bool is_listed_admin(const identities& caller) const;
 
   access_mode mode_ = access_mode::off;
@@ -205,11 +235,12 @@ private:
   std::vector<identity> admins_;
   by_name<access_user> users_;
   by_name<access_role> roles_;
-  std::map<identity, owner> owners_;  ///< Has every identity and `token:ID` of `users_`.
+  /// Has every identity and `token:ID` of `users_`.
+  std::unordered_map<identity, owner, identity_hash> owners_;
 };
 
 /// Returns the reason that the tree gives for `no_auth`, from `access_policy::denial`. It is empty
-/// for other results, and for an ACL's refusal while the mode is `off`. A gateway passes it to the
+/// for other results, and for an ACL's refusal unless the mode is `on`. A gateway passes it to the
 /// client and to the audit log.
 std::string_view denial_of(const write_result& result) noexcept;
 std::string_view denial_of(const read_result& result) noexcept;

@@ -265,6 +265,8 @@ struct write_result {
 struct exists_op {
   std::string path;
   bool watch = false;
+  /// If false, any grant at or below `path` shows that the znode exists, with an empty Stat.
+  bool needs_read_grant = false;
 };
 struct get_data_op {
   std::string path;

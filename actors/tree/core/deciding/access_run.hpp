@@ -1,0 +1,14 @@
+/// Turns an administrator's `access_op` into changes of the policy's znodes.
+#pragma once
+
+#include <vector>
+
+#include "actors/tree/core/deciding/checks.hpp"
+
+namespace troupe::tree {
+
+/// Returns the operation's only result. A change that takes effect goes into the draft and `into`.
+[[nodiscard]] write_result draft_access(const check_context& in, const access_op& op,
+                                        bool has_older_members, std::vector<txn_change>& into);
+
+}  // namespace troupe::tree

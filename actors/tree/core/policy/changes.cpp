@@ -1,0 +1,292 @@
+#include "actors/tree/core/policy/changes.hpp"
+
+#include <algorithm>
+#include <utility>
+
+#include <troupe/base/text.hpp>
+#include <troupe/base/znode_path.hpp>
+
+#include "actors/tree/core/policy/records.hpp"
+#include "actors/tree/core/state/access.hpp"
+#include "actors/tree/core/state/distinguished_name.hpp"
+
+namespace troupe::tree {
+namespace {
+
+using planned_change = result<record_change, write_result>;
+
+write_result policy_refusal(error_code error, std::string reason) {
+  return {error, std::move(reason), {}};
+}
+
+write_result invalid_argument(std::string reason) {
+  return policy_refusal(error_code::bad_arguments, std::move(reason));
+}
+
+write_result invalid_name(const std::string& kind) {
+  return invalid_argument("the name of a " + kind + " has 1 to 64 letters, digits and characters " +
+                          "of `_.@-`, and starts with a letter or digit");
+}
+
+write_result over_limit(std::size_t limit, const std::string& things) {
+  return {error_code::limit_exceeded,
+          "the limit is " + std::to_string(limit) + ' ' + things + "; remove some first",
+          {},
+          static_cast<std::int64_t>(limit)};
+}
+
+/// Returns the identity as a gateway gives it to a connection, unless no connection can have it.
+std::optional<identity> login_identity(const identity& given) {
+  const auto& [scheme, id] = given;
+  if (given == identity{"world", "anyone"}) return given;
+  const auto is_control = [](unsigned char byte) { return byte < ' ' || byte == 0x7f; };
+  if (id.empty() || id.size() > access_limits::identity_bytes || !is_utf8(id) ||
+      std::ranges::any_of(id, is_control) || scheme == user_scheme ||
+      (scheme == "ip" && id.find('/') != std::string::npos) ||
+      !is_valid_id({true, true, true, true}, scheme, id))
+    return std::nullopt;
+  return identity{scheme, scheme == "x509" ? canonical_name(id) : id};
+}
+
+class change_planner {
+public:
+  change_planner(const access_policy& policy, const access_op& op, wall_time now)
+      : policy_(policy), op_(op), now_(now), user_name_(op.user) {}
+
+  planned_change plan_user() {
+    using enum access_op::action;
+    if (op_.what == revoke_token) {
+      user_name_ = policy_.owner_of({std::string{token_scheme}, op_.token});
+      // The text may be a token that the operator took for its id, so the reason omits it.
+      if (user_name_.empty())
+        return policy_refusal(error_code::no_node, "no token has this id; see `troupe token list`");
+    }
+    if (!is_user_name(user_name_)) return invalid_name("user");
+    if (const auto found = policy_.users().find(user_name_); found != policy_.users().end()) {
+      user_ = *found->second;
+    } else if (op_.what != add_user) {
+      return unknown_name("user", user_name_);
+    } else if (policy_.users().size() >= access_limits::users) {
+      return over_limit(access_limits::users, "users");
+    }
+    record_change change{std::string{users_path} + '/' + user_name_, {}};
+    if (op_.what == remove_user) return change;
+    const auto logins_before = logins_of(user_);
+    if (auto refusal = edit_user()) return *std::move(refusal);
+    if (logins_of(user_) > logins_before &&
+        count_logins() + logins_of(user_) - logins_before > access_limits::logins)
+      return over_limit(access_limits::logins, "identities and tokens of all users together");
+    change.data = to_record(user_);
+    return change;
+  }
+
+  planned_change plan_role() {
+    using enum access_op::action;
+    if (!is_user_name(op_.role)) return invalid_name("role");
+    if (const auto found = policy_.roles().find(op_.role); found != policy_.roles().end()) {
+      role_ = *found->second;
+    } else if (op_.what != grant) {
+      return unknown_name("role", op_.role);
+    } else if (policy_.roles().size() >= access_limits::roles) {
+      return over_limit(access_limits::roles, "roles");
+    }
+    if (auto refusal = op_.what == remove_role ? check_unused() : edit_role())
+      return *std::move(refusal);
+    record_change change{std::string{roles_path} + '/' + op_.role, {}};
+    if (op_.what != remove_role) change.data = to_record(role_);
+    return change;
+  }
+
+private:
+  using problem = std::optional<write_result>;
+
+  problem edit_user() {
+    using enum access_op::action;
+    if (op_.what == add_user) return add_identities();
+    if (op_.what == remove_identities) return drop_identities();
+    if (op_.what == assign_role) return add_role();
+    if (op_.what == create_token) return add_token();
+    if (op_.what == revoke_token) {
+      std::erase_if(user_.tokens, [&](const auto& one) { return token_id(one.hash) == op_.token; });
+      return std::nullopt;
+    }
+    if (!is_user_name(op_.role)) return invalid_name("role");
+    if (std::erase(user_.roles, op_.role) != 0) return std::nullopt;
+    return policy_refusal(error_code::no_node,
+                          "user " + user_name_ + " does not have the role " + op_.role);
+  }
+
+  problem add_identities() {
+    for (const auto& given : op_.subjects) {
+      const auto subject = login_identity(given);
+      if (!subject) {
+        return invalid_argument("an identity is x509:SUBJECT, sasl:NAME, digest:NAME:HASH, "
+                                "ip:ADDRESS or world:anyone, with at most " +
+                                std::to_string(access_limits::identity_bytes) + " bytes");
+      }
+      if (const auto owner = policy_.owner_of(*subject); !owner.empty() && owner != user_name_) {
+        return policy_refusal(error_code::node_exists,
+                              masked_text(*subject) + " belongs to user " + std::string{owner});
+      }
+      if (std::ranges::count(user_.identities, *subject) != 0) continue;
+      if (user_.identities.size() >= access_limits::identities_per_user)
+        return over_limit(access_limits::identities_per_user, "identities for one user");
+      user_.identities.push_back(*subject);
+    }
+    return std::nullopt;
+  }
+
+  /// Lists hide a digest's hash, so the text that they show is accepted too.
+  problem drop_identities() {
+    if (op_.subjects.empty()) return invalid_argument("name the identities to remove");
+    for (const auto& given : op_.subjects) {
+      const auto subject = login_identity(given);
+      const auto is_meant = [&](const identity& held) {
+        return held == subject || masked_text(held) == given.scheme + ':' + given.id;
+      };
+      if (std::erase_if(user_.identities, is_meant) != 0) continue;
+      return policy_refusal(error_code::no_node,
+                            "user " + user_name_ + " does not have " +
+                                (subject ? masked_text(*subject) : "that identity"));
+    }
+    return std::nullopt;
+  }
+
+  problem add_role() {
+    if (!policy_.roles().contains(op_.role)) return unknown_name("role", op_.role);
+    const auto place = std::ranges::lower_bound(user_.roles, op_.role);
+    if (place != user_.roles.end() && *place == op_.role) return std::nullopt;
+    if (user_.roles.size() >= access_limits::roles_per_user)
+      return over_limit(access_limits::roles_per_user, "roles for one user");
+    user_.roles.insert(place, op_.role);
+    return std::nullopt;
+  }
+
+  /// Also deletes the user's expired tokens, so that a rotation needs no clean-up.
+  problem add_token() {
+    if (!is_token_hash(op_.token))
+      return invalid_argument("a token's hash is its SHA-256 as 64 lower-case hexadecimal digits");
+    if (op_.lifetime < milliseconds{0})
+      return invalid_argument("a token's lifetime cannot be negative");
+    if (std::ranges::count(user_.tokens, op_.token, &access_token::hash) != 0) return std::nullopt;
+    if (!policy_.owner_of({std::string{token_scheme}, std::string{token_id(op_.token)}}).empty())
+      return policy_refusal(error_code::node_exists, "another token has this id; make a new token");
+    std::erase_if(user_.tokens, [&](const access_token& token) {
+      return token.expires != wall_time{} && token.expires <= now_;
+    });
+    if (user_.tokens.size() >= access_limits::tokens_per_user)
+      return over_limit(access_limits::tokens_per_user, "tokens for one user");
+    const bool expires = op_.lifetime != milliseconds{0};
+    user_.tokens.push_back({op_.token, now_, expires ? now_ + op_.lifetime : wall_time{}});
+    return std::nullopt;
+  }
+
+  problem edit_role() {
+    if (auto refusal = check_grant()) return refusal;
+    const auto held = std::ranges::find(role_.grants, op_.path, &access_grant::path);
+    const bool has_path = held != role_.grants.end();
+    if (op_.what == access_op::action::revoke) {
+      if (!has_path || (held->permissions & op_.permissions) == 0) {
+        return policy_refusal(error_code::no_node, "role " + op_.role + " has no grant of " +
+                                                       grant_permissions_text(op_.permissions) +
+                                                       " on exactly " + op_.path +
+                                                       "; see `troupe role show " + op_.role + '`');
+      }
+      held->permissions &= ~op_.permissions;
+      if (held->permissions == 0) role_.grants.erase(held);
+    } else if (has_path) {
+      held->permissions |= op_.permissions;
+    } else if (role_.grants.size() >= access_limits::grants_per_role) {
+      return over_limit(access_limits::grants_per_role, "grants for one role");
+    } else if (count_grants() >= access_limits::grants) {
+      return over_limit(access_limits::grants, "grants of all roles together");
+    } else {
+      role_.grants.push_back({op_.path, op_.permissions});
+      sort_grants(role_);
+    }
+    return std::nullopt;
+  }
+
+  [[nodiscard]] problem check_grant() const {
+    const auto& path = op_.path;
+    if (parse_grant_permissions(grant_permissions_text(op_.permissions)) != op_.permissions)
+      return invalid_argument("the permissions of a grant are read, write and admin");
+    if (path.size() > access_limits::path_bytes || !is_valid_path(path) ||
+        path.find('*') < path.size() - 1) {
+      return invalid_argument("the path of a grant is that of a znode, with at most " +
+                              std::to_string(access_limits::path_bytes) +
+                              " bytes; only its last character may be `*`");
+    }
+    if (!is_at_or_below(path, access_path)) return std::nullopt;
+    return invalid_argument("no grant opens " + std::string{access_path} +
+                            "; administrators have the grant admin on /");
+  }
+
+  [[nodiscard]] problem check_unused() const {
+    for (const auto& [name, user] : policy_.users()) {
+      if (std::ranges::count(user->roles, op_.role) == 0) continue;
+      return policy_refusal(error_code::not_empty, "user " + name + " has the role " + op_.role +
+                                                       "; revoke it from all users first");
+    }
+    return std::nullopt;
+  }
+
+  static std::size_t logins_of(const access_user& user) {
+    return user.identities.size() + user.tokens.size();
+  }
+  [[nodiscard]] std::size_t count_logins() const {
+    std::size_t count = 0;
+    for (const auto& [name, user] : policy_.users())
+      count += logins_of(*user);
+    return count;
+  }
+  [[nodiscard]] std::size_t count_grants() const {
+    std::size_t count = 0;
+    for (const auto& [name, role] : policy_.roles())
+      count += role->grants.size();
+    return count;
+  }
+
+  const access_policy& policy_;
+  const access_op& op_;
+  const wall_time now_;
+  std::string user_name_;
+  access_user user_;  ///< The record that `plan_user` edits.
+  access_role role_;  ///< The record that `plan_role` edits.
+};
+
+}  // namespace
+
+result<record_change, write_result> plan_change(const access_policy& policy, const access_op& op,
+                                                const identities& caller, wall_time now) {
+  using enum access_op::action;
+  if (op.what == grant || op.what == revoke || op.what == remove_role)
+    return change_planner{policy, op, now}.plan_role();
+  if (op.what != set_mode) return change_planner{policy, op, now}.plan_user();
+  if (op.mode == access_mode::on && !policy.is_admin(caller)) {
+    return invalid_argument("access control would lock out " + policy.describe(caller) +
+                            "; log in as a user with the grant admin on /, or with an identity "
+                            "from the option admins of gateway.http");
+  }
+  return record_change{std::string{access_path}, to_record(op.mode)};
+}
+
+bool is_withdrawal(const access_op& op) noexcept {
+  using enum access_op::action;
+  if (op.what == set_mode) return op.mode == access_mode::off;
+  return op.what != add_user && op.what != assign_role && op.what != create_token &&
+         op.what != grant;
+}
+
+write_result unknown_name(std::string_view kind, const std::string& name) {
+  const std::string noun{kind};
+  if (!is_user_name(name)) return invalid_name(noun);
+  return policy_refusal(error_code::no_node,
+                        "there is no " + noun + ' ' + name + "; see `troupe " + noun + " list`");
+}
+
+std::string masked_text(const identity& subject) {
+  return subject.scheme + ':' + masked({{0, subject}}).front().who.id;
+}
+
+}  // namespace troupe::tree

@@ -1,0 +1,43 @@
+/// Validates the administrators' changes of the access policy.
+#pragma once
+
+#include <cstddef>
+#include <optional>
+#include <string>
+
+#include <troupe/base/access_policy.hpp>
+#include <troupe/base/result.hpp>
+
+namespace troupe::tree {
+
+/// docs/limits.md lists these. They bound the copy of the policy that each change makes, and keep
+/// the answer to a query at about 10 MB.
+namespace access_limits {
+inline constexpr std::size_t users = 5'000, roles = 5'000;
+inline constexpr std::size_t grants = 20'000, grants_per_role = 1'000;
+inline constexpr std::size_t logins = 20'000;  ///< Identities and tokens of all users together.
+inline constexpr std::size_t identities_per_user = 32, tokens_per_user = 32, roles_per_user = 32;
+inline constexpr std::size_t path_bytes = 512, identity_bytes = 512;
+}  // namespace access_limits
+
+/// The new data of one znode of the policy; nothing deletes the znode.
+struct record_change {
+  std::string path;
+  std::optional<std::string> data;
+};
+
+/// Returns the change that `op`, which is no query, makes, or the refusal. Every operation changes
+/// one record, whose new data may equal the old.
+result<record_change, write_result> plan_change(const access_policy& policy, const access_op& op,
+                                                const identities& caller, wall_time now);
+
+/// Whether the operation only takes access away, or ends access control.
+bool is_withdrawal(const access_op& op) noexcept;
+
+/// The refusal for a user or role that does not exist. `kind` is "user" or "role".
+write_result unknown_name(std::string_view kind, const std::string& name);
+
+/// Returns `SCHEME:ID`, with `x` in place of a digest's hash.
+std::string masked_text(const identity& subject);
+
+}  // namespace troupe::tree

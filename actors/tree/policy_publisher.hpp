@@ -1,0 +1,55 @@
+/// Tells the gateways and the log about the access policy.
+#pragma once
+
+#include <chrono>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <utility>
+
+#include <troupe/sdk/log_budget.hpp>
+#include <troupe/sdk/ports.hpp>
+
+#include "actors/tree/core/policy/authorizer.hpp"
+
+namespace troupe::tree {
+
+/// Each server lets tokens expire by its own clock, so an expiry needs neither a leader nor a
+/// transaction, and reaches the gateways as any other change of the policy does.
+class policy_publisher {
+public:
+  /// `wake` must lead to a call of `expire_tokens`, and then of `take_change`.
+  policy_publisher(authorizer& access, sdk::ports& ports, std::function<void()> wake)
+      : access_(access), clock_(ports.clock), timers_(ports.timers), wake_(std::move(wake)) {}
+
+  /// Returns the policy if it has changed since the last call, and otherwise null.
+  [[nodiscard]] std::shared_ptr<const access_policy> take_change() {
+    return &access_.policy() == published_.get() ? nullptr : publish();
+  }
+  /// The last result of `take_change` that was not null.
+  [[nodiscard]] const std::shared_ptr<const access_policy>& published() const noexcept {
+    return published_;
+  }
+  void expire_tokens();
+  /// Logs the requests that the mode `audit_only` has let pass.
+  void log_missing_grants() {
+    if (access_.mode() == access_mode::audit_only) log_findings();
+  }
+  void stop() { timer_.reset(); }
+
+private:
+  [[nodiscard]] std::shared_ptr<const access_policy> publish();
+  void schedule_expiry();
+  void log_findings();
+
+  authorizer& access_;
+  sdk::clock& clock_;
+  sdk::timers& timers_;
+  const std::function<void()> wake_;
+  std::shared_ptr<const access_policy> published_;
+  std::optional<wall_time> next_expiry_;  ///< That of `published_`.
+  sdk::timer timer_;
+  sdk::log_budget findings_budget_{200, std::chrono::milliseconds{50}};
+};
+
+}  // namespace troupe::tree
