@@ -36,15 +36,6 @@ inline embed::settings with_test_plugins() {
   return settings;
 }
 
-/// Returns one fact of a component's status, or an empty string.
-inline std::string fact_of(const embed::deployment& deployment, const std::string& component,
-                           const std::string& fact) {
-  for (const auto& status : deployment.status().get())
-    for (const auto& [name, value] : status.facts)
-      if (status.name == component && name == fact) return value;
-  return {};
-}
-
 /// Returns false if `condition` does not become true.
 template <class Condition>
 bool eventually(Condition condition) {

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include <troupe/client/blocking_session.hpp>
+#include <troupe/client/token.hpp>
 
 namespace client = troupe::client;
 
@@ -88,6 +89,8 @@ std::string run(client::blocking_session& session, const std::string& line) {
     return got.ok() ? told(got) + " " + std::to_string(got.writes.front().number) : told(got);
   }
   if (verb == "session") return "ok " + troupe::to_string(session.id());
+  if (verb == "rejected")
+    return session.call([](client::session& inner) { return inner.is_rejected(); }) ? "yes" : "no";
   if (verb == "close") {
     session.close();
     return "ok";
@@ -106,7 +109,7 @@ int main(int count, char** arguments) {
   told_events.on_event = [](const client::event& one) {
     std::cerr << "event " << static_cast<int>(one.kind) << " " << one.path << std::endl;
   };
-  client::blocking_session session{how, told_events};
+  client::blocking_session session{client::with_token_from_environment(how), told_events};
   std::string why;
   if (!session.wait_until_connected(std::chrono::seconds{30}, &why)) {
     std::cout << "error not-connected " << why << std::endl;

@@ -109,4 +109,17 @@ TEST_CASE("singleton: a path outside the mount is the supervisor's exit reason",
   CHECK(to_call_error(exit_reason_of(supervisor)).is(locks::refusal_kind::bad_path));
 }
 
+TEST_CASE("singleton: a rejected token is the supervisor's exit reason", "[embed][token]") {
+  application app;
+  const scratch directory;
+  embed::deployment deployment{
+      app.system, server(directory.path, "  host: { type: gateway.rpc, listen: '127.0.0.1:0' }\n")};
+  REQUIRE_FALSE(deployment.wait_ready());
+  const client::settings remote{.servers = {"127.0.0.1:" + fact_of(deployment, "host", "port")},
+                                .credentials = {{"token", "unknown"}}};
+  const auto supervisor = locks::spawn_singleton(app.system, remote, {.path = election},
+                                                 [](const locks::term&) { return caf::actor{}; });
+  CHECK(to_call_error(exit_reason_of(supervisor)).is(client::fault::auth_failed));
+}
+
 }  // namespace troupe::test

@@ -60,6 +60,15 @@ inline embed::yaml server(const std::string& directory, const std::string& more 
       "test.yaml");
 }
 
+/// Returns one fact of a component's status, or an empty string.
+inline std::string fact_of(const embed::deployment& deployment, const std::string& component,
+                           const std::string& fact) {
+  for (const auto& status : deployment.status().get())
+    for (const auto& [name, value] : status.facts)
+      if (status.name == component && name == fact) return value;
+  return {};
+}
+
 /// Something that one thread waits for and another does.
 class signal {
 public:
