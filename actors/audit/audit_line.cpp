@@ -8,6 +8,7 @@
 
 #include <nlohmann/json.hpp>
 
+#include <troupe/base/access_policy.hpp>
 #include <troupe/base/identity_set.hpp>
 
 namespace troupe::audit {
@@ -55,7 +56,8 @@ std::string digest_user(const std::string& id) {
 std::string identity_text(const identity& subject) {
   const auto& scheme = subject.scheme;
   if (scheme == "digest") return "digest:" + digest_user(subject.id);
-  if (scheme == "world" || scheme == "ip" || scheme == "sasl" || scheme == "x509")
+  if (scheme == "world" || scheme == "ip" || scheme == "sasl" || scheme == "x509" ||
+      scheme == user_scheme)
     return scheme + ":" + subject.id;
   return scheme == "auth" || scheme == "super" ? scheme + ":" : "unknown:";
 }
@@ -72,6 +74,8 @@ void add_caller(const std::vector<identity>& caller, document& line) {
   for (const auto& subject : caller) {
     if (subject.scheme == "ip")
       line["address"] = subject.id;
+    else if (subject.scheme == token_scheme)  // In an ACL, this id could be a pasted token.
+      names.push_back("token:" + subject.id);
     else
       names.push_back(identity_text(subject));
   }
@@ -96,6 +100,7 @@ std::string audit_line(const audit_record& record) {
   if (record.session) line["session"] = to_string(record.session);
   line["operation"] = record.operation;
   if (!record.path.empty()) line["path"] = record.path;
+  if (!record.reason.empty()) line["reason"] = record.reason;
   for (const auto& entry : record.new_acl)
     line["acl"].push_back(acl_entry_text(entry));
   if (record.zxid != zxid{}) line["zxid"] = to_string(record.zxid);
@@ -104,6 +109,12 @@ std::string audit_line(const audit_record& record) {
 
 std::string lost_lines_line(wall_time time, std::uint64_t count) {
   return serialize({{"time", timestamp(time)}, {"event", "lines_lost"}, {"count", count}});
+}
+
+std::string omitted_denials_line(wall_time time, const std::string& address, std::uint64_t count) {
+  document line{{"time", timestamp(time)}, {"event", "denials_omitted"}, {"count", count}};
+  if (!address.empty()) line["address"] = address;
+  return serialize(line);
 }
 
 }  // namespace troupe::audit

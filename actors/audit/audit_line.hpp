@@ -8,8 +8,9 @@
 
 namespace troupe::audit {
 
-/// Both return one JSON object in ASCII, with a final newline.
+/// All return one JSON object in ASCII, with a final newline.
 std::string audit_line(const audit_record& record);
 std::string lost_lines_line(wall_time time, std::uint64_t count);
+std::string omitted_denials_line(wall_time time, const std::string& address, std::uint64_t count);
 
 }  // namespace troupe::audit

@@ -18,7 +18,7 @@ std::size_t queued_size(const audit_record& record) {
   const auto size_of = [](const identity& subject) {
     return sizeof subject + subject.scheme.size() + subject.id.size();
   };
-  auto bytes = sizeof record + record.operation.size() + record.path.size();
+  auto bytes = sizeof record + record.operation.size() + record.path.size() + record.reason.size();
   for (const auto& entry : record.new_acl)
     bytes += size_of(entry.who);
   if (record.caller) {
@@ -26,6 +26,12 @@ std::size_t queued_size(const audit_record& record) {
       bytes += size_of(subject);
   }
   return bytes;
+}
+
+std::string address_of(const audit_record& record) {
+  const bool has_address =
+      record.caller && !record.caller->empty() && record.caller->front().scheme == "ip";
+  return has_address ? record.caller->front().id : std::string{};
 }
 
 }  // namespace
@@ -70,6 +76,7 @@ void file_actor::enqueue_record(audit_record&& record) {
   const bool is_optional =
       record.event == audit_event::write || record.event == audit_event::recipe_call;
   if (is_optional && !records_writes_ && !is_denial(record.error)) return;
+  if (is_denial(record.error) && !denials_.admit(address_of(record), ports_.clock.now())) return;
   const auto bytes = queued_size(record);
   if (queued_bytes_ + bytes > max_queued_bytes_)
     return count_lost(1, "the queue has reached max_queued_bytes");
@@ -78,7 +85,8 @@ void file_actor::enqueue_record(audit_record&& record) {
 }
 
 void file_actor::schedule_job() {
-  if (!opened_ || job_running_ || (queue_.empty() && gap_ == 0 && unlogged_ == 0)) return;
+  const bool has_work = !queue_.empty() || gap_ != 0 || unlogged_ != 0 || denials_.has_omitted();
+  if (!opened_ || job_running_ || !has_work) return;
   if (queued_bytes_ > max_queued_bytes_ / 2) return start_job();
   if (!timer_) timer_ = ports_.timers.after(job_interval, [this] { start_job(); });
 }
@@ -91,12 +99,15 @@ void file_actor::start_job() {
   const auto job = std::make_shared<write_job>();
   job->records = std::exchange(queue_, {});
   job->gap = std::exchange(gap_, 0);
+  job->omitted = denials_.take_omitted();
   ports_.workers.run(
       lane_,
       [job, file = file_, now = ports_.clock.wall()] {
         std::string lines;
         for (const auto& record : job->records)
           lines += audit_line(record);
+        for (const auto& [address, count] : job->omitted)
+          lines += omitted_denials_line(now, address, count);
         if (job->gap != 0) lines += lost_lines_line(now, job->gap);
         job->error = file.append(lines);
       },
@@ -121,7 +132,7 @@ void file_actor::on(const write_job& job) {
   }
   if (unlogged_ != 0 && loss_budget_.take(ports_.clock.now())) log_lost_lines();
   if (!stopping_) return schedule_job();
-  if (!queue_.empty() || (gap_ != 0 && !job.error)) return start_job();
+  if (!queue_.empty() || denials_.has_omitted() || (gap_ != 0 && !job.error)) return start_job();
   if (unlogged_ != 0) log_lost_lines();
   finish();
 }

@@ -12,6 +12,7 @@
 #include <troupe/sdk/component_context.hpp>
 #include <troupe/sdk/log_budget.hpp>
 
+#include "actors/audit/denial_limit.hpp"
 #include "actors/audit/rotating_file.hpp"
 
 namespace troupe::audit {
@@ -20,6 +21,7 @@ namespace troupe::audit {
 struct write_job {
   std::vector<audit_record> records;
   std::uint64_t gap = 0;  ///< The number of lost lines that the job reports in the file.
+  denial_limit::counts omitted;
   sdk::io_status error;
 };
 /// The actor sends this to itself when a job has finished.
@@ -54,6 +56,7 @@ private:
   const sdk::counter lines_lost_;
   std::uint32_t lane_ = 0;
 
+  denial_limit denials_;
   std::vector<audit_record> queue_;
   std::size_t queued_bytes_ = 0;  ///< The size of `queue_`; never above `max_queued_bytes_`.
   bool job_running_ = false;

@@ -24,7 +24,7 @@ void session_actor::resume(const role::session::resume& message) {
   // may be on its way here: then only the leader knows whether there is one.
   const bool may_be_right =
       imported_.contains(message.session)
-          ? message.password == zookeeper_password(message.session)
+          ? !message.refuse_imported && message.password == zookeeper_password(message.session)
           : secret_.empty() || is_session_password(secret_, message.session, message.password);
   if (!may_be_right) return refuse(message);
   if (message.verify_only) return verify(message);

@@ -6,6 +6,8 @@
 
 #include <arpa/inet.h>
 
+#include <troupe/base/access_policy.hpp>
+
 namespace troupe {
 namespace {
 
@@ -49,7 +51,8 @@ void login_policy::grant_super(identity_set& caller) const {
 bool login_policy::admits(const identity_set& caller) const {
   return !require_authentication ||
          std::ranges::any_of(*caller.current(), [](const identity& held) {
-           return held.scheme == "sasl" || held.scheme == "x509" || held.scheme == "super";
+           return held.scheme == "sasl" || held.scheme == "x509" || held.scheme == "super" ||
+                  held.scheme == user_scheme;
          });
 }
 

@@ -15,6 +15,8 @@ std::int64_t whole_second(monotonic_time time) {
 
 std::string shown_user(const std::vector<identity>& caller) {
   constexpr std::size_t max_bytes = 100;
+  if (const auto user = std::ranges::find(caller, "user", &identity::scheme); user != caller.end())
+    return "user:" + user->id;
   for (const auto& [scheme, id] : caller) {
     if (scheme == "ip" || scheme == "super") continue;
     return scheme + ":" +

@@ -11,6 +11,8 @@
 #include <troupe/sdk/reconfigure.hpp>
 #include <troupe/sdk/sockets.hpp>
 
+#include "actors/gateway/sessions/access_change.hpp"
+
 namespace troupe::http {
 
 using namespace std::chrono_literals;
@@ -19,6 +21,8 @@ namespace {
 
 /// How long a stop waits for answers that are being sent.
 constexpr auto drain_time = 1s;
+/// How long a request with an unknown token waits for the leader's policy.
+constexpr auto sync_timeout = 3 * kj::SECONDS;
 /// This many connections may use the descriptors that the process reserves, so that monitoring
 /// still works when clients have taken all others.
 constexpr std::size_t privileged_connections = 64;
@@ -80,7 +84,12 @@ http_actor::http_actor(caf::actor_config& config, sdk::reactor_unit& home,
 caf::behavior http_actor::make_behavior() {
   return handlers<role::component::actor, role::broadcast::listener, role::overview::asker,
                   role::admin::asker, role::recipe::caller, role::api::client,
-                  role::broadcast::asker>(
+                  role::broadcast::asker, role::access::follower>(
+      [this](role::access::changed& m) { take_policy(m); },
+      [this](const role::access::synced& m) {
+        if (const auto found = syncs_.find(m.number); found != syncs_.end())
+          found->second->fulfill(bool{m.succeeded});
+      },
       [this](role::api::reply& m) { api_->host.on(m); },
       [this](role::api::changes& m) { api_->host.on(m); },
       [this](role::backup::reply& m) {
@@ -119,6 +128,7 @@ void http_actor::on_exit() {
   server_ = nullptr;
   questions_.clear();
   awaited_.clear();
+  policy_source_.reset();
 }
 
 // ---------------------------------------------------------------- life
@@ -163,7 +173,34 @@ void http_actor::start() {
   if (broadcast_) {
     broadcast_.send(role::broadcast::attach{self<role::broadcast::listener>()});
   }
-  listen();
+  policy_source_ = role::access::source_of(recipes_ ? recipes_.pointer() : admin_.pointer());
+  if (!policy_source_) return listen();
+  awaits_policy_ = true;
+  policy_source_.send(role::access::follow{number_, self<role::access::follower>()});
+}
+
+/// The native gateway ends watches and waiting calls. Only a backup passes it by.
+void http_actor::take_policy(role::access::changed& message) {
+  const gateways::access_change change{access_.state().policy, message.policy};
+  access_.use(std::move(message));
+  if (api_) api_->bearer_challenge = access_.bearer_challenge();
+  if (std::exchange(awaits_policy_, false) && !stopping_) listen();
+  if (!change.is_restrictive()) return;
+  for (const auto& [number, client] : clients_) {
+    const auto caller = client->backup_caller();
+    if (caller && change.loss_of(caller) != gateways::access_loss::none)
+      self<handle<client_gone>>().send(client_gone{number});
+  }
+}
+
+kj::Promise<bool> http_actor::sync_policy() {
+  if (!policy_source_) return true;
+  const auto number = next_number_++;
+  auto pair = kj::newPromiseAndFulfiller<bool>();
+  syncs_.emplace(number, kj::mv(pair.fulfiller));
+  policy_source_.send(role::access::sync{self<role::access::follower>(), number});
+  return pair.promise.exclusiveJoin(timer().afterDelay(sync_timeout).then([] { return false; }))
+      .attach(kj::defer([this, number] { syncs_.erase(number); }));
 }
 
 void http_actor::take_options(const sdk::option_values& options) {
@@ -172,6 +209,7 @@ void http_actor::take_options(const sdk::option_values& options) {
     role::api::host{recipes_.pointer()}.send(role::api::set_admins{changed.admins()});
   // The file was valid a moment ago. Keeping the old tokens could keep a revoked one.
   if (auto error = changed.load_tokens(ports_.disk)) return fail(std::move(error->message));
+  changed.use(access_.state());
   access_ = std::move(changed);
   most_clients_ = static_cast<std::size_t>(options.integer("max_connections"));
   most_entries_ = static_cast<std::size_t>(options.integer("max_list_entries"));

@@ -67,6 +67,8 @@ private:
   void start();
   void stop();
   void take_options(const sdk::option_values& options);
+  void take_policy(role::access::changed& message);
+  kj::Promise<bool> sync_policy() override;
   void finish_if_silent();
   void listen();
   void log_console_address() const;
@@ -106,6 +108,11 @@ private:
   const role::admin::actor admin_;
   const role::recipe::host recipes_;
   const role::overview::actor overview_;
+  /// The native gateway, or else the ZooKeeper gateway; empty if the deployment has neither.
+  role::access::source policy_source_;
+  bool awaits_policy_ = false;  ///< The port opens when the first policy has arrived.
+  /// The callers of `sync_policy`, by the number of their request.
+  std::map<std::uint64_t, kj::Own<kj::PromiseFulfiller<bool>>> syncs_;
   sdk::ports& ports_;
   const std::string component_;
   const sdk::address address_;

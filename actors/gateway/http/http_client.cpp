@@ -36,6 +36,16 @@ bool has_version_1_0(kj::StringPtr url) {
   return strncasecmp(version, "HTTP/1.0", 8) == 0;
 }
 
+/// Reads only the header Authorization, in any form that a route accepts.
+api_headers authorization_of(const kj::HttpHeaders& headers) {
+  api_headers values;
+  headers.forEach([&](kj::StringPtr name, kj::StringPtr value) {
+    if (strcasecmp(name.cStr(), "Authorization") == 0) values.authorization = value.cStr();
+  });
+  translate_digest_authorization(values);
+  return values;
+}
+
 /// How long an answer may take to be made. Longer than the overview waits for a component that does
 /// not answer.
 constexpr auto answer_timeout = 4 * kj::SECONDS;
@@ -81,18 +91,31 @@ kj::Promise<void> http_client::request(kj::HttpMethod method, kj::StringPtr url,
   caller_.reset();
   status_ = 0;
   response_ = &response;
-  auto* const api = owner_.api();
-  auto requested = api ? parse_target({url.cStr(), url.size()}) : std::nullopt;
-  const bool for_api = requested && is_api_path(requested->path);
-  receiving_ = for_api;
-  auto answer = for_api ? serve_api(*api, *this, method, *std::move(requested), headers, body)
-                        : serve_page(method, url, headers);
+  receiving_ = identity_.is_unconfirmed = false;
+  const auto after_sync = [this, method, url, &headers, &body](bool succeeded) {
+    identity_.is_unconfirmed = !succeeded;
+    return route(method, url, headers, body);
+  };
+  auto answer = owner_.access().needs_sync(url.cStr(), authorization_of(headers))
+                    ? owner_.sync_policy().then(after_sync)
+                    : route(method, url, headers, body);
   return answer.attach(kj::defer([this] {
+    sends_backup_ = false;
     in_request_ = false;
     if (request_unreported_) report_traffic(0, 0);
     silent_since_ = owner_.now();
     owner_.answered(*this, status_);
   }));
+}
+
+kj::Promise<void> http_client::route(kj::HttpMethod method, kj::StringPtr url,
+                                     const kj::HttpHeaders& headers, kj::AsyncInputStream& body) {
+  auto* const api = owner_.api();
+  auto requested = api ? parse_target({url.cStr(), url.size()}) : std::nullopt;
+  const bool for_api = requested && is_api_path(requested->path);
+  receiving_ = for_api;
+  return for_api ? serve_api(*api, *this, method, *std::move(requested), headers, body)
+                 : serve_page(method, url, headers);
 }
 
 kj::Promise<void> http_client::serve_page(kj::HttpMethod method, kj::StringPtr url,
@@ -120,6 +143,7 @@ kj::Promise<void> http_client::serve_page(kj::HttpMethod method, kj::StringPtr u
       } catch (const api_error& error) {
         return send_error(error_page(error.status, error.detail));
       }
+      sends_backup_ = true;
       return owner_.snapshots().serve(*this, request, send_error);
     }
   }

@@ -28,6 +28,8 @@ public:
   /// The page for a request. Fails only if the gateway ends.
   virtual kj::Promise<page> ask(kj::HttpMethod method, kj::StringPtr url) = 0;
   virtual kj::Promise<zookeeper_clients> ask_zookeeper_clients(bool privileged) = 0;
+  /// Resolves to whether `access` now has the leader's policy.
+  virtual kj::Promise<bool> sync_policy() = 0;
   /// An answer has left, or its client has.
   virtual void answered(http_client& by, unsigned status) = 0;
   virtual traffic_meter& traffic() = 0;
@@ -64,10 +66,14 @@ public:
   /// Whether an answer is being made or sent.
   [[nodiscard]] bool busy() const noexcept { return in_request_ && !receiving_; }
   [[nodiscard]] monotonic_time silent_since() const noexcept { return silent_since_; }
+  /// The caller of the backup that is being sent, or null.
+  [[nodiscard]] identities backup_caller() const { return sends_backup_ ? caller_ : nullptr; }
   /// What reads and answers requests; dropping it closes the connection.
   void serve(kj::Promise<void> serving) { serving_ = kj::mv(serving); }
 
 private:
+  kj::Promise<void> route(kj::HttpMethod method, kj::StringPtr url, const kj::HttpHeaders& headers,
+                          kj::AsyncInputStream& body);
   kj::Promise<void> serve_page(kj::HttpMethod method, kj::StringPtr url,
                                const kj::HttpHeaders& headers);
   kj::Promise<void> send(page what, bool head, Response& response);
@@ -97,6 +103,7 @@ private:
   Response* response_ = nullptr;     ///< Valid while `in_request_` is set.
   bool in_request_ = false;
   bool receiving_ = false;  ///< The body of the current request has not arrived yet.
+  bool sends_backup_ = false;
   bool is_http_1_0_ = false;
   bool asked_for_end_ = false;
   unsigned status_ = 0;

@@ -11,6 +11,7 @@
 #include <troupe/base/identity_set.hpp>
 
 #include "actors/gateway/rpc/recipe_audit.hpp"
+#include "actors/gateway/sessions/logins.hpp"
 
 namespace troupe::rpc {
 namespace {
@@ -90,6 +91,21 @@ bool may_change_state(const role::api::action& action) {
            manage->what == role::api::manage_sessions::kind::resume_recipe;
   return std::holds_alternative<role::api::write>(action) ||
          std::holds_alternative<role::api::call>(action);
+}
+
+/// Returns the error that ends a watch or a call after `loss`, or nothing if it may go on.
+std::optional<reply> error_after(gateways::access_loss loss, const role::api::action& action,
+                                 const identities& caller, const access_policy& policy) {
+  if (loss == gateways::access_loss::login)
+    return error_reply(error_code::auth_failed, gateways::invalid_token);
+  if (const auto* watch = std::get_if<role::api::watch>(&action)) {
+    if (policy.grants(caller, permission_read, watch->path)) return std::nullopt;
+    return error_reply(error_code::no_auth, policy.denial(caller, permission_read, watch->path));
+  }
+  // Only the recipe knows which path a call needs, so the client must ask it again.
+  return error_reply(error_code::operation_timeout,
+                     "the permissions of " + policy.describe(caller) +
+                         " have changed during the call; retry with the same Idempotency-Key");
 }
 
 class ignored_batch final : public pending_batch {
@@ -183,14 +199,12 @@ void api_host::on(role::api::request& message) {
                               "the requests in progress hold half of max_held_bytes",
                               {{}, limits_.held_bytes / 2, bytes_ + message.bytes}));
   }
-  identity_set caller{message.address};
-  for (const auto& subject : message.verified)
-    caller.add(subject);
-  if (message.digest && caller.authenticate("digest", message.digest, limits_.super_digest) !=
-                            identity_set::outcome::accepted) {
-    return refuse(error_reply(error_code::auth_failed, "the user name is too long"));
-  }
-  limits_.logins.grant_super(caller);
+  const auto known = gateways::http_caller(message.address, message.verified, message.digest,
+                                           desk_.access(), limits_.logins, limits_.super_digest);
+  if (!known) return refuse(error_reply(error_code::auth_failed, "the user name is too long"));
+  const auto& caller = *known;
+  if (desk_.access().is_revoked(caller.current()))
+    return refuse(error_reply(error_code::auth_failed, gateways::invalid_token));
   // The HTTP gateway lists the mounts for itself. The native port shows them to any client too.
   if (!limits_.logins.admits(caller) &&
       !std::holds_alternative<role::api::list_mounts>(message.action)) {
@@ -375,6 +389,20 @@ void api_host::tick(monotonic_time now) {
   } else if (now - *unavailable_since_ >= max_unavailable) {
     abort_all("this member has no leader");
   }
+}
+
+void api_host::end_after(const gateways::access_change& change) {
+  std::vector<std::pair<request_key, reply>> ended;
+  for (const auto& [key, request] : requests_) {
+    const auto& action = request.request.action;
+    if (request.call == 0 && !std::holds_alternative<role::api::watch>(action)) continue;
+    const auto loss = change.loss_of(request.caller);
+    if (loss == gateways::access_loss::none) continue;
+    if (auto error = error_after(loss, action, request.caller, desk_.access()))
+      ended.emplace_back(key, *std::move(error));
+  }
+  for (auto& [key, error] : ended)
+    finish(key, std::move(error));
 }
 
 void api_host::abort_all(const char* reason) {

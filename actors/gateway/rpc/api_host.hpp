@@ -36,6 +36,8 @@ public:
   void on(const role::tree::output& message);
   /// Must be called regularly unless the host is idle.
   void tick(monotonic_time now);
+  /// Ends the watches and recipe calls of the callers from which `change` takes something away.
+  void end_after(const gateways::access_change& change);
   /// Ends every request with an error.
   void abort_all(const char* reason);
 

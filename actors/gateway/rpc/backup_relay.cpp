@@ -8,6 +8,7 @@
 #include <troupe/base/identity_set.hpp>
 
 #include "actors/gateway/rpc/api_host.hpp"
+#include "actors/gateway/sessions/logins.hpp"
 
 namespace troupe::rpc {
 namespace {
@@ -61,11 +62,9 @@ void backup_relay::open(identities caller, session_id session,
 }
 
 void backup_relay::on(role::backup::request& message) {
-  identity_set caller{message.address};
-  for (const auto& subject : message.verified)
-    caller.add(subject);
-  if (message.digest) caller.authenticate("digest", message.digest, limits_.super_digest);
-  limits_.logins.grant_super(caller);
+  const auto caller = gateways::http_caller(message.address, message.verified, message.digest,
+                                            desk_.access(), limits_.logins, limits_.super_digest)
+                          .value_or(identity_set{message.address});
   auto done = audited(audit_protocol::http, "backup", caller.current(), {},
                       [from = message.from, token = message.token](role::backup::reply&& reply) {
                         reply.token = token;
@@ -81,10 +80,8 @@ void backup_relay::admit(identities caller, bool trusts_loopback,
   using gateways::admin_access;
   const auto access =
       desk_.policy().decide(gateways::admin_action::backup, caller, trusts_loopback);
-  if (access == admin_access::denied) {
-    return done({0, error_code::no_auth,
-                 "a backup needs an identity from the option admins of gateway.http"});
-  }
+  if (access == admin_access::denied)
+    return done({0, error_code::no_auth, desk_.policy().denial("a backup", caller)});
   const auto required = gateways::requirement_of(access);
   if (!desk_.serving()) return done({0, error_code::not_leader, backup_needs_leader});
   if (!tree_) return done({0, error_code::unimplemented, "this server's tree makes no backups"});

@@ -122,11 +122,9 @@ void desk::start(member& from, slot&& expected, operation& op) {
   }
   if (const auto* const listing = std::get_if<read_op>(&op.what);
       listing && std::holds_alternative<list_sessions_op>(*listing) && !may_list_sessions(from)) {
-    return settle(
-        from, expected,
-        {told(),
-         problem{problem::kind::of_tree, error_code::no_auth, 0, 0,
-                 "listing sessions needs an identity from the option admins of gateway.http"}});
+    return settle(from, expected,
+                  {told(), problem{problem::kind::of_tree, error_code::no_auth, 0, 0,
+                                   policy_.denial("listing sessions", from.who)}});
   }
   expected.barrier = barrier_for(op.how_new);
   if (op.how_new.what == freshness::kind::at_least) expected.wanted = op.how_new.wanted;

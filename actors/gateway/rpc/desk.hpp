@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <deque>
 #include <functional>
+#include <map>
 #include <memory>
 #include <optional>
 #include <span>
@@ -102,7 +103,18 @@ public:
   void close_stream(std::uint64_t stream);
   /// Resumes the streams after `streams::paused`.
   void begin_stream_slice();
-  void set_policy(gateways::admin_policy replacement) { policy_ = std::move(replacement); }
+  void set_admins(std::vector<identity> admins) {
+    policy_ = gateways::admin_policy{std::move(admins), core_.access()};
+  }
+  [[nodiscard]] const access_policy& access() const noexcept { return *core_.access(); }
+  /// Call it before `on` with the same output of the tree.
+  [[nodiscard]] gateways::access_change use_policy(const std::shared_ptr<const access_policy>& next);
+  /// Returns the connections with a session from which `change` takes something away.
+  [[nodiscard]] std::map<std::uint64_t, gateways::access_loss>
+  losses(const gateways::access_change& change) const;
+  /// See `session_core::sync`.
+  void sync(std::function<void(bool)> done) { core_.sync(std::move(done)); }
+  void abort_syncs() { core_.abort_syncs(); }
   /// Governs all administrative requests that reach this gateway.
   [[nodiscard]] const gateways::admin_policy& policy() const noexcept { return policy_; }
   /// `observer` is called for every session that ends, on any member.

@@ -167,6 +167,21 @@ void desk::on(const role::broadcast::serving_changed& message) {
   if (message.replaced) expire_listings(true);  // their watches are gone
 }
 
+gateways::access_change desk::use_policy(const std::shared_ptr<const access_policy>& next) {
+  policy_ = gateways::admin_policy{policy_.admins(), next};
+  return core_.use_policy(next);
+}
+
+std::map<std::uint64_t, gateways::access_loss>
+desk::losses(const gateways::access_change& change) const {
+  std::map<std::uint64_t, gateways::access_loss> by_link;
+  for (const auto& [number, client] : members_) {
+    if (const auto loss = change.loss_of(client->who); loss != gateways::access_loss::none)
+      by_link.emplace(client->link, loss);
+  }
+  return by_link;
+}
+
 void desk::deliver(role::tree::session_ended& item) {
   if (end_observer_) end_observer_(item);
   core_.on(item);

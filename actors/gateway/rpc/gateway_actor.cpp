@@ -90,13 +90,10 @@ caf::behavior gateway_actor::make_behavior() {
                   role::broadcast::listener, role::recipe::host, role::recipe::caller,
                   role::recipe::local_host, handle<role::tree::changes>, role::broadcast::asker,
                   role::peer::client, role::api::host, role::failures::listener,
-                  role::members::asker, role::usage::asker>(
-      [this](role::tree::output& m) {
-        if (audit_) audit_->on(m);
-        api_.on(m);
-        take(m);
-        recipes_->applied_is(desk_.applied());
-      },
+                  role::members::asker, role::usage::asker, role::access::source>(
+      [this](role::tree::output& m) { m.policy ? take_policy(m) : take_output(m); },
+      [this](const role::access::follow& m) { followers_.add(m); },
+      [this](const role::access::sync& m) { desk_.sync(gateways::policy_followers::answer_to(m)); },
       [this](const turn_due&) { take_turn(); },
       [this](const role::session::resumed& m) { take(m); },
       [this](const role::session::moved& m) { take(m); },
@@ -124,7 +121,7 @@ caf::behavior gateway_actor::make_behavior() {
       },
       [this](role::api::set_admins& m) {
         tree_.send(role::tree::set_admins{m.admins});
-        desk_.set_policy(gateways::admin_policy{std::move(m.admins)});
+        desk_.set_admins(std::move(m.admins));
       },
       [this](role::backup::request& m) {
         desk_.at(ports_.clock.now());
@@ -154,6 +151,8 @@ void gateway_actor::on_exit() {
   sender_.stop();
   listener_.stop();
   links_.clear();
+  followers_.clear();
+  desk_.abort_syncs();
   api_.abort_all("the gateway has stopped");
   backups_.stop();
   session_admin_.stop();
@@ -167,6 +166,7 @@ void gateway_actor::on_exit() {
 // ---------------------------------------------------------------------- life
 
 void gateway_actor::start() {
+  followers_.publish(limits_.logins, limits_.super_digest);
   tree_.send(role::tree::attach_lane{number_, self<role::tree::lane>()});
   sessions_.send(role::session::attach_lane{number_, self<role::session::lane>()});
   broadcast_.send(role::broadcast::attach{self<role::broadcast::listener>()});
@@ -196,10 +196,31 @@ void gateway_actor::stop() {
 
 void gateway_actor::take_options(const sdk::option_values& options) {
   limits_ = limits_of(options, ports_.disk, audit_);
+  followers_.publish(limits_.logins, limits_.super_digest);
   max_connections_ = static_cast<std::size_t>(options.integer("max_connections"));
   max_connections_per_address_ =
       static_cast<std::size_t>(options.integer("max_connections_per_address"));
   all_links_changed();  // A paused link may be below its limits now.
+}
+
+void gateway_actor::take_output(role::tree::output& message) {
+  if (audit_) audit_->on(message);
+  api_.on(message);
+  take(message);
+  recipes_->applied_is(desk_.applied());
+}
+
+/// Connections end after the replies, so that a caller learns that it has revoked its own token.
+void gateway_actor::take_policy(role::tree::output& message) {
+  followers_.publish(message.policy);
+  const auto change = desk_.use_policy(message.policy);
+  take_output(message);
+  if (!change.is_restrictive()) return;
+  api_.end_after(change);
+  for (const auto& [number, loss] : desk_.losses(change)) {
+    if (const auto found = links_.find(number); found != links_.end())
+      found->second->end(to_string(loss), loss != gateways::access_loss::enabled);
+  }
 }
 
 void gateway_actor::serving_changed(const role::broadcast::serving_changed& message) {

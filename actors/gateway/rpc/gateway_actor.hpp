@@ -32,6 +32,7 @@
 #include "actors/gateway/rpc/local_calls.hpp"
 #include "actors/gateway/rpc/recipe_desk.hpp"
 #include "actors/gateway/rpc/reload_relay.hpp"
+#include "actors/gateway/sessions/policy_followers.hpp"
 #include "actors/gateway/sessions/quorum_probe.hpp"
 #include "actors/gateway/sessions/turn_sender.hpp"
 
@@ -51,6 +52,7 @@ struct listening_failed {
 /// Serves the native protocol on one address.
 class gateway_actor final : public sdk::pinned_actor,
                             public role::backup::participant,
+                            public role::access::provider,
                             private link_owner {
 public:
   gateway_actor(caf::actor_config& config, sdk::reactor_unit& home,
@@ -66,6 +68,8 @@ private:
   void start();
   void stop();
   void take_options(const sdk::option_values& options);
+  void take_output(role::tree::output& message);
+  void take_policy(role::tree::output& message);
   void turn_clients_away();
   void ask_why_not_serving();
   void inspected(const role::broadcast::inspection& message);
@@ -153,6 +157,7 @@ private:
   gateways::turn_sender sender_;
   std::optional<sdk::pacer> pacer_{std::in_place, ports_.timers};  ///< Exists until the exit.
   sdk::timer stream_slice_;  ///< Set while the streams wait for their next slice.
+  gateways::policy_followers followers_;
   gateway_metrics metrics_;
   sdk::client_usage usage_;
   sdk::leader_wait leader_wait_;

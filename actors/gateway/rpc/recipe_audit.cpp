@@ -19,6 +19,7 @@ public:
     record_.error = answer.error;
     record_.zxid = answer.zxid;
     if (!answer.about.path.empty()) record_.path = answer.about.path;
+    if (is_denial(answer.error)) record_.reason = answer.why;
     sink_->answered(std::move(answer), generation);
   }
   [[nodiscard]] bool session_is_gone() const override { return sink_->session_is_gone(); }

@@ -19,9 +19,6 @@ using session_task = role::api::manage_sessions::kind;
 
 constexpr std::size_t max_ended_sessions = 100;
 constexpr int max_resume_attempts = 16;
-constexpr const char* privilege_required =
-    " needs an identity from the option admins of gateway.http; "
-    "without that option, a super user, or a loopback address while the ACL of / is open";
 
 class batch_callback final : public pending_batch {
 public:
@@ -44,10 +41,6 @@ bool is_open_to_everybody(const outcome& root_acl) {
 role::api::reply failed_read(const outcome& failed) {
   const auto& cause = std::get<problem>(failed.what);
   return {0, cause.error == error_code::ok ? error_code::limit_exceeded : cause.error, cause.text};
-}
-
-role::api::reply unprivileged(const std::string& action) {
-  return {0, error_code::no_auth, action + privilege_required};
 }
 
 role::api::reply unknown_session() {
@@ -95,6 +88,14 @@ void session_admin::authorize(gateways::admin_action action, const identities& c
          });
 }
 
+void session_admin::deny(const task& request, std::string_view action) const {
+  request.done({0, error_code::no_auth, desk_.policy().denial(action, request.caller)});
+}
+
+void session_admin::deny_control(const task& request, std::string_view action) const {
+  request.done({0, error_code::no_auth, desk_.policy().control_denial(action, request.caller)});
+}
+
 void session_admin::run(const task& request) {
   if (request.action.what == session_task::list) return list(request);
   if (request.action.what == session_task::top) return top(request);
@@ -106,7 +107,7 @@ void session_admin::run(const task& request) {
     limits_.audit->admin(audit_protocol::http, request.caller, request.action.session,
                          closes ? "close_session" : "describe_session", "", request.privileged);
   }
-  if (!request.privileged) return request.done(unprivileged("describing or closing a session"));
+  if (!request.privileged) return deny_control(request, "describing or closing a session");
   if (closes)
     close(request);
   else
@@ -127,11 +128,7 @@ void session_admin::list(const task& request) {
 }
 
 void session_admin::top(const task& request) {
-  if (!desk_.policy().may_inspect(request.caller)) {
-    return request.done(
-        {0, error_code::no_auth,
-         "listing clients needs an identity from the option admins of gateway.http"});
-  }
+  if (!desk_.policy().may_inspect(request.caller)) return deny(request, "listing clients");
   awaiting_usage_.push_back(request);
   if (awaiting_usage_.size() == 1) request_usage_();
 }
@@ -142,11 +139,8 @@ void session_admin::on(const role::usage::report& report) {
 }
 
 void session_admin::member_reports(const task& request) {
-  if (!desk_.policy().may_inspect(request.caller)) {
-    return request.done(
-        {0, error_code::no_auth,
-         "reading the members' reports needs an identity from the option admins of gateway.http"});
-  }
+  if (!desk_.policy().may_inspect(request.caller))
+    return deny(request, "reading the members' reports");
   await_members(request);
 }
 
@@ -177,11 +171,7 @@ void session_admin::resume_unless_risky(const task& request,
 void session_admin::quarantines(const task& request) {
   if (!faults_) return request.done({0, error_code::unimplemented});
   if (request.action.what == session_task::quarantines) {
-    if (!desk_.policy().may_inspect(request.caller)) {
-      return request.done(
-          {0, error_code::no_auth,
-           "listing quarantines needs an identity from the option admins of gateway.http"});
-    }
+    if (!desk_.policy().may_inspect(request.caller)) return deny(request, "listing quarantines");
     return request.done(
         {.value = blob{std::string_view{faults_->quarantine().list(clock_.wall())}}});
   }
@@ -189,7 +179,7 @@ void session_admin::quarantines(const task& request) {
     limits_.audit->admin(request.protocol, request.caller, request.action.session, "resume_recipe",
                          request.action.recipe, request.privileged);
   }
-  if (!request.privileged) return request.done(unprivileged("resuming a recipe"));
+  if (!request.privileged) return deny_control(request, "resuming a recipe");
   if (!request.action.force) return await_members(request);
   resume_recipe(request, max_resume_attempts);
 }

@@ -59,6 +59,8 @@ private:
     audit_protocol protocol = audit_protocol::http;
   };
 
+  void deny(const task& request, std::string_view action) const;
+  void deny_control(const task& request, std::string_view action) const;
   void run(const task& request);
   void list(const task& request);
   void top(const task& request);

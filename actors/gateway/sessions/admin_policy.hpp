@@ -3,10 +3,13 @@
 #pragma once
 
 #include <cstdint>
+#include <memory>
+#include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
-#include <troupe/base/acl.hpp>
+#include <troupe/base/access_policy.hpp>
 #include <troupe/base/operation.hpp>
 
 namespace troupe::gateways {
@@ -40,7 +43,8 @@ class admin_policy {
 public:
   admin_policy() = default;
   /// `admins` is the option of `gateway.http`.
-  explicit admin_policy(std::vector<identity> admins) : admins_(std::move(admins)) {}
+  explicit admin_policy(std::vector<identity> admins,
+                        std::shared_ptr<const access_policy> published = access_policy::none());
 
   /// @param caller may be null, which stands for no identities.
   /// @param trusts_loopback false if a loopback address may belong to a proxy or a foreign web
@@ -53,10 +57,18 @@ public:
     return decide(admin_action::inspect, caller) == admin_access::granted;
   }
 
+  /// Returns the reason for refusing `action`, which is a text such as "a backup".
+  [[nodiscard]] std::string denial(std::string_view action, const identities& caller) const;
+  /// The same for an action with the rule of `control_session`.
+  [[nodiscard]] std::string control_denial(std::string_view action, const identities& caller) const;
+
   [[nodiscard]] const std::vector<identity>& admins() const noexcept { return admins_; }
+  /// Whether callers other than administrators are denied every action.
+  [[nodiscard]] bool requires_admin() const noexcept { return access_->requires_admin(); }
 
 private:
   std::vector<identity> admins_;  ///< Empty if the deployment names no administrators.
+  std::shared_ptr<const access_policy> access_ = access_policy::none();
 };
 
 }  // namespace troupe::gateways

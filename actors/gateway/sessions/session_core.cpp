@@ -88,6 +88,7 @@ void session_core::resume(session_client& client, session_id session, std::strin
   handshakes_.emplace(ticket, handshake{client.id_, session});
   resuming_.emplace(session, ticket);
   turn_.resumes.push_back({lane_, ticket, session, std::move(password), timeout});
+  turn_.resumes.back().refuse_imported = access_->mode() == access_mode::on;
   want_turn();
 }
 
@@ -238,13 +239,35 @@ std::uint64_t session_core::write_own(session_id session, write_op&& op) {
   return sequence;
 }
 
+void session_core::sync(std::function<void(bool)> done) {
+  if (!server_.serving) return done(false);
+  if (unsent_sync_ == 0) unsent_sync_ = write_own({}, sync_op{"/"});
+  syncs_[unsent_sync_].push_back(std::move(done));
+}
+
+void session_core::abort_syncs() {
+  while (!syncs_.empty())
+    finish_sync(syncs_.begin()->first, false);
+}
+
+void session_core::finish_sync(std::uint64_t sequence, bool succeeded) {
+  const auto entry = syncs_.extract(sequence);
+  if (entry.empty()) return;
+  for (const auto& done : entry.mapped())
+    done(succeeded);
+}
+
 void session_core::read_own(role::tree::read_request&& request) {
   next_read() = std::move(request);
 }
 
 session_core::addressee session_core::on(const role::tree::write_reply& reply) {
   const auto found = routes_.find(reply.sequence);
-  if (found == routes_.end()) return {};
+  if (found == routes_.end()) {
+    finish_sync(reply.sequence,
+                reply.results.empty() || reply.results.front().error == error_code::ok);
+    return {};
+  }
   const auto route = found->second;
   routes_.erase(found);
   window_.release(route.pool, route.weight, route.client, reply.zxid);
@@ -334,6 +357,7 @@ void session_core::forget_writes_in_flight() {
     client->in_flight_ = 0;
   window_ = {};
   rotation_.clear();
+  abort_syncs();
 }
 
 void session_core::delivered_through(zxid applied) noexcept {
@@ -350,6 +374,7 @@ session_turn session_core::take_turn(monotonic_time now) {
   note_length(last_turn_.writes, turn_.writes.requests);
   note_length(last_turn_.touches, turn_.touches.sessions);
   turn_pending_ = false;
+  unsent_sync_ = 0;
   return std::exchange(turn_, {});
 }
 

@@ -6,6 +6,8 @@
 #include <cstddef>
 #include <cstdint>
 #include <deque>
+#include <functional>
+#include <map>
 #include <string>
 #include <utility>
 #include <vector>
@@ -17,6 +19,7 @@
 #include <troupe/roles/session.hpp>
 #include <troupe/roles/tree.hpp>
 
+#include "actors/gateway/sessions/access_change.hpp"
 #include "actors/gateway/sessions/disk_hint.hpp"
 #include "actors/gateway/sessions/session_client.hpp"
 
@@ -129,6 +132,11 @@ public:
                                  const identities& caller, std::uint64_t barrier = 0);
   /// Submits a write of the gateway itself without admission, and returns its sequence number.
   std::uint64_t write_own(session_id session, write_op&& op);
+  /// Calls `done(true)` when this server has applied all that the leader has committed now, and
+  /// `done(false)` if that fails; at once if the server does not serve. One turn sends one sync.
+  void sync(std::function<void(bool)> done);
+  /// Fails the unanswered syncs. Call it when the gateway exits, as their callbacks hold handles.
+  void abort_syncs();
   /// Sends a read of the gateway itself.
   void read_own(role::tree::read_request&& request);
   /// Lets the clients with a backlog take turns until the window is full.
@@ -155,6 +163,15 @@ public:
     if (!std::exchange(turn_pending_, true)) listener_.turn_wanted();
   }
   session_turn take_turn(monotonic_time now);
+
+  /// The newest policy of `role::tree::output`.
+  [[nodiscard]] const std::shared_ptr<const access_policy>& access() const noexcept {
+    return access_;
+  }
+  /// Call it before the items of the same output are passed on.
+  [[nodiscard]] access_change use_policy(const std::shared_ptr<const access_policy>& policy) {
+    return {std::exchange(access_, policy), policy};
+  }
 
   /// The gateway reports its clients' activity here.
   [[nodiscard]] disk_hint& hint() noexcept { return hint_; }
@@ -194,6 +211,7 @@ private:
   /// Returns the number of requests dropped.
   std::size_t drop_backlog(session_client& client);
   void forget_writes_in_flight();
+  void finish_sync(std::uint64_t sequence, bool succeeded);
 
   const std::uint32_t lane_;
   session_listener& listener_;
@@ -205,9 +223,13 @@ private:
   absl::flat_hash_map<std::uint64_t, handshake> handshakes_;        ///< The key is the ticket.
   absl::btree_set<std::pair<session_id, std::uint64_t>> resuming_;  ///< With their tickets.
   absl::flat_hash_map<std::uint64_t, write_route> routes_;  ///< The key is the sequence number.
+  /// The callbacks of `sync`. The key is the sequence number.
+  std::map<std::uint64_t, std::vector<std::function<void(bool)>>> syncs_;
+  std::uint64_t unsent_sync_ = 0;  ///< The sequence number of the sync in `turn_`, or zero.
   write_window window_;
   std::deque<session_client*> rotation_;  ///< Clients with a backlog; the first has the next turn.
 
+  std::shared_ptr<const access_policy> access_ = access_policy::none();
   role::broadcast::serving_changed server_;
   zxid delivered_;
   zxid applied_;

@@ -110,6 +110,7 @@ void gateway_actor::take_options(const sdk::option_values& options) {
     sasl_->use(*std::move(changed));
   auto settings = board_.settings();
   read_limits(options, settings);
+  followers_.publish(settings.limits.logins, settings.limits.super_digest);
   board_.use(std::move(settings));
   schedule_turn();
 }
@@ -131,12 +132,14 @@ named_values gateway_actor::configuration() const {
 
 caf::behavior gateway_actor::make_behavior() {
   return handlers<role::component::actor, role::tree::lane, role::session::lane,
-                  role::broadcast::listener, role::broadcast::asker, role::admin::actor>(
+                  role::broadcast::listener, role::broadcast::asker, role::admin::actor,
+                  role::access::source>(
       [this](const turn_due&) { take_turn(); },
       [this](role::tree::output& m) {
         if (audit_) audit_->on(m);
+        if (m.policy) followers_.publish(m.policy);
         // What clients of other gateways write concerns nobody here, and needs no turn.
-        m.items.empty() ? board_.on(m) : take(m);
+        m.items.empty() && !m.policy ? board_.on(m) : take(m);
         if (board_.read_only() != logged_read_only_) schedule_turn();
       },
       [this](role::session::resumed& m) { take(m); }, [this](role::session::moved& m) { take(m); },
@@ -153,6 +156,11 @@ caf::behavior gateway_actor::make_behavior() {
         take(m);
       },
       [this](role::admin::command& m) { take(m); },
+      [this](const role::access::follow& m) { followers_.add(m); },
+      [this](const role::access::sync& m) {
+        board_.sync(gateways::policy_followers::answer_to(m));
+        schedule_turn();
+      },
       [this](const sdk::reconfigure& m) { take_options(m.options); },
       [this](const listening_failed& m) { fail(m.reason); },
       [this](const role::component::start&) { start(); },
@@ -164,6 +172,8 @@ void gateway_actor::on_exit() {
   *alive_ = nullptr;
   if (audit_) audit_->abandon_writes();
   sasl_.reset();
+  followers_.clear();
+  board_.abort_syncs();
   sender_.stop();
   timer_.reset();
   leader_wait_.stop();
@@ -175,6 +185,7 @@ void gateway_actor::on_exit() {
 // ---------------------------------------------------------------- life
 
 void gateway_actor::start() {
+  followers_.publish(board_.settings().limits.logins, board_.settings().limits.super_digest);
   tree_.send(role::tree::attach_lane{number_, self<role::tree::lane>()});
   sessions_.send(role::session::attach_lane{number_, self<role::session::lane>()});
   broadcast_.send(role::broadcast::attach{self<role::broadcast::listener>()});

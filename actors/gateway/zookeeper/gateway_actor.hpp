@@ -23,6 +23,7 @@
 #include <troupe/sdk/listener.hpp>
 #include <troupe/sdk/log_budget.hpp>
 
+#include "actors/gateway/sessions/policy_followers.hpp"
 #include "actors/gateway/sessions/quorum_probe.hpp"
 #include "actors/gateway/sessions/turn_sender.hpp"
 #include "actors/gateway/zookeeper/gateway_metrics.hpp"
@@ -42,7 +43,9 @@ struct listening_failed {
 };
 
 /// Serves ZooKeeper's protocol on one address.
-class gateway_actor final : public sdk::pinned_actor, private stream_owner {
+class gateway_actor final : public sdk::pinned_actor,
+                            public role::access::provider,
+                            private stream_owner {
 public:
   gateway_actor(caf::actor_config& config, sdk::reactor_unit& home,
                 sdk::component_context& context);
@@ -111,6 +114,7 @@ private:
   std::unique_ptr<sasl_service> sasl_;  ///< Null if SASL is off.
   switchboard board_;
   gateways::turn_sender sender_;
+  gateways::policy_followers followers_;
   gateway_metrics metrics_;
   sdk::client_usage usage_;
   sdk::leader_wait leader_wait_;

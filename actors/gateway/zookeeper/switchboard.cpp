@@ -204,6 +204,15 @@ void switchboard::sasl_step(connection& from, std::string_view token) {
   core_.want_turn();
 }
 
+void switchboard::sync_for_login(connection& from) {
+  core_.sync([this, number = from.number()](bool succeeded) {
+    if (auto* const to = find(number)) {
+      to->login_synced(succeeded, now_);
+      mark(*to);
+    }
+  });
+}
+
 void switchboard::on_sasl(std::uint64_t number, const sasl_result& outcome) {
   if (auto* const to = find(number)) {
     to->sasl_done(outcome, now_);
@@ -328,6 +337,8 @@ void switchboard::on(role::tree::output& message) {
   // The tree reports zxid 0 when it starts to load a leader's snapshot.
   if (read_only() && message.applied == zxid{}) close_read_only("the tree is being replaced");
   read_only_.set_tree_zxid(message.applied);
+  std::optional<gateways::access_change> change;
+  if (message.policy) change = core_.use_policy(message.policy);
   for (auto& item : message.items) {
     if (auto* read = std::get_if<role::tree::read_reply>(&item)) {
       deliver(*read);
@@ -336,6 +347,18 @@ void switchboard::on(role::tree::output& message) {
     }
   }
   core_.delivered_through(message.applied);
+  if (change && change->is_restrictive()) close_after(*change);
+}
+
+/// Enabling access control closes nothing here: the protocol has no waiting calls, and the tree
+/// checks each watch event.
+void switchboard::close_after(const gateways::access_change& change) {
+  for (const auto& [number, client] : connections_) {
+    const auto loss = change.loss_of(client->who());
+    if (loss == gateways::access_loss::none || loss == gateways::access_loss::enabled) continue;
+    client->close(to_string(loss), true);
+    mark(*client);
+  }
 }
 
 void switchboard::deliver(role::tree::write_reply& item) {

@@ -107,6 +107,9 @@ public:
   /// Answers an entry of `gateway_turn::sasl_tokens`.
   void on_sasl(std::uint64_t number, const sasl_result& outcome);
 
+  void sync(std::function<void(bool)> done) { core_.sync(std::move(done)); }
+  void abort_syncs() { core_.abort_syncs(); }
+
   /// Looks at the deadlines of all connections.
   void tick();
   /// Closes connections that ask for a session, now and until the server serves again. With
@@ -145,6 +148,7 @@ private:
     std::string_view word;
     const admin_command* kind = nullptr;
     role::admin::command command;
+    bool lists_clients = true;  ///< Of `stat`.
     bool needs_tree = false;
     bool needs_sessions = false;
     bool needs_size = false;
@@ -162,6 +166,8 @@ private:
   void flush(connection& to) override;
   void identities_changed(connection& from) override;
   void sasl_step(connection& from, std::string_view token) override;
+  void sync_for_login(connection& from) override;
+  [[nodiscard]] const access_policy& access() const override { return *core_.access(); }
   [[nodiscard]] zxid applied() const override { return core_.delivered(); }
   [[nodiscard]] bool takes_requests() const override {
     return core_.server().serves_at(now_) || read_only();
@@ -182,6 +188,7 @@ private:
   void admit_read_only(connection& from, const connect_request& request);
   void resume_read_only(connection& from, const read_result& listed);
   void close_read_only(std::string_view reason);
+  void close_after(const gateways::access_change& change);
   void deliver(role::tree::write_reply& item);
   void deliver(role::tree::session_reply& item) { core_.on(item); }
   void deliver(role::tree::read_reply& item);
@@ -189,6 +196,8 @@ private:
   void deliver(role::tree::watch_event& item);
   void deliver(role::tree::session_ended& item) { core_.on(item); }
 
+  /// Whether the connection may see other clients and their paths, and may reset statistics.
+  [[nodiscard]] bool may_inspect(const connection& from) const;
   [[nodiscard]] std::optional<std::string> answer_at_once(std::string_view word,
                                                           std::string_view argument);
   void ask(connection& from, std::string_view word);

@@ -69,17 +69,29 @@ std::string watch_summary(const role::tree::inspection& tree) {
 }  // namespace
 
 void switchboard::command(connection& from, std::string_view word, std::string_view argument) {
-  if (auto* const audit = settings_.limits.audit;
-      audit && std::ranges::count(default_four_letter_words, word) == 0)
+  const bool is_optional = std::ranges::count(default_four_letter_words, word) == 0;
+  const bool is_denied = (is_optional || word == "cons") && !may_inspect(from);
+  if (auto* const audit = settings_.limits.audit; audit && (is_optional || is_denied))
     audit->admin(audit_protocol::zookeeper, from.who(), {}, std::string{word}, "",
-                 words_.allows(word));
+                 words_.allows(word) && !is_denied);
   if (!words_.allows(word)) {
     return from.report(std::string{word} +
                        " is not executed because it is not in the whitelist.\n");
   }
+  if (is_denied) {
+    return from.report(std::string{word} + " is not executed because " +
+                       access().describe(from.who()) +
+                       " lacks the permission admin on /. Use the HTTP route /commands/" +
+                       std::string{word} + " with an administrator's token.\n");
+  }
   if (const auto text = answer_at_once(word, argument)) return from.report(*text);
   if (!core_.server().serving && !read_only()) return from.report(not_serving);
   ask(from, word);
+}
+
+/// A four-letter word can carry only a certificate, so the option `admins` alone does not apply.
+bool switchboard::may_inspect(const connection& from) const {
+  return access().mode() != access_mode::on || access().is_admin(from.who());
 }
 
 /// Words that say something also while the server does not serve, or that ask nobody else.
@@ -121,6 +133,7 @@ void switchboard::ask(connection& from, std::string_view word) {
   question asked;
   asked.connection = from.number();
   asked.word = word;
+  asked.lists_clients = may_inspect(from);
   asked.needs_size = is_one_of(word, {"conf", "dirs"});
   asked.needs_sessions = is_one_of(word, {"conf", "dump"});
   asked.needs_tree = !is_one_of(word, {"conf", "dirs"});
@@ -195,7 +208,8 @@ std::string switchboard::answer(const question& asked) const {
   const auto word = asked.word;
   const auto& tree = asked.tree;
   if (word == "srvr") return render_srvr(server(asked));
-  if (word == "stat") return render_stat(server(asked), connection_list());
+  if (word == "stat")
+    return render_stat(server(asked), asked.lists_clients ? connection_list() : connection_list(0));
   if (word == "mntr") return render_mntr(server(asked));
   if (word == "conf")
     return render_values(configuration(asked)) + render_membership(asked.ensemble);

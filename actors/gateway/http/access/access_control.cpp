@@ -6,10 +6,13 @@
 #include <span>
 #include <utility>
 
+#include <absl/strings/escaping.h>
+
 #include <troupe/base/identity_set.hpp>
 #include <troupe/sdk/file_option.hpp>
 
 #include "actors/gateway/http/api/headers.hpp"
+#include "actors/gateway/sessions/logins.hpp"
 
 namespace troupe::http {
 namespace {
@@ -34,9 +37,21 @@ std::optional<std::string_view> credentials_of(const api_headers& headers,
   return value.substr(std::min(value.find_first_not_of(' ', word.size()), value.size()));
 }
 
+/// Returns the credential of a bearer token, or of a Basic login that has a token.
+std::optional<gateways::credential> token_of(const api_headers& headers) {
+  if (const auto bearer = credentials_of(headers, "Bearer"))
+    return gateways::credential{std::string{token_scheme}, std::string{*bearer}};
+  const auto basic = credentials_of(headers, "Basic");
+  gateways::credential login{"digest", ""};
+  if (!basic || !absl::Base64Unescape({basic->data(), basic->size()}, &*login.secret) ||
+      !login.has_token())
+    return std::nullopt;
+  return login;
+}
+
 const char* login_method(const api_headers& headers) {
   if (!headers.authorization) return "certificate";
-  if (credentials_of(headers, "Bearer")) return "token";
+  if (token_of(headers)) return "token";
   return credentials_of(headers, "Basic") ? "digest" : "unknown";
 }
 
@@ -120,26 +135,47 @@ std::optional<failure> access_control::load_tokens(sdk::disk& disk) {
   return std::nullopt;
 }
 
+void access_control::use(role::access::changed state) {
+  state_ = std::move(state);
+  policy_ = gateways::admin_policy{policy_.admins(), state_.policy};
+}
+
+bool access_control::needs_sync(std::string_view url, const api_headers& headers) const {
+  const auto token = token_of(headers);
+  return token && gateways::needs_sync(*token, *state_.policy) && !tokens_.find(*token->secret) &&
+         !is_open_page(url.substr(0, url.find('?')));
+}
+
+void access_control::add_authorization(api_caller& caller, const client_identity& client,
+                                       const api_headers& headers) const {
+  const auto token = token_of(headers);
+  if (!token) {
+    caller.digest = basic_credentials(headers);
+    return;
+  }
+  if (const auto* const subject = tokens_.find(*token->secret))
+    return caller.verified.push_back(*subject);
+  identity_set login{client.address};
+  if (gateways::log_in(login, *token, *state_.policy, "") == identity_set::outcome::accepted) {
+    caller.verified.insert(caller.verified.end(), login.current()->begin() + 1,
+                           login.current()->end());
+    return;
+  }
+  if (client.is_unconfirmed) throw api_error{503, "unavailable", gateways::unconfirmed_token};
+  throw api_error{401, "auth_failed",
+                  state_.policy->users().empty()
+                      ? "the bearer token is unknown; send one from tokens_file, or use Basic"
+                      : gateways::invalid_token};
+}
+
 api_caller access_control::identify(client_identity& client, const api_headers& headers) const {
   auto caller = connection_caller(client);
   try {
-    if (const auto token = credentials_of(headers, "Bearer")) {
-      const auto* const subject = tokens_.find(*token);
-      if (!subject) {
-        throw api_error{401, "auth_failed",
-                        "the bearer token is unknown; send one from tokens_file, or use Basic"};
-      }
-      caller.verified.push_back(*subject);
-    } else {
-      caller.digest = basic_credentials(headers);
-    }
-    identity_set all{client.address};
-    const bool fits =
-        std::ranges::all_of(caller.verified, [&](const auto& subject) { return all.add(subject); });
-    if (!fits || (caller.digest &&
-                  all.authenticate("digest", caller.digest, "") != identity_set::outcome::accepted))
-      throw api_error{401, "auth_failed", "the user name is too long"};
-    caller.all = all.current();
+    add_authorization(caller, client, headers);
+    const auto all = gateways::http_caller(client.address, caller.verified, caller.digest,
+                                           *state_.policy, {}, "");
+    if (!all) throw api_error{401, "auth_failed", "the user name is too long"};
+    caller.all = all->current();
   } catch (const api_error&) {
     if (audit_) audit_->login(audit_protocol::http, caller.all, {}, login_method(headers), false);
     throw;
@@ -156,7 +192,12 @@ void access_control::record_login(client_identity& client, const api_caller& cal
 }
 
 bool access_control::is_admin(const api_caller& caller) const {
-  return serves_admin_routes_ && policy_.may_inspect(caller.all);
+  if (!serves_admin_routes_) return false;
+  if (policy_.may_inspect(caller.all)) return true;
+  // The options of the gateway that serves the API decide which callers are super users.
+  const auto all = gateways::http_caller(caller.all->front().id, caller.verified, caller.digest,
+                                         *state_.policy, state_.logins, state_.super_digest);
+  return all && policy_.may_inspect(all->current());
 }
 
 std::optional<api_error> access_control::guard_page(client_identity& client,
@@ -170,12 +211,12 @@ std::optional<api_error> access_control::guard_page(client_identity& client,
     caller = identify(client, request.headers);
   } catch (api_error& invalid) {
     // Without these options, the header may be meant for a proxy in front of the gateway.
-    if (!admins().empty() || !tokens_file_.empty()) error = std::move(invalid);
+    if (requires_admin() || !tokens_file_.empty()) error = std::move(invalid);
   }
   if (!error && !is_admin(caller)) {
     error = {caller.has_credentials() ? 403U : 401U, "no_auth",
-             "this route needs an identity from the option admins of gateway.http; send a bearer "
-             "token, a user and password, or a client certificate"};
+             policy_.denial("this route", caller.all) +
+                 "; send a bearer token, a user and password, or a client certificate"};
   }
   if (audit_) {
     audit_->admin(audit_protocol::http, caller.all, {}, request.method, request.target.path,

@@ -7,6 +7,7 @@
 #include <string_view>
 #include <vector>
 
+#include <troupe/roles/access.hpp>
 #include <troupe/sdk/auditor.hpp>
 #include <troupe/sdk/disk.hpp>
 #include <troupe/sdk/options.hpp>
@@ -24,6 +25,8 @@ struct client_identity {
   std::string certificate_subject = {};
   /// The identities of the connection's last recorded login, which is not recorded again.
   identities audited = {};
+  /// The current request's token is unknown, and the member could not sync with a leader.
+  bool is_unconfirmed = false;
 };
 
 /// The options `tokens_file`, `admins` and `admin_routes`, and their check.
@@ -41,8 +44,15 @@ public:
   /// Reads `tokens_file`, if it is set. Blocks.
   [[nodiscard]] std::optional<failure> load_tokens(sdk::disk& disk);
 
+  void use(role::access::changed state);
+  [[nodiscard]] const role::access::changed& state() const noexcept { return state_; }
+
+  /// Whether the member must catch up with the leader before `identify` judges the request.
+  [[nodiscard]] bool needs_sync(std::string_view url, const api_headers& headers) const;
+
   /// Collects all identities of a request, and records the login.
-  /// @throws api_error with status 401 for a malformed header or an unknown token.
+  /// @throws api_error with status 401 for a malformed header or an invalid token, and with 503 if
+  /// `client.is_unconfirmed`.
   api_caller identify(client_identity& client, const api_headers& headers) const;
 
   /// Returns the reason why the caller may not use a page outside the API, if there is one. Every
@@ -55,16 +65,20 @@ public:
 
   /// The value of WWW-Authenticate for bearer tokens; null if there are no tokens.
   [[nodiscard]] const char* bearer_challenge() const noexcept {
-    return tokens_.empty() ? nullptr : R"(Bearer realm="troupe")";
+    return tokens_.empty() && state_.policy->users().empty() ? nullptr : script_challenge;
   }
   [[nodiscard]] const std::vector<identity>& admins() const noexcept { return policy_.admins(); }
+  [[nodiscard]] bool requires_admin() const noexcept { return policy_.requires_admin(); }
 
 private:
+  void add_authorization(api_caller& caller, const client_identity& client,
+                         const api_headers& headers) const;
   void record_login(client_identity& client, const api_caller& caller, const char* method) const;
 
   std::string tokens_file_;  ///< Empty if the option is not set.
   bool serves_admin_routes_;
   std::shared_ptr<sdk::auditor> audit_;
+  role::access::changed state_;
   gateways::admin_policy policy_;
   token_table tokens_;
 };

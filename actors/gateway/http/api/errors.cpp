@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include <troupe/base/access_policy.hpp>
+
 #include "actors/gateway/http/api/json.hpp"
 
 namespace troupe::http {
@@ -90,6 +92,7 @@ api_error error_of(error_code code, std::string path) {
 
 api_error error_of(const write_result& result, std::string path) {
   auto error = error_of(result.error, std::move(path));
+  if (const auto reason = denial_of(result); !reason.empty()) error.detail = reason;
   // An older leader names the path of the script that stands in for the keyed one.
   if ((result.error == error_code::unimplemented && result.number != 0) ||
       result.path.starts_with("this Idempotency-Key")) {

@@ -115,8 +115,8 @@ private:
       request_.caller = connection_.identify(request_.headers);
       if (request_.target.path == "/v1/identity") {
         const auto& access = connection_.access();
-        return respond(identity_response(request_, !access.admins().empty(),
-                                         access.is_admin(request_.caller)));
+        return respond(
+            identity_response(request_, access.requires_admin(), access.is_admin(request_.caller)));
       }
       if (!context_.host.has_host()) {
         throw api_error{501, "unimplemented",

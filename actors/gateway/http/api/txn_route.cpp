@@ -126,7 +126,8 @@ json txn_result(const txn_outline& outline, std::span<const write_result>& resul
   if (results.empty()) throw error_of(error_code::system_error, outline.path);
   const auto& result = results.front();
   results = results.subspan(1);
-  const auto& path = result.path.empty() ? outline.path : result.path;
+  const bool has_path = !result.path.empty() && denial_of(result).empty();
+  const auto& path = has_path ? result.path : outline.path;
   if (result.error != error_code::ok) {
     auto error = error_of(result, path);
     if (result.error == error_code::limit_exceeded && outline.op != "add")

@@ -9,9 +9,11 @@
 #include <troupe/version.hpp>
 
 #include "actors/gateway/rpc/codec/administer.hpp"
+#include "actors/gateway/rpc/codec/credentials.hpp"
 #include "actors/gateway/rpc/codec/reload_server.hpp"
 #include "actors/gateway/rpc/codec/session_server.hpp"
 #include "actors/gateway/rpc/codec/values.hpp"
+#include "actors/gateway/sessions/logins.hpp"
 
 namespace troupe::rpc::codec {
 namespace {
@@ -122,13 +124,28 @@ public:
       mounts[i].setComponent(mounted[i].component.c_str());
       mounts[i].setType(mounted[i].type.c_str());
     }
-    if (context.getParams().getDiagnose()) return add_reports(context);
-    return kj::READY_NOW;
+    if (!context.getParams().getDiagnose()) return kj::READY_NOW;
+    return when_verifiable(*link_, context.getParams().getCredentials(),
+                           [this, context] { return add_reports(context); });
   }
 
-  kj::Promise<void> openSession(OpenSessionContext context) override { return open({}, context); }
+  kj::Promise<void> openSession(OpenSessionContext context) override {
+    return when_verifiable(*link_, context.getParams().getWish().getCredentials(),
+                           [this, context] { return open({}, context); });
+  }
 
   kj::Promise<void> resumeSession(ResumeSessionContext context) override {
+    return when_verifiable(*link_, context.getParams().getWish().getCredentials(),
+                           [this, context] { return resume(context); });
+  }
+
+  kj::Promise<void> reload(ReloadContext context) override {
+    return when_verifiable(*link_, context.getParams().getCredentials(),
+                           [this, context] { return start_reload(context); });
+  }
+
+private:
+  kj::Promise<void> resume(ResumeSessionContext context) {
     const auto params = context.getParams();
     session_wish wish;
     wish.resumes = {params.getId()};
@@ -141,7 +158,7 @@ public:
     return kj::READY_NOW;
   }
 
-  kj::Promise<void> reload(ReloadContext context) override {
+  kj::Promise<void> start_reload(ReloadContext context) {
     link_->live();
     identity_set who{link_->address};
     who.add_certificate(link_->certificate_subject);
@@ -152,7 +169,6 @@ public:
     return serve_reload(link_, who.current(), context);
   }
 
-private:
   kj::Promise<void> add_reports(HelloContext context) {
     if (link_->administration == nullptr) return kj::READY_NOW;
     identity_set caller{link_->address};
@@ -219,14 +235,9 @@ private:
   /// Adds the credentials to `who`. Returns an error unless the port admits the caller.
   std::optional<problem> log_in(capnp::List<api::Credential>::Reader credentials,
                                 identity_set& who) const {
-    for (const auto credential : credentials) {
-      auto refused = take_credential(who, credential, link_->limits->super_digest);
-      if (const auto& audit = link_->limits->audit)
-        audit->credential(audit_protocol::native, who.current(), {},
-                          text_of(credential.getScheme()), !refused);
-      if (refused) return refused;
-    }
-    link_->limits->logins.grant_super(who);
+    for (const auto credential : credentials)
+      if (auto refused = take_credential(*link_, credential, who)) return refused;
+    gateways::add_derived_identities(who, link_->live().access(), link_->limits->logins);
     if (link_->limits->logins.admits(who)) return std::nullopt;
     if (const auto& audit = link_->limits->audit)
       audit->login_missing(audit_protocol::native, who.current(), {});

@@ -44,23 +44,23 @@ kj::Promise<void> serve_reload(std::shared_ptr<link_context> link, const identit
   const bool dry_run = context.getParams().getDryRun();
   auto permission = promise_of_callback<bool>(
       [&](auto decided) { link->reloads->authorize(caller, dry_run, std::move(decided)); });
-  return permission.then([link, context, dry_run](bool granted) mutable -> kj::Promise<void> {
-    if (!granted) {
-      auto denial = as_problem(error_code::no_auth);
-      denial.text = "a reload needs an identity from the option admins of gateway.http; without "
-                    "that option, a super user, or a loopback address while the ACL of / is open";
-      put(context.getResults().initRefused(), denial, {});
-      return kj::READY_NOW;
-    }
-    link->live();
-    ++link->open_reloads;
-    return promise_of_callback<reload_report>(
-               [&](auto done) { link->reloads->reload(dry_run, std::move(done)); })
-        .then([context](const reload_report& report) mutable {
-          put_reload_report(context.getResults().initReport(), report);
-        })
-        .attach(kj::defer([link] { --link->open_reloads; }));
-  });
+  return permission.then(
+      [link, context, dry_run, caller](bool granted) mutable -> kj::Promise<void> {
+        if (!granted) {
+          auto denial = as_problem(error_code::no_auth);
+          denial.text = link->live().policy().control_denial("a reload", caller);
+          put(context.getResults().initRefused(), denial, {});
+          return kj::READY_NOW;
+        }
+        link->live();
+        ++link->open_reloads;
+        return promise_of_callback<reload_report>(
+                   [&](auto done) { link->reloads->reload(dry_run, std::move(done)); })
+            .then([context](const reload_report& report) mutable {
+              put_reload_report(context.getResults().initReport(), report);
+            })
+            .attach(kj::defer([link] { --link->open_reloads; }));
+      });
 }
 
 }  // namespace troupe::rpc::codec

@@ -5,6 +5,7 @@
 #include <variant>
 
 #include "actors/gateway/rpc/codec/administer.hpp"
+#include "actors/gateway/rpc/codec/credentials.hpp"
 #include "actors/gateway/rpc/codec/operations.hpp"
 #include "actors/gateway/rpc/codec/outcomes.hpp"
 #include "actors/gateway/rpc/codec/recipe_server.hpp"
@@ -116,17 +117,17 @@ kj::Promise<void> session_server::keepAlive(KeepAliveContext context) {
 }
 
 kj::Promise<void> session_server::authenticate(AuthenticateContext context) {
+  return when_verifiable(*link_, context.getParams().getCredential(),
+                         [this, context] { return log_in(context); });
+}
+
+kj::Promise<void> session_server::log_in(AuthenticateContext context) {
   auto& board = link_->live();
   context.getResults().setZxid(board.told().value);
-  const auto refused =
-      take_credential(who_, context.getParams().getCredential(), link_->limits->super_digest);
-  link_->limits->logins.grant_super(who_);
+  const auto client = board.client(number_);
+  const auto refused = take_credential(*link_, context.getParams().getCredential(), who_,
+                                       client ? client->first : session_id{});
   link_->newest_login = who_.current();
-  if (const auto& audit = link_->limits->audit) {
-    const auto client = board.client(number_);
-    audit->credential(audit_protocol::native, who_.current(), client ? client->first : session_id{},
-                      text_of(context.getParams().getCredential().getScheme()), !refused);
-  }
   if (refused)
     put(context.getResults().initRefused(), *refused, {});
   else
@@ -208,20 +209,6 @@ kj::Promise<void> session_server::resumeRecipe(ResumeRecipeContext context) {
                          .recipe = text_of(context.getParams().getName()),
                          .force = true},
                         nullptr);
-}
-
-std::optional<problem> take_credential(identity_set& into, api::Credential::Reader from,
-                                       const std::string& super_digest) {
-  const auto outcome = into.authenticate(text_of(from.getScheme()),
-                                         std::string{view_of(from.getSecret())}, super_digest);
-  if (outcome == identity_set::outcome::accepted) return std::nullopt;
-  auto why = as_problem(error_code::auth_failed);
-  why.text = outcome == identity_set::outcome::too_many
-                 ? "a session has at most " + std::to_string(identity_set::most) +
-                       " identities of " + std::to_string(identity_set::most_bytes) +
-                       " bytes in all"
-                 : "the scheme is not known here; \"digest\" is";
-  return why;
 }
 
 }  // namespace troupe::rpc::codec

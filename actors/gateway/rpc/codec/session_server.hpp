@@ -59,6 +59,7 @@ private:
   template <class Context>
   kj::Promise<void> answer_in_json(Context context, role::api::manage_sessions action,
                                    const char* audited_as);
+  kj::Promise<void> log_in(AuthenticateContext context);
   kj::Promise<finished_batch> run(std::vector<operation> operations);
 
   const std::shared_ptr<link_context> link_;
@@ -67,9 +68,5 @@ private:
   const bool has_watcher_;
   std::optional<std::uint32_t> exported_;
 };
-
-/// Why a credential is not taken; nothing if it is.
-std::optional<problem> take_credential(identity_set& into, api::Credential::Reader from,
-                                       const std::string& super_digest);
 
 }  // namespace troupe::rpc::codec

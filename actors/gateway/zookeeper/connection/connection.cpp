@@ -40,7 +40,7 @@ void connection::receive(std::string_view bytes, monotonic_time now) {
 }
 
 void connection::resume_input(monotonic_time now) {
-  if (paused_ && !sasl_step_ && host_.takes_requests() && !over_limits(1)) paused_ = false;
+  if (paused_ && !login_step_ && host_.takes_requests() && !over_limits(1)) paused_ = false;
   if (phase_ != phase::serving || paused_ || !takes_input_ || frames_.rest().empty()) return;
   process(now);
   frames_.keep_rest();
@@ -67,7 +67,7 @@ bool connection::over_limits(unsigned shift) const noexcept {
 
 void connection::process(monotonic_time now) {
   while (takes_input_ && (phase_ == phase::greeting || phase_ == phase::serving)) {
-    if (phase_ == phase::serving && (sasl_step_ || over_limits(0) || !host_.takes_requests())) {
+    if (phase_ == phase::serving && (login_step_ || over_limits(0) || !host_.takes_requests())) {
       paused_ = true;
       return;
     }
@@ -111,6 +111,7 @@ bool connection::process_greeting() {
   takes_input_ = false;
   ++past_.packets.packets_received;
   ++counters_.all.packets_received;
+  apply_login_policy();
   host_.command(*this, *word, argument.substr(0, trace_mask_bytes));
   return true;
 }

@@ -13,6 +13,7 @@
 #include <troupe/base/login_policy.hpp>
 #include <troupe/sdk/auditor.hpp>
 
+#include "actors/gateway/sessions/logins.hpp"
 #include "actors/gateway/sessions/session_client.hpp"
 #include "actors/gateway/zookeeper/codec/replies.hpp"
 #include "actors/gateway/zookeeper/connection/connection_host.hpp"
@@ -98,6 +99,7 @@ public:
                   monotonic_time now);
   void read_done(std::uint64_t sequence, zxid at, const read_result& result, monotonic_time now);
   void sasl_done(const sasl_result& outcome, monotonic_time now);
+  void login_synced(bool succeeded, monotonic_time now);
   /// More names for the oldest reply to a read that waits for some.
   void names_arrived(name_list names);
   /// A watch event, encoded: it is the same for all who hear of it.
@@ -187,6 +189,7 @@ private:
     identities who;      ///< of whoAmI
     /// Of a SASL step.
     std::optional<std::string> token;
+    gateways::credential presented;  ///< Of an auth packet that waits for a sync.
   };
   /// A reply that is owed, in the order of the requests.
   struct slot {
@@ -209,6 +212,7 @@ private:
   void process_request(std::string_view payload, monotonic_time now);
   void pong(monotonic_time now);
   void authenticate(slot&& reply, jute_reader& in);
+  void log_in(slot&& reply, const gateways::credential& presented);
   void start_sasl_step(slot&& reply, jute_reader& in);
   void finish_login(slot&& reply, std::string_view error);
   void apply_login_policy();
@@ -249,8 +253,8 @@ private:
   monotonic_time last_heard_;
 
   fifo<slot> slots_;
-  /// The reply to the SASL step in progress. Later requests wait, so that they get its identity.
-  std::unique_ptr<slot> sasl_step_;
+  /// The reply to the login step in progress. Later requests wait, so that they get its identity.
+  std::unique_ptr<slot> login_step_;
   std::size_t outstanding_reads_ = 0;
   std::size_t outstanding_listings_ = 0;
   std::size_t expected_reply_bytes_;  ///< of a read, as those before it were

@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <string_view>
 
+#include <troupe/base/access_policy.hpp>
 #include <troupe/base/operation.hpp>
 
 #include "actors/gateway/zookeeper/codec/requests.hpp"
@@ -32,6 +33,9 @@ public:
   virtual void identities_changed(connection& from) = 0;
   /// Processes a SASL token; answered by `sasl_done`. Called only if the limits say `offers_sasl`.
   virtual void sasl_step(connection& /*from*/, std::string_view /*token*/) {}
+  /// Catches up with the leader; answered by `login_synced`.
+  virtual void sync_for_login(connection& /*from*/) {}
+  [[nodiscard]] virtual const access_policy& access() const { return *access_policy::none(); }
   /// The newest transaction whose events and replies have all been handed to the connections.
   [[nodiscard]] virtual zxid applied() const = 0;
   /// Whether this server has a leader, or is one. Without, nothing that a client asks is true for

@@ -1,4 +1,4 @@
-// SASL steps, the outcome of logins, and the rejection of clients that have not logged in.
+// Auth packets, SASL steps, and the rejection of clients that have not logged in.
 #include <utility>
 
 #include <troupe/base/check.hpp>
@@ -6,6 +6,52 @@
 #include "actors/gateway/zookeeper/connection/connection.hpp"
 
 namespace troupe::zk {
+namespace {
+
+constexpr std::string_view not_authenticated = "authentication failed";
+constexpr std::string_view too_many_identities =
+    "authentication failed: a connection has at most 64 identities of 16384 bytes in all";
+static_assert(identity_set::most == 64 && identity_set::most_bytes == 16384, "the text says so");
+
+}  // namespace
+
+void connection::authenticate(slot&& reply, jute_reader& in) {
+  auto request = decode_auth(in);
+  if (!request) return close("an auth packet that does not decode");
+  gateways::credential presented{request->scheme.value_or(""), std::move(request->data)};
+  if (!gateways::needs_sync(presented, host_.access())) return log_in(std::move(reply), presented);
+  // A client never retries after AUTH_FAILED, so that answer needs the leader's policy.
+  if (read_only()) return close(gateways::unconfirmed_token);
+  reply.more = std::make_unique<details>();
+  reply.more->presented = std::move(presented);
+  login_step_ = std::make_unique<slot>(std::move(reply));
+  host_.sync_for_login(*this);
+}
+
+void connection::login_synced(bool succeeded, monotonic_time now) {
+  if (phase_ != phase::serving) return;
+  if (!succeeded) return close(gateways::unconfirmed_token);
+  TROUPE_CHECK(login_step_ != nullptr, "the host answers each sync once");
+  auto reply = std::move(*std::exchange(login_step_, nullptr));
+  last_heard_ = now;  // The client could not be heard while it waited.
+  const auto waiting = std::move(reply.more);
+  log_in(std::move(reply), waiting->presented);
+  answer_own(now);
+}
+
+void connection::log_in(slot&& reply, const gateways::credential& presented) {
+  const auto outcome =
+      gateways::log_in(identities_, presented, host_.access(), limits_.super_digest);
+  if (auto* const audit = limits_.audit) {
+    audit->credential(audit_protocol::zookeeper, who(), session_, presented.method(),
+                      outcome == identity_set::outcome::accepted);
+  }
+  if (outcome == identity_set::outcome::accepted) return finish_login(std::move(reply), {});
+  if (outcome == identity_set::outcome::too_many)
+    return finish_login(std::move(reply), too_many_identities);
+  finish_login(std::move(reply),
+               presented.has_token() ? gateways::invalid_token : not_authenticated);
+}
 
 void connection::start_sasl_step(slot&& reply, jute_reader& in) {
   // A Kerberos ticket from Active Directory has at most this size.
@@ -17,14 +63,14 @@ void connection::start_sasl_step(slot&& reply, jute_reader& in) {
   const auto token = in.buffer().value_or(std::string_view{});
   if (!in.ok() || token.size() > max_token_bytes)
     return finish_login(std::move(reply), "a SASL token is malformed or larger than 64 KiB");
-  sasl_step_ = std::make_unique<slot>(std::move(reply));
+  login_step_ = std::make_unique<slot>(std::move(reply));
   host_.sasl_step(*this, token);
 }
 
 void connection::sasl_done(const sasl_result& outcome, monotonic_time now) {
   if (phase_ != phase::serving) return;
-  TROUPE_CHECK(sasl_step_ != nullptr, "the host answers each SASL step once");
-  auto reply = std::move(*std::exchange(sasl_step_, nullptr));
+  TROUPE_CHECK(login_step_ != nullptr, "the host answers each SASL step once");
+  auto reply = std::move(*std::exchange(login_step_, nullptr));
   last_heard_ = now;  // The client could not be heard while it waited.
   if (!outcome.error.empty()) {
     finish_login(std::move(reply), "SASL login failed: " + outcome.error);
@@ -57,7 +103,7 @@ void connection::finish_login(slot&& reply, std::string_view error) {
 }
 
 void connection::apply_login_policy() {
-  limits_.logins.grant_super(identities_);
+  gateways::add_derived_identities(identities_, host_.access(), limits_.logins);
   admitted_ = limits_.logins.admits(identities_);
 }
 

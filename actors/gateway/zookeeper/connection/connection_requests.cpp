@@ -15,11 +15,6 @@ constexpr std::int32_t no_zxid = -1;
 
 const result_types no_items;
 
-constexpr std::string_view not_authenticated = "authentication failed";
-constexpr std::string_view too_many_identities =
-    "authentication failed: a connection has at most 64 identities of 16384 bytes in all";
-static_assert(identity_set::most == 64 && identity_set::most_bytes == 16384, "the text says so");
-
 bool is_empty_multi(const operation& asked) {
   if (const auto* write = std::get_if<write_op>(&asked.op)) {
     const auto* multi = std::get_if<multi_op>(write);
@@ -107,20 +102,6 @@ void connection::pong(monotonic_time now) {
   slot reply;
   reply.received = now;
   answered(reply, applied, now);
-}
-
-void connection::authenticate(slot&& reply, jute_reader& in) {
-  const auto request = decode_auth(in);
-  if (!request) return close("an auth packet that does not decode");
-  const auto outcome =
-      identities_.authenticate(request->scheme, request->data, limits_.super_digest);
-  if (auto* const audit = limits_.audit) {
-    audit->credential(audit_protocol::zookeeper, who(), session_, request->scheme.value_or(""),
-                      outcome == identity_set::outcome::accepted);
-  }
-  if (outcome == identity_set::outcome::accepted) return finish_login(std::move(reply), {});
-  finish_login(std::move(reply), outcome == identity_set::outcome::too_many ? too_many_identities
-                                                                            : not_authenticated);
 }
 
 void connection::send_to_tree(slot&& reply, operation&& asked) {

@@ -20,8 +20,8 @@ struct login_policy {
   void grant_super(identity_set& caller) const;
 
   /// Whether the gateway serves `caller`. With `require_authentication`, that takes an identity
-  /// that the server has verified: `sasl`, `x509` or `super`. Every client has an `ip` identity and
-  /// can make up a `digest` identity.
+  /// that the server has verified: `sasl`, `x509`, `user` or `super`. Every client has an `ip`
+  /// identity and can make up a `digest` identity.
   [[nodiscard]] bool admits(const identity_set& caller) const;
 };
 

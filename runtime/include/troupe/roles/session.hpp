@@ -63,6 +63,8 @@ struct resume {
   /// Answer at once, from this server's own state, and leave the session's owner and deadline as
   /// they are. `ok` then only means that the session was alive when the server last had a leader.
   bool verify_only = false;
+  /// Refuse a session that was imported from ZooKeeper, because its password follows from its id.
+  bool refuse_imported = false;
 };
 /// Those who asked for these resumes are gone: no answer is wanted, and none of them is asked for
 /// again at a later leader, where it would take the session from wherever its client is by then.

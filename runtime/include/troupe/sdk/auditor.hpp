@@ -33,9 +33,10 @@ public:
   /// password, so its text is not recorded.
   void credential(audit_protocol protocol, identities caller, session_id session,
                   std::string_view scheme, bool accepted) {
-    if (accepted && scheme != "digest") return;  // `ip` and `x509` add no identity.
-    login(protocol, std::move(caller), session, scheme == "digest" ? "digest" : "unknown",
-          accepted);
+    if (scheme == "digest") return login(protocol, std::move(caller), session, "digest", accepted);
+    if (scheme == "token") return login(protocol, std::move(caller), session, "token", accepted);
+    // `ip` and `x509` add no identity.
+    if (!accepted) login(protocol, std::move(caller), session, "unknown", false);
   }
   /// Records a client certificate, unless `subject` is empty.
   void certificate(audit_protocol protocol, const std::string& address,

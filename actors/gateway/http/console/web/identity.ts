@@ -4,6 +4,8 @@ import { credentials, isError, isOutage, json, request } from "./api";
 export interface Identity {
   /** The user's name; undefined without credentials. */
   name?: string;
+  /** The credentials belong to one of the server's users. */
+  verified?: boolean;
   /** The administrative routes are open to the user. */
   admin: boolean;
   /** "advised": the server hides something from the user. "required": it serves nothing. */
@@ -20,8 +22,8 @@ interface Caller {
 export async function loadIdentity(authorization?: string): Promise<Identity> {
   const headers = authorization ? { Authorization: authorization } : undefined;
   const caller = await json<Caller>("/v1/identity", { headers });
-  const subject = caller.identities.find(({ scheme }) => scheme === "user") ??
-    caller.identities.filter(({ scheme }) => scheme !== "ip").pop();
+  const user = caller.identities.find(({ scheme }) => scheme === "user");
+  const subject = user ?? caller.identities.filter(({ scheme }) => scheme !== "ip").pop();
   const name = subject?.scheme === "digest" ? subject.id.split(":")[0] : subject?.id;
   let login: Identity["login"] = caller.has_admins && !caller.admin ? "advised" : "unnecessary";
   try {
@@ -31,7 +33,7 @@ export async function loadIdentity(authorization?: string): Promise<Identity> {
     else if (isError(error, "no_auth")) login = "advised";
     else if (!isOutage(error) && !isError(error, "unimplemented")) throw error;
   }
-  return { name, admin: caller.admin, login };
+  return { name, verified: user !== undefined, admin: caller.admin, login };
 }
 
 /** Drops stored credentials that the server no longer accepts. */

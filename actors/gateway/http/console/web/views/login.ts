@@ -29,6 +29,7 @@ async function signIn(values: Record<string, string>): Promise<void> {
   if (identity.login === "required")
     throw new Error("this server accepts only a token, a certificate or a super user's password");
   credentials.set(authorization);
+  if (identity.verified) return;
   if (identity.login === "advised" && values.token === undefined) {
     ui.toast(`${identity.name} has limited access. A wrong password has the same effect, ` +
       "because the server stores no passwords.", "warn");
