@@ -60,6 +60,7 @@ struct ServerFacts {
   limits @7 :Limits;
   mounts @8 :List(Mount);      # the recipes that this server has mounted
   waitingFor @9 :Text;         # in the mode `starting`: why the server does not serve; for people
+  accessMode @10 :Access.Mode;
 }
 
 struct Mount {

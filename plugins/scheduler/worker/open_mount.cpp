@@ -24,6 +24,9 @@ kj::Promise<std::string> path_if_open(troupe::client::session& session, const st
 
 kj::Promise<std::vector<std::string>> find_open_znodes(troupe::client::session& session,
                                                        const layout& paths) {
+  const std::pair<std::string, std::string> needs_grants{"access_control", "on"};
+  if (std::ranges::count(session.server_facts(), needs_grants) != 0)
+    return std::vector<std::string>{};
   return session.submit(troupe::read_op{troupe::get_children_op{paths.folder("events")}})
       .then([&session, paths](troupe::client::answer&& got) {
         const auto jobs = got.read.names.to_vector();
