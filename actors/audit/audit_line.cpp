@@ -55,6 +55,7 @@ std::string digest_user(const std::string& id) {
 /// `auth` entry, which the server ignores.
 std::string identity_text(const identity& subject) {
   const auto& scheme = subject.scheme;
+  if (!find_token(subject.id).empty()) return "unknown:";
   if (scheme == "digest") return "digest:" + digest_user(subject.id);
   if (scheme == "world" || scheme == "ip" || scheme == "sasl" || scheme == "x509" ||
       scheme == user_scheme)

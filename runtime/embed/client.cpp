@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include <troupe/base/access_policy.hpp>
+
 #include "runtime/embed/client_actor.hpp"
 #include "runtime/embed/client_core.hpp"
 #include "runtime/embed/engine.hpp"
@@ -54,7 +56,7 @@ answer<client> client::open(const deployment& where, client_settings how) {
     return error{std::nullopt, engine::would_wait};
   }
   const auto gateway = where.engine_->coordinator(how.coordinator);
-  const actor_api::local_transport::options options{where.engine_, gateway, how.who,
+  const actor_api::local_transport::options options{where.engine_, gateway, embedded_caller(how.who),
                                                     how.session_timeout, false};
   auto recipes = std::make_shared<recipe_caller>(where.engine_);
   auto core = std::make_shared<client_core>(std::move(how));

@@ -44,6 +44,7 @@ admin_access admin_policy::decide(admin_action action, const identities& caller,
                                   bool trusts_loopback) const {
   if (access_->is_admin(caller)) return admin_access::granted;
   if (requires_admin()) return admin_access::denied;
+  uses_.note(*access_, caller);
   if (action == admin_action::inspect) return admin_access::granted;
   const auto subjects = caller ? std::span{*caller} : std::span<const identity>{};
   const bool is_local = trusts_loopback && std::ranges::any_of(subjects, is_loopback_identity);

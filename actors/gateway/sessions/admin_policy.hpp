@@ -12,6 +12,8 @@
 #include <troupe/base/access_policy.hpp>
 #include <troupe/base/operation.hpp>
 
+#include "actors/gateway/sessions/admin_use_log.hpp"
+
 namespace troupe::gateways {
 
 enum class admin_action : std::uint8_t {
@@ -69,6 +71,7 @@ public:
 private:
   std::vector<identity> admins_;  ///< Empty if the deployment names no administrators.
   std::shared_ptr<const access_policy> access_ = access_policy::none();
+  mutable admin_use_log uses_;
 };
 
 }  // namespace troupe::gateways

@@ -5,15 +5,6 @@
 namespace troupe::gateways {
 namespace {
 
-/// Returns the first token in `text`, or an empty view.
-std::string_view find_token(std::string_view text) {
-  static const auto sample = make_token(std::string(token_entropy_bytes, '\0'));
-  const auto prefix = std::string_view{sample}.substr(0, sample.size() - 2 * token_entropy_bytes);
-  for (auto at = text.find(prefix); at != std::string_view::npos; at = text.find(prefix, at + 1))
-    if (const auto found = text.substr(at, sample.size()); is_token(found)) return found;
-  return {};
-}
-
 /// Returns the user of `USER:TOKEN`, or an empty view if the secret begins with the token.
 std::string_view claimed_user(std::string_view secret, std::string_view token) {
   const auto before = secret.substr(0, static_cast<std::size_t>(token.data() - secret.data()));

@@ -338,7 +338,10 @@ void switchboard::on(role::tree::output& message) {
   if (read_only() && message.applied == zxid{}) close_read_only("the tree is being replaced");
   read_only_.set_tree_zxid(message.applied);
   std::optional<gateways::access_change> change;
-  if (message.policy) change = core_.use_policy(message.policy);
+  if (message.policy) {
+    change = core_.use_policy(message.policy);
+    admin_uses_ = {};
+  }
   for (auto& item : message.items) {
     if (auto* read = std::get_if<role::tree::read_reply>(&item)) {
       deliver(*read);

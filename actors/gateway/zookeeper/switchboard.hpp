@@ -19,6 +19,7 @@
 #include <troupe/roles/session.hpp>
 #include <troupe/roles/tree.hpp>
 
+#include "actors/gateway/sessions/admin_use_log.hpp"
 #include "actors/gateway/sessions/session_core.hpp"
 #include "actors/gateway/zookeeper/connection/connection.hpp"
 #include "actors/gateway/zookeeper/core/read_only_mode.hpp"
@@ -237,6 +238,7 @@ private:
   absl::flat_hash_map<std::uint64_t, connect_request> read_only_resumes_;
   std::string turning_away_;  ///< The reason; empty while connections may wait for a leader.
   gateway_counters counters_;
+  gateways::admin_use_log admin_uses_;
   std::uint64_t trace_mask_ = 306;  ///< ZooKeeper's default; it can be read and set, no more
 
   gateway_turn turn_;  ///< Without the core's part.

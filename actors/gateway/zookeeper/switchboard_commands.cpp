@@ -70,7 +70,8 @@ std::string watch_summary(const role::tree::inspection& tree) {
 
 void switchboard::command(connection& from, std::string_view word, std::string_view argument) {
   const bool is_optional = std::ranges::count(default_four_letter_words, word) == 0;
-  const bool is_denied = (is_optional || word == "cons") && !may_inspect(from);
+  const bool needs_admin = is_optional || word == "cons";
+  const bool is_denied = needs_admin && !may_inspect(from);
   if (auto* const audit = settings_.limits.audit; audit && (is_optional || is_denied))
     audit->admin(audit_protocol::zookeeper, from.who(), {}, std::string{word}, "",
                  words_.allows(word) && !is_denied);
@@ -84,6 +85,7 @@ void switchboard::command(connection& from, std::string_view word, std::string_v
                        " lacks the permission admin on /. Use the HTTP route /commands/" +
                        std::string{word} + " with an administrator's token.\n");
   }
+  if (needs_admin) admin_uses_.note(access(), from.who());
   if (const auto text = answer_at_once(word, argument)) return from.report(*text);
   if (!core_.server().serving && !read_only()) return from.report(not_serving);
   ask(from, word);

@@ -80,6 +80,12 @@ bool caller_grants::allow_below(std::int32_t wanted, std::string_view path) cons
   });
 }
 
+identities embedded_caller(identities named) {
+  if (named) return named;
+  return std::make_shared<const std::vector<identity>>(
+      1, identity{std::string{embedded_scheme}, "application"});
+}
+
 const std::shared_ptr<const access_policy>& access_policy::none() {
   static const auto empty = std::make_shared<const access_policy>();
   return empty;
@@ -117,7 +123,9 @@ access_policy::match access_policy::find_grant(const identities& caller, std::in
 }
 
 caller_grants access_policy::grants_of(const identities& caller) const {
-  caller_grants found{is_super_user(caller) || is_listed_admin(caller)};
+  const bool is_embedded =
+      std::ranges::count(subjects_of(caller), embedded_scheme, &identity::scheme) > 0;
+  caller_grants found{is_embedded || is_super_user(caller) || is_listed_admin(caller)};
   if (found.is_unrestricted) return found;
   any_owner(caller, [&](const owner& holder) {
     found.is_user = true;

@@ -70,6 +70,14 @@ bool is_token(std::string_view text) noexcept {
          text.find_first_not_of(token_digits, token_prefix.size()) == std::string_view::npos;
 }
 
+std::string_view find_token(std::string_view text) noexcept {
+  for (auto at = text.find(token_prefix); at != text.npos; at = text.find(token_prefix, at + 1)) {
+    const auto found = text.substr(at, token_prefix.size() + 2 * token_entropy_bytes);
+    if (is_token(found)) return found;
+  }
+  return {};
+}
+
 std::string token_hash(std::string_view token) {
   std::array<unsigned char, SHA256_DIGEST_LENGTH> hash{};
   const int hashed =

@@ -3,6 +3,7 @@
 
 #include <caf/send.hpp>
 
+#include <troupe/base/access_policy.hpp>
 #include <troupe/embed/deployment.hpp>
 #include <troupe/embed/session.hpp>
 
@@ -80,7 +81,7 @@ caf::actor spawn_session(caf::abstract_actor* owner, const endpoint& servers,
       owner_handle,
       {.engine = local.engine,
        .gateway = engine ? engine->coordinator(local.coordinator) : role::coordinator::actor{},
-       .caller = local.caller,
+       .caller = embedded_caller(local.caller),
        .timeout = timeout.value_or(client::settings{}.session_timeout)});
   return session ? caf::actor_cast<caf::actor>(session) : spawn_lost_session(owner_handle);
 }

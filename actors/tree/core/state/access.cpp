@@ -6,6 +6,8 @@
 
 #include <absl/container/flat_hash_set.h>
 
+#include <troupe/base/access_policy.hpp>
+
 namespace troupe::tree {
 namespace {
 
@@ -27,6 +29,14 @@ bool lets_in(const identity& entry, const std::vector<identity>& who) {
   return std::any_of(who.begin(), who.end(), [&](const identity& one) {
     return one.scheme == entry.scheme && matches(entry.scheme, one.id, entry.id);
   });
+}
+
+/// Whether `subject` comes from the login `USER:TOKEN`. `user:USER` outlives that token.
+bool is_token_digest(const identity& subject, const std::vector<identity>& caller) {
+  if (subject.scheme != "digest" || std::ranges::count(caller, token_scheme, &identity::scheme) == 0)
+    return false;
+  const identity user{std::string{user_scheme}, subject.id.substr(0, subject.id.find(':'))};
+  return std::ranges::count(caller, user) > 0;
 }
 
 }  // namespace
@@ -103,7 +113,9 @@ std::optional<acl> fix_up(acl list, const identities& who, const scheme_set& all
     if (whose.scheme == "auth") {
       if (who)
         for (const auto& one : *who)
-          if (is_authenticated(one.scheme)) add(permissions, one);
+          if (is_authenticated(one.scheme) && !is_token_digest(one, *who)) add(permissions, one);
+    } else if (!find_token(whose.id).empty()) {
+      return std::nullopt;  // Every reader of the ACL would learn the token.
     } else if (is_world(whose) || is_valid_id(allowed, whose.scheme, whose.id)) {
       add(permissions, whose);
     }

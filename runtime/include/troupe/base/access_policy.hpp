@@ -29,6 +29,12 @@ inline constexpr std::string_view token_scheme = "token";
 /// The identity `user:NAME` is for ACLs, and outlives the user's tokens. It never gives a grant.
 inline constexpr std::string_view user_scheme = "user";
 
+/// An embedding application that names no identities has one of this scheme. It has every grant,
+/// because it could name any identity, but ACLs apply to it as to an anonymous client.
+inline constexpr std::string_view embedded_scheme = "embedded";
+/// Returns `named`, or the identity of `embedded_scheme` if `named` is null.
+identities embedded_caller(identities named);
+
 /// The permissions of a grant, as bits of `permission`. `admin` includes the other two.
 inline constexpr std::int32_t grant_read = permission_read;
 inline constexpr std::int32_t grant_write =
@@ -48,6 +54,8 @@ std::string make_token(std::string_view entropy);
 inline constexpr std::size_t token_entropy_bytes = 32;
 /// Whether `text` has the form that `make_token` gives: `troupe_` and 64 hexadecimal digits.
 bool is_token(std::string_view text) noexcept;
+/// Returns the first token in `text`, or an empty view.
+std::string_view find_token(std::string_view text) noexcept;
 /// SHA-256 of the token, as 64 hexadecimal digits. Servers store only this.
 std::string token_hash(std::string_view token);
 /// The public name of a token, which lists and the audit log show.

@@ -55,7 +55,7 @@ struct create_options {
 struct client_settings {
   std::string coordinator = {};  ///< name of the component; needed only if there are several
   milliseconds session_timeout{10'000};
-  identities who = nullptr;  ///< as whom; null means only world
+  identities who = nullptr;  ///< as whom; null means only world, with every grant
   /// Called for every event, in order, on a thread of the client's own, where operations may be
   /// used as everywhere. As with ZooKeeper's clients, a read may return before the call for an
   /// event that it shows.

@@ -39,6 +39,7 @@ class endpoint {
 public:
   /// A deployment in this process. Sessions use no socket. The endpoint may outlive the deployment.
   /// @param caller the sessions' identities for ACLs, which the deployment does not verify.
+  /// Without them, the sessions have every grant, and ACLs treat them as anonymous.
   /// @param coordinator the name of a `gateway.local`; needed only if there are several.
   endpoint(const embed::deployment& deployment, identities caller = nullptr,
            std::string coordinator = {});
