@@ -285,8 +285,8 @@ struct ChangeBatch {
   through @1 :UInt64;
 }
 
-# What the client may not read at that moment is left out; so it does not hear of what is taken away
-# from it, and hears `aclChanged` of what is opened to it, without data.
+# What the client could not read then or cannot now is left out; so it does not hear of what is taken
+# away from it, and hears `aclChanged` of what is opened to it, without data.
 struct Change {
   kind @0 :ChangeKind;
   path @1 :Text;
@@ -305,6 +305,7 @@ enum ChangeKind {
   deleted @3;
   dataChanged @4;
   aclChanged @5;
+  skipped @6;                  # Only a path: the client may not list it, so its subtree is left out.
 }
 
 struct StreamEnd {

@@ -6,7 +6,7 @@
 
 #include <troupe/base/znode_path.hpp>
 
-#include "actors/tree/core/state/access.hpp"
+#include "actors/tree/core/reading/stream_filter.hpp"
 
 namespace troupe::tree {
 namespace {
@@ -60,17 +60,16 @@ private:
 };
 
 /// Adds what somebody asked for of a transaction. Returns what its paths and data come to.
-std::size_t pick(const kept_txn& from, const role::tree::read_changes& asked,
-                 const std::vector<wanted_subtree>& wanted, known_permissions& known,
-                 std::vector<tree_change>& into) {
+std::size_t pick(const kept_txn& from, const std::vector<wanted_subtree>& wanted,
+                 stream_filter& filter, std::vector<tree_change>& into) {
   std::size_t bytes = 0;
   const auto before = into.size();
   for (const auto& one : from.changes) {
     const auto contains = [&](const wanted_subtree& subtree) {
       return from.zxid > subtree.second && is_at_or_below(one.path, subtree.first);
     };
-    if (std::ranges::none_of(wanted, contains)) continue;
-    if (one.readers && !known.allow(*one.readers, permission_read, asked.who)) continue;
+    const auto subtree = std::ranges::find_if(wanted, contains);
+    if (subtree == wanted.end() || !filter.shows(one, from.zxid, subtree->first)) continue;
     auto& told = into.emplace_back();
     told.what = static_cast<tree_change::kind>(one.what);
     told.path = one.path;
@@ -86,6 +85,33 @@ std::size_t pick(const kept_txn& from, const role::tree::read_changes& asked,
   return bytes;
 }
 
+void report_skipped(const stream_filter& filter, role::tree::changes& answer) {
+  for (const auto& path : filter.skipped()) {
+    auto& report = answer.changes.emplace_back();
+    report.what = tree_change::kind::skipped;
+    report.path = path;
+  }
+}
+
+/// Empty if the reader has a grant for each of its subtrees.
+std::string missing_grant_of(const state& current, const role::tree::read_changes& request) {
+  const auto denial = [&](const std::string& prefix) {
+    const access_request needed{request.who, permission_read, prefix};
+    return current.access().allows(needed) ? std::string{} : current.access().denial(needed);
+  };
+  auto reason = denial(request.prefix);
+  for (const auto& prefix : request.more_prefixes)
+    if (reason.empty()) reason = denial(prefix);
+  return reason;
+}
+
+/// The znode that follows the subtree of `root` in the preorder of the subtree of `top`.
+const node* next_after_subtree(const node_store& nodes, const node* root, const node* top) {
+  while (root != top && nodes.next_sibling(*root) == nullptr)
+    root = nodes.parent(*root);
+  return root == top ? nullptr : nodes.next_sibling(*root);
+}
+
 // The tree has names of its own for these, because its core knows no roles.
 static_assert(static_cast<int>(tree_change::kind::created) ==
                   static_cast<int>(kept_change::kind::created) &&
@@ -98,20 +124,24 @@ role::tree::changes read_contents(const state& from, const role::tree::read_chan
   role::tree::changes answer;
   answer.token = asked.token;
   answer.through = from.applied();
+  answer.denial = missing_grant_of(from, asked);
+  if (!answer.denial.empty()) return answer;
   const auto& nodes = from.nodes();
-  known_permissions known;
+  stream_filter filter{from, asked.who};
   const node* const top = from.find(asked.prefix);
   std::size_t bytes = 0;
-  for (const node* n = top; n; n = nodes.next_in_preorder(*n, top)) {
+  for (const node* n = top; n;) {
     bytes += bytes_of_a_node + nodes.data(*n).size();
     if (bytes > asked.most_bytes) {
       answer.changes.clear();
       answer.too_large = true;
       return answer;
     }
-    const auto& entry = from.acl_of(*n);
-    const bool open = (entry.anyone_may & permission_read) != 0;
-    if (!open && !known.allow(*entry.list, permission_read, asked.who)) continue;
+    if (!filter.may_read(*n)) {
+      if (nodes.first_child(*n) != nullptr) filter.skip(nodes.path_of(*n));
+      n = next_after_subtree(nodes, n, top);
+      continue;
+    }
     auto& one = answer.changes.emplace_back();
     one.what = tree_change::kind::present;
     one.path = nodes.path_of(*n);
@@ -120,15 +150,20 @@ role::tree::changes read_contents(const state& from, const role::tree::read_chan
     one.stat = from.stat_of(*n);
     one.zxid = n->mzxid;
     one.time = {n->mtime_ms};
+    n = nodes.next_in_preorder(*n, top);
   }
   if (!answer.changes.empty()) answer.changes.back().last = true;
+  report_skipped(filter, answer);
   return answer;
 }
 
-role::tree::changes read_changes(const change_feed& all, const role::tree::read_changes& asked) {
+role::tree::changes read_changes(const state& current, const change_feed& all,
+                                 const role::tree::read_changes& asked) {
   role::tree::changes answer;
   answer.token = asked.token;
   answer.through = asked.after;
+  answer.denial = missing_grant_of(current, asked);
+  if (!answer.denial.empty()) return answer;
   std::vector<const change_window*> windows;
   std::vector<wanted_subtree> wanted;
   const auto select = [&](const std::string& prefix) {
@@ -143,15 +178,16 @@ role::tree::changes read_changes(const change_feed& all, const role::tree::read_
   if (answer.overrun) return answer;
   merged_walk rest{windows, asked.after};
   kept_txn one;
-  known_permissions known;
+  stream_filter filter{current, asked.who, {windows, asked.after, all.last_acl_change()}};
   std::size_t bytes = 0;
   for (std::size_t looked_at = 0; rest.next(one); ++looked_at) {
     answer.more = looked_at >= most_changes_looked_at || bytes >= asked.most_bytes;
     if (answer.more) break;
-    bytes += pick(one, asked, wanted, known, answer.changes);
+    bytes += pick(one, wanted, filter, answer.changes);
     answer.through = one.zxid;
   }
   if (!answer.more) answer.through = std::max(answer.through, all.last());
+  report_skipped(filter, answer);
   return answer;
 }
 

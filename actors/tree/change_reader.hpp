@@ -10,7 +10,8 @@ namespace troupe::tree {
 
 /// The changes that were asked for. So many transactions at most are looked at, so that a question
 /// whose prefix seldom fits takes no long time; `through` says how far that was.
-role::tree::changes read_changes(const change_feed& all, const role::tree::read_changes& asked);
+role::tree::changes read_changes(const state& current, const change_feed& all,
+                                 const role::tree::read_changes& asked);
 
 inline constexpr std::size_t most_changes_looked_at = 4096;
 

@@ -22,7 +22,7 @@ void tree_actor::tell_changes(const role::tree::read_changes& asked) {
   if (asked.from == start::contents) return asked.to.send(read_contents(tree_.committed(), asked));
   auto question = asked;
   if (asked.from == start::now) question.after = tree_.committed().applied();
-  asked.to.send(read_changes(tree_.changes(), question));
+  asked.to.send(read_changes(tree_.committed(), tree_.changes(), question));
 }
 
 /// Runs before the lanes learn of the state, so that a new leader's recipes obey it from the start.

@@ -199,7 +199,8 @@ void dns_actor::take_znodes(const role::tree::changes& subtree) {
   const auto now = ports_.clock.now();
   if (subtree.too_large)
     services_[service] = {lookup::outcome::failed, {}, now};
-  else if (subtree.changes.empty() || subtree.changes.front().path != path)
+  else if (subtree.changes.empty() || subtree.changes.front().path != path ||
+           subtree.changes.front().what == role::tree::tree_change::kind::skipped)
     services_.erase(service);
   else
     services_[service] = {lookup::outcome::found, available_endpoints(path, subtree.changes), now};

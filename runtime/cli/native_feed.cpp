@@ -12,8 +12,8 @@ namespace troupe::cli {
 namespace {
 
 const char* word_for(client::change_kind kind) noexcept {
-  static constexpr const char* words[] = {"unknown", "present",      "created",
-                                          "deleted", "data_changed", "acl_changed"};
+  static constexpr const char* words[] = {"unknown",      "present",     "created", "deleted",
+                                          "data_changed", "acl_changed", "skipped"};
   const auto index = static_cast<std::size_t>(kind);
   return index < std::size(words) ? words[index] : words[0];
 }
@@ -109,8 +109,9 @@ private:
   void put(client::change_batch&& batch) {
     if (batch.begins && tells_contents_) ahead_.push_back({"contents", path_, {}, {}, false});
     for (auto& one : batch.changes) {
+      using kind = client::change_kind;
       const bool has_data =
-          one.kind != client::change_kind::deleted && one.kind != client::change_kind::acl_changed;
+          one.kind != kind::deleted && one.kind != kind::acl_changed && one.kind != kind::skipped;
       ahead_.push_back({word_for(one.kind), std::move(one.path), one.zxid,
                         has_data ? std::optional{std::move(one.data)} : std::nullopt, one.last});
     }

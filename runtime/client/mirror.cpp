@@ -30,6 +30,7 @@ void mirror::take(change_batch&& batch) {
   if (batch.begins) {
     coming_.clear();
     gathers_ = true;
+    has_skipped_ = false;
   }
   for (auto& one : batch.changes) {
     if (gathers_ && one.kind == change_kind::present)
@@ -55,11 +56,14 @@ void mirror::apply(change&& one) {
     break;
   case change_kind::acl_changed:
     if (const auto found = nodes.find(one.path);
-        found != nodes.end() && found->second.stat.mzxid == one.stat.mzxid)
+        !has_skipped_ && found != nodes.end() && found->second.stat.mzxid == one.stat.mzxid)
       found->second.stat = one.stat;
     else  // it was opened to this session just now, and the data that it has got is not told
       again_ = kj::evalLater([this] { follow(); }).eagerlyEvaluate(nullptr);
     break;
+  case change_kind::skipped:
+    has_skipped_ = true;
+    return;
   case change_kind::unknown:
     return;
   }

@@ -156,8 +156,9 @@ void native_world::carry_out(rpc::desk_turn&& turn) {
     auto question = one;
     using start = role::tree::read_changes::start;
     if (one.from == start::now) question.after = tree_.committed().applied();
-    auto answer = one.from == start::contents ? tree::read_contents(tree_.committed(), question)
-                                              : tree::read_changes(tree_.changes(), question);
+    auto answer = one.from == start::contents
+                      ? tree::read_contents(tree_.committed(), question)
+                      : tree::read_changes(tree_.committed(), tree_.changes(), question);
     desk_.on(answer);
   }
   for (const auto& one : turn.gone.watchers)

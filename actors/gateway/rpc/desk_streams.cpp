@@ -30,7 +30,7 @@ private:
 
 void desk::follow(std::uint64_t session, stream_wish wish, std::unique_ptr<stream_sink> sink) {
   std::vector<operation> look(1);
-  look.front().what = read_op{exists_op{wish.path, false}};
+  look.front().what = read_op{exists_op{.path = wish.path, .needs_read_grant = true}};
   // What the client was told elsewhere may still be on its way to this server.
   if (wish.from == stream_wish::start::after)
     look.front().how_new = {freshness::kind::at_least, wish.after, {}};

@@ -235,10 +235,34 @@ void streams::take_answer(role::tree::changes& message) {
                                         : too_large(settings_.most_contents_bytes));
     return remove(message.token);
   }
+  if (!message.denial.empty()) {
+    problem denied;
+    denied.error = error_code::no_auth;
+    denied.text = std::move(message.denial);
+    if (one.opened)
+      one.sink->ended({{}, one.position, {}, std::move(denied)});
+    else
+      one.sink->refused(std::move(denied));
+    return remove(message.token);
+  }
+  drop_known_skips(one, message.changes);
   if (!one.opened) return begin(one, message);
   one.behind = one.behind || message.more;
   tell(one, std::move(message.changes), message.through);
   advance(one);
+}
+
+/// Reporting a subtree at each of its changes would disclose when they happen.
+void streams::drop_known_skips(stream& one, std::vector<tree_change>& changes) {
+  constexpr std::size_t max_remembered = 256;
+  std::erase_if(changes, [&](const tree_change& change) {
+    if (change.what != tree_change::kind::skipped) return false;
+    const auto hash = std::hash<std::string>{}(change.path);
+    if (std::ranges::count(one.skipped, hash) != 0) return true;
+    if (one.skipped.size() == max_remembered) one.skipped.erase(one.skipped.begin());
+    one.skipped.push_back(hash);
+    return false;
+  });
 }
 
 void streams::begin(stream& one, role::tree::changes& message) {

@@ -99,6 +99,8 @@ private:
     std::size_t call_bytes = 0;  ///< The memory for tracking the unacknowledged messages.
     std::deque<role::tree::tree_change> contents;  ///< not told yet
     std::size_t contents_bytes = 0;
+    /// Hashes of the newest skipped subtrees that the client knows of.
+    std::vector<std::size_t> skipped;
   };
 
   void ask(stream& one);
@@ -108,6 +110,7 @@ private:
   void spend(std::size_t bytes);
   void count_sent(stream& one, std::size_t bytes);
   void take_answer(role::tree::changes& message);
+  static void drop_known_skips(stream& one, std::vector<role::tree::tree_change>& changes);
   void begin(stream& one, role::tree::changes& message);
   void tell(stream& one, std::vector<role::tree::tree_change>&& changes, zxid through);
   void tell_contents(stream& one);

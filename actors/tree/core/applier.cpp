@@ -81,7 +81,7 @@ applier::fault applier::apply_one(const change::create_node& c) {
   add_result(made, &c.path);
   keep(kept_change::kind::created, c.path, c.data, *made);
   if (watches_.size() == 0) return nullptr;
-  fire(event_kind::node_created, c.path, watches_.take_data(c.path), c.acl);
+  fire(event_kind::node_created, c.path, take_data_watchers(c.path), c.acl);
   fire_children_changed(parent_path(c.path));
   return nullptr;
 }
@@ -95,7 +95,7 @@ applier::fault applier::apply_one(const change::delete_node& c) {
   changes_.add({kept_change::kind::deleted, c.path, std::nullopt, std::move(hidden), {}},
                state_.mounts().find(c.path));
   if (watches_.size() == 0) return nullptr;
-  auto by_data = watches_.take_data(c.path);
+  auto by_data = take_data_watchers(c.path);
   auto by_child = watches_.take_child(c.path);
   // Who was told by the data table is not told again by the child table.
   std::erase_if(by_child, [&](watcher_id one) {
@@ -115,7 +115,7 @@ applier::fault applier::apply_one(const change::set_data& c) {
     results_->back().path = c.data.view();
   keep(kept_change::kind::data_changed, c.path, c.data, *which);
   if (watches_.size() != 0)
-    fire(event_kind::node_data_changed, c.path, watches_.take_data(c.path),
+    fire(event_kind::node_data_changed, c.path, take_data_watchers(c.path),
          *state_.acl_of(*which).list);
   return nullptr;
 }
@@ -172,6 +172,29 @@ applier::fault applier::apply_one(const change::set_secret& c) {
   if (const auto wrong = state_.apply(c)) return wrong;
   effects_.emplace_back(effect::secret_changed{});
   return nullptr;
+}
+
+std::vector<watcher_id> applier::take_data_watchers(std::string_view path) {
+  struct closed_ancestors {
+    std::string_view path;
+    bool searched = false;
+    std::vector<std::pair<std::size_t, const acl*>> lists = {};  ///< With the length of each path.
+  } closed{path};
+  return watches_.take_data(path, [this, &closed](const identities& caller, std::string_view top) {
+    if (!std::exchange(closed.searched, true)) {
+      auto above = parent_path(closed.path);
+      for (auto* parent = state_.find(above); parent; parent = state_.nodes().parent(*parent)) {
+        if (const auto& entry = state_.acl_of(*parent); (entry.anyone_may & permission_read) == 0)
+          closed.lists.emplace_back(above.size(), entry.list.get());
+        if (above.size() > 1) above = parent_path(above);
+      }
+    }
+    known_permissions known;
+    return std::ranges::all_of(closed.lists, [&](const auto& ancestor) {
+      return ancestor.first < top.size() ||
+             state_.access().passes_acl(*ancestor.second, permission_read, caller, known);
+    });
+  });
 }
 
 void applier::fire(event_kind kind, std::string_view path, std::vector<watcher_id> watchers,

@@ -35,7 +35,7 @@ int follow(const watching& wish, workplace& at) {
     for (std::size_t i = 0; (wish.count == 0 || i < wish.count) && !at.show.failed();) {
       const auto one = feed->next();
       at.show.told(one);
-      if (one.event != "contents") ++i;
+      if (one.event != "contents" && one.event != "skipped") ++i;
     }
   } catch (const feed_ended& why) {
     at.err << "troupe: " << wish.path << ": " << why.what() << '\n';

@@ -36,7 +36,7 @@ struct feed_world : fixture {
     request.after = after;
     request.most_bytes = 1 << 30;
     request.more_prefixes = std::move(more);
-    return troupe::tree::read_changes(tree_.changes(), request);
+    return troupe::tree::read_changes(tree_.committed(), tree_.changes(), request);
   }
 
   zxid start;

@@ -37,7 +37,7 @@ struct followed : fixture {
     asked.after = after;
     asked.who = std::move(ids);
     asked.most_bytes = most_bytes;
-    auto answer = troupe::tree::read_changes(tree_.changes(), asked);
+    auto answer = troupe::tree::read_changes(tree_.committed(), tree_.changes(), asked);
     CHECK(answer.token == 5);
     return answer;
   }
@@ -45,7 +45,7 @@ struct followed : fixture {
 };
 
 strings words(const role::tree::changes& answer) {
-  static const char* const kinds[] = {"created", "deleted", "changed", "acl"};
+  static const char* const kinds[] = {"created", "deleted", "changed", "acl", "present", "skipped"};
   strings all;
   for (const auto& one : answer.changes)
     all.push_back(std::string{kinds[static_cast<int>(one.what)]} + " " + one.path +
@@ -101,8 +101,71 @@ TEST_CASE("changes: what nobody may read now or then is left out", "[tree]") {
   f.make(delete_op{"/p"});
   // The same name is open later; that opens nothing of what was.
   f.make(create("/p", "new"));
-  CHECK(words(f.ask(start)) == strings{"acl /p", "changed /p public", "created /p new"});
+  CHECK(words(f.ask(start)) == strings{"created /p new"});
   CHECK(f.ask(start, "/", friends).changes.size() == 7);
+}
+
+namespace {
+
+const acl for_friends{{permission_all, {"digest", "u:h"}}};
+
+identities a_friend() { return who({{"digest", "u:h"}}); }
+
+}  // namespace
+
+TEST_CASE("changes: a replay obeys the current ACLs, and the last one of a deleted znode",
+          "[tree][acl]") {
+  followed f;
+  const auto start = f.tree_.committed().applied();
+  f.make(create("/q"));
+  f.make(create("/q/m", "secret"));
+  CHECK(words(f.ask(start, "/q/m")) == strings{"created /q/m secret"});
+  SECTION("the znode is closed, and opened again") {
+    f.make(set_acl_op{"/q/m", for_friends});
+    CHECK(words(f.ask(start)) == strings{"created /q"});
+    f.make(set_acl_op{"/q/m", open_acl}, alice, a_friend());
+    CHECK(words(f.ask(start, "/q/m")) == strings{"created /q/m secret", "acl /q/m"});
+  }
+  SECTION("the znode is closed and deleted") {
+    f.make(set_acl_op{"/q/m", for_friends});
+    for (int i = 0; i < 500; ++i)  // The deletion is in a later block of the window.
+      f.make(set("/q", std::string(200, 'x')));
+    f.make(delete_op{"/q/m"});
+    CHECK(f.ask(start, "/q/m").changes.empty());
+    CHECK(f.ask(start, "/q/m", a_friend()).changes.size() == 3);
+  }
+  SECTION("the znode is deleted, and its parent is closed") {
+    f.make(delete_op{"/q/m"});
+    f.make(set_acl_op{"/q", for_friends});
+    CHECK(words(f.ask(start, "/q/m")) == strings{"deleted /q/m"});
+  }
+}
+
+TEST_CASE("changes: a subtree that the reader cannot list is skipped and reported", "[tree][acl]") {
+  followed f;
+  f.make(create("/top"));
+  const auto start = f.tree_.committed().applied();
+  f.make(create("/top/pay"));
+  f.make(set_acl_op{"/top/pay", for_friends});
+  f.read(add_watch_op{"/top", watch_mode::persistent_recursive}, {}, 1);
+  f.read(add_watch_op{"/top", watch_mode::persistent_recursive}, a_friend(), 2);
+  f.read(add_watch_op{"/top/pay/ann", watch_mode::persistent_recursive}, {}, 3);
+  f.write(create("/top/pay/ann", "1"), alice, a_friend());
+  CHECK(f.events() == strings{"created /top/pay/ann 2,3"});
+  f.make(create("/top/z"));
+  CHECK(words(f.ask(start, "/top")) == strings{"created /top/z", "skipped /top/pay"});
+  CHECK(f.ask(start, "/top", a_friend()).changes.size() == 4);
+
+  role::tree::read_changes request;
+  request.prefix = "/top";
+  CHECK(words(troupe::tree::read_contents(f.tree_.committed(), request)) ==
+        strings{"present /top", "present /top/z", "skipped /top/pay"});
+
+  f.make(delete_op{"/top/pay/ann"}, alice, a_friend());
+  CHECK(words(f.ask(start, "/top/pay/ann")) ==
+        strings{"created /top/pay/ann 1", "deleted /top/pay/ann"});
+  f.make(delete_op{"/top/pay"});
+  CHECK(words(f.ask(start, "/top")) == strings{"created /top/z", "skipped /top/pay"});
 }
 
 TEST_CASE("changes: answers are cut behind a transaction, and go on from there", "[tree]") {

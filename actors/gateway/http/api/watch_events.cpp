@@ -18,6 +18,8 @@ const char* name_of(change_kind kind) {
     return "deleted";
   case change_kind::data_changed:
     return "data_changed";
+  case change_kind::skipped:
+    return "skipped";
   case change_kind::acl_changed:
     break;
   }
@@ -55,14 +57,20 @@ std::string event_context(const role::tree::tree_change& change, bool with_id) {
 std::vector<shared_payload> change_events(const role::api::changes& changes, const api_plan& plan,
                                           encoding_cache& cache) {
   std::vector<const role::tree::tree_change*> shown;
-  for (const auto& change : changes.items)
-    if (plan.recursive || change.path == plan.path) shown.push_back(&change);
+  std::vector<shared_payload> events;
+  for (const auto& change : changes.items) {
+    if (change.what != change_kind::skipped) {
+      if (plan.recursive || change.path == plan.path) shown.push_back(&change);
+    } else if (plan.recursive) {
+      events.push_back(std::make_shared<payload>(
+          payload{"event: skipped\ndata: " + dump(json{{"path", change.path}}) + "\n\n"}));
+    }
+  }
   if (shown.empty()) {
     const auto id = std::to_string(changes.through.value);
-    return {std::make_shared<payload>(
-        payload{"event: progress\nid: " + id + "\ndata: {\"zxid\":\"" + id + "\"}\n\n"})};
+    events.push_back(std::make_shared<payload>(
+        payload{"event: progress\nid: " + id + "\ndata: {\"zxid\":\"" + id + "\"}\n\n"}));
   }
-  std::vector<shared_payload> events;
   events.reserve(shown.size());
   for (std::size_t i = 0; i < shown.size(); ++i) {
     const auto& change = *shown[i];

@@ -49,6 +49,8 @@ api::ChangeKind to_wire(tree_change::kind what) {
     return api::ChangeKind::ACL_CHANGED;
   case tree_change::kind::present:
     return api::ChangeKind::PRESENT;
+  case tree_change::kind::skipped:
+    return api::ChangeKind::SKIPPED;
   }
   return api::ChangeKind::UNKNOWN;
 }
@@ -59,7 +61,8 @@ void put(api::Change::Builder into, const tree_change& from) {
   into.setZxid(from.zxid.value);
   into.setTimeMs(from.time.ms);
   if (!from.data.is_null()) into.setData(bytes_of(from.data.view()));
-  if (from.what != tree_change::kind::deleted) codec::put(into.initStat(), from.stat);
+  if (from.what != tree_change::kind::deleted && from.what != tree_change::kind::skipped)
+    codec::put(into.initStat(), from.stat);
   into.setLast(from.last);
 }
 

@@ -30,7 +30,7 @@ void change_feed::begin_after(zxid at) {
   open_followed_.clear();
   before_ = {};
   before_.add({"/", true, at});
-  last_ = at;
+  last_ = last_acl_change_ = at;
 }
 
 // ---------------------------------------------------------------- writing
@@ -43,6 +43,7 @@ void change_feed::begin_txn(zxid at, wall_time time) {
 
 void change_feed::add(kept_change&& change, const mount_table::mount* mount) {
   change.index = next_index_++;
+  if (change.what == kept_change::kind::acl_changed) last_acl_change_ = last_;
   auto slot = change.long_data.is_null() ? small_values : large_values;
   if (mount != nullptr) {
     slot = first_mount + mount->index;

@@ -39,6 +39,8 @@ public:
 
   /// The newest transaction.
   [[nodiscard]] zxid last() const noexcept { return last_; }
+  /// No ACL has changed after this transaction.
+  [[nodiscard]] zxid last_acl_change() const noexcept { return last_acl_change_; }
   /// All changes after this zxid are kept.
   [[nodiscard]] zxid floor() const noexcept;
   [[nodiscard]] std::size_t bytes() const noexcept;
@@ -74,7 +76,7 @@ private:
   std::deque<shared_window> shared_;  ///< Small values, large values, and the mounts by index.
   std::map<std::string, followed_window, std::less<>> followed_;
   std::size_t followed_bytes_ = 0;  ///< The sum over `followed_`.
-  zxid last_;
+  zxid last_, last_acl_change_;
   wall_time time_, swept_;  ///< Of the newest transaction, and of that at the last sweep.
 
   // The transaction that is being added.

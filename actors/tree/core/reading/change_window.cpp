@@ -4,6 +4,8 @@
 #include <array>
 #include <cstring>
 
+#include <absl/container/flat_hash_set.h>
+
 #include "actors/tree/core/state/access.hpp"
 
 namespace troupe::tree {
@@ -235,6 +237,28 @@ zxid change_window::newest(std::string_view path) const noexcept {
 }
 
 // ---------------------------------------------------------------- reading
+
+void change_window::visit_closed_deletions(
+    zxid after, const std::function<bool(const acl&)>& denies,
+    const std::function<void(zxid, std::string_view)>& visit) const {
+  absl::flat_hash_set<const acl*> denying;
+  for (const auto& [list, count] : uses_)
+    if (denies(*list)) denying.insert(list);
+  if (denying.empty()) return;
+  const auto is_closed = [&](const auto& entry) { return denying.contains(entry.readers.get()); };
+  kept_txn txn;
+  for (const auto& stored : blocks_) {
+    if (stored->last <= after) continue;
+    if (std::ranges::any_of(stored->attachments, is_closed)) {
+      for (walk rest{*this, after}; txn.zxid < stored->last && rest.next(txn);) {
+        for (const auto& change : txn.changes)
+          if (change.what == kept_change::kind::deleted && is_closed(change))
+            visit(txn.zxid, change.path);
+      }
+    }
+    after = stored->last;
+  }
+}
 
 change_window::walk::walk(const change_window& all, zxid after) : all_(all) {
   const auto first = std::ranges::partition_point(

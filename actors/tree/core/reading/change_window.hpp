@@ -4,6 +4,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <deque>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -72,6 +73,11 @@ public:
   [[nodiscard]] change_summary history() const;
   /// No change that was added at or below `path` is newer than this.
   [[nodiscard]] zxid newest(std::string_view path) const noexcept;
+
+  /// Calls `visit` with the zxid and path of each deletion after `after` of a znode whose last ACL
+  /// `denies` accepts. Decodes only the blocks that have such an ACL.
+  void visit_closed_deletions(zxid after, const std::function<bool(const acl&)>& denies,
+                              const std::function<void(zxid, std::string_view)>& visit) const;
 
   /// Goes through the transactions, oldest first, until another one is added.
   class walk {

@@ -226,15 +226,18 @@ std::vector<watcher_id> watch_table::consume(std::string_view path, std::uint8_t
   return recipients;
 }
 
-std::vector<watcher_id> watch_table::take_data(std::string_view path) {
+std::vector<watcher_id> watch_table::take_data(std::string_view path, const reach_test& reaches) {
   auto recipients = consume(path, watch_data | watch_persistent | watch_recursive, watch_data);
   if (recursive_ == 0) return recipients;
   const auto direct = recipients.size();
   for (std::size_t end = 0; path.size() > 1 && end != path.npos; end = path.find('/', end + 1)) {
     const auto above = path.substr(0, std::max<std::size_t>(end, 1));
     if (const auto where = find(above); where != slab_memory::none)
-      for (const auto one : at(where).watchers)
-        if ((one & watch_recursive) != 0) recipients.push_back(watchers_[one >> kind_bits].id);
+      for (const auto one : at(where).watchers) {
+        const auto& watcher = watchers_[one >> kind_bits];
+        if ((one & watch_recursive) != 0 && (!reaches || reaches(watcher.who, above)))
+          recipients.push_back(watcher.id);
+      }
   }
   if (recipients.size() == direct) return recipients;
   std::sort(recipients.begin(), recipients.end());

@@ -4,6 +4,7 @@
 #include <array>
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <limits>
 #include <string>
 #include <string_view>
@@ -58,8 +59,10 @@ public:
   void remove_lane(std::uint32_t lane);
 
   /// Watchers that data-table events at `path` go to, recursive ones of its ancestors included;
-  /// their one-shot watches are consumed.
-  std::vector<watcher_id> take_data(std::string_view path);
+  /// their one-shot watches are consumed. `reaches` says whether a caller's recursive watch on an
+  /// ancestor counts.
+  using reach_test = std::function<bool(const identities& caller, std::string_view ancestor)>;
+  std::vector<watcher_id> take_data(std::string_view path, const reach_test& reaches = {});
   /// The same for the child table, which knows no recursion.
   std::vector<watcher_id> take_child(std::string_view path);
 

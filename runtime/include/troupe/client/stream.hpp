@@ -21,6 +21,7 @@ enum class change_kind : std::uint8_t {
   deleted,
   data_changed,
   acl_changed,  ///< without data; what is opened to the session is told so
+  skipped,      ///< Only a path: the session may not list it, so its subtree is left out.
 };
 
 struct change {
@@ -129,6 +130,7 @@ private:
   const std::function<void(const std::string&)> changed_;
   std::map<std::string, node> nodes_, coming_;
   bool gathers_ = false;  ///< the contents come, into `coming_`
+  bool has_skipped_ = false;  ///< The stream has left out a subtree, which an ACL change may open.
   zxid through_;
   problem why_ended_;
   std::unique_ptr<stream> stream_;

@@ -152,7 +152,9 @@ struct inspection {
 
 /// A committed change of a node, with what it wrote; or, of `contents`, a node that is there.
 struct tree_change {
-  enum class kind : std::uint8_t { created, deleted, data_changed, acl_changed, present };
+  enum class kind : std::uint8_t { created, deleted, data_changed, acl_changed, present, skipped };
+  /// `skipped` is no change and has only a path: a subtree that the reader may not list, and whose
+  /// changes are left out. Such entries follow the changes of their answer.
   kind what = kind::created;
   std::string path;
   blob data;          ///< of created, data_changed and present
@@ -181,6 +183,8 @@ struct changes {
   std::vector<tree_change> changes;
   /// The subtrees that have lost changes. `overrun` is set only if all subtrees are listed here.
   std::vector<lost_changes> lost = {};
+  /// If not empty, the reader has no grant for the prefix, and this is the reason.
+  std::string denial = {};
 };
 
 /// A gateway, seen from the tree.
@@ -267,8 +271,8 @@ struct read {
 
 /// Asks for the changes at and below `prefix` that came after `after`, transaction by transaction;
 /// answered by `changes`. They are kept for a while (option `change_window` of tree.znode). Those
-/// of nodes that `who` might not read then are left out. A watch says when asking again is worth
-/// it; it does not fire for changes of access control lists.
+/// that `stream_filter` hides from `who` are left out. A watch says when asking again is worth it;
+/// it does not fire for changes of access control lists.
 struct read_changes {
   enum class start : std::uint8_t {
     after,    ///< with what came after `after`

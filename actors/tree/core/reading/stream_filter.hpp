@@ -1,0 +1,58 @@
+/// Decides what one reader of a subtree may see of its znodes and of their past changes.
+#pragma once
+
+#include <optional>
+#include <set>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include <absl/container/flat_hash_map.h>
+
+#include "actors/tree/core/reading/change_window.hpp"
+#include "actors/tree/core/state/state.hpp"
+
+namespace troupe::tree {
+
+/// A reader sees a znode only if it could also find it: it may read the znode, and list each
+/// ancestor up to the top of its stream. It sees a change only if that holds now, and if it could
+/// read the znode at the time. A deleted znode counts with its last ACL.
+///
+/// The caller checks the reader's grant for the top, which covers the subtree. A filter is valid
+/// until the tree changes.
+class stream_filter {
+public:
+  /// The changes that the filter judges.
+  struct history {
+    std::vector<const change_window*> windows;
+    zxid after;
+    zxid last_acl_change;
+  };
+
+  stream_filter(const state& current, const identities& reader, history past = {})
+      : state_(current), reader_(reader), past_(std::move(past)) {}
+
+  [[nodiscard]] bool may_read(const node& which);
+  /// `top` is the path of `change`, or one of its ancestors.
+  [[nodiscard]] bool shows(const kept_change& change, zxid at, std::string_view top);
+
+  /// Records that a subtree is left out, because the reader may not list its root.
+  void skip(std::string_view path);
+  [[nodiscard]] const std::set<std::string, std::less<>>& skipped() const { return skipped_; }
+
+private:
+  [[nodiscard]] bool may_read(const acl& list);
+  /// Whether the reader was unable to read a znode at `path` that was deleted at or after `at`.
+  [[nodiscard]] bool was_deleted_closed(std::string_view path, zxid at);
+
+  const state& state_;
+  const identities& reader_;
+  const history past_;
+  known_permissions known_;
+  /// The newest such deletion, by path. Only the first deleted znode makes the filter search them.
+  std::optional<absl::flat_hash_map<std::string, zxid>> closed_deletions_;
+  std::set<std::string, std::less<>> skipped_;
+};
+
+}  // namespace troupe::tree

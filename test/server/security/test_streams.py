@@ -1,0 +1,97 @@
+#!/usr/bin/python3
+"""Streams, replays and watches obey the current ACLs and grants."""
+
+import contextlib
+import json
+import unittest
+
+from support import wire
+from support.access import closed_server
+from support.case import main
+
+SECRET = "classified"
+OWNER = ("--auth", "digest:ann:password")
+
+
+class StreamCase(unittest.TestCase):
+    enable = False
+
+    def setUp(self):
+        self.server, self.access = self.enterContext(closed_server(enable=self.enable))
+        self.troupe, self.api = self.access.troupe, self.access.api()
+
+    def watch(self, target, api=None):
+        return self.enterContext(contextlib.closing((api or self.api).watch(target)))
+
+    def events_until_now(self, watch, parent=""):
+        """Marks the present with a new znode, and returns the events before it."""
+        mark = self.api.put(f"/tree{parent}/mark-?sequential").ok().json["path"]
+        events = []
+        while (event := watch.event())["data"].get("path") != mark:
+            events.append(event)
+        return events
+
+
+class Acls(StreamCase):
+
+    def test_a_replay_omits_values_that_were_closed_later(self):
+        self.troupe("config", "set", "password", SECRET)
+        self.troupe("queue", "put", "mail", SECRET)
+        self.troupe("create", "/gone", SECRET)
+        self.assertIn(SECRET, json.dumps(self.events_until_now(self.watch("/?recursive&after=0"))))
+        for path in ("/troupe/config", "/troupe/queues/mail", "/gone"):
+            self.troupe(*OWNER, "setacl", path, "auth::cdrwa")
+        self.troupe("delete", "/gone")
+        events = self.events_until_now(self.watch("/?recursive&after=0"))
+        self.assertEqual([event for event in events if SECRET in json.dumps(event)
+                          or event["data"].get("path", "").startswith(
+                              ("/troupe/config/", "/troupe/queues/mail/"))], [])
+
+    def test_a_subtree_that_cannot_be_listed_is_skipped_and_reported(self):
+        self.troupe("create", "-p", f"/top/payroll/{SECRET}", "100")
+        self.troupe("create", "/top/public", "hello")
+        self.troupe(*OWNER, "setacl", "/top/payroll", "auth::cdrwa")
+        with self.access.background("watch", "-r", "--contents", "-n", "3", "/top") as shell:
+            lines = [shell.stdout.readline().strip() for _ in range(4)]
+        self.assertEqual(lines, ["contents /top", "present /top", "present /top/public hello",
+                                 "skipped /top/payroll"])
+
+        subtree, child = self.watch("/top?recursive"), self.watch(f"/top/payroll/{SECRET}")
+        link = self.enterContext(contextlib.closing(wire.Wire.open(self.server.address)))
+        link.ok(wire.add_watch("/top", 1))
+        events = []
+        for value in ("200", "300"):
+            self.troupe("set", f"/top/payroll/{SECRET}", value)
+            self.assertEqual(child.change()["data"], value)
+            events += self.events_until_now(subtree, "/top")
+        self.assertEqual([event for event in events if event["event"] != "progress"],
+                         [{"event": "skipped", "data": {"path": "/top/payroll"}}])
+        self.assertEqual([event.path[:9] for event in link.settled_events()], ["/top/mark"] * 2)
+
+
+class Grants(StreamCase):
+    enable = True
+
+    def test_a_stream_needs_the_current_grant(self):
+        self.troupe("create", "/shop", SECRET)
+        token = self.access.add_user("ann", "read /shop")
+        ann = self.access.api(token)
+        watch = self.watch("/shop?after=0", ann)
+        self.assertEqual(watch.change()["data"], SECRET)
+        self.assertIn("user ann lacks the permission read on /:",
+                      ann.get("/watch/?recursive").json["detail"])
+        self.troupe("role", "revoke", "ann", "read", "/shop")
+        self.troupe("set", "/shop", SECRET)
+        with self.assertRaisesRegex((AssertionError, OSError), "ended|reset"):
+            while True:
+                self.assertNotIn(SECRET, json.dumps(watch.event()))
+        self.assertEqual(ann.get("/watch/shop?after=0").outcome, (403, "no_auth"))
+
+    def test_no_stream_shows_the_policy(self):
+        self.access.add_user("ann", "read /shop")
+        events = self.events_until_now(self.watch("/?recursive&after=0"))
+        self.assertNotIn("/zookeeper/access", json.dumps(events))
+
+
+if __name__ == "__main__":
+    main()
