@@ -10,6 +10,7 @@ import shutil
 import sys
 
 from runner import page, paired, tables
+from runner.access_control import ACCESS_CONTROL
 from runner.backup import BACKUP
 from runner.catching_up import CATCHING_UP
 from runner.discovery import DISCOVERY
@@ -33,6 +34,7 @@ from support.servers import ROOT, ServerError
 RESULTS = ROOT / "build" / "bench"
 SINGLE = {**ALONE, **NATIVE, **CATCHING_UP, **HTTP_API, **QUEUES, **DISCOVERY, **SECURITY}
 SINGLE |= MIGRATION | BACKUP | INSTRUCTIONS | EPHEMERALS | ENVELOPE | NEIGHBOURS | SUBMIT_PATHS
+SINGLE |= ACCESS_CONTROL
 SINGLE |= UNDO | EMBEDDED
 MOST_STOLEN = 0.02
 
@@ -53,6 +55,7 @@ def arguments():
                "queues with ZooKeeper's queue recipe and Redis Streams; `pick` and "
                "`service-watchers` measure service discovery; `tls` and `encryption` measure "
                "the cost of security; `instructions` counts instructions with callgrind; "
+               "`access-instructions` counts those that access control adds; "
                "`submit-paths` counts them for each way to decode a native call; "
                "`embedded` counts them for an actor's calls with and without a socket; "
                "`close-ephemerals` closes a session with 400,000 ephemeral znodes; "

@@ -2,7 +2,8 @@
 # every other build with tests, fuzz_replay runs them over corpus/NAME, which is what finds a
 # regression. `./dev fuzz` builds and runs the former.
 
-set(fuzz_targets connection deployment election_notification frames http_api journal jute native
+set(fuzz_targets access_record
+                 connection deployment election_notification frames http_api journal jute native
                  peer_greeting peer_link recipe_message server_files shell_line snapshot transaction
                  tokens_file zab_message sasl_config packed_storage member_list tree_lines zoo_cfg
                  zookeeper_files distinguished_name plugin_file)

@@ -229,6 +229,12 @@ def plugin_file():
     write("plugin_file", "half", library[:200])
 
 
+def access_record():
+    write("access_record", "user", b"identity sasl:ann\nrole a\ntoken " + b"0f" * 32 + b" 1 2\n")
+    grants = b"".join(b"grant read,write /a/%d*\n" % number for number in range(20))
+    write("access_record", "role", b"mode off\ngrant admin /a/1\n" + grants + b"/a/17/b")
+
+
 def distinguished_name():
     write("distinguished_name", "spaced", b"CN=a\\, b+UID=c,2.5.4.5=#1301\ncn = a\\, b + uid=c")
 
@@ -439,6 +445,6 @@ if __name__ == "__main__":
     zookeeper_files()
     for make in (jute, frames, connection, journal, snapshot, transaction, server_files,
                  peer_greeting, peer_link, zab_message, election_notification, recipe_message,
-                 native, deployment, distinguished_name,
+                 native, deployment, distinguished_name, access_record,
                  tokens_file, packed_storage, tree_lines, plugin_file):
         make()

@@ -43,6 +43,8 @@ void shell_line(std::string_view input);
 void http_api(std::string_view input);
 /// The bearer tokens of `gateway.http`.
 void tokens_file(std::string_view input);
+/// The data of a znode of the access policy. Its last line is also a path to look up.
+void access_record(std::string_view input);
 /// The ids of two x509 ACL entries, on a line each.
 void distinguished_name(std::string_view input);
 /// The input of `troupe tree-import`.

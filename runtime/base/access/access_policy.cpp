@@ -43,10 +43,17 @@ const char* acl_permission_name(std::int32_t wanted) {
 
 }  // namespace
 
-/// Visits only the grants whose stems are prefixes of `path`, and one other grant between two.
+/// Of several grants, it returns the one with the longest stem.
 const access_grant* access_role::find(std::int32_t wanted, std::string_view path) const {
+  constexpr std::size_t max_scanned_grants = 32;
   const auto first = grants.begin();
   auto end = grants.end();
+  if (grants.size() <= max_scanned_grants) {
+    while (end != first)
+      if (--end; end->covers(path) && end->gives(wanted)) return &*end;
+    return nullptr;
+  }
+  // This visits only the grants whose stems are prefixes of `path`, and one other between two.
   for (auto key = path;
        (end = std::ranges::upper_bound(first, end, key, {}, &access_grant::stem)) != first;) {
     const auto& grant = *--end;

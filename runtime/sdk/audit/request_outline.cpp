@@ -15,7 +15,7 @@ namespace {
 
 constexpr std::size_t max_path_bytes = 4096;
 
-const char* name_of(access_op::action what) {
+const char* action_name(access_op::action what) {
   static constexpr std::array names{
       "access_status", "list_users",   "list_roles",        "explain",
       "add_user",      "remove_user",  "remove_identities", "assign_role",
@@ -67,7 +67,7 @@ struct outliner {
         {audit_event::admin, op.steps.empty() ? "begin_undo" : "undo", bounded_path(op.path)});
   }
   void operator()(const access_op& op) {
-    steps.push_back({op.is_query() ? audit_event::read : audit_event::admin, name_of(op.what),
+    steps.push_back({op.is_query() ? audit_event::read : audit_event::admin, action_name(op.what),
                      bounded_path(arguments_of(op))});
   }
   void operator()(const check_op& op) { read("check", op.path); }

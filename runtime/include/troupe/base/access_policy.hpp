@@ -67,7 +67,11 @@ struct access_grant {
   std::int32_t permissions = 0;
 
   [[nodiscard]] bool covers(std::string_view znode) const noexcept {
-    return path.ends_with('*') ? znode.starts_with(stem()) : is_at_or_below(znode, path);
+    const auto prefix = stem();
+    const auto size = prefix.size();
+    // The stem's last byte rules out most other paths, without a call of memcmp.
+    if (size == 0 || znode.size() < size || znode[size - 1] != prefix.back()) return false;
+    return size < path.size() ? znode.starts_with(prefix) : is_at_or_below(znode, path);
   }
   /// Whether the grant has at least one of the `permission` bits in `wanted`.
   [[nodiscard]] bool gives(std::int32_t wanted) const noexcept {
