@@ -1,9 +1,11 @@
 #include <troupe/base/access_policy.hpp>
 
 #include <algorithm>
+#include <array>
 #include <span>
 #include <utility>
 
+#include <arpa/inet.h>
 #include <openssl/crypto.h>
 
 #include <troupe/base/membership.hpp>
@@ -25,6 +27,21 @@ bool is_super_user(const identities& caller) {
 
 identity identity_of(const access_token& token) {
   return {std::string{token_scheme}, std::string{token_id(token.hash)}};
+}
+
+/// The gateways write an IPv6 address in different ways. Returns nothing for other identities.
+std::optional<identity> normalised_address(const identity& subject) {
+  if (subject.scheme != "ip" || subject.id.find(':') == std::string::npos) return std::nullopt;
+  in6_addr address{};
+  std::array<char, INET6_ADDRSTRLEN> text{};
+  if (inet_pton(AF_INET6, subject.id.c_str(), &address) != 1 ||
+      inet_ntop(AF_INET6, &address, text.data(), text.size()) == nullptr)
+    return std::nullopt;
+  return identity{"ip", text.data()};
+}
+
+identity owner_key(const identity& subject) {
+  return normalised_address(subject).value_or(subject);
 }
 
 /// The result is UTF-8, as the protocols require of a message.
@@ -99,7 +116,8 @@ const std::shared_ptr<const access_policy>& access_policy::none() {
 }
 
 const access_policy::owner* access_policy::resolve(const identity& subject) const {
-  const auto found = owners_.find(subject);
+  const auto address = normalised_address(subject);
+  const auto found = owners_.find(address ? *address : subject);
   if (found == owners_.end()) return nullptr;
   const auto* const token = found->second.token;
   return token != nullptr && has_expired(*token) ? nullptr : &found->second;
@@ -225,7 +243,7 @@ bool access_policy::is_revoked(const identities& caller) const {
 }
 
 std::string_view access_policy::owner_of(const identity& subject) const {
-  const auto found = owners_.find(subject);
+  const auto found = owners_.find(owner_key(subject));
   return found == owners_.end() ? std::string_view{} : found->second.name;
 }
 
@@ -240,7 +258,7 @@ std::optional<wall_time> access_policy::next_expiry() const {
 
 void access_policy::set_user(const std::string& name, std::shared_ptr<const access_user> user) {
   const auto release = [&](const identity& subject) {
-    if (owner_of(subject) == name) owners_.erase(subject);
+    if (owner_of(subject) == name) owners_.erase(owner_key(subject));
   };
   if (const auto old = users_.find(name); old != users_.end()) {
     std::ranges::for_each(old->second->identities, release);
@@ -249,7 +267,7 @@ void access_policy::set_user(const std::string& name, std::shared_ptr<const acce
   }
   if (!user) return;
   for (const auto& subject : user->identities)
-    owners_.emplace(subject, owner{name, user.get(), nullptr});
+    owners_.emplace(owner_key(subject), owner{name, user.get(), nullptr});
   for (const auto& token : user->tokens)
     owners_.emplace(identity_of(token), owner{name, user.get(), &token});
   users_.emplace(name, std::move(user));

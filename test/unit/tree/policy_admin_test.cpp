@@ -80,6 +80,24 @@ TEST_CASE("policy: a token is valid until it expires or is revoked", "[policy]")
   CHECK_FALSE(server.policy().next_expiry());
 }
 
+TEST_CASE("policy: an address in any spelling, or every caller, can be a user", "[policy]") {
+  governed_tree server;
+  server.allow(grant_read, "/");
+  const auto reads_root = [&](const identities& caller) {
+    return server.read(get_data_op{"/"}, caller).error == ok;
+  };
+  access_op change{.what = action::add_user, .user = "ann", .subjects = {{"ip", "2001:DB8::0:1"}}};
+  server.administer(change);
+  CHECK(reads_root(who({{"ip", "2001:db8:0:0:0:0:0:1"}})));
+  CHECK(reads_root(who({{"ip", "2001:db8::1"}})));
+  change.what = action::remove_identities;
+  server.administer(change);
+  CHECK_FALSE(reads_root(who({{"ip", "2001:db8::1"}})));
+  CHECK_FALSE(reads_root(who({{"user", "ann"}})));
+  server.administer({.what = action::add_user, .user = "ann", .subjects = {{"world", "anyone"}}});
+  CHECK(reads_root(nullptr));
+}
+
 TEST_CASE("policy: a creator's ACL outlives the token", "[policy]") {
   governed_tree server;
   server.allow(grant_admin, "/a");
@@ -167,6 +185,7 @@ TEST_CASE("policy: invalid changes are refused with a reason", "[policy]") {
   const std::pair<access_op, error_code> cases[] = {
       {{.what = action::add_user, .user = "../roles/team"}, bad_arguments},
       {adding({"sasl", "bob\nrole team"}), bad_arguments},
+      {adding({"digest", "bob:" + numbered_token(1)}), bad_arguments},
       {adding({"super", ""}), bad_arguments},
       {adding({"user", "ann"}), bad_arguments},
       {adding({"token", "0123456789abcdef"}), bad_arguments},

@@ -62,6 +62,8 @@ TEST_CASE("policy: without a grant, an existing znode and a missing one look the
       CHECK_THAT(reason, Catch::Contains(" on /other/x"));
     server.read(set_watches_op{{}, {"/other/x"}, {"/other/x"}, {"/other/x"}, {}, {}}, caller);
     CHECK(server.events().empty());
+    CHECK(server.read(check_watches_op{"/other/x"}, caller).error == no_auth);
+    CHECK(server.read(remove_watches_op{"/other/y"}, caller).error == ok);
     const auto both = multi_read_op{{get_data_op{"/other/x"}, get_children_op{"/other/x"}}};
     for (const auto& item : server.read(both, caller).items)
       CHECK(item.error == no_auth);

@@ -40,6 +40,7 @@ std::optional<identity> login_identity(const identity& given) {
   const auto& [scheme, id] = given;
   if (given == identity{"world", "anyone"}) return given;
   const auto is_control = [](unsigned char byte) { return byte < ' ' || byte == 0x7f; };
+  if (!find_token(id).empty()) return std::nullopt;  // Only the hash of a token may be stored.
   if (id.empty() || id.size() > access_limits::identity_bytes || !is_utf8(id) ||
       std::ranges::any_of(id, is_control) || scheme == user_scheme ||
       (scheme == "ip" && id.find('/') != std::string::npos) ||

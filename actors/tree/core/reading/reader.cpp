@@ -177,13 +177,16 @@ public:
   }
 
   read_result operator()(const check_watches_op& op) {
+    // A watch that is gone would tell that the znode has changed.
+    if (!has_grant(op.path, permission_read)) return denied(op.path);
     const bool has = watches_.has(asker_.watcher, op.path, op.selector);
     return failed(has ? error_code::ok : error_code::no_watcher);
   }
 
   read_result operator()(const remove_watches_op& op) {
     const bool removed = watches_.remove(asker_.watcher, op.path, op.selector);
-    return failed(removed ? error_code::ok : error_code::no_watcher);
+    const bool succeeds = removed || !has_grant(op.path, permission_read);
+    return failed(succeeds ? error_code::ok : error_code::no_watcher);
   }
 
 private:
