@@ -56,8 +56,8 @@ answer<client> client::open(const deployment& where, client_settings how) {
     return error{std::nullopt, engine::would_wait};
   }
   const auto gateway = where.engine_->coordinator(how.coordinator);
-  const actor_api::local_transport::options options{where.engine_, gateway, embedded_caller(how.who),
-                                                    how.session_timeout, false};
+  const actor_api::local_transport::options options{
+      where.engine_, gateway, embedded_caller(how.who), how.session_timeout, false};
   auto recipes = std::make_shared<recipe_caller>(where.engine_);
   auto core = std::make_shared<client_core>(std::move(how));
   const auto spawn = [&](sdk::reactor_unit& unit, sdk::ports& ports) {

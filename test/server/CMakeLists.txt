@@ -92,6 +92,7 @@ if(TARGET plugin_scheduler)
   troupe_process_test(server:streams security/test_streams.py 60)
   troupe_process_test(server:grants security/test_grants.py 120)
   troupe_process_test(server:disclosure security/test_disclosure.py 60)
+  troupe_process_test(server:logins security/test_logins.py 180)
   troupe_process_test(server:secure_deployment security/test_secure_deployment.py 180)
 endif()
 

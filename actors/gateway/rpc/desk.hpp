@@ -108,7 +108,8 @@ public:
   }
   [[nodiscard]] const access_policy& access() const noexcept { return *core_.access(); }
   /// Call it before `on` with the same output of the tree.
-  [[nodiscard]] gateways::access_change use_policy(const std::shared_ptr<const access_policy>& next);
+  [[nodiscard]] gateways::access_change
+  use_policy(const std::shared_ptr<const access_policy>& next);
   /// Returns the connections with a session from which `change` takes something away.
   [[nodiscard]] std::map<std::uint64_t, gateways::access_loss>
   losses(const gateways::access_change& change) const;

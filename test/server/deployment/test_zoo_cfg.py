@@ -323,6 +323,11 @@ class Translation(ZooCfgCase):
         file.write_bytes(file.read_text("utf-8-sig").encode("utf-16"))
         self.assert_refused(file, "UTF-16")
 
+    def test_a_file_without_an_administrator_is_a_warning(self):
+        file = self.write(STANDALONE)
+        self.assertIn("can take a backup", troupe("check", file).stderr)
+        self.assertNotIn("backup", troupe("check", file, "--set", "http.admins=sasl:ops").stderr)
+
     def test_keys_without_effect_are_warnings(self):
         self.convert(self.write(STANDALONE + "forceSync=no\ntickTme=1\nsnapCount=5\nsnapCount=9\n"))
         self.assertEqual([line.split("zoo.cfg")[1] for line in self.warnings.splitlines()], [

@@ -237,6 +237,25 @@ class SingleServer(TlsCase):
         client.create("/after")
         self.assertEqual(states, [])
 
+    def test_a_revoked_certificate_loses_its_open_connections(self):
+        self.start("clients.handshake_timeout=1m", "native.handshake_timeout=1m",
+                   "http.request_timeout=1m")
+        revoked = self.ca.issue("revoked")
+        ports = ("native", "http", "clients")
+        links = [self.enterContext(self.connect(revoked, port)) for port in ports]
+        kept = self.enterContext(self.connect(self.admin))
+        for port in ports:
+            wait_until(lambda: self.metric("troupe_tls_connections_total", component=port,
+                                           outcome="tls") > 0, "the handshakes")
+        (self.folder / "crl.pem").write_bytes(self.ca.crl(revoked))
+        for link in links:
+            with contextlib.suppress(ConnectionError):
+                while link.recv(4096):
+                    pass
+        self.logged("connection_closed component=clients .*its certificate is revoked")
+        kept.sendall(b"ruok")
+        self.assertEqual(kept.recv(4), b"imok")
+
     def test_pkcs12_and_encrypted_keys(self):
         (self.folder / "password").write_bytes(b"\xef\xbb\xbfpass word\r\n")
         (self.folder / "encrypted.key").write_bytes(self.own.key_bytes(b"pass word"))

@@ -12,9 +12,11 @@ import struct
 import unittest
 
 from support import servers, wire
+from support.access import Access
 from support.case import main
 from support.ensemble import Ensemble
 from support.import_case import ImportCase, contents
+from support.ports import free_port
 from support.servers import wait_until
 from support.zookeeper_files import (CONTAINER, LOG_HEADER, TTL, History, log_entry, password_of,
                                      read_tree)
@@ -237,6 +239,17 @@ class Offline(ImportCase):
 
 
 class FirstStart(ImportCase):
+
+    def test_access_control_refuses_zookeepers_guessable_password(self):
+        history = History()
+        history.snapshot()
+        session = history.open_session()
+        history.save(self.source)
+        port = free_port()
+        server = self.importing_server({"native.listen": f"127.0.0.1:{port}"}).start()
+        self.assertFalse(resume(server.address, session).expired)
+        Access({1: (port, None)}).enable()
+        self.assertTrue(resume(server.address, session).expired)
 
     def test_only_imported_sessions_have_zookeepers_password(self):
         history = History()

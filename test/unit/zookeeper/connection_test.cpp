@@ -98,6 +98,24 @@ TEST_CASE_METHOD(fixture, "a failed authentication is said in its turn, and ends
   CHECK(host.all.auth_failures == 1);
 }
 
+TEST_CASE_METHOD(fixture, "an unknown token is rejected only after a sync", "[logins]") {
+  establish();
+  const auto token = make_token(std::string(token_entropy_bytes, 'a'));
+  send(auth_request_bytes(-4, "digest", "ann:" + token) + set_data_request(3, "/a"));
+  CHECK(it.state() == phase::serving);
+  CHECK_FALSE(it.has_output());
+  SECTION("the sync succeeds") {
+    it.login_synced(true, now);
+    CHECK(header_of(frames_of(take()).front()) == header{-4, 0, -115});
+  }
+  SECTION("the sync fails, so the client may try another member") {
+    it.login_synced(false, now);
+    CHECK_FALSE(it.has_output());
+  }
+  CHECK(it.state() == phase::closing);
+  CHECK(host.writes.empty());
+}
+
 TEST_CASE_METHOD(fixture, "an auth packet that does not decode closes without a reply") {
   establish();
   send(request(-4, opcode::auth, "xy"));

@@ -33,7 +33,8 @@ bool lets_in(const identity& entry, const std::vector<identity>& who) {
 
 /// Whether `subject` comes from the login `USER:TOKEN`. `user:USER` outlives that token.
 bool is_token_digest(const identity& subject, const std::vector<identity>& caller) {
-  if (subject.scheme != "digest" || std::ranges::count(caller, token_scheme, &identity::scheme) == 0)
+  if (subject.scheme != "digest" ||
+      std::ranges::count(caller, token_scheme, &identity::scheme) == 0)
     return false;
   const identity user{std::string{user_scheme}, subject.id.substr(0, subject.id.find(':'))};
   return std::ranges::count(caller, user) > 0;
