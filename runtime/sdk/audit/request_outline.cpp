@@ -28,6 +28,7 @@ const char* action_name(access_op::action what) {
 std::string arguments_of(const access_op& op) {
   std::string text;
   const auto add = [&text](const char* name, std::string_view value) {
+    if (!find_token(value).empty()) value = "(a token)";
     if (!value.empty()) text.append(text.empty() ? "" : " ").append(name).append("=").append(value);
   };
   add("user", op.user);
@@ -36,7 +37,7 @@ std::string arguments_of(const access_op& op) {
     add("identity", scheme == "digest" ? scheme : std::string{scheme}.append(":").append(id));
   add("permissions", grant_permissions_text(op.permissions));
   add("path", op.path);
-  add("token", token_id(op.token));
+  if (find_token(op.token).empty()) add("token", token_id(op.token));
   if (op.what == access_op::action::set_mode) add("mode", to_string(op.mode));
   return text;
 }

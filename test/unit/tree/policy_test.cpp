@@ -83,7 +83,7 @@ TEST_CASE("policy: a request needs its own permission, and the ACL", "[policy]")
   server.put("/a");
   server.allow(grant_read, "/a");
   for (auto& op : reads_of("/a"))
-    CHECK(server.ann_reads(std::move(op)) == ok);
+    CHECK(server.ann_reads(op) == ok);
   CHECK(denial_of(server.one(create("/a/b"), alice, server.ann)) ==
         "user ann lacks the permission write on /a/b: no role grants it; ask an administrator for "
         "a grant");
@@ -201,10 +201,10 @@ TEST_CASE("policy: no client reads, watches or changes the policy's znodes", "[p
   for (const auto& caller : {server.root, server.super_user}) {
     for (const std::string path : {"/zookeeper/access/users", "/zookeeper/access/users/ann"}) {
       for (auto& op : reads_of(path))
-        CHECK(server.read(std::move(op), caller).error == no_auth);
+        CHECK(server.read(op, caller).error == no_auth);
       for (auto& op : std::vector<write_op>{create(path + "/x"), set(path, ""), delete_op{path},
                                             set_acl_op{path, open_acl}})
-        CHECK(server.error(std::move(op), alice, caller) == no_auth);
+        CHECK(server.error(op, alice, caller) == no_auth);
     }
     CHECK(server.error(delete_op{"/zookeeper/access"}, alice, caller) == not_empty);
     CHECK(server.error(as_script({delete_tree_op{"/zookeeper/access", 99}}), alice, caller) ==
