@@ -57,7 +57,8 @@ bool is_printed_attribute(const name_attribute& attribute) {
     return false;
   for (std::size_t i = 0; i < value.size() && !is_hex; ++i) {
     if (special.find(value[i]) == none) continue;
-    if (value[i] != '\\' || ++i == value.size()) return false;
+    if (value[i] != '\\' || i + 1 == value.size()) return false;
+    ++i;
     const bool needs_escape = special.find(value[i]) != none || value[i] == ' ' || value[i] == '\r';
     if (!needs_escape && value.substr(i, 2) != "00") return false;
   }
