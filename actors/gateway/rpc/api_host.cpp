@@ -211,6 +211,11 @@ void api_host::on(role::api::request& message) {
     if (limits_.audit) limits_.audit->login_missing(audit_protocol::http, caller.current(), {});
     return refuse(error_reply(error_code::auth_failed, authentication_required));
   }
+  if (std::holds_alternative<role::api::keep_alive>(message.action) &&
+      !gateways::may_continue_session(caller.current(), desk_.access())) {
+    return refuse(error_reply(error_code::auth_failed,
+                              gateways::session_denial(caller.current(), desk_.access())));
+  }
 
   unavailable_since_.reset();
   const auto [entry, is_new] = requests_.try_emplace(message.key);

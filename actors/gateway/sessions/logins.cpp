@@ -60,4 +60,15 @@ std::optional<identity_set> http_caller(const std::string& address,
   return caller;
 }
 
+bool may_continue_session(const identities& caller, const access_policy& policy) {
+  if (policy.mode() != access_mode::on) return true;
+  const auto grants = policy.grants_of(caller);
+  return grants.is_user || grants.is_unrestricted;
+}
+
+std::string session_denial(const identities& caller, const access_policy& policy) {
+  return "access control is on, so " + policy.describe(caller) +
+         " cannot continue a session; log in as a user";
+}
+
 }  // namespace troupe::gateways

@@ -46,6 +46,13 @@ std::optional<identity_set> http_caller(const std::string& address,
                                         const access_policy& policy, const login_policy& logins,
                                         std::string_view super_digest);
 
+/// Whether the caller may keep a session alive that began before its connection or request. With
+/// the mode `on` that takes a user, or else a removed user's client would reconnect and keep its
+/// locks.
+bool may_continue_session(const identities& caller, const access_policy& policy);
+/// The reason for the refusal, if `may_continue_session` is false.
+std::string session_denial(const identities& caller, const access_policy& policy);
+
 inline constexpr const char* invalid_token =
     "the token is unknown, has expired, was revoked or belongs to another user; an administrator "
     "makes a new one with `troupe token create`";

@@ -122,7 +122,9 @@ void switchboard::close_for_memory(connection& one) {
 void switchboard::receive(connection& from, std::string_view bytes) {
   core_.hint().heard(from.number(), now_);
   from.receive(bytes, now_);
-  if (from.session() && !from.read_only()) core_.touch(from.session());
+  // The protocol resumes a session before the login, so the resume itself cannot be refused.
+  if (from.awaits_user) from.awaits_user = !gateways::may_continue_session(from.who(), access());
+  if (from.session() && !from.read_only() && !from.awaits_user) core_.touch(from.session());
   recount(from);
   // Most requests leave nothing to do for their connection until they are answered.
   if (from.wants_turn() || counters_.held_bytes > settings_.limits.held_bytes) mark(from);
@@ -235,6 +237,7 @@ void switchboard::admit(connection& from, const connect_request& request) {
     return from.close("the client has seen a later state than this server has");
   }
   const milliseconds timeout{request.timeout_ms};
+  from.awaits_user = static_cast<bool>(request.session);
   if (request.session) return core_.resume(from, request.session, request.password, timeout);
   core_.open(from, timeout);
 }

@@ -45,8 +45,8 @@ def page(api, path):
 
 class LoginCase(unittest.TestCase):
 
-    def kazoo(self, hosts, login=None, **options):
-        client = KazooClient(hosts, timeout=LONG_TIMEOUT_MS / 1000,
+    def kazoo(self, hosts, login=None, timeout=LONG_TIMEOUT_MS / 1000, **options):
+        client = KazooClient(hosts, timeout=timeout,
                              auth_data=[("digest", login)] if login else None, **options)
         self.addCleanup(client.close)
         self.addCleanup(client.stop)
@@ -231,7 +231,7 @@ class AuditedServer(LoginCase):
         cls.server, cls.access = cls.enterClassContext(closed_server({
             "audit.type": "audit.file", "audit.path": str(cls.audit),
             "clients.four_letter_words": "*", "clients.sasl_users_file": str(folder / "users"),
-            "clients.require_authentication": "true"}))
+            "clients.require_authentication": "true", "sessions.timeout.min": "2s"}))
 
     def audited(self, **fields):
         def lines():
@@ -263,17 +263,15 @@ class AuditedServer(LoginCase):
         for text in (*shown, self.audit.read_text(), self.server.log()):
             self.assertNotIn(token[7:23], text)
 
-    def test_a_sasl_name_is_a_user_until_the_user_is_removed(self):
-        self.access.api().put("/tree/sam").ok()
-        self.access.add_user("samuel", "read /sam", identities=["sasl:sam"])
-        client = self.kazoo(self.server.hosts, sasl_options={
+    def test_a_sasl_name_is_a_user_whose_removal_ends_its_session(self):
+        self.access.add_user("samuel", "read,write /sam", identities=["sasl:sam"])
+        client = self.kazoo(self.server.hosts, timeout=2, sasl_options={
             "mechanism": "DIGEST-MD5", "username": "sam", "password": "sam-secret"})
-        states = []
-        client.add_listener(states.append)
-        client.get("/sam")
+        client.create("/sam", ephemeral=True)
         self.access.troupe("user", "remove", "samuel")
-        wait_until(lambda: states == ["SUSPENDED", "CONNECTED"], "a new connection")
-        self.assertRaises(NoAuthError, client.get, "/sam")
+        wait_until(lambda: self.access.api().get("/tree/sam").status == 404, "the session's end")
+        wait_until(lambda: client.connected and client.client_id, "a new session")
+        self.assertRaises(NoAuthError, client.retry, client.create, "/sam")
 
     def test_a_denial_names_the_user_the_permission_and_the_path(self):
         token = self.team("bob")
@@ -331,7 +329,13 @@ class Modes(LoginCase):
             access.troupe("auth", "enable", "--audit-only")
             page(anonymous, "/commands/snapshot").ok()
             wait_until(lambda: "permission=admin" in server.log(), "access_would_be_denied")
+            session = anonymous.session()
+            session.post("/sessions/current/keepalive").ok()
+            holder = self.enterContext(access.background("watch", "/", token=ANONYMOUS))
+            wait_until(lambda: len(anonymous.get("/sessions").json["sessions"]) == 2, "sessions")
             access.troupe("auth", "enable")
+            self.assertEqual(session.post("/sessions/current/keepalive").status, 401)
+            self.assertNotEqual(holder.wait(20), 0)
             self.assertEqual(watch.change()["code"], "no_auth")
             self.assertEqual(page(anonymous, "/commands/snapshot").status, 401)
 

@@ -188,7 +188,12 @@ private:
     const auto asked = context.getParams().getWish();
     identity_set who{link_->address};
     who.add_certificate(link_->certificate_subject);
-    if (auto why = refusal(asked, who)) {
+    auto why = refusal(asked, who);
+    if (!why && wish.resumes && !gateways::may_continue_session(who.current(), board.access())) {
+      why = as_problem(error_code::auth_failed);
+      why->text = gateways::session_denial(who.current(), board.access());
+    }
+    if (why) {
       put(context.getResults().initOpening().initRefused(), *why, {});
       return kj::READY_NOW;
     }

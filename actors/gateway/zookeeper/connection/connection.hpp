@@ -179,6 +179,8 @@ public:
   std::size_t counted_held = 0;     ///< its part of what all connections are known to hold
   bool marked = false;              ///< it is in the list of connections with something to do
   socket_stream* stream = nullptr;  ///< its bytes' way; the host's
+  /// It has resumed its session, and `may_continue_session` has not been true since.
+  bool awaits_user = false;
   /// The host's state of a SASL login.
   std::shared_ptr<sasl_login> login;
 
