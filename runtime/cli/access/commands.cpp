@@ -102,9 +102,8 @@ int enable_access_control(const access_arguments& given, workplace& at) {
 /// Declares one subcommand. Each method adds an argument, and returns the object for chaining.
 class access_command {
 public:
-  access_command(command_spec& group, const take_job& take, const char* name, const char* summary,
-                 access_handler run)
-      : command_(*group.add_subcommand(name, summary)) {
+  access_command(command_spec& command, const take_job& take, access_handler run)
+      : command_(command) {
     command_.callback([take, run = std::move(run), given = given_] {
       take([run, given](workplace& at) { return run(*given, at); });
     });
@@ -185,68 +184,69 @@ private:
   const std::shared_ptr<access_arguments> given_ = std::make_shared<access_arguments>();
 };
 
-void declare_user(command_spec& group, const take_job& take) {
-  access_command{group, take, "add", "Create a user, or add identities to one",
-                 changing(action::add_user)}
+struct access_group {
+  command_spec& command;
+  const take_job& take;
+
+  access_command add(const char* name, const char* summary, access_handler run) const {
+    return {*command.add_subcommand(name, summary), take, std::move(run)};
+  }
+};
+
+void declare_user(const access_group& group) {
+  group.add("add", "Create a user, or add identities to one", changing(action::add_user))
       .user()
       .identities("A certificate, SASL name or other identity that logs in as this user");
-  access_command{group, take, "list", "List the users", showing(action::list_users, users_text)};
+  group.add("list", "List the users", showing(action::list_users, users_text));
   const auto only_user = [](const json& answer) { return answer.at("users").at(0); };
-  access_command{group, take, "show", "Show a user's roles, identities and tokens",
-                 showing(action::list_users, user_text, only_user)}
+  group
+      .add("show", "Show a user's roles, identities and tokens",
+           showing(action::list_users, user_text, only_user))
       .user();
-  access_command{group, take, "grant", "Give a role to a user", changing(action::assign_role)}
-      .user()
-      .role();
-  access_command{group, take, "revoke", "Take a role from a user", changing(action::unassign_role)}
-      .user()
-      .role();
-  access_command{group, take, "remove", "Remove a user, with its tokens and connections",
-                 remove_user_or_identities}
+  group.add("grant", "Give a role to a user", changing(action::assign_role)).user().role();
+  group.add("revoke", "Take a role from a user", changing(action::unassign_role)).user().role();
+  group.add("remove", "Remove a user, with its tokens and connections", remove_user_or_identities)
       .user()
       .identities("Remove only this identity, and keep the user");
 }
 
-void declare_token(command_spec& group, const take_job& take) {
-  access_command{group, take, "create", "Print a new token. It cannot be shown again", create_token}
+void declare_token(const access_group& group) {
+  group.add("create", "Print a new token. It cannot be shown again", create_token)
       .user()
       .lifetime();
-  access_command{group, take, "list", "List the ids of all tokens, or of one user's",
-                 showing(action::list_users, tokens_text, tokens_in)}
+  group
+      .add("list", "List the ids of all tokens, or of one user's",
+           showing(action::list_users, tokens_text, tokens_in))
       .user(false);
-  access_command{group, take, "revoke", "Revoke a token, and close its connections", revoke_token}
-      .token();
+  group.add("revoke", "Revoke a token, and close its connections", revoke_token).token();
 }
 
-void declare_role(command_spec& group, const take_job& take) {
-  access_command{group, take, "grant", "Give permissions to a role, and create it if necessary",
-                 changing(action::grant)}
+void declare_role(const access_group& group) {
+  group
+      .add("grant", "Give permissions to a role, and create it if necessary",
+           changing(action::grant))
       .role()
       .permissions_and_path();
-  access_command{group, take, "revoke", "Take permissions from one grant of a role",
-                 changing(action::revoke)}
+  group.add("revoke", "Take permissions from one grant of a role", changing(action::revoke))
       .role()
       .permissions_and_path();
-  access_command{group, take, "list", "List the roles", showing(action::list_roles, roles_text)};
+  group.add("list", "List the roles", showing(action::list_roles, roles_text));
   const auto only_role = [](const json& answer) { return answer.at("roles").at(0); };
-  access_command{group, take, "show", "Show a role's grants and users",
-                 showing(action::list_roles, role_text, only_role)}
+  group
+      .add("show", "Show a role's grants and users",
+           showing(action::list_roles, role_text, only_role))
       .role();
-  access_command{group, take, "remove", "Remove a role that no user has",
-                 changing(action::remove_role)}
-      .role();
+  group.add("remove", "Remove a role that no user has", changing(action::remove_role)).role();
 }
 
-void declare_auth(command_spec& group, const take_job& take) {
-  access_command{group, take, "enable", "Deny every request that no role grants",
-                 enable_access_control}
-      .audit_only();
-  access_command{group, take, "disable", "Apply only ACLs, and keep the users and roles",
-                 changing(action::set_mode)};
-  access_command{group, take, "status", "Show the mode, and count users, roles, grants and tokens",
-                 showing(action::status, backup::summary_text)};
-  access_command{group, take, "explain", "Show the grant or ACL entry that decides a request",
-                 showing(action::explain, explanation_text)}
+void declare_auth(const access_group& group) {
+  group.add("enable", "Deny every request that no role grants", enable_access_control).audit_only();
+  group.add("disable", "Apply only ACLs, and keep the users and roles", changing(action::set_mode));
+  group.add("status", "Show the mode, and count users, roles, grants and tokens",
+            showing(action::status, backup::summary_text));
+  group
+      .add("explain", "Show the grant or ACL entry that decides a request",
+           showing(action::explain, explanation_text))
       .user()
       .permission_and_path();
 }
@@ -256,7 +256,7 @@ void declare_auth(command_spec& group, const take_job& take) {
 void declare_commands(command_spec& program, const take_job& take) {
   const auto declare_group = [&](const char* name, const char* summary, auto declare) {
     if (program.find_subcommand(name) != nullptr) return;
-    declare(*program.add_subcommand(name, summary)->require_subcommand(), take);
+    declare(access_group{*program.add_subcommand(name, summary)->require_subcommand(), take});
   };
   declare_group("user", "Add, list and remove users, and give them roles", declare_user);
   declare_group("token", "Create, list and revoke the users' tokens", declare_token);

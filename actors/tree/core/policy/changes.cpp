@@ -167,8 +167,8 @@ private:
   problem add_token() {
     if (!is_token_hash(op_.token))
       return invalid_argument("a token's hash is its SHA-256 as 64 lower-case hexadecimal digits");
-    if (op_.lifetime < milliseconds{0})
-      return invalid_argument("a token's lifetime cannot be negative");
+    if (op_.lifetime < milliseconds{0} || op_.lifetime > std::chrono::years{300})
+      return invalid_argument("a token's lifetime cannot be negative, or longer than 300 years");
     if (std::ranges::count(user_.tokens, op_.token, &access_token::hash) != 0) return std::nullopt;
     if (!policy_.owner_of({std::string{token_scheme}, std::string{token_id(op_.token)}}).empty())
       return policy_refusal(error_code::node_exists, "another token has this id; make a new token");

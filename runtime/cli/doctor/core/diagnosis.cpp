@@ -16,8 +16,8 @@ namespace {
 constexpr const char* report_contents =
     "disk, memory, certificates, open ports, components and budgets";
 constexpr const char* credentials_advice =
-    "pass an administrator's identity with --auth, TROUPE_AUTH or --tls-certificate. See "
-    "docs/security.md#administrators";
+    "pass an administrator's identity with --auth, TROUPE_AUTH_TOKEN or --tls-certificate. See "
+    "docs/access-control.md#administrators";
 
 finding unchecked(check source, const std::string& subject, const gap& missing) {
   constexpr std::array advice_by_cause{
