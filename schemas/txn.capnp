@@ -97,6 +97,12 @@ struct RetryRecord {
 struct CallResults {
   rest @0 :Data;
   references @1 :List(Reference);
+  grants @2 :List(Grant);      # What a retry needs. Empty if access control was off.
+
+  struct Grant {
+    path @0 :Data;
+    wanted @1 :Int32;          # One of these permission bits.
+  }
 
   struct Reference {
     position @0 :UInt32;       # The offset in `rest` at which the bytes belong. Ascending.

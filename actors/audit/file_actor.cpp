@@ -75,7 +75,7 @@ caf::behavior file_actor::make_behavior() {
 void file_actor::enqueue_record(audit_record&& record) {
   const bool is_optional =
       record.event == audit_event::write || record.event == audit_event::recipe_call;
-  if (is_optional && !records_writes_ && !is_denial(record.error)) return;
+  if (is_optional && !records_writes_ && !record.is_mandatory && !is_denial(record.error)) return;
   if (is_denial(record.error) && !denials_.admit(address_of(record), ports_.clock.now())) return;
   const auto bytes = queued_size(record);
   if (queued_bytes_ + bytes > max_queued_bytes_)

@@ -97,8 +97,8 @@ caf::behavior tree_actor::make_behavior() {
         snapshot_wanted_ = true;
         begin_snapshot_if_wanted();
       },
-      [this](role::backup::open& m) { open_backup(m); },
-      [this](const reap_tick&) { reap(); }, [this](const list_step&) { advance_lists(); },
+      [this](role::backup::open& m) { open_backup(m); }, [this](const reap_tick&) { reap(); },
+      [this](const list_step&) { advance_lists(); },
       [this](const session_end_step&) { continue_session_end(); },
       [this](const snapshot_step& m) {
         if (snapshot_ && m.number == snapshots_begun_) write_snapshot();
@@ -123,6 +123,10 @@ caf::behavior tree_actor::make_behavior() {
         tree_.committed().access().set_admins(std::move(m.admins));
         flush_policy();
       },
+      [this](role::tree::set_revoked_certificates& m) {
+        tree_.committed().access().set_revoked_certificates(m.component, std::move(m.ids));
+        flush_policy();
+      },
       [this](const expiry_tick&) {
         publisher_.expire_tokens();
         flush_policy();
@@ -130,11 +134,17 @@ caf::behavior tree_actor::make_behavior() {
       [this](const role::tree::inspect& m) { inspect(m); },
       [this](const role::tree::read_changes& m) { tell_changes(m); },
       [this](role::tree::guard_mount& m) {
-        if (m.limits) tree_.committed().set_mount(m.mount, *m.limits);
+        if (m.limits) {
+          tree_.committed().set_mount(m.mount, *m.limits);
+          tree_.committed().access().set_aliases(m.mount, m.limits->aliases);
+          flush_policy();
+        }
         tree_.preparing().guards().set(std::move(m.mount), std::move(m.guard));
       },
       [this](const role::reload::mount_removed& m) {
         tree_.committed().remove_mount(m.mount);
+        tree_.committed().access().set_aliases(m.mount, {});
+        flush_policy();
         tree_.preparing().guards().set(m.mount, nullptr);
       },
       [this](const sdk::reconfigure& m) {

@@ -68,6 +68,11 @@ void define(sdk::recipe& recipe) {
         if (const auto key = key_at(txn, change.path)) key_store{txn, *options, *key}.reconcile();
       },
       [options](sdk::txn& txn) { reconcile_page(txn, *options, {}); });
+  recipe.before_deletion([options](sdk::txn& txn, const sdk::znode& node) {
+    const auto key = key_at(txn, node.path());
+    if (key && key_store{txn, *options, *key}.has_znode())
+      options->deleted_acls[*key] = txn.acl_of(node);
+  });
   // Finds the remaining direct writes that were missed during a leader change.
   recipe.patrol(std::chrono::seconds{30}, [options](sdk::txn& txn, const std::string& after) {
     return reconcile_page(txn, *options, after);

@@ -215,6 +215,7 @@ void key_store::trim() {
     if (revision == state_.current || revision == state_.latest) continue;
     txn_.remove_some(revision_node("revisions", revision));
     txn_.remove_some(revision_node("values", revision));
+    if (state_.was_closed) txn_.remove(revision_node("acls", revision));
     txn_.count(options_.trimmed);
     if (--count <= options_.max_revisions) return;
   }
@@ -235,16 +236,19 @@ void key_store::adopt(const troupe::tree_view::node_facts& found) {
 }
 
 void key_store::reconcile() {
-  if (state_.current == 0) return;
+  if (state_.current == 0) return void(options_.deleted_acls.erase(key_));
   const auto found = txn_.find(node_);
-  if (found && !state_.was_closed && !txn_.allows(node_, troupe::permission_read, nullptr)) {
+  if (found && !state_.was_closed && !txn_.acl_allows(node_, troupe::permission_read, nullptr)) {
     state_.was_closed = true;
     save();
   }
-  if (!has_znode())
-    record_deletion({}, "a client deleted the znode");
-  else if (found.value().data.view() == value(state_.current).view())
+  if (!has_znode()) {
+    const auto noted = options_.deleted_acls.find(key_);
+    record_deletion({}, "a client deleted the znode",
+                    noted == options_.deleted_acls.end() ? troupe::acl{} : noted->second);
+  } else if (found.value().data.view() == value(state_.current).view()) {
     return;
+  }
   if (!found) return;
   std::string objection;
   try {
@@ -314,27 +318,52 @@ bool key_store::set(std::string_view data, api::Kind kind, std::string_view mess
   return true;
 }
 
-void key_store::record_deletion(std::string_view author, std::string_view message) {
+/// The ACL survives as that of a private znode, whose data is the number of the previous deletion.
+void key_store::record_deletion(std::string_view author, std::string_view message,
+                                troupe::acl list) {
   if (state_.staged != 0) abort();
+  const auto previous = state_.last_deletion;
   state_.last_deletion = append({}, api::Kind::DELETED, author, message);
   state_.current = 0;
+  for (auto& entry : list)
+    entry.permissions &= troupe::permission_read;
+  const troupe::acl_entry open_entry{troupe::permission_read, {"world", "anyone"}};
+  if (!list.empty() && (state_.was_closed || std::ranges::count(list, open_entry) == 0)) {
+    state_.was_closed = true;
+    txn_.ensure(private_node("acls"));
+    txn_.create(revision_node("acls", state_.last_deletion),
+                sdk::sortable_name(static_cast<std::uint64_t>(previous)), std::move(list));
+  }
   save();
+}
+
+bool key_store::deleted_acl_allows(std::int64_t revision, const troupe::identities& caller) const {
+  if (!state_.was_closed || revision < 1) return true;
+  const auto before = sdk::sortable_name(static_cast<std::uint64_t>(revision - 1));
+  for (const auto& name : txn_.children(private_node("acls"), 1, before)) {
+    const auto copy = private_node("acls") / name;
+    if (txn_.find(copy).value().data.view() <= before)
+      return txn_.acl_allows(copy, troupe::permission_read, caller);
+  }
+  return txn_.acl_allows(record(), troupe::permission_read, caller);
 }
 
 void key_store::erase(std::string_view message) {
   require_no_rollout();
+  auto list = txn_.acl_of(node_);
   sdk::remove_leaf(txn_, node_);
-  record_deletion(author_of(txn_.caller()), message);
+  record_deletion(author_of(txn_.caller()), message, std::move(list));
 }
 
 void key_store::purge() {
   // A corrupt record may be a stray one, at a prefix of other keys.
   if (corrupt_ && txn_.child_count(node_) == 0) txn_.remove(node_);
-  for (const auto* parent : {"keys", "revisions", "values", "schemas", "subscribers"})
+  for (const auto* parent : {"keys", "revisions", "values", "schemas", "subscribers", "acls"})
     if (!txn_.remove_some(private_node(parent), 2 * subscribers_limit))
       sdk::txn::refuse(error_code::limit_exceeded,
                        "the key " + key_ + " has too many znodes to purge");
   state_ = {};
+  options_.deleted_acls.erase(key_);
 }
 
 std::string key_store::schema() const {

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -24,6 +25,9 @@ inline constexpr std::int64_t revisions_limit = 1000, subscribers_limit = 5000;
 struct settings {
   std::uint64_t max_keys, max_value_bytes, max_revisions, max_subscribers;
   sdk::counter revised, trimmed, promoted, aborted, adopted, reverted;
+  /// The ACL that a key's znode had when a client last tried to delete it, until `reconcile` has
+  /// stored it. Used only inside transactions, which share one thread.
+  mutable std::map<std::string, troupe::acl> deleted_acls = {};
 };
 using shared_settings = std::shared_ptr<const settings>;
 
@@ -54,7 +58,7 @@ struct key_state {
   std::uint32_t percent = 0;
   std::string label;
   std::uint64_t czxid = 0;  ///< Of the znode that holds `current`.
-  /// The revisions up to this one belong to a deleted znode, whose ACL is no longer known.
+  /// The revisions up to this one belong to deleted znodes.
   std::int64_t last_deletion = 0;
   std::string reverted_write;  ///< Why a direct write was undone since the last revision.
   bool was_closed = false;     ///< An ACL has kept anonymous clients from reading the key.
@@ -80,6 +84,10 @@ public:
   [[nodiscard]] bool has_znode() const;
   /// Records a direct write or deletion as a revision. Undoes a write that `set` would refuse.
   void reconcile();
+  /// Whether the ACL of the deleted znode that held `revision` lets the caller read. If that ACL is
+  /// unknown and the key was ever closed, only a super user may.
+  [[nodiscard]] bool deleted_acl_allows(std::int64_t revision,
+                                        const troupe::identities& caller) const;
 
   [[nodiscard]] std::vector<std::int64_t> revisions_after(std::int64_t after,
                                                           std::size_t limit) const;
@@ -116,7 +124,8 @@ private:
   std::int64_t append(std::string_view data, api::Kind kind, std::string_view author,
                       std::string_view message);
   void adopt(const troupe::tree_view::node_facts& found);
-  void record_deletion(std::string_view author, std::string_view message);
+  /// `list` is the ACL of the deleted znode, or empty if it is unknown.
+  void record_deletion(std::string_view author, std::string_view message, troupe::acl list);
   void end_rollout(api::Kind outcome);
   void trim();
   void save();

@@ -4,7 +4,6 @@
 #include <set>
 #include <vector>
 
-#include <troupe/base/znode_path.hpp>
 #include <troupe/sdk/typed_recipe.hpp>
 
 #include "schemas/config.capnp.h"
@@ -68,16 +67,16 @@ key_store open_for_change(sdk::txn& txn, const settings& options, api::Change::R
 /// A client that deletes a znode and creates it again must not gain access to its old values.
 bool may_read_revision(sdk::txn& txn, const key_store& key, std::int64_t revision) {
   if (revision > key.state().last_deletion) return true;
-  return txn.allows(txn.mount(), troupe::permission_admin, txn.caller()) &&
-         !(key.state().was_closed && txn.allows(txn.mount(), troupe::permission_admin, nullptr));
+  return txn.acl_allows(txn.mount(), troupe::permission_admin, txn.caller()) &&
+         key.deleted_acl_allows(revision, txn.caller());
 }
 
 troupe::blob past_value(sdk::txn& txn, const key_store& key, std::int64_t revision) {
   const auto info = key.info(revision);
   if (!may_read_revision(txn, key, revision))
     sdk::txn::refuse(error_code::no_auth, "a revision from before the deletion of " + key.key() +
-                                              " needs ADMIN at " + txn.mount().path() +
-                                              "; if the key was closed, close that ACL first");
+                                              " needs READ in the deleted znode's ACL, and ADMIN " +
+                                              "in the ACL of " + txn.mount().path());
   if (info->getKind() == api::Kind::DELETED)
     sdk::txn::refuse(error_code::no_node, "revision " + std::to_string(revision) + " of " +
                                               key.key() + " is a deletion; choose another one");
@@ -147,8 +146,7 @@ void delete_key(sdk::txn& txn, const settings& options, Config::DeleteParams::Re
                 Config::DeleteResults::Builder /*results*/) {
   auto key = params.getPurge() ? open_for_purge(txn, options, params.getKey())
                                : open_key(txn, options, params.getKey(), troupe::permission_write);
-  txn.require(sdk::znode{std::string{troupe::parent_path(key.node().path())}},
-              troupe::permission_delete);
+  txn.require_at_parent(key.node(), troupe::permission_delete);
   require_known(txn, key);
   require_current(key, params.getExpectedRevision());
   if (!params.getPurge()) require_value(key);
@@ -186,9 +184,8 @@ void history(sdk::txn& txn, const settings& options, Config::HistoryParams::Read
   const auto key = open_key(txn, options, params.getKey(), troupe::permission_read);
   require_known(txn, key);
   auto numbers = key.revisions_after(params.getAfter(), 2 * revisions_limit);
-  if (!may_read_revision(txn, key, key.state().last_deletion))
-    results.setHidden(static_cast<std::uint32_t>(std::erase_if(
-        numbers, [&](std::int64_t number) { return number <= key.state().last_deletion; })));
+  results.setHidden(static_cast<std::uint32_t>(std::erase_if(
+      numbers, [&](std::int64_t number) { return !may_read_revision(txn, key, number); })));
   std::vector<sdk::record<api::Revision>> page;
   for (std::size_t i = 0; i < numbers.size() && page.size() < 100; ++i)
     if (auto info = key.find_info(numbers[i])) page.push_back(*std::move(info));
@@ -204,8 +201,7 @@ void list_keys(sdk::txn& txn, const settings& options, Config::ListParams::Reade
                Config::ListResults::Builder results) {
   std::string prefix{view_of(params.getPrefix())};
   if (prefix.ends_with('/')) prefix.pop_back();
-  txn.require(prefix.empty() ? txn.mount() : key_store{txn, options, prefix}.node(),
-              troupe::permission_read);
+  const auto parent = prefix.empty() ? txn.mount() : key_store{txn, options, prefix}.node();
   if (!prefix.empty()) prefix += '/';
   const auto after = view_of(params.getAfter());
   struct listed {
@@ -220,9 +216,10 @@ void list_keys(sdk::txn& txn, const settings& options, Config::ListParams::Reade
        keys_after(txn, after.empty() ? prefix : after, max_batch_keys + max_hidden_keys + 1)) {
     if (!name.starts_with(prefix)) break;
     const key_store key{txn, options, name};
-    const bool readable = txn.allows(key.node(), troupe::permission_read, txn.caller());
+    const bool readable = txn.may_list(parent, key.node());
     if (!readable && ++hidden <= max_hidden_keys) continue;
     // The cursor is always a listed key, so that it reveals no other name.
+    if (!readable && page.empty()) txn.require_list(parent);
     if (page.empty())
       sdk::txn::check_limit("the unreadable keys that a list skips", hidden, max_hidden_keys,
                             txn.mount());
@@ -237,6 +234,7 @@ void list_keys(sdk::txn& txn, const settings& options, Config::ListParams::Reade
     page.push_back({name, revision, key.state().staged, data});
     if (key.is_corrupt()) corrupt.push_back(name);
   }
+  if (page.empty()) txn.require_list(parent);
   results.setOmitted(hidden > 0);
   auto corrupt_keys = results.initCorrupt(static_cast<unsigned>(corrupt.size()));
   for (unsigned i = 0; i < corrupt_keys.size(); ++i)
@@ -335,6 +333,7 @@ void acknowledge(sdk::txn& txn, const settings& options, Config::AcknowledgePara
 void unsubscribe(sdk::txn& txn, const settings& options, Config::UnsubscribeParams::Reader params,
                  Config::UnsubscribeResults::Builder /*results*/) {
   const key_store key{txn, options, view_of(params.getKey())};
+  txn.require_grant(key.node(), troupe::grant_read);
   const auto node = key.subscribers() / params.getSubscriber();
   if (const auto found = txn.find(node); found && found->stat.ephemeral_owner == txn.session())
     txn.remove(node);

@@ -162,6 +162,13 @@ void get_instance(sdk::txn& txn, const registry& shared, Services::GetParams::Re
 
 // ---------------------------------------------------------------- services
 
+/// The caller's grant on the service covers its instances, so only their ACLs can hide them.
+id_filter readable_instances(sdk::txn& txn, const sdk::znode& service) {
+  return [&txn, service](const std::string& id) {
+    return txn.acl_allows(existing_child(service, id), troupe::permission_read, txn.caller());
+  };
+}
+
 troupe::discovery::pick_options options_of(Services::PickParams::Reader params,
                                            const sdk::znode& service) {
   expect(params.getStrategy() <= api::Strategy::HASH, "this server does not know the strategy");
@@ -187,10 +194,13 @@ void pick(sdk::txn& txn, const registry& shared, Services::PickParams::Reader pa
           Services::PickResults::Builder results) {
   const auto service = txn.mount() / params.getService();
   txn.require(service, troupe::permission_read);
-  const auto options = options_of(params, service);
+  auto options = options_of(params, service);
   auto* view = shared.cache->load_for_call(txn, service);
   if (view == nullptr) return;
   const auto* chosen = view->picker().pick(options);
+  // Few services have closed instances, so the first pick checks only its result.
+  options.admits = readable_instances(txn, service);
+  if (chosen != nullptr && !options.admits(chosen->id)) chosen = view->picker().pick(options);
   if (chosen == nullptr) {
     sdk::txn::refuse(error_code::no_node,
                      "the service " + service.name() + " has no available instance that matches (" +
@@ -207,7 +217,8 @@ void list_instances(sdk::txn& txn, const registry& shared, Services::ListParams:
   txn.require(service, troupe::permission_read);
   const auto* view = shared.cache->load_for_call(txn, service);
   if (view == nullptr) return;
-  const auto changes = view->changes_since(params.getVersion(), params.getMax(), params.getAfter());
+  const auto changes = view->changes_since(params.getVersion(), params.getMax(), params.getAfter(),
+                                           readable_instances(txn, service));
   results.setVersion(view->version());
   results.setComplete(changes.complete);
   auto instances = results.initInstances(static_cast<unsigned>(changes.instances.size()));
@@ -237,7 +248,7 @@ void delete_service(sdk::txn& txn, Services::DeleteParams::Reader params,
                     Services::DeleteResults::Builder /*results*/) {
   const auto service = txn.mount() / params.getService();
   txn.require(service, troupe::permission_delete);
-  txn.require(txn.mount(), troupe::permission_delete);
+  txn.require_at_parent(service, troupe::permission_delete);
   for (const auto& id : txn.children(service, 1)) {
     const auto found = txn.find(existing_child(service, id)).value();
     if (id.size() <= sdk::znode::max_name_bytes && decode_instance(id, found.data.view()).valid)
@@ -254,9 +265,10 @@ std::string json_text(const std::string& text) {
   return nlohmann::json(text).dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
 }
 
-void append_targets(std::string& page, const std::string& service, const service_view& view) {
+void append_targets(std::string& page, const std::string& service, const service_view& view,
+                    const id_filter& is_visible) {
   for (const auto& [id, cached] : view.entries()) {
-    if (cached.decoded.current_state() != state::available) continue;
+    if (cached.decoded.current_state() != state::available || !is_visible(id)) continue;
     const auto& endpoint = cached.decoded.endpoint;
     std::string tags = endpoint.tags.empty() ? "" : ",";
     for (const auto& tag : endpoint.tags)
@@ -301,7 +313,7 @@ std::string http_sd_page(sdk::txn& txn, const registry& shared, std::string_view
   }
   std::string page;
   for (std::size_t i = 0; i < names.size(); ++i)
-    append_targets(page, names[i], *views[i]);
+    append_targets(page, names[i], *views[i], readable_instances(txn, txn.mount() / names[i]));
   return "[" + page + "]";
 }
 

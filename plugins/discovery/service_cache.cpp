@@ -14,20 +14,22 @@ constexpr std::size_t refresh_slice = 100;
 }  // namespace
 
 service_view::changes service_view::changes_since(std::uint64_t known, std::size_t max,
-                                                  const std::string& after) const {
+                                                  const std::string& after,
+                                                  const id_filter& is_visible) const {
+  const auto shows = [&](const std::string& id) { return !is_visible || is_visible(id); };
   changes found;
   found.complete = known == 0 || known < log_start_ || known > version_;
   if (found.complete) {
     for (auto cached = entries_.upper_bound(after);
          cached != entries_.end() && (max == 0 || found.instances.size() < max); ++cached)
-      found.instances.push_back(&cached->second.decoded);
+      if (shows(cached->first)) found.instances.push_back(&cached->second.decoded);
     return found;
   }
   std::set<std::string> ids;
   for (auto change = log_.rbegin(); change != log_.rend() && change->first > known; ++change)
     ids.insert(change->second);
   for (const auto& id : ids) {
-    if (const auto cached = entries_.find(id); cached != entries_.end())
+    if (const auto cached = entries_.find(id); cached != entries_.end() && shows(id))
       found.instances.push_back(&cached->second.decoded);
     else
       found.removed.push_back(id);

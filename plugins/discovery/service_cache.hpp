@@ -4,6 +4,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <deque>
+#include <functional>
 #include <map>
 #include <set>
 #include <string>
@@ -28,6 +29,8 @@ inline constexpr std::size_t max_cached_instances = 12'000, max_listed_services 
   return sdk::znode{parent.path() + "/" + name};
 }
 
+using id_filter = std::function<bool(const std::string& id)>;
+
 /// One service. Its version is the newest zxid in the stat of the service's znode.
 class service_view {
 public:
@@ -48,9 +51,10 @@ public:
   [[nodiscard]] const std::map<std::string, entry>& entries() const noexcept { return entries_; }
   [[nodiscard]] troupe::discovery::picker& picker() noexcept { return picker_; }
   /// A complete result begins behind the id `after`, and has up to `max` instances unless that is
-  /// 0.
+  /// 0. An instance that `is_visible` rejects counts as removed.
   [[nodiscard]] changes changes_since(std::uint64_t known, std::size_t max = 0,
-                                      const std::string& after = {}) const;
+                                      const std::string& after = {},
+                                      const id_filter& is_visible = {}) const;
   /// Whether watchers can miss a change until the service's znode is written.
   [[nodiscard]] bool needs_new_version() const noexcept { return newest_change_ > version_; }
 

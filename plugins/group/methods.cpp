@@ -63,6 +63,7 @@ void join(sdk::txn& txn, const settings& options, Groups::JoinParams::Reader par
 void leave(sdk::txn& txn, const settings& options, Groups::LeaveParams::Reader params,
            Groups::LeaveResults::Builder /*results*/) {
   group_store group{txn, options, view_of(params.getGroup())};
+  txn.require_grant(group.root(), troupe::grant_write);
   const auto member = view_of(params.getMember());
   const auto znode = group.znode_of(member, params.getIncarnation());
   if (!znode) return;
@@ -168,6 +169,7 @@ void check_partition(const group_store& group, std::uint32_t number) {
 void release(sdk::txn& txn, const settings& options, Groups::ReleaseParams::Reader params,
              Groups::ReleaseResults::Builder /*results*/) {
   group_store group{txn, options, view_of(params.getGroup())};
+  txn.require_grant(group.root(), troupe::grant_write);
   const auto name = view_of(params.getMember());
   require_own(txn, require_member(group, params), name);
   group.require_valid();
@@ -255,17 +257,16 @@ void describe(sdk::txn& txn, const settings& options, Groups::DescribeParams::Re
 
 void list(sdk::txn& txn, const settings& options, Groups::ListParams::Reader params,
           Groups::ListResults::Builder results) {
-  txn.require(txn.mount(), troupe::permission_read);
   std::vector<std::string> names;
   for (std::string last{view_of(params.getAfter())}; names.empty();) {
     names = group_names(txn, page_groups, last);
     if (names.empty()) break;
     last = names.back();
     std::erase_if(names, [&](const std::string& name) {
-      return !is_usable_name(name) ||
-             !txn.allows(txn.mount() / name, troupe::permission_read, txn.caller());
+      return !is_usable_name(name) || !txn.may_list(txn.mount(), txn.mount() / name);
     });
   }
+  if (names.empty()) txn.require_list(txn.mount(), view_of(params.getAfter()));
   auto all = results.initGroups(static_cast<unsigned>(names.size()));
   for (unsigned i = 0; i < all.size(); ++i)
     write_summary(group_store{txn, options, names[i]}, all[i]);
@@ -275,7 +276,7 @@ void erase(sdk::txn& txn, const settings& options, Groups::DeleteParams::Reader 
            Groups::DeleteResults::Builder /*results*/) {
   group_store group{txn, options, view_of(params.getGroup())};
   txn.require(group.root(), troupe::permission_delete);
-  txn.require(txn.mount(), troupe::permission_delete);
+  txn.require_at_parent(group.root(), troupe::permission_delete);
   require_exists(txn, group);
   if (!group.erase()) txn.run_again();
 }

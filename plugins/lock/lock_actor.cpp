@@ -77,6 +77,7 @@ lock_actor::lock_actor(caf::actor_config& config, troupe::sdk::reactor_unit& hom
   serve_all();
   never_quarantine({"release", "release_permits", "withdraw"});
   repeat_stalled_calls();
+  check_permissions_in_handlers();
   guard(std::make_shared<const dialect_guard>(rules_, subtrees_of(context.options)));
 }
 
@@ -171,6 +172,10 @@ void lock_actor::on_forget(std::uint64_t call) {
 
 void lock_actor::acquire(const recipe_call& call) {
   auto read = read_acquire(call);
+  std::vector<troupe::required_grant> grants;
+  for (const auto& lock : read.ask.locks)
+    grants.push_back({lock.path, troupe::grant_write});
+  if (!require_grants(call.number, std::move(grants))) return;
   begin_wait(call.number,
              {method::acquire, {}, read.ask.who, read.ask.request, nullptr, read.takes_back,
               read.detached},
@@ -181,6 +186,7 @@ void lock_actor::acquire(const recipe_call& call) {
 
 void lock_actor::acquire_permits(const recipe_call& call) {
   auto read = read_acquire_permits(call);
+  if (!require_grants(call.number, {{read.ask.path, troupe::grant_write}})) return;
   begin_wait(call.number,
              {method::acquire_permits, read.ask.path, read.ask.who, read.ask.request, nullptr,
               false, read.detached},

@@ -66,6 +66,8 @@ private:
 
   // lock_calls.cpp: the others.
   void serve_all();
+  /// Refuses the call and returns false without this grant. A later revocation does not end it.
+  bool check_grant(std::uint64_t call, const std::string& path, std::int32_t wanted);
   void release(const troupe::sdk::recipe_call& call);
   void release_permits(const troupe::sdk::recipe_call& call);
   void transfer(const troupe::sdk::recipe_call& call);

@@ -39,6 +39,10 @@ void lock_actor::serve_all() {
   serve_page([this](const recipe_call& call) { show(call); });
 }
 
+bool lock_actor::check_grant(std::uint64_t call, const std::string& path, std::int32_t wanted) {
+  return require_grants(call, {{path, wanted}}) && require_grants(call, {});
+}
+
 /// Numbers of different times of leading never meet: a late `released` is for nobody else.
 std::uint64_t lock_actor::new_lease(lease what) {
   if (what.detached) pin_reentered(what);
@@ -105,19 +109,27 @@ void lock_actor::give_back(const release_ask& ask, bool permits, std::uint64_t c
                            until_released held) {
   const auto rules = rules_;
   const auto of = permits ? method::release_permits : method::release;
-  const auto tell = [this, of, call](const refusal& why) { answer(call, write_refused(of, why)); };
+  // A holder needs no grant to release. Any other answer tells something about the lock.
+  const auto reply_with = [this, call, path = ask.path](bool released, troupe::blob results) {
+    if (released || check_grant(call, path, troupe::grant_write)) answer(call, std::move(results));
+  };
+  const auto tell = [reply_with, of](const refusal& why) {
+    reply_with(false, write_refused(of, why));
+  };
+  audit_as(call, ask.path);
   if (call != 0) releasing_now_.emplace(ask.session, ask.path, ask.token);
   if (permits) {
     using outcome = answer_or_refusal<bool>;
     transact(
         "release_permits",
         [rules, ask](decision_tree& tree) { return locks::release_permits(tree, rules, ask); },
-        [this, of, ask, call, tell, held = std::move(held)](const decided<outcome>& reply) {
+        [this, of, ask, call, tell, reply_with,
+         held = std::move(held)](const decided<outcome>& reply) {
           releasing_now_.erase({ask.session, ask.path, ask.token});
           if (call == 0 && give_back_later(ask, true, reply.error, held)) return;
           if (reply.value == nullptr) return refuse(call, reply.error, reply.why);
           if (!reply.value->ok()) return tell(reply.value->error());
-          answer(call, write_released(of, reply.value->value()));
+          reply_with(reply.value->value(), write_released(of, reply.value->value()));
         });
     return;
   }
@@ -125,10 +137,12 @@ void lock_actor::give_back(const release_ask& ask, bool permits, std::uint64_t c
   desk_.expect(ask.path);
   transact(
       "release", [rules, ask](decision_tree& tree) { return locks::release(tree, rules, ask); },
-      [this, of, call, tell, ask, held = std::move(held)](const decided<outcome>& reply) {
+      [this, of, call, tell, reply_with, ask,
+       held = std::move(held)](const decided<outcome>& reply) {
         releasing_now_.erase({ask.session, ask.path, ask.token});
         if (reply.value != nullptr && reply.value->ok()) {
-          if (call != 0) answer(call, write_released(of, reply.value->value().now));
+          const bool released = reply.value->value().now;
+          if (call != 0) reply_with(released, write_released(of, released));
           desk_.learned(reply.value->value().after, reply.as_of);
           return carry_out();
         }
@@ -144,6 +158,7 @@ void lock_actor::give_back(const release_ask& ask, bool permits, std::uint64_t c
 void lock_actor::transfer(const recipe_call& call) {
   const auto ask = read_transfer(call);
   if (ask.request == 0) throw troupe::sdk::bad_call("a transfer needs a request id");
+  audit_as(call.number, ask.from.path);
   using outcome = answer_or_refusal<transfer_done>;
   desk_.expect(ask.from.path);
   transact(
@@ -175,6 +190,7 @@ void lock_actor::transfer(const recipe_call& call) {
 
 void lock_actor::resize(const recipe_call& call) {
   const auto ask = read_resize(call);
+  if (!check_grant(call.number, ask.path, troupe::grant_write)) return;
   using outcome = std::optional<refusal>;
   transact(
       "resize",
@@ -190,6 +206,7 @@ void lock_actor::resize(const recipe_call& call) {
 
 void lock_actor::proclaim(const recipe_call& call) {
   const auto ask = read_proclaim(call);
+  if (!check_grant(call.number, ask.by.path, troupe::grant_write)) return;
   using outcome = answer_or_refusal<holder>;
   transact(
       "proclaim",
@@ -205,6 +222,7 @@ void lock_actor::proclaim(const recipe_call& call) {
 
 void lock_actor::list_claims(const recipe_call& call) {
   const auto path = read_claims(call);
+  audit_as(call.number, path);
   using outcome = answer_or_refusal<std::vector<listed_claim>>;
   transact(
       "claims",
@@ -237,6 +255,7 @@ void lock_actor::list_locks(const recipe_call& call) {
 /// Not with the lock itself: the same lease has another text when the key has changed.
 void lock_actor::sign_token(const recipe_call& call) {
   const auto ask = read_sign_token(call);
+  if (!check_grant(call.number, ask.path, troupe::grant_write)) return;
   const auto refused = [this, number = call.number](refusal_kind kind, const char* why) {
     answer(number, write_refused(method::sign_token, {kind, why}));
   };
@@ -265,9 +284,9 @@ void lock_actor::show(const recipe_call& call) {
     throw troupe::sdk::bad_call(wrong->why);
   transact(
       "page",
-      [rules = rules_, path](decision_tree& tree) {
-        demand(tree, path, troupe::permission_read, nullptr);  // HTTP clients are anonymous
-        return look_around(tree, rules, path);
+      [rules = rules_, path, caller = call.who](decision_tree& tree) {
+        require_list(tree, path, caller);
+        return look_around(tree, rules, path, page_accesses, caller);
       },
       [this, path, number = call.number](const decided<survey>& reply) {
         if (reply.value == nullptr) return refuse(number, reply.error, reply.why);

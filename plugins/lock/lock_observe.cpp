@@ -11,6 +11,7 @@ using troupe::sdk::recipe_call;
 
 void lock_actor::observe(const recipe_call& call) {
   auto read = read_observe(call);
+  if (!require_grants(call.number, {{read.ask.path, troupe::grant_read}})) return;
   auto& [rights, limit] = observing_[call.number];
   rights = call.who;
   if (read.timeout_ms > 0) {

@@ -13,6 +13,7 @@ using troupe::sdk::recipe_call;
 
 void lock_actor::revoke(const recipe_call& call) {
   const auto ask = read_revoke(call);
+  audit_as(call.number, ask.path);
   if (ask.force && ask.grace_ms <= 0) return take_away(call.number, ask, call.session);
   if (ask.force) begin_grace(call, ask);
   using outcome = answer_or_refusal<holder>;
@@ -78,6 +79,7 @@ void lock_actor::take_away(std::uint64_t call, const revoke_call& ask, troupe::s
 
 void lock_actor::await_revoke(const recipe_call& call) {
   const auto read = read_await_revoke(call);
+  if (!require_grants(call.number, {{read.ask.path, troupe::grant_write}})) return;
   auto& limit = revoking_[call.number];
   if (read.timeout_ms > 0)
     limit = after(troupe::milliseconds{std::min(read.timeout_ms, longest_wait_ms)},

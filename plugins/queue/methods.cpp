@@ -392,7 +392,7 @@ void redrive(sdk::txn& txn, const settings& options, Queues::RedriveParams::Read
 void erase(sdk::txn& txn, const settings& options, Queues::DeleteParams::Reader params,
            Queues::DeleteResults::Builder /*results*/) {
   queue_store queue{txn, options, sdk::view_of(params.getQueue())};
-  txn.require(txn.mount(), troupe::permission_delete);
+  txn.require_at_parent(queue.root(), troupe::permission_delete);
   queue.require(troupe::permission_delete);
   require_exists(txn, queue);
   queue.require_one_format();

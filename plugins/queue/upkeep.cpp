@@ -147,6 +147,23 @@ void resume_purge(sdk::txn& txn, const settings& options, const std::string& key
 
 // ---------------------------------------------------------------- gauges
 
+/// Returns a znode of the queue that all clients may read although its parent is closed. Of the
+/// messages, it looks only at the next ones.
+std::optional<sdk::znode> find_open_znode(sdk::txn& txn, queue_store& queue) {
+  constexpr std::size_t sampled_messages = 8;
+  const auto is_open = [&txn](const sdk::znode& node) {
+    return txn.acl_allows(node, troupe::permission_read, nullptr);
+  };
+  const auto ready = queue.parent(state::ready);
+  if (is_open(ready)) {
+    if (!is_open(queue.root())) return ready;
+    return is_open(txn.mount()) ? std::nullopt : std::optional{queue.root()};
+  }
+  for (const auto& id : queue.ready_ids({}, sampled_messages))
+    if (sdk::znode entry{ready.path() + "/" + id}; is_open(entry)) return entry;
+  return std::nullopt;
+}
+
 void define_gauges(sdk::recipe& recipe, const shared_settings& options) {
   std::vector<sdk::gauge> gauges;
   for (const auto* name : {"ready", "in_flight", "delayed", "blocked", "dead"})
@@ -154,16 +171,27 @@ void define_gauges(sdk::recipe& recipe, const shared_settings& options) {
                                             {{"state", name}}));
   gauges.push_back(recipe.metrics().gauge("queue_next_age_seconds",
                                           "The highest age of a queue's first ready message."));
-  recipe.measure(
-      gauges, [options](sdk::txn& txn, const std::string& name, std::span<double> values) {
-        queue_store queue{txn, *options, name};
-        const auto counted = count_messages(txn, queue);
-        auto value = values.begin();
-        for (const auto count :
-             {counted.ready, counted.in_flight, counted.delayed, counted.blocked, counted.dead})
-          *value++ += count;
-        *value = std::max(*value, static_cast<double>(counted.next_age_ms) / 1000);
-      });
+  const auto open_queues = recipe.metrics().gauge(
+      "queue_open_queues", "Queues with a znode that all clients may read below a closed parent.");
+  gauges.push_back(open_queues);
+  const auto open_path = std::make_shared<std::string>();  // Used only on the recipe's thread.
+  recipe.report_status([open_queues, open_path](sdk::recipe::status_facts& facts) {
+    if (open_queues.value() > 0) facts.emplace_back("open_znode", *open_path);
+  });
+  recipe.measure(gauges, [options, open_path](sdk::txn& txn, const std::string& name,
+                                              std::span<double> values) {
+    queue_store queue{txn, *options, name};
+    const auto counted = count_messages(txn, queue);
+    auto value = values.begin();
+    for (const auto count :
+         {counted.ready, counted.in_flight, counted.delayed, counted.blocked, counted.dead})
+      *value++ += count;
+    *value = std::max(*value, static_cast<double>(counted.next_age_ms) / 1000);
+    if (const auto open = find_open_znode(txn, queue)) {
+      ++values.back();
+      txn.after_commit([open_path, path = open->path()] { *open_path = path; });
+    }
+  });
 }
 
 }  // namespace

@@ -8,6 +8,7 @@
 #include "codec/job_reader.hpp"
 #include "codec/result_fields.hpp"
 #include "core/portable_schedule.hpp"
+#include "core/text.hpp"
 #include "decisions/calls/control.hpp"
 #include "decisions/calls/native.hpp"
 #include "decisions/runs/deleting.hpp"
@@ -56,6 +57,18 @@ void plan_call(calls::DefineJobParams::Reader params, call_plan& plan) {
   auto schedule_text = string_of(params.getJob().getSchedule());
   plan.zone = string_of(params.getJob().getZone());
   normalize_schedule(schedule_text, plan.zone);
+  plan.object.name = string_of(params.getJob().getName());
+}
+
+/// A job learns of the runs of the jobs that it follows, and takes places in its pools.
+void require_references(call_context& in, const job_definition& job) {
+  auto& tree = in.with.tree();
+  for (const auto& followed : job.follows)
+    if (const auto path = in.with.paths().job(followed); is_name(followed))
+      tree.require(path, tree.node(path) ? path : "", troupe::permission_read, in.call.who);
+  for (const auto& task : job.tasks)
+    if (!task.needs.pool.empty())
+      tree.require(in.with.paths().pool(task.needs.pool), {}, troupe::permission_read, in.call.who);
 }
 
 void serve_define_job(call_context& in, calls::DefineJobParams::Reader params,
@@ -63,6 +76,7 @@ void serve_define_job(call_context& in, calls::DefineJobParams::Reader params,
   auto job = job_of(params.getJob());
   if (!job) throw bad_call("the job uses a rule or policy that this server does not know");
   normalize_schedule(job->schedule, job->zone);
+  require_references(in, *job);
   results.setRevision(define_job(in.with, *job));
   results.setKeepsCommands(true);
 }
@@ -94,6 +108,7 @@ void plan_call(calls::ControlParams::Reader params, call_plan& plan) {
   const auto action = params.getAction();
   if (action == Action::CANCEL_RUN || action == Action::RERUN || action == Action::DELETE_RUN)
     plan.awaits = run_name{job_param(params), run_param(params)};
+  if (action == Action::PAUSE_ALL || action == Action::RESUME_ALL) plan.object = {};
 }
 
 void serve_control(call_context& in, calls::ControlParams::Reader params,
@@ -161,7 +176,23 @@ void serve_run_once(call_context& in, calls::RunOnceParams::Reader params,
   results.setNewest(reply.newest);
 }
 
+void plan_call(calls::RunOnceParams::Reader params, call_plan& plan) {
+  plan.object = {"once", string_of(params.getName())};
+}
+
 // Queries.
+
+void plan_call(calls::ListRunsParams::Reader /*params*/, call_plan& plan) {
+  plan.object.is_list = plan.object.name.empty();
+}
+
+void plan_call(calls::ListJobsParams::Reader /*params*/, call_plan& plan) {
+  plan.object.is_list = true;
+}
+
+void plan_call(calls::ListWorkersParams::Reader /*params*/, call_plan& plan) {
+  plan.object = {"workers", {}, true};
+}
 
 void serve_describe_run(call_context& in, calls::DescribeRunParams::Reader params,
                         calls::DescribeRunResults::Builder results) {
@@ -196,6 +227,7 @@ void serve_list_runs(call_context& in, calls::ListRunsParams::Reader params,
   query.until = params.getUntilMs();
   query.limit = params.getLimit();
   query.after = string_of(params.getAfter());
+  query.caller = in.call.who;
   const auto page = list_runs(in.with, query);
   put_each(page.runs, results.initRuns(list_size(page.runs)));
   results.setNext(text_of(page.next));
@@ -233,8 +265,11 @@ void serve_register(call_context& in, calls::RegisterParams::Reader params,
       worker.labels.push_back(checked_name("label", label));
     for (const auto resource : given.getResources())
       checked_name("resource", resource.getName());
+    for (const auto job : given.getJobs())
+      if (!is_job_pattern(worker.jobs.emplace_back(string_of(job)))) checked_name("job", job);
     record = write_worker(worker);
   }
+  in.with.common().logins->note(in.call.session, in.call.who);
   register_worker(in.with, string_of(params.getWorker()), record, in.call.session);
 }
 
@@ -245,6 +280,7 @@ void plan_call(calls::PollParams::Reader params, call_plan& plan) {
 void serve_poll(call_context& in, calls::PollParams::Reader params,
                 calls::PollResults::Builder results) {
   const auto inbox = inbox_of(in.with, string_of(params.getWorker()), in.call.session);
+  in.with.common().logins->note(in.call.session, in.call.who);
   std::vector<std::string_view> names, known;
   auto list = results.initAssignments(list_size(inbox));
   for (unsigned i = 0; i < list.size(); ++i) {
@@ -321,6 +357,14 @@ served_call typed_method(sdk::request_function<calls::Client, Params, Results> m
         plan.request_id = params.getCall().getRequestId();
         plan.timeout_ms = params.getCall().getTimeoutMs();
       }
+      if constexpr (requires { params.getJob().cStr(); })
+        plan.object.name = string_of(params.getJob());
+      if constexpr (requires { params.getWorker(); })
+        plan.object = {"workers", string_of(params.getWorker())};
+      // The pool without a name limits all jobs.
+      if constexpr (requires { params.getPool(); })
+        if (const auto pool = string_of(params.getPool()); !pool.empty() && pool != all_tasks)
+          plan.object = {"pools", pool};
       if constexpr (requires { plan_call(params, plan); }) plan_call(params, plan);
       return plan;
     });

@@ -192,6 +192,7 @@ struct WorkerSettings {
   labels @2 :List(Text);
   resources @3 :List(Amount);
   draining @4 :Bool;            # The worker takes no new tasks.
+  jobs @5 :List(Text);          # It takes only these jobs. A name may end in `*`. Empty: all.
 }
 
 struct Assignment {
@@ -423,6 +424,8 @@ struct HoldingRecord {
   apart @5 :List(Text);
   begins @6 :Bool;              # it says when it begins a task
   spread @7 :List(Amount);      # tasks that are spread, by what they are counted with
+  users @8 :List(Text);         # The users of access control that `session` belongs to.
+  unrestricted @9 :Bool;        # The session has every grant.
 }
 
 struct ClassRecord {

@@ -65,7 +65,7 @@ scheduler_actor::scheduler_actor(caf::actor_config& config, troupe::sdk::reactor
                   ? std::make_unique<alert_sender>(context.options.text("alerts"), mount(), context)
                   : nullptr) {
   serve_all();
-  guard(std::make_shared<const nodes_guard>(paths_, context.options.boolean("protect")));
+  guard(std::make_shared<const nodes_guard>(paths_, context.options.boolean("protect"), logins_));
 }
 
 scheduler_actor::~scheduler_actor() = default;
@@ -91,7 +91,7 @@ std::shared_ptr<const settings> scheduler_actor::common() {
                    const auto found = zones->find(name);
                    return found == zones->end() ? nullptr : &found->second;
                  },
-                 growth_, definitions_, set_aside{aside_}});
+                 growth_, definitions_, set_aside{aside_}, logins_});
   }
   return common_;
 }

@@ -38,6 +38,7 @@ public:
 protected:
   void on_leader(bool leading) override;
   void on_change(const troupe::sdk::recipe_change& change) override;
+  void on_policy_change() override;
   void on_cancel(std::uint64_t call) override;
   void on_forget(std::uint64_t call) override;
   void add_facts(std::vector<std::pair<std::string, std::string>>& facts) override;
@@ -119,6 +120,7 @@ private:
   const duration patience_;  ///< with workers that do not begin; 0: endless
   const bool may_preempt_;
   std::shared_ptr<definition_cache> definitions_;
+  const std::shared_ptr<worker_logins> logins_ = std::make_shared<worker_logins>();
   std::shared_ptr<const zone_table> zones_;
   std::vector<std::pair<troupe::sdk::recipe_call, method>> early_;  ///< calls before `ready_`
   std::set<std::string> aside_;                                     ///< scopes

@@ -35,7 +35,7 @@ call_reply run_call(troupe::decision_tree& tree, const settings& common, const s
   if (before) {
     reply.bytes = std::move(*before);
   } else {
-    demand_right(tree, common.paths, call.who, served.needs);
+    const auto grant = demand_right(tree, common.paths, call.who, served.needs, plan.object);
     if (plan.adds_work) tree.spare_reserve();
     book with{tree, common, call.number};
     call_context in{with, call};
@@ -47,7 +47,8 @@ call_reply run_call(troupe::decision_tree& tree, const settings& common, const s
     with.commit();
     // A method that is idempotent anyway needs a record only for a key that its client has sent.
     const bool has_key = call.scope && call.scope != troupe::retry_scope::member;
-    if (served.keeps_results || (served.writes && has_key)) record.remember(reply.bytes);
+    if (served.keeps_results || (served.writes && has_key))
+      record.remember(reply.bytes, {}, {&grant, 1});
     if (record.has_older_members()) remember_answer(tree, common.paths, asked, reply.bytes);
     reply.seen = std::move(with.seen);
     reply.waits = in.unchanged;
@@ -61,6 +62,10 @@ call_reply run_call(troupe::decision_tree& tree, const settings& common, const s
 
 void scheduler_actor::serve_all() {
   use_retry_store();
+  check_permissions_in_handlers();
+  for (const auto* const parts : {"runs", "events", "history", "triggers"})
+    alias_grants(parts, "jobs");
+  alias_grants("inbox", "workers");
   for (const auto& served : scheduler_methods())
     serve(served.method, [this, how = &served](const recipe_call& call) { handle(call, how); });
 }
@@ -71,6 +76,7 @@ void scheduler_actor::handle(const recipe_call& call, method how) {
   try {
     const planned_call planned{call, how, how->plan(call.params)};
     if (std::string why; !know_zone(planned.plan.zone, why)) throw bad_call(why);
+    audit_as(call.number, planned.plan.object.path(paths_));
     numbers_.reports.add(planned.plan.reports);
     planned.plan.polling_worker.empty() ? decide(planned) : poll(planned);
   } catch (const bad_call& wrong) {
@@ -106,6 +112,7 @@ void scheduler_actor::poll(const planned_call& planned) {
   const auto number = planned.call.number;
   const auto timeout_ms = planned.plan.timeout_ms;
   const auto wait = std::min(timeout_ms < 0 ? longest_poll_ms : timeout_ms, longest_poll_ms);
+  if (!require_grants(number, {{planned.plan.object.path(paths_), troupe::grant_write}})) return;
   auto& waiting = polls_[number];
   waiting.what = planned;
   if (wait > 0) {
@@ -139,6 +146,12 @@ void scheduler_actor::look_again(std::uint64_t call, bool last) {
         polls_.erase(waiting);
         answer(call, outcome.value->bytes);
       });
+}
+
+/// A worker may have gained the permission for waiting tasks.
+void scheduler_actor::on_policy_change() {
+  assign_ = true;
+  pump();
 }
 
 void scheduler_actor::on_cancel(std::uint64_t call) {

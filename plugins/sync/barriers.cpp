@@ -13,7 +13,7 @@ void set_barrier(sdk::txn& txn, const settings& options, Sync::SetBarrierParams:
                  Sync::SetBarrierResults::Builder results) {
   const auto parent = txn.mount() / barriers_znode;
   const auto node = parent / params.getName();
-  txn.require(parent, troupe::permission_create);
+  txn.require_at_parent(node, troupe::permission_create);
   if (txn.find(node)) return;
   require_room_in(txn, options, parent);
   txn.ensure(node);
@@ -23,9 +23,8 @@ void set_barrier(sdk::txn& txn, const settings& options, Sync::SetBarrierParams:
 void remove_barrier(sdk::txn& txn, const settings& options,
                     Sync::RemoveBarrierParams::Reader params,
                     Sync::RemoveBarrierResults::Builder results) {
-  const auto parent = txn.mount() / barriers_znode;
-  const auto node = parent / params.getName();
-  require_delete(txn, parent, node);
+  const auto node = txn.mount() / barriers_znode / params.getName();
+  require_delete(txn, node);
   results.setRemoved(sdk::remove_leaf(txn, node));
   if (results.getRemoved()) txn.count(options.barrier_removed);
 }
@@ -91,9 +90,8 @@ void get_double_barrier(sdk::txn& txn, const settings& options,
 void delete_double_barrier(sdk::txn& txn, const settings& options,
                            Sync::DeleteDoubleBarrierParams::Reader params,
                            Sync::DeleteDoubleBarrierResults::Builder /*results*/) {
-  const auto parent = txn.mount() / double_barriers_znode;
-  const auto root = parent / params.getName();
-  require_delete(txn, parent, root);
+  const auto root = txn.mount() / double_barriers_znode / params.getName();
+  require_delete(txn, root);
   double_barrier{txn, options, root}.erase();
 }
 
@@ -157,9 +155,8 @@ void wait_latch(sdk::txn& txn, Sync::WaitLatchParams::Reader params,
 
 void delete_latch(sdk::txn& txn, Sync::DeleteLatchParams::Reader params,
                   Sync::DeleteLatchResults::Builder /*results*/) {
-  const auto parent = txn.mount() / latches_znode;
-  const auto node = parent / params.getName();
-  require_delete(txn, parent, node);
+  const auto node = txn.mount() / latches_znode / params.getName();
+  require_delete(txn, node);
   if (!sdk::remove_leaf(txn, node))
     sdk::txn::refuse(error_code::no_node, "there is no latch " + node.name());
 }

@@ -169,9 +169,8 @@ void reserve(sdk::txn& txn, const settings& options, Sync::ReserveParams::Reader
 
 void delete_counter(sdk::txn& txn, Sync::DeleteCounterParams::Reader params,
                     Sync::DeleteCounterResults::Builder /*results*/) {
-  const auto parent = txn.mount() / counters_znode;
-  const auto node = parent / params.getName();
-  require_delete(txn, parent, node);
+  const auto node = txn.mount() / counters_znode / params.getName();
+  require_delete(txn, node);
   sdk::require_no_children(txn, node);
   const auto record = encoding_record(txn, node.name());
   const bool had_record = txn.find(record).has_value();

@@ -190,7 +190,7 @@ void delete_rate_limit(sdk::txn& txn, waiting_lines& lines,
                        Sync::DeleteRateLimitParams::Reader params,
                        Sync::DeleteRateLimitResults::Builder /*results*/) {
   bucket_store store{txn, view_of(params.getName())};
-  require_delete(txn, txn.mount() / rate_limits_znode, store.root);
+  require_delete(txn, store.root);
   if (!store.is_corrupt) store.require_exists(troupe::permission_delete);
   sdk::require_no_children(txn, store.root);
   store.cancel_timer();

@@ -41,9 +41,9 @@ inline void require_room_in(sdk::txn& txn, const settings& options, const sdk::z
                         txn.mount() / parent.name());
 }
 
-/// Refuses the call unless the caller may delete `node`, a child of `parent`.
-inline void require_delete(sdk::txn& txn, const sdk::znode& parent, const sdk::znode& node) {
-  txn.require(parent, troupe::permission_delete);
+/// Refuses the call unless the caller may delete `node`.
+inline void require_delete(sdk::txn& txn, const sdk::znode& node) {
+  txn.require_at_parent(node, troupe::permission_delete);
   txn.require(node, troupe::permission_delete);
 }
 

@@ -297,7 +297,7 @@ void erase(sdk::txn& txn, const settings& options, Topics::DeleteParams::Reader 
            Topics::DeleteResults::Builder /*results*/) {
   topic_store topic{txn, options, view_of(params.getTopic())};
   txn.require(topic.root(), troupe::permission_delete);
-  txn.require(txn.mount(), troupe::permission_delete);
+  txn.require_at_parent(topic.root(), troupe::permission_delete);
   if (!topic.is_corrupt()) topic.require_exists();
   if (!topic.erase()) txn.run_again();
 }

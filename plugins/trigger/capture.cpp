@@ -11,6 +11,7 @@
 #include <troupe/sdk/log.hpp>
 
 #include "core/path_pattern.hpp"
+#include "ownership.hpp"
 
 namespace triggers {
 namespace {
@@ -136,21 +137,23 @@ bool is_wanted(const rule& by, change_kind kind) {
 /// The ACL of a znode that is gone is unknown, unless it was open. Its name is then visible to
 /// those who may list its parent, and its data to nobody.
 void fire(sdk::txn& txn, event_writer& events, rule& matching, const sdk::change& change) {
+  if (!txn.policy().grants(matching.identities(), troupe::grant_read, change.path)) return;
   if (change.open) return events.add_change(matching, change, true);
   const sdk::znode node{change.path};
   const auto now = txn.find(node);
   if (now && now->stat.czxid == change.stat.czxid) {
-    if (txn.allows(node, troupe::permission_read, matching.identities()))
+    if (txn.acl_allows(node, troupe::permission_read, matching.identities()))
       events.add_change(matching, change, true);
-  } else if (txn.allows(sdk::znode{std::string{troupe::parent_path(change.path)}},
-                        troupe::permission_read, matching.identities())) {
+  } else if (txn.acl_allows(sdk::znode{std::string{troupe::parent_path(change.path)}},
+                            troupe::permission_read, matching.identities())) {
     events.add_change(matching, change, false);
   }
 }
 
-/// The private znodes of recipes are no part of their interface.
+/// The private znodes of recipes and of the access policy are no part of any interface.
 bool is_private(const std::string& path) {
-  return path.ends_with("/.sdk") || path.find("/.sdk/") != std::string::npos;
+  return path.ends_with("/.sdk") || path.find("/.sdk/") != std::string::npos ||
+         troupe::is_at_or_below(path, troupe::access_path);
 }
 
 std::string subtree_of(const rule& stored) {
@@ -172,8 +175,14 @@ std::size_t capture(sdk::txn& txn, const settings& options, std::span<const sdk:
       if (change.zxid.value <= candidate.since || !is_wanted(candidate, change.what) ||
           !pattern.matches(change.path) || could_loop(options, candidate.kind, change.path))
         continue;
-      fire(txn, events, candidate, change);
       ++matches;
+      if (auto objection = owner_objection(txn, candidate); objection.empty()) {
+        fire(txn, events, candidate, change);
+      } else if (candidate.paused.empty()) {
+        pause_for(txn, candidate, std::move(objection));
+        events.add_gap(candidate, "the rule's owner lacked permission", {change.zxid.value - 1});
+        save_rule(txn, candidate);
+      }
     }
   }
   return handled;

@@ -6,6 +6,7 @@
 
 #include <troupe/sdk/log.hpp>
 
+#include "ownership.hpp"
 #include "rule.hpp"
 
 namespace triggers {
@@ -28,13 +29,11 @@ std::size_t allowance(sdk::txn& txn, const settings& options, rule& limited) {
   }
   if (limited.actions_in_minute < limited.max_per_minute)
     return limited.max_per_minute - limited.actions_in_minute;
-  limited.paused = "more than max_per_minute (" + std::to_string(limited.max_per_minute) +
-                   ") actions, which looks like a loop; remove its cause or raise the limit, then "
-                   "resume the rule";
+  pause_for(txn, limited,
+            "more than max_per_minute (" + std::to_string(limited.max_per_minute) +
+                ") actions, which looks like a loop; remove its cause or raise the limit, then "
+                "resume the rule");
   txn.count(options.loops);
-  txn.after_commit([name = limited.name, reason = limited.paused] {
-    sdk::log::warning("trigger_paused", {{"rule", name}, {"reason", reason}});
-  });
   return 0;
 }
 
@@ -87,9 +86,15 @@ void act(sdk::txn& txn, const settings& options, const std::string& name, std::s
     return;
   }
   const auto minute = acting->minute_start_ms;
+  auto objection = owner_objection(txn, *acting);
   for (const auto& id : txn.children(pending, std::min(batch, allowance(txn, options, *acting)))) {
-    if (found.event_id.empty()) found.event_id = id;
     const auto event = txn.find(pending / id).value().data;
+    if (objection.empty()) objection = event_objection(txn, *acting, event.view());
+    if (!objection.empty()) {
+      pause_for(txn, *acting, objection);
+      break;
+    }
+    if (found.event_id.empty()) found.event_id = id;
     if (acting->kind == action::webhook) {
       found.webhook = acting->target;
       found.event = event.view();

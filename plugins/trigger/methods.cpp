@@ -8,6 +8,7 @@
 
 #include "capture.hpp"
 #include "core/path_pattern.hpp"
+#include "ownership.hpp"
 #include "rule.hpp"
 #include "webhook.hpp"
 
@@ -17,17 +18,6 @@ namespace {
 using api::Triggers;
 using sdk::view_of;
 using troupe::error_code;
-
-/// The owner's address counts only if the owner had no other identity.
-bool is_owner(sdk::txn& txn, const rule& of) {
-  const auto caller = txn.caller() ? *txn.caller() : std::vector<troupe::identity>{};
-  if (std::ranges::count(caller, "super", &troupe::identity::scheme) != 0) return true;
-  auto needed = of.owner;
-  std::erase_if(needed, [](const auto& identity) { return identity.scheme == "ip"; });
-  return std::ranges::all_of(needed.empty() ? of.owner : needed, [&](const auto& identity) {
-    return std::ranges::count(caller, identity) != 0;
-  });
-}
 
 /// Events hold data that only the owner may be allowed to read.
 void require_owner(sdk::txn& txn, const rule& of) {
@@ -60,6 +50,8 @@ void check_definition(sdk::txn& txn, const settings& options, const rule& define
                      "this rule could loop, because the actions of rules write below " +
                          pattern->prefix());
   }
+  if (!txn.policy().has_grant_below(txn.caller(), troupe::grant_read, pattern->prefix()))
+    txn.require_grant(sdk::znode{pattern->prefix()}, troupe::grant_read);
   if (defined.kind != action::webhook) {
     auto message = defined.message(options);
     message.check_only = true;
@@ -72,6 +64,7 @@ void check_definition(sdk::txn& txn, const settings& options, const rule& define
 void define_rule(sdk::txn& txn, const settings& options, Triggers::DefineParams::Reader params,
                  Triggers::DefineResults::Builder /*results*/) {
   const auto node = txn.mount() / params.getRule().getName();
+  txn.always_audit();
   auto defined = find_rule(txn, node.name());
   txn.require(node, defined ? troupe::permission_write : troupe::permission_create);
   if (defined) {
@@ -98,7 +91,10 @@ void write_status(sdk::txn& txn, rule shown, api::Status::Builder status) {
     shown.target = webhook_origin(shown.target);
     shown.last_error.clear();
   }
+  if (auto objection = owner_objection(txn, shown); !objection.empty())
+    shown.paused = std::move(objection);
   shown.write_status(status);
+  status.setOwner(owner_name(shown));
   status.setPending(static_cast<std::uint32_t>(txn.child_count(pending_events(txn, shown))));
   status.setDead(static_cast<std::uint32_t>(txn.child_count(dead_letters(txn, shown))));
 }
@@ -111,11 +107,10 @@ void describe_rule(sdk::txn& txn, Triggers::DescribeParams::Reader params,
 
 void list_rules(sdk::txn& txn, Triggers::ListParams::Reader /*params*/,
                 Triggers::ListResults::Builder results) {
-  txn.require(txn.mount(), troupe::permission_read);
   std::vector<rule> rules;
   for (const auto& name : txn.children(rules_parent(txn), max_rule_znodes)) {
     if (name.size() > sdk::znode::max_name_bytes || name == ".sdk" ||
-        !txn.allows(txn.mount() / name, troupe::permission_read, txn.caller()))
+        !txn.may_list(txn.mount(), txn.mount() / name))
       continue;
     auto found = find_rule(txn, name);
     if (!found) {
@@ -124,6 +119,7 @@ void list_rules(sdk::txn& txn, Triggers::ListParams::Reader /*params*/,
     }
     rules.push_back(*std::move(found));
   }
+  if (rules.empty()) txn.require_list(txn.mount());
   auto all = results.initRules(static_cast<unsigned>(rules.size()));
   for (unsigned i = 0; i < all.size(); ++i)
     write_status(txn, rules[i], all[i]);
@@ -139,6 +135,10 @@ void pause_rule(sdk::txn& txn, Triggers::PauseParams::Reader params,
 void resume_rule(sdk::txn& txn, Triggers::ResumeParams::Reader params,
                  Triggers::ResumeResults::Builder /*results*/) {
   auto changed = open_rule(txn, params.getName(), troupe::permission_write);
+  if (txn.caller() && txn.policy().is_revoked(changed.identities()) && is_same_user(txn, changed)) {
+    changed.owner = *txn.caller();
+    txn.always_audit();
+  }
   changed.paused.clear();
   changed.retry_at_ms = changed.minute_start_ms = 0;
   save_rule(txn, changed);
@@ -160,7 +160,7 @@ void list_letters(sdk::txn& txn, Triggers::DeadLettersParams::Reader params,
   for (unsigned i = 0; i < letters.size(); ++i) {
     const auto [event, error] = read_letter(txn, dead_letters(txn, of) / ids[i]);
     letters[i].setId(ids[i]);
-    letters[i].setEvent(event);
+    if (event_objection(txn, of, event).empty()) letters[i].setEvent(event);
     letters[i].setError(error);
   }
 }
@@ -210,6 +210,7 @@ void purge(sdk::txn& txn, Triggers::PurgeParams::Reader params,
 void delete_rule(sdk::txn& txn, Triggers::DeleteParams::Reader params,
                  Triggers::DeleteResults::Builder /*results*/) {
   const auto node = txn.mount() / params.getName();
+  txn.always_audit();
   txn.require(node, troupe::permission_delete);
   // The record is not read, so that a corrupt rule can be deleted.
   const auto record = rules_parent(txn) / node.name();

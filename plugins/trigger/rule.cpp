@@ -3,6 +3,8 @@
 #include <array>
 #include <memory>
 
+#include <troupe/sdk/log.hpp>
+
 #include "core/path_pattern.hpp"
 
 namespace triggers {
@@ -126,6 +128,13 @@ void save_rule(sdk::txn& txn, const rule& changed) {
     record.setRetryAtMs(changed.retry_at_ms);
     record.setMinuteStartMs(changed.minute_start_ms);
     record.setActionsInMinute(changed.actions_in_minute);
+  });
+}
+
+void pause_for(sdk::txn& txn, rule& stopped, std::string reason) {
+  stopped.paused = std::move(reason);
+  txn.after_commit([name = stopped.name, reason = stopped.paused] {
+    sdk::log::warning("trigger_paused", {{"rule", name}, {"reason", reason}});
   });
 }
 

@@ -59,6 +59,8 @@ struct rule {
 /// Leaves out the corrupt ones.
 [[nodiscard]] std::vector<rule> all_rules(sdk::txn& txn);
 void save_rule(sdk::txn& txn, const rule& changed);
+/// Pauses the rule and logs the reason. The caller saves the rule.
+void pause_for(sdk::txn& txn, rule& stopped, std::string reason);
 
 /// Has a child for each rule, and below it the rule's folders.
 [[nodiscard]] sdk::znode events_parent(sdk::txn& txn);

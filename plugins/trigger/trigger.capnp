@@ -43,6 +43,8 @@ struct Status {
   # Events that were lost because `max_pending` was reached.
   gaps @6 :Int64;
   lastError @7 :Text;
+  owner @8 :Text;
+  # The caller that has defined the rule, such as `user:ann`, `x509:CN=ann` or `ip:10.0.0.7`.
 }
 
 struct DeadLetter {
@@ -68,7 +70,8 @@ interface Triggers {
   # Stops a rule's actions. Its events are kept.
 
   resume @4 (name :Text) -> () $Recipe.sessionless;
-  # Continues a rule's actions at once, also after a loop or a failure.
+  # Continues a rule's actions at once, also after a loop or a failure. If its owner calls, the rule
+  # takes that caller's credentials, such as a new token.
 
   deadLetters @5 (name :Text, after :Text) -> (letters :List(DeadLetter)) $Recipe.sessionless;
   # Returns up to 20 events whose action has failed `max_attempts` times, behind the id `after`.

@@ -15,7 +15,7 @@ retry_key make_retry_key(retry_scope scope, session_id session, const identities
     for (const auto& subject : *caller) {
       if (subject.scheme == user_scheme)
         users += std::hash<std::string>{}("user:" + subject.id);
-      else
+      else if (subject.scheme != certificate_scheme)
         (subject.scheme == "ip" ? address : credentials) += std::hash<std::string>{}(subject.id);
     }
   }

@@ -37,6 +37,7 @@ public:
                      const identities& caller) override {
     return tree_.allows_object(object, node, wanted, caller);
   }
+  acl acl_of(std::string_view path) override { return tree_.acl_of(path); }
   [[nodiscard]] const access_policy& policy() const override { return tree_.policy(); }
   [[nodiscard]] zxid next_zxid() const override { return tree_.next_zxid(); }
   [[nodiscard]] wall_time now() const override { return tree_.now(); }

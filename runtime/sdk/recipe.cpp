@@ -106,6 +106,7 @@ caf::behavior recipe_actor::make_behavior() {
       },
       [this](const role::recipe::released& m) { take(m); },
       [this](const role::coordinator::read_done& m) { read_done(m); },
+      [this](const role::coordinator::policy_changed& m) { policy_changed(m.policy); },
       [this](const role::coordinator::wrote& m) {
         if (keeper_) keeper_->on(m);
       },
@@ -161,8 +162,9 @@ void recipe_actor::announce_mount() {
 }
 
 void recipe_actor::claim_mount() {
-  const mount_limits limits{max_mount_bytes_, holds_bulk_data_};
-  coordinator_.send(role::coordinator::guard_mount{client_, mount_, guard_, limits});
+  const mount_limits limits{max_mount_bytes_, holds_bulk_data_, inherits_acls_, aliases_};
+  coordinator_.send(role::coordinator::guard_mount{
+      client_, mount_, guard_, limits, self<handle<role::coordinator::policy_changed>>()});
 }
 
 void recipe_actor::take_options(const option_values& options) {

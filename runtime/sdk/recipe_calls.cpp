@@ -76,7 +76,9 @@ void recipe_actor::guarded(handler_kind kind, std::string_view what,
 
 void recipe_actor::guard(std::shared_ptr<const mount_guard> how) {
   // Before the start there is no gate, and `keep_quarantines` wraps the guard.
-  guard_ = how && gate_ ? faults::with_scopes(std::move(how), owner_, gate_) : std::move(how);
+  guard_ = how && gate_
+               ? faults::with_scopes(std::move(how), owner_, gate_, handlers_check_permissions_)
+               : std::move(how);
 }
 
 void recipe_actor::serve(recipe_method what, handler how) {
@@ -160,9 +162,10 @@ void recipe_actor::run(const role::recipe::call& message) {
   const auto& called = methods_.at({message.interface_id, message.method});
   const auto number = next_call_++;
   asked_by_ = identity_of(message);
-  calls_[number] = {message.from, message.number, counted_as(message), asked_by_};
+  calls_[number] = {message.from, message.number, counted_as(message), asked_by_, message.who};
   numbers_[{message.from.pointer().get(), message.number}] = number;
-  if (refuse_quarantined(number, called.name)) {
+  if (!authorize(number, message.interface_id == role::recipe::page_interface) ||
+      refuse_quarantined(number, called.name)) {
     asked_by_ = {};
     return;
   }
@@ -237,8 +240,16 @@ void recipe_actor::count_down(session_id session) {
 
 void recipe_actor::answer(std::uint64_t call, blob results,
                           std::vector<std::uint64_t> capabilities) {
-  if (const auto one = take_call(call))
-    tell(one->from, {one->number, error_code::ok, {}, std::move(results), std::move(capabilities)});
+  auto one = take_call(call);
+  if (!one) return;
+  refusal_facts about{.object = std::move(one->object), .always_audited = one->always_audited};
+  tell(one->from, {one->number,
+                   error_code::ok,
+                   {},
+                   std::move(results),
+                   std::move(capabilities),
+                   {},
+                   std::move(about)});
 }
 
 void recipe_actor::refuse(std::uint64_t call, error_code error, std::string why,
@@ -246,8 +257,11 @@ void recipe_actor::refuse(std::uint64_t call, error_code error, std::string why,
   if (error == error_code::quarantined) counters_.quarantined.add();
   if (error == current_outcome_.first && about.path.empty() && about.limit == 0)
     about = current_outcome_.second;
-  if (const auto one = take_call(call))
-    tell(one->from, {one->number, error, std::move(why), {}, {}, {}, std::move(about)});
+  auto one = take_call(call);
+  if (!one) return;
+  if (about.object.empty()) about.object = std::move(one->object);
+  about.always_audited = about.always_audited || one->always_audited;
+  tell(one->from, {one->number, error, std::move(why), {}, {}, {}, std::move(about)});
 }
 
 /// Whatever it says, it comes from what the recipe has heard of.

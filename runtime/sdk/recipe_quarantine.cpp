@@ -4,7 +4,6 @@
 
 #include <troupe/sdk/recipe.hpp>
 
-#include "runtime/sdk/faults/scoped_guard.hpp"
 #include "runtime/sdk/quarantine/keeper.hpp"
 #include "runtime/sdk/quarantine/recipe_gate.hpp"
 
@@ -19,7 +18,7 @@ void recipe_actor::keep_quarantines() {
       owner_->board, quarantine::recipe_profile{context_.deployment.server, context_.name,
                                                 owner_->plugin, owner_->version, mount_, hang_limit,
                                                 essential_, repeats_stalled_calls_});
-  if (guard_) guard_ = faults::with_scopes(std::move(guard_), owner_, gate_);
+  guard(std::move(guard_));
   if (!owner_->board) return;
   keeper_ = std::make_shared<quarantine::keeper>(
       context_, std::shared_ptr<const quarantine::recipe_profile>{gate_, &gate_->profile()},

@@ -255,6 +255,12 @@ void http_actor::listen() {
           [this](const sdk::peer_name& peer) {
             if (audit_) audit_->handshake_failed(audit_protocol::http, peer.address);
           },
+      .revocations_loaded =
+          [this](tls::certificate_set revoked) {
+            if (!api_) return;
+            role::api::host{recipes_.pointer()}.send(
+                role::api::set_revoked_certificates{number_, std::move(revoked)});
+          },
   });
 }
 
@@ -298,9 +304,11 @@ void http_actor::accepted(sdk::accepted_connection incoming) {
   const auto number = next_number_++;
   const auto gone = [this, number] { self<handle<client_gone>>().send(client_gone{number}); };
   listener_.on_revocation(incoming, gone);
-  auto client = std::make_unique<http_client>(number, static_cast<client_owner&>(*this),
-                                              request_timeout_, std::move(incoming.peer.address),
-                                              incoming.subject());
+  auto client =
+      std::make_unique<http_client>(number, static_cast<client_owner&>(*this), request_timeout_,
+                                    client_identity{.address = std::move(incoming.peer.address),
+                                                    .certificate_subject = incoming.subject(),
+                                                    .certificate_ids = incoming.certificate_ids()});
   auto& made = *clients_.emplace(number, std::move(client)).first->second;
   accepting_ = &made;
   made.serve(server_->listenHttp(made.adopt(kj::mv(socket)))

@@ -78,11 +78,11 @@ private:
   void report_status(std::uint64_t token);
 
   // http_requests.cpp
-  kj::Promise<page> ask(kj::HttpMethod method, kj::StringPtr url) override;
+  kj::Promise<page> ask(kj::HttpMethod method, kj::StringPtr url, identities caller) override;
   kj::Promise<zookeeper_clients> ask_zookeeper_clients(bool privileged) override;
   kj::Promise<page> ask_overview(bool metrics, page_maker make);
   kj::Promise<page> ask_command(const target& what);
-  kj::Promise<page> ask_recipe(const std::string& path);
+  kj::Promise<page> ask_recipe(const std::string& path, identities caller);
   kj::Promise<page> await_page(std::uint64_t number);
   void overview(role::overview::report& report);
   void page_made(std::uint64_t number, page made);

@@ -121,6 +121,7 @@ kj::Promise<void> http_client::route(kj::HttpMethod method, kj::StringPtr url,
 kj::Promise<void> http_client::serve_page(kj::HttpMethod method, kj::StringPtr url,
                                           const kj::HttpHeaders& headers) {
   const bool head = method == kj::HttpMethod::HEAD;
+  identities caller;
   // `ask` rejects a target that does not parse.
   if (auto requested = parse_target({url.cStr(), url.size()})) {
     api_request request{
@@ -129,26 +130,33 @@ kj::Promise<void> http_client::serve_page(kj::HttpMethod method, kj::StringPtr u
       return send({302, "text/plain", "The console is at /ui/\n", "ui/"}, head, *response_);
     const bool is_snapshot = is_snapshot_path(request.target.path);
     if (is_snapshot) translate_digest_authorization(request.headers);
-    if (const auto error = owner_.access().guard_page(identity_, request)) {
+    std::optional<api_error> error;
+    if (!is_recipe_page(request.target.path))
+      error = owner_.access().guard_page(identity_, request);
+    else if (const auto known = owner_.access().recipe_caller(identity_, request))
+      caller = *known;
+    else
+      error = known.error();
+    if (error) {
       auto refusal = error_page(error->status, error->detail);
       refusal.for_script = request.headers.requested_with.has_value();
       return send(std::move(refusal), head, *response_);
     }
     if (is_snapshot && (head || method == kj::HttpMethod::GET)) {
-      const auto send_error = [this, head](page error) {
-        return send(std::move(error), head, *response_);
+      const auto send_error = [this, head](page refusal) {
+        return send(std::move(refusal), head, *response_);
       };
       try {
         request.caller = identify(request.headers);
-      } catch (const api_error& error) {
-        return send_error(error_page(error.status, error.detail));
+      } catch (const api_error& invalid) {
+        return send_error(error_page(invalid.status, invalid.detail));
       }
       sends_backup_ = true;
       return owner_.snapshots().serve(*this, request, send_error);
     }
   }
   return owner_.timer()
-      .timeoutAfter(answer_timeout, owner_.ask(method, url))
+      .timeoutAfter(answer_timeout, owner_.ask(method, url, std::move(caller)))
       .catch_([](kj::Exception&&) {
         return error_page(504, "no answer in time: a component is stuck or overloaded");
       })

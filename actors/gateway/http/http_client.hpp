@@ -26,7 +26,8 @@ class client_owner {
 public:
   virtual ~client_owner() = default;
   /// The page for a request. Fails only if the gateway ends.
-  virtual kj::Promise<page> ask(kj::HttpMethod method, kj::StringPtr url) = 0;
+  /// `caller` is for the page of a recipe.
+  virtual kj::Promise<page> ask(kj::HttpMethod method, kj::StringPtr url, identities caller) = 0;
   virtual kj::Promise<zookeeper_clients> ask_zookeeper_clients(bool privileged) = 0;
   /// Resolves to whether `access` now has the leader's policy.
   virtual kj::Promise<bool> sync_policy() = 0;
@@ -50,9 +51,9 @@ public:
 class http_client final : public kj::HttpService, public api_connection {
 public:
   http_client(std::uint64_t number, client_owner& owner, nanoseconds send_timeout,
-              std::string address, std::string certificate_subject)
-      : number_(number), owner_(owner), send_timeout_(send_timeout),
-        identity_{std::move(address), std::move(certificate_subject)}, silent_since_(owner.now()) {}
+              client_identity identity)
+      : number_(number), owner_(owner), send_timeout_(send_timeout), identity_(std::move(identity)),
+        silent_since_(owner.now()) {}
   ~http_client() noexcept {}
 
   /// Returns the stream for KJ's server. The promise given to `serve` must own it.

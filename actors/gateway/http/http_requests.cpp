@@ -21,13 +21,14 @@ kj::Promise<page> at_once(page what) { return kj::Promise<page>{kj::mv(what)}; }
 
 }  // namespace
 
-kj::Promise<page> http_actor::ask(kj::HttpMethod method, kj::StringPtr url) {
+kj::Promise<page> http_actor::ask(kj::HttpMethod method, kj::StringPtr url, identities caller) {
   auto what = parse_target({url.cStr(), url.size()});
   if (!what) return at_once(error_page(400, "the path of the request cannot be decoded"));
   if (method != kj::HttpMethod::GET && method != kj::HttpMethod::HEAD) {
     return at_once(error_page(405, "only GET and HEAD are answered here"));
   }
   const auto& path = what->path;
+  if (is_recipe_page(path)) return ask_recipe(path, std::move(caller));
   if (path == "/") return ask_overview(false, [](const auto& all) { return index_page(all); });
   if (path == "/health/live") return at_once(live_page());
   if (path == "/health" || path == "/health/ready") {
@@ -54,8 +55,7 @@ kj::Promise<page> http_actor::ask(kj::HttpMethod method, kj::StringPtr url) {
     return at_once(error_page(501, "restore is not supported over HTTP; stop the server and use "
                                    "'troupe backup restore', as docs/backup.md describes"));
   }
-  if (path == commands || path.starts_with("/commands/")) return ask_command(*what);
-  return ask_recipe(path);
+  return ask_command(*what);
 }
 
 kj::Promise<page> http_actor::ask_overview(bool metrics, page_maker make) {
@@ -117,10 +117,10 @@ kj::Promise<zookeeper_clients> http_actor::ask_zookeeper_clients(bool privileged
 }
 
 /// Whatever has no page here may be below a recipe's mount.
-kj::Promise<page> http_actor::ask_recipe(const std::string& path) {
+kj::Promise<page> http_actor::ask_recipe(const std::string& path, identities caller) {
   if (!recipes_) return at_once(nothing_page());
   const auto number = next_number_++;
-  recipes_.send(role::recipe::show{self<role::recipe::caller>(), number, path});
+  recipes_.send(role::recipe::show{self<role::recipe::caller>(), number, path, std::move(caller)});
   return await_page(number);
 }
 

@@ -24,6 +24,12 @@ read_result* unfinished_part(read_result& result) {
 void local_gateway::take_output(role::tree::output& message) {
   core_.delivered_through(message.applied);
   if (core_.server().serving) told_ = message.applied;
+  if (message.policy) {
+    policy_ = message.policy;
+    for (const auto& [number, recipe] : clients_)
+      if (recipe.policy_listener)
+        recipe.policy_listener.send(role::coordinator::policy_changed{policy_});
+  }
   for (auto& item : message.items) {
     std::visit([this](auto& one) { take(one); }, item);
   }

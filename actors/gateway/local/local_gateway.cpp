@@ -323,6 +323,9 @@ void local_gateway::guard_mount(role::coordinator::guard_mount& message) {
   auto* const owner = find(message.client);
   if (!owner) return;
   owner->is_recipe = true;
+  owner->policy_listener = std::move(message.policy_listener);
+  if (owner->policy_listener)
+    owner->policy_listener.send(role::coordinator::policy_changed{policy_});
   tree_.send(
       role::tree::guard_mount{std::move(message.mount), std::move(message.guard), message.limits});
 }
@@ -356,6 +359,7 @@ void local_gateway::client_down(const caf::down_msg& message) {
     for (const auto session : one.held_sessions())
       close_session(one, session);
     one.handle.reset();
+    one.policy_listener.reset();
     one.later.clear();
     ended_.push_back(number);
     core_.want_turn();

@@ -65,7 +65,9 @@ private:
     standing_watches watches;
     identities watches_as;  ///< who set the newest of them
     bool is_recipe = false;  ///< It has claimed a mount, so its decisions take turns.
+    troupe::handle<role::coordinator::policy_changed> policy_listener = {};
   };
+  std::shared_ptr<const access_policy> policy_ = access_policy::none();
   enum class kind : std::uint8_t { open, write, transact, read };
   /// A request whose answer has not come.
   struct pending {

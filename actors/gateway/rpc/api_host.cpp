@@ -351,6 +351,7 @@ void api_host::start_call(pending& request, const role::api::call& call, session
                           call.scope};
   auto sink = audited(limits_.audit, audit_protocol::http, call.mount, made,
                       std::make_unique<on_answer>(*this, key));
+  made.who = with_certificates(made.who, request.request.certificate_ids);
   const auto number = recipes_.call(std::string{call.mount}, {}, std::move(made), std::move(sink));
   if (auto* const unanswered = find(key)) unanswered->call = number;
 }

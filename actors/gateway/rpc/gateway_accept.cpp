@@ -23,6 +23,10 @@ void gateway_actor::listen() {
           [this](const sdk::peer_name& peer) {
             if (audit_) audit_->handshake_failed(audit_protocol::native, peer.address);
           },
+      .revocations_loaded =
+          [this](tls::certificate_set revoked) {
+            tree_.send(role::tree::set_revoked_certificates{number_, std::move(revoked)});
+          },
   });
 }
 
@@ -61,7 +65,7 @@ void gateway_actor::accepted(sdk::accepted_connection incoming) {
   }
   const auto number = next_link_++;
   ++per_address_[peer.address];
-  link_peer client{number, name, peer.address, incoming.subject()};
+  link_peer client{number, name, peer.address, incoming.subject(), incoming.certificate_ids()};
   if (audit_) audit_->certificate(audit_protocol::native, peer.address, client.certificate_subject);
   listener_.on_revocation(incoming, [this, number] {
     if (const auto found = links_.find(number); found != links_.end())

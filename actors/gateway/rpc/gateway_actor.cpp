@@ -123,6 +123,9 @@ caf::behavior gateway_actor::make_behavior() {
         tree_.send(role::tree::set_admins{m.admins});
         desk_.set_admins(std::move(m.admins));
       },
+      [this](role::api::set_revoked_certificates& m) {
+        tree_.send(role::tree::set_revoked_certificates{m.component, std::move(m.ids)});
+      },
       [this](role::backup::request& m) {
         desk_.at(ports_.clock.now());
         backups_.on(m);

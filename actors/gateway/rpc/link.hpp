@@ -111,6 +111,7 @@ struct link_peer {
   std::string name;          ///< address with port, for logs
   std::string address;       ///< an identity
   std::string certificate_subject = {};  ///< Empty without a verified client certificate.
+  std::vector<std::string> certificate_ids = {};
 };
 
 /// `board`, `limits` and `owner` outlive the link.

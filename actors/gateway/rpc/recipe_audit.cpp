@@ -18,6 +18,8 @@ public:
   void answered(role::recipe::answered&& answer, std::uint64_t generation) override {
     record_.error = answer.error;
     record_.zxid = answer.zxid;
+    record_.is_mandatory = answer.about.always_audited;
+    if (!answer.about.object.empty()) record_.path = answer.about.object;
     if (!answer.about.path.empty()) record_.path = answer.about.path;
     if (is_denial(answer.error)) record_.reason = answer.why;
     sink_->answered(std::move(answer), generation);

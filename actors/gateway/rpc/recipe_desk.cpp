@@ -92,6 +92,7 @@ void recipe_desk::show(const role::recipe::show& message) {
   role::recipe::call made;
   made.interface_id = role::recipe::page_interface;
   made.params = blob{std::string_view{message.path}};
+  made.who = message.caller;
   call(at->first, {}, std::move(made),
        std::make_unique<forwarding_sink>(message.from, message.number));
 }

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <cmath>
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <string>
 #include <string_view>
@@ -35,6 +36,7 @@ struct pick_options {
   std::string_view canary_tag = {};
   std::uint32_t canary_percent = 0;  ///< The share of the instances that have `canary_tag`.
   std::vector<std::string_view> exclude = {};  ///< The ids that a retry has already tried.
+  std::function<bool(const std::string& id)> admits = {};  ///< If set, it filters the instances.
 };
 
 /// Holds the available instances. Not thread-safe. A pick takes time linear in their number.
@@ -159,6 +161,9 @@ private:
       if (const auto tried = entries_.find(std::string{id}); tried != entries_.end())
         std::erase(candidates_, &tried->second);
     }
+    if (options.admits)
+      std::erase_if(candidates_,
+                    [&](const entry* known) { return !options.admits(known->instance.id); });
     if (!options.canary_tag.empty()) {
       const bool canary = draw(options.key, 1) * 100 < options.canary_percent;
       prefer([&](const entry* known) { return has_tag(*known, options.canary_tag) == canary; });

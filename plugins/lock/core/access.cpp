@@ -1,36 +1,23 @@
 #include "core/access.hpp"
 
-#include <string>
-
 namespace locks {
-
-namespace {
-
-const char* deed_of(troupe::permission wanted) {
-  switch (wanted) {
-  case troupe::permission_read:
-    return "read ";
-  case troupe::permission_create:
-    return "create nodes below ";
-  case troupe::permission_delete:
-    return "delete nodes below ";
-  default:
-    return "write ";
-  }
-}
-
-}  // namespace
 
 void demand(troupe::tree_view& tree, std::string_view path, troupe::permission wanted,
             const troupe::identities& rights) {
-  if (tree.allows(path, wanted, rights) || !tree.node(path)) return;
-  throw troupe::decision_refused(troupe::error_code::no_auth,
-                                 std::string{"the caller may not "} + deed_of(wanted) +
-                                     std::string{path} + ": see its access control list");
+  if (!tree.allows(path, wanted, rights))
+    tree.require(path, tree.node(path) ? path : std::string_view{}, wanted, rights);
+}
+
+void require_list(troupe::tree_view& tree, std::string_view path,
+                  const troupe::identities& caller) {
+  const bool has_part =
+      tree.policy().has_grant_below(caller, troupe::grant_read, path) &&
+      (tree.allows_object({}, path, troupe::permission_read, caller) || !tree.node(path));
+  if (!has_part) demand(tree, path, troupe::permission_read, caller);
 }
 
 bool is_public(troupe::tree_view& tree, std::string_view path) {
-  return tree.allows(path, troupe::permission_read, nullptr) || !tree.node(path);
+  return tree.allows_object({}, path, troupe::permission_read, nullptr) || !tree.node(path);
 }
 
 }  // namespace locks

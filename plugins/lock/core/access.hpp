@@ -7,12 +7,15 @@
 
 namespace locks {
 
-/// Throws `decision_refused` with `no_auth` if the node is there, and the caller lacks the
-/// permission at it.
+/// Throws `decision_refused` with `no_auth` if the caller lacks a grant on `path`, or if the node
+/// is there and its ACL lacks the permission.
 void demand(troupe::tree_view& tree, std::string_view path, troupe::permission wanted,
             const troupe::identities& rights);
 
-/// Whether everybody may read the node, or there is none.
+/// Like `demand` for READ, but a grant below `path` suffices, because the list is filtered.
+void require_list(troupe::tree_view& tree, std::string_view path, const troupe::identities& caller);
+
+/// Whether the ACL lets everybody read the node, or there is none. A call needs its grant too.
 bool is_public(troupe::tree_view& tree, std::string_view path);
 
 }  // namespace locks

@@ -4,8 +4,6 @@
 
 #include <troupe/base/znode_path.hpp>
 
-#include "core/access.hpp"
-
 namespace locks {
 
 bool is_in_use(troupe::tree_view& tree, const mount_rules& rules, std::string_view path) {
@@ -35,7 +33,7 @@ std::optional<refusal> site_check::cannot_use(std::string_view path) {
     there = troupe::parent_path(there);
     if (passed_.contains(there)) return std::nullopt;
   }
-  demand(tree_, there, troupe::permission_create, rights_);
+  tree_.require(object_.empty() ? path : object_, there, troupe::permission_create, rights_);
   if (there == path) return std::nullopt;
   if (is_in_use(tree_, rules_, there))
     return refusal{refusal_kind::bad_path, std::string{path} + " would stand below " +

@@ -22,8 +22,10 @@ bool is_in_use(troupe::tree_view& tree, const mount_rules& rules, std::string_vi
 /// Looks at the places where one decision is to make claims for a caller, before it makes any.
 class site_check {
 public:
-  site_check(troupe::tree_view& tree, const mount_rules& rules, const troupe::identities& rights)
-      : tree_(tree), rules_(rules), rights_(rights) {}
+  /// `object` needs the grant. If it is empty, each path needs its own.
+  site_check(troupe::tree_view& tree, const mount_rules& rules, const troupe::identities& rights,
+             std::string_view object = {})
+      : tree_(tree), rules_(rules), rights_(rights), object_(object) {}
 
   /// Why `path` cannot be made, if it is missing. Demands the permission to create at it, or at the
   /// nearest node above it that is there.
@@ -33,6 +35,7 @@ private:
   troupe::tree_view& tree_;
   const mount_rules& rules_;
   const troupe::identities& rights_;
+  const std::string_view object_;
   std::set<std::string, std::less<>> passed_;  ///< folders: one call may want many locks of one
 };
 

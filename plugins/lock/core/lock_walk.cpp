@@ -25,8 +25,12 @@ std::optional<lock_walk::line> lock_walk::next() {
   while (!folders_.empty() && affords(1)) {
     auto path = std::move(folders_.front());
     folders_.pop_front();
+    // A reader with grants only below this node passes through it, and sees none of its claims.
+    const auto& policy = tree_.policy();
+    const bool is_shown = scope_ == scope::all || policy.grants(reader_, troupe::grant_read, path);
+    if (!is_shown && !policy.has_grant_below(reader_, troupe::grant_read, path)) continue;
     if (scope_ == scope::readable &&
-        !(affords(1) && tree_.allows(path, troupe::permission_read, reader_)))
+        !(affords(1) && tree_.allows_object({}, path, troupe::permission_read, reader_)))
       continue;
     const auto folder = tree_.node(path);
     if (!folder || !affords(1 + static_cast<std::size_t>(folder->stat.num_children))) continue;
@@ -34,6 +38,7 @@ std::optional<lock_walk::line> lock_walk::next() {
     const bool has_claims = std::any_of(names.begin(), names.end(), [&](const std::string& name) {
       return parse_claim(rules_.how, name).has_value();
     });
+    if (has_claims && !is_shown) continue;
     if (has_claims) return line{std::move(path), names.size(), false};
     bool has_permits = false;
     for (const auto& name : names) {
@@ -43,7 +48,7 @@ std::optional<lock_walk::line> lock_walk::next() {
       else if (inner != first_)
         folders_.push_back(std::move(inner));
     }
-    if (has_permits) return line{std::move(path), names.size(), true};
+    if (has_permits && is_shown) return line{std::move(path), names.size(), true};
   }
   return std::nullopt;
 }

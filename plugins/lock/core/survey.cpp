@@ -165,7 +165,7 @@ survey survey_for(troupe::decision_tree& tree, const mount_rules& rules, const s
                   const troupe::identities& caller) {
   // One more access for each claim's ACL still fits a decision.
   constexpr std::size_t accesses = 15'000, max_data_bytes = 256;
-  demand(tree, path, troupe::permission_read, caller);
+  require_list(tree, path, caller);
   auto seen = look_around(tree, rules, path, accesses, caller);
   for (auto& [at, lock] : seen.locks)
     for (auto& claim : lock.claims)

@@ -28,9 +28,12 @@ struct survey {
   bool complete = true;  ///< false: there is more than one look may see
 };
 
+inline constexpr std::size_t page_accesses = 16'000;
+
 /// Looks at everything below the mount, and first at what is at and below `path`. Changes nothing.
 survey look_around(troupe::decision_tree& tree, const mount_rules& rules, const std::string& path,
-                   std::size_t accesses = 16'000, const troupe::identities& reader = nullptr);
+                   std::size_t accesses = page_accesses,
+                   const troupe::identities& reader = nullptr);
 
 /// The same for a caller, which needs READ at `path`. Leaves out the data of a claim if it is large
 /// or the caller may not read it.

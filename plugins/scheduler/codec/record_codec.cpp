@@ -171,6 +171,9 @@ troupe::blob encode(const holding_record& record) {
     put_texts(root.initApart(static_cast<unsigned>(record.apart.size())), record.apart);
     root.setBegins(record.begins);
     put_amounts(record.spread, root.initSpread(static_cast<unsigned>(record.spread.size())));
+    if (!record.users.empty())
+      put_texts(root.initUsers(static_cast<unsigned>(record.users.size())), record.users);
+    root.setUnrestricted(record.is_unrestricted);
   });
 }
 
@@ -186,6 +189,9 @@ bool decode(std::string_view bytes, holding_record& to) {
           amounts_of(root.getSpread())};
     for (const auto one : root.getApart())
       to.apart.push_back(string_of(one));
+    for (const auto user : root.getUsers())
+      to.users.push_back(string_of(user));
+    to.is_unrestricted = root.getUnrestricted();
     return true;
   });
 }

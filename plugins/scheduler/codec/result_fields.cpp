@@ -102,6 +102,7 @@ void put_fields(const worker_status& worker, wire::WorkerFacts::Builder to) {
   settings.setLoad(from.load);
   settings.setDraining(from.draining);
   put_texts(settings.initLabels(list_size(from.labels)), from.labels);
+  put_texts(settings.initJobs(list_size(from.jobs)), from.jobs);
   put_amounts(from.capacity, settings.initResources(list_size(from.capacity)));
 }
 

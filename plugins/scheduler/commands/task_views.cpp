@@ -5,6 +5,8 @@
 #include <optional>
 #include <ostream>
 
+#include <nlohmann/json.hpp>
+
 #include <troupe/commands/times.hpp>
 
 #include "client/codec/task_records.hpp"
@@ -27,6 +29,22 @@ std::optional<read_result> node_at(workplace& at, const std::string& path) {
   return answer;
 }
 
+/// Asks the scheduler for the jobs or workers that the caller may read.
+std::vector<std::string> readable_names(const task_wish& wish, workplace& at,
+                                        const std::string& folder) {
+  const auto field = folder.substr(0, folder.size() - 1);
+  std::vector<std::string> names;
+  std::string after;
+  do {
+    const auto page = nlohmann::json::parse(
+        at.with.call(wish.mount, "list_" + folder, nlohmann::json{{"after", after}}.dump()));
+    for (const auto& entry : page.at(folder))
+      names.push_back(entry.at(field));
+    after = page.at("next");
+  } while (!after.empty());
+  return names;
+}
+
 /// A line for each node below the mount's folder; `describe` gives nothing for what it cannot read,
 /// and what is deleted meanwhile is left out.
 int show_folder(const task_wish& wish, workplace& at, const std::string& folder,
@@ -40,8 +58,10 @@ int show_folder(const task_wish& wish, workplace& at, const std::string& folder,
            << "; is this the mount of a recipe.scheduler? Name it by --mount\n";
     return exit_refused;
   }
-  if (answer.error != error_code::ok) return refused(at, path, answer.error);
-  auto names = answer.names.to_vector();
+  const bool is_filtered =
+      answer.error == error_code::no_auth && (folder == "jobs" || folder == "workers");
+  if (answer.error != error_code::ok && !is_filtered) return refused(at, path, answer.error);
+  auto names = is_filtered ? readable_names(wish, at, folder) : answer.names.to_vector();
   std::sort(names.begin(), names.end());
   std::vector<table_line> all;
   for (const auto& name : names) {

@@ -26,6 +26,7 @@
 #include "commands/hidden_variable.hpp"
 #include "commands/task_names.hpp"
 #include "commands/worker_output.hpp"
+#include "core/text.hpp"
 #include "worker/process_launcher.hpp"
 #include "worker/task_directory.hpp"
 #include "worker/worker.hpp"
@@ -37,7 +38,7 @@ namespace workers = scheduler::worker;
 
 struct worker_options {
   bool shell = false;
-  std::vector<std::string> program, labels, resources;
+  std::vector<std::string> program, labels, resources, jobs;
   std::string name, mount;
   std::uint32_t slots = 1;
   double kill_after_s = 10;
@@ -79,6 +80,13 @@ scheduler::worker_record record_of(const worker_options& options) {
       require_name("--label", label);
       record.labels.push_back(label);
     }
+  for (const auto& list : options.jobs) {
+    // An empty variable in a script must not lift the limit.
+    for (const auto& pattern : list.empty() ? std::vector{list} : split_at(',', list)) {
+      if (!scheduler::is_job_pattern(pattern)) require_name("--job", pattern);
+      record.jobs.push_back(pattern);
+    }
+  }
   for (const auto& list : options.resources)
     for (const auto& resource : split_at(',', list)) {
       const auto equals = std::min(resource.find('='), resource.size());
@@ -239,6 +247,8 @@ void add_worker_verb(command_host& host) {
       ->type_name("NAME");
   command.add_option("--resource,--resources", options->resources, "A capacity, such as cpu=8")
       ->type_name("NAME=AMOUNT");
+  command.add_option("--job,--jobs", options->jobs, "Take only this job; the name may end in *")
+      ->type_name("NAME");
   command.add_option("--name", options->name, "The worker's name (default: HOST-PID)");
   command
       .add_option("--kill-after", options->kill_after_s,

@@ -105,7 +105,9 @@ assignment assign(const std::vector<open_task>& tasks, const std::vector<open_wo
                   const assignment_limits& limits) {
   if (tasks.empty() || workers.empty()) return assignment(tasks.size());
   if (equal_weights(tasks)) {
-    if (std::all_of(tasks.begin(), tasks.end(), asks_for_nothing)) {
+    const auto is_limited = [](const open_worker& worker) { return worker.jobs != nullptr; };
+    if (std::all_of(tasks.begin(), tasks.end(), asks_for_nothing) &&
+        std::none_of(workers.begin(), workers.end(), is_limited)) {
       return pair_off(tasks, workers);
     }
     if (std::all_of(tasks.begin(), tasks.end(), asks_for_labels_only)) {

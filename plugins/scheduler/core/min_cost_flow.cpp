@@ -75,7 +75,8 @@ private:
 };
 
 bool has_labels(const open_task& task, const open_worker& worker) {
-  return obstacle_to(task, worker) != obstacle::label;
+  const auto found = obstacle_to(task, worker);
+  return found != obstacle::label && found != obstacle::job;
 }
 
 /// The flow knows single tasks only; together they may need more of a resource than there is.

@@ -28,6 +28,8 @@ std::string_view to_string(obstacle what) noexcept {
     return "fits";
   case obstacle::no_worker:
     return "there is no worker";
+  case obstacle::job:
+    return "no worker may take this job";
   case obstacle::label:
     return "a label is missing";
   case obstacle::slots:
@@ -43,6 +45,7 @@ std::string_view to_string(obstacle what) noexcept {
 }
 
 obstacle obstacle_to(const open_task& task, const open_worker& worker) noexcept {
+  if (worker.jobs && !worker.jobs->admits(task.job)) return obstacle::job;
   const auto& needs = *task.needs;
   const bool labelled = std::all_of(needs.labels.begin(), needs.labels.end(),
                                     [&](const auto& one) { return worker.labels.contains(one); });

@@ -2,12 +2,15 @@
 #pragma once
 
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <set>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "core/job.hpp"
+#include "core/job_filter.hpp"
 
 namespace scheduler {
 
@@ -30,6 +33,7 @@ struct open_task {
   importance matters = 100;
   std::uint32_t weight = 1;
   const demand* needs = nullptr;  ///< outlives the placement
+  std::string_view job = {};      ///< The name outlives the placement too.
 };
 
 /// A worker as it is before anything is placed on it.
@@ -43,10 +47,11 @@ struct open_worker {
   std::set<std::string> apart;  ///< the words of the tasks that it has
   std::uint32_t surplus = 0;    ///< tasks that it has above its slots, because it has fewer now
   resources spread;             ///< tasks that it has by their groups (spreading.hpp)
+  std::shared_ptr<const job_filter> jobs = {};  ///< Null if the worker takes all jobs.
 };
 
 /// Why a task cannot be on a worker.
-enum class obstacle : std::uint8_t { none, no_worker, label, slots, resource, apart, pool };
+enum class obstacle : std::uint8_t { none, no_worker, job, label, slots, resource, apart, pool };
 std::string_view to_string(obstacle what) noexcept;
 
 /// What stands in the way of this task on this worker.

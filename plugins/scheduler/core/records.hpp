@@ -132,6 +132,7 @@ struct worker_record {
   resources capacity;
   std::vector<std::string> labels;
   bool draining = false;  ///< it takes no new tasks
+  std::vector<std::string> jobs = {};  ///< The patterns of `job_filter::named`.
   bool operator==(const worker_record&) const = default;
 };
 
@@ -146,6 +147,8 @@ struct holding_record {
   /// It says when it begins a task; only then is it known which of them wait.
   bool begins = false;
   resources spread = {};  ///< tasks by their groups (spreading.hpp)
+  std::vector<std::string> users = {};  ///< The users of access control that `session` belongs to.
+  bool is_unrestricted = false;         ///< The session has every grant.
   bool operator==(const holding_record&) const = default;
 };
 

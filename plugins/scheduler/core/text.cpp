@@ -4,6 +4,7 @@
 #include <array>
 #include <concepts>
 
+#include "core/job_filter.hpp"
 #include "core/text_fields.hpp"
 
 namespace scheduler {
@@ -53,7 +54,7 @@ bool is_resource_key(std::string_view key) {
 
 bool is_worker_key(std::string_view key) {
   return same_key(key, "slots") || same_key(key, "load") || same_key(key, "labels") ||
-         same_key(key, "draining") || is_resource_key(key);
+         same_key(key, "draining") || same_key(key, "jobs") || is_resource_key(key);
 }
 
 /// Returns the fields of a worker record with LF line ends. The record has no body, so a known
@@ -181,12 +182,20 @@ troupe::result<report_text> read_report(std::string_view text) {
   return what;
 }
 
+bool is_job_pattern(std::string_view text) noexcept {
+  return text == "*" || is_name(text.ends_with('*') ? text.substr(0, text.size() - 1) : text);
+}
+
 std::string write_worker(const worker_record& what) {
   std::string labels;
   for (const auto& label : what.labels)
     labels += (labels.empty() ? "" : ",") + label;
   auto text = field("slots", what.slots) + field("load", what.load) + field("labels", labels) +
               field("draining", what.draining ? "yes" : "no");
+  std::string jobs;
+  for (const auto& pattern : what.jobs)
+    jobs += (jobs.empty() ? "" : ",") + pattern;
+  if (!jobs.empty()) text += field("jobs", jobs);
   for (const auto& [name, amount] : what.capacity)
     text += field("resource-" + name, amount);
   return text;
@@ -210,6 +219,11 @@ troupe::result<worker_record> read_worker(std::string_view text) {
   for (const auto label : split_list(fields->text("labels"))) {
     if (!is_name(label)) return failure{"\"" + std::string{label.substr(0, 80)} + "\" is no label"};
     what.labels.emplace_back(label);
+  }
+  for (const auto pattern : split_list(fields->text("jobs"))) {
+    if (!is_job_pattern(pattern) || what.jobs.size() == max_job_patterns)
+      return invalid_field(*fields, "jobs", "up to 64 names of jobs, each of which may end in *");
+    what.jobs.emplace_back(pattern);
   }
   auto capacity = read_resources(*fields);
   if (!capacity) return capacity.error();

@@ -46,6 +46,9 @@ struct report_text {
 std::string write_report(const report_text& what);
 troupe::result<report_text> read_report(std::string_view text);
 
+/// Whether `text` is a job's name, or the start of one followed by `*`.
+bool is_job_pattern(std::string_view text) noexcept;
+
 /// What a worker is: workers/<worker>. Resources are keys that begin with "resource-".
 std::string write_worker(const worker_record& what);
 troupe::result<worker_record> read_worker(std::string_view text);

@@ -102,6 +102,7 @@ private:
             .labels = pool_.labels,
             .resources = pool_.resources,
             .draining = table_.is_draining(),
+            .jobs = pool_.jobs,
             .mount = pool_.mount};
   }
 

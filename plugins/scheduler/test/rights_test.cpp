@@ -31,8 +31,8 @@ TEST_CASE("calls need what the lists of jobs and workers allow", "[simulation]")
   allow("/tasks/workers", troupe::permission_read);
   CHECK(w.ask([&](const auto& at) { return w.calls.define(at, job); }).error ==
         error_code::no_auth);
-  CHECK(w.ask(start).why ==
-        "this call needs the permission WRITE at /tasks/jobs: see its access control list");
+  CHECK_THAT(w.ask(start).why, Catch::EndsWith("lacks the permission write on /tasks/jobs/j: an "
+                                               "ACL does not give it; see the ACL of /tasks/jobs"));
   CHECK(w.ask(enlist).error == error_code::no_auth);
   CHECK_FALSE(w.run(1, "j", "k-1"));
   allow("/tasks/jobs", troupe::permission_write);

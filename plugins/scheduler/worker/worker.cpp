@@ -5,6 +5,7 @@
 
 #include <troupe/client/recipe.hpp>
 
+#include "core/job_filter.hpp"
 #include "worker/input_reader.hpp"
 #include "worker/open_mount.hpp"
 
@@ -184,8 +185,13 @@ void worker::prepare(attempt_id id) {
     else if (session == session_)
       note_lost_session();
   };
-  tasks_.add(read_inputs(session_, layout{settings_.mount}, table_.assignment(id).task)
-                 .then([this, id](task_inputs&& inputs) { table_.prepared(id, std::move(inputs)); },
+  const auto& task = table_.assignment(id).task;
+  // A leader of release 0.2.0 ignores the worker's list of jobs.
+  auto read = job_filter{settings_.record.jobs}.admits(task.job)
+                  ? read_inputs(session_, layout{settings_.mount}, task)
+                  : kj::Exception{kj::Exception::Type::FAILED, __FILE__, __LINE__,
+                                  kj::str("the worker's --job excludes this job")};
+  tasks_.add(read.then([this, id](task_inputs&& inputs) { table_.prepared(id, std::move(inputs)); },
                        kj::cp(failed))
                  .then([this] { advance(); }));
 }

@@ -46,8 +46,9 @@ int list_rules(recipe_client& client, const arguments& /*given*/) {
   auto rows = json_value::array();
   for (const auto& rule : results.at("rules"))
     rows.push_back(readable(rule));
-  return client.print(results, cli::table_text(rows, {"name", "path", "on", "action", "done",
-                                                      "pending", "dead", "gaps", "paused"}));
+  return client.print(results,
+                      cli::table_text(rows, {"name", "path", "on", "action", "done", "pending",
+                                             "dead", "gaps", "owner", "paused"}));
 }
 
 int describe_rule(recipe_client& client, const arguments& given) {

@@ -58,6 +58,13 @@ const char* acl_permission_name(std::int32_t wanted) {
   return (wanted & permission_delete) != 0 ? "delete" : "admin";
 }
 
+/// Returns the path of the object that `path` is a part of, or an empty text.
+std::string aliased_path(std::span<const path_alias> aliases, std::string_view path) {
+  for (const auto& [parts, objects] : aliases)
+    if (is_at_or_below(path, parts)) return objects + std::string{path.substr(parts.size())};
+  return {};
+}
+
 }  // namespace
 
 /// Of several grants, it returns the one with the longest stem.
@@ -90,10 +97,15 @@ bool caller_grants::allow(std::int32_t wanted, std::string_view path,
     if (used != nullptr) *used = grant;
     return true;
   }
+  if (const auto object = aliased_path(aliases, path); !object.empty())
+    return caller_grants{false, false, roles}.allow(wanted, object, used);
   return is_user && (wanted & permission_read) != 0 && path == config_path;
 }
 
 bool caller_grants::allow_below(std::int32_t wanted, std::string_view path) const {
+  if (const auto object = aliased_path(aliases, path);
+      !object.empty() && caller_grants{false, false, roles}.allow_below(wanted, object))
+    return true;
   const auto prefix = path == "/" ? std::string{path} : std::string{path} + '/';
   return std::ranges::any_of(roles, [&](const access_role* role) {
     auto next =
@@ -136,10 +148,13 @@ bool access_policy::any_owner(const identities& caller, Visitor visit) const {
 access_policy::match access_policy::find_grant(const identities& caller, std::int32_t wanted,
                                                std::string_view path) const {
   match found;
+  const auto object = aliased_path(aliases_, path);
   any_owner(caller, [&](const owner& holder) {
     return std::ranges::any_of(holder.user->roles, [&](const std::string& name) {
       const auto role = roles_.find(name);
-      const auto* const grant = role == roles_.end() ? nullptr : role->second->find(wanted, path);
+      if (role == roles_.end()) return false;
+      const auto* grant = role->second->find(wanted, path);
+      if (grant == nullptr && !object.empty()) grant = role->second->find(wanted, object);
       if (grant != nullptr) found = {holder.name, name, grant};
       return grant != nullptr;
     });
@@ -152,6 +167,7 @@ caller_grants access_policy::grants_of(const identities& caller) const {
       std::ranges::count(subjects_of(caller), embedded_scheme, &identity::scheme) > 0;
   caller_grants found{is_embedded || is_super_user(caller) || is_listed_admin(caller)};
   if (found.is_unrestricted) return found;
+  found.aliases = aliases_;
   any_owner(caller, [&](const owner& holder) {
     found.is_user = true;
     for (const auto& name : holder.user->roles)
@@ -237,6 +253,10 @@ void access_policy::add_user_identities(identity_set& caller) const {
 bool access_policy::is_revoked(const identities& caller) const {
   return std::ranges::any_of(subjects_of(caller), [&](const identity& subject) {
     if (subject.scheme == token_scheme) return resolve(subject) == nullptr;
+    if (subject.scheme == certificate_scheme)
+      return std::ranges::any_of(revoked_certificates_, [&](const auto& source) {
+        return source.second->contains(subject.id);
+      });
     return subject.scheme == user_scheme &&
            !any_owner(caller, [&](const owner& holder) { return holder.name == subject.id; });
   });
@@ -254,6 +274,26 @@ std::optional<wall_time> access_policy::next_expiry() const {
       if (token.expires != wall_time{} && !has_expired(token) && (!next || token.expires < *next))
         next = token.expires;
   return next;
+}
+
+identities with_certificates(const identities& caller, const std::vector<std::string>& ids) {
+  if (!caller || ids.empty()) return caller;
+  auto all = std::make_shared<std::vector<identity>>(*caller);
+  for (const auto& id : ids)
+    all->push_back({std::string{certificate_scheme}, id});
+  return all;
+}
+
+void access_policy::clear_records() {
+  mode_ = access_mode::off;
+  owners_.clear();
+  users_.clear();
+  roles_.clear();
+}
+
+void access_policy::set_aliases(std::string_view mount, const std::vector<path_alias>& aliases) {
+  std::erase_if(aliases_, [&](const path_alias& old) { return is_at_or_below(old.parts, mount); });
+  aliases_.insert(aliases_.end(), aliases.begin(), aliases.end());
 }
 
 void access_policy::set_user(const std::string& name, std::shared_ptr<const access_user> user) {

@@ -251,6 +251,7 @@ private:
         return fail("is not usable: " + take_openssl_error());
     }
     X509_STORE_set_flags(store, X509_V_FLAG_CRL_CHECK | X509_V_FLAG_CRL_CHECK_ALL);
+    state_->revoked_ids = revoked_ids_of(*lists);
     state_->revocation_lists = *std::move(lists);
     return std::nullopt;
   }

@@ -34,7 +34,11 @@ struct context::state {
   std::string first_to_expire;  ///< Names the file to which `expiry` belongs.
   std::optional<wall_time> expiry;
   std::vector<owner<X509_CRL, X509_CRL_free>> revocation_lists;
+  certificate_set revoked_ids = std::make_shared<const std::set<std::string>>();
 };
+
+/// Returns the ids of the certificates that the lists name.
+certificate_set revoked_ids_of(const std::vector<owner<X509_CRL, X509_CRL_free>>& lists);
 
 /// Returns the reason of this thread's oldest OpenSSL error, and clears all of them.
 std::string take_openssl_error();

@@ -121,7 +121,8 @@ std::vector<copied_field> find_copies(decision_tree& tree, const blob& results,
   return copies;
 }
 
-blob pack_results(const blob& results, const std::vector<copied_field>& copies) {
+blob pack_results(const blob& results, const std::vector<copied_field>& copies,
+                  std::span<const required_grant> grants) {
   std::array<capnp::word, 64> scratch{};
   capnp::MallocMessageBuilder message{kj::arrayPtr(scratch.data(), scratch.size())};
   auto root = message.initRoot<wire::CallResults>();
@@ -139,14 +140,21 @@ blob pack_results(const blob& results, const std::vector<copied_field>& copies) 
     references[i].setLength(static_cast<std::uint32_t>(bytes.size()));
     references[i].setHash(hash_of_bytes(bytes));
   }
+  if (!grants.empty()) root.initGrants(static_cast<unsigned>(grants.size()));
+  for (unsigned i = 0; i < grants.size(); ++i) {
+    root.getGrants()[i].setPath(data_of(grants[i].path));
+    root.getGrants()[i].setWanted(grants[i].wanted);
+  }
   root.setRest(data_of(rest.append(from, results.view().data() + results.size())));
   return blob{view_of(capnp::Data::Reader{capnp::messageToFlatArray(message).asBytes()})};
 }
 
-blob unpack_results(decision_tree& tree, const blob& packed) {
+blob unpack_results(decision_tree& tree, const blob& packed, const identities& caller) {
   std::string results;
   read_in_place(packed, [&](capnp::AnyStruct::Reader root) {
     const auto stored = root.as<wire::CallResults>();
+    for (const auto grant : stored.getGrants())
+      tree.require(view_of(grant.getPath()), {}, grant.getWanted(), caller);
     const auto rest = view_of(stored.getRest());
     std::size_t used = 0;
     for (const auto reference : stored.getReferences()) {
@@ -203,13 +211,15 @@ std::optional<blob> call_record::recall() {
     txn::refuse(error_code::key_reused, "the idempotency key or request id belongs to a different "
                                         "request; use a new one for each request");
   }
-  return unpack_results(tree_, first->reply);
+  return unpack_results(tree_, first->reply, call_.who);
 }
 
-void call_record::remember(const blob& results, std::span<const txn::payload> payloads) {
+void call_record::remember(const blob& results, std::span<const txn::payload> payloads,
+                           std::span<const required_grant> grants) {
   if (!key_) return;
-  store_->add(
-      {*key_, fingerprint(), wait_, pack_results(results, find_copies(tree_, results, payloads))});
+  if (tree_.policy().mode() == access_mode::off) grants = {};
+  store_->add({*key_, fingerprint(), wait_,
+               pack_results(results, find_copies(tree_, results, payloads), grants)});
 }
 
 bool call_record::has_older_members() const {

@@ -14,8 +14,9 @@ quarantine::handler_run guard_run(std::string_view name, std::string_view path) 
 class scoped_guard final : public mount_guard {
 public:
   scoped_guard(std::shared_ptr<const mount_guard> inner, std::shared_ptr<const handler_owner> owner,
-               std::shared_ptr<const quarantine::recipe_gate> gate)
-      : inner_(std::move(inner)), owner_(std::move(owner)), gate_(std::move(gate)) {}
+               std::shared_ptr<const quarantine::recipe_gate> gate, bool checks_senders)
+      : inner_(std::move(inner)), owner_(std::move(owner)), gate_(std::move(gate)),
+        checks_senders_(checks_senders) {}
 
   std::optional<std::string> objection(tree_view& tree, const write& what) const override {
     const auto run = guard_run("objection", what.path);
@@ -43,6 +44,7 @@ public:
     const handler_scope running{*owner_, handler_kind::hook, "receive"};
     const auto& call = running.handler().call;
     gate_->admit({handler_kind::hook, "receive", call, {}, call == call_identity{}}, tree.now());
+    if (!checks_senders_) tree.require(owner_->mount, {}, grant_write, message.sender);
     return inner_->receive(tree, message);
   }
   std::vector<std::string> elsewhere() const override {
@@ -55,14 +57,17 @@ private:
   const std::shared_ptr<const mount_guard> inner_;
   const std::shared_ptr<const handler_owner> owner_;
   const std::shared_ptr<const quarantine::recipe_gate> gate_;
+  const bool checks_senders_;  ///< Otherwise a message needs a grant on the whole mount.
 };
 
 }  // namespace
 
-std::shared_ptr<const mount_guard>
-with_scopes(std::shared_ptr<const mount_guard> inner, std::shared_ptr<const handler_owner> owner,
-            std::shared_ptr<const quarantine::recipe_gate> gate) {
-  return std::make_shared<scoped_guard>(std::move(inner), std::move(owner), std::move(gate));
+std::shared_ptr<const mount_guard> with_scopes(std::shared_ptr<const mount_guard> inner,
+                                               std::shared_ptr<const handler_owner> owner,
+                                               std::shared_ptr<const quarantine::recipe_gate> gate,
+                                               bool checks_senders) {
+  return std::make_shared<scoped_guard>(std::move(inner), std::move(owner), std::move(gate),
+                                        checks_senders);
 }
 
 }  // namespace troupe::sdk::faults

@@ -13,6 +13,7 @@ namespace troupe::sdk::faults {
 /// denies it.
 std::shared_ptr<const mount_guard> with_scopes(std::shared_ptr<const mount_guard> inner,
                                                std::shared_ptr<const handler_owner> owner,
-                                               std::shared_ptr<const quarantine::recipe_gate> gate);
+                                               std::shared_ptr<const quarantine::recipe_gate> gate,
+                                               bool checks_senders);
 
 }  // namespace troupe::sdk::faults

@@ -27,7 +27,11 @@ public:
                                                events_.handshake_failed},
                         *credentials_, handshaker_,
                         [this](accepted_connection connection) { secured(kj::mv(connection)); });
-      credentials_->on_reload = [this] { certificates.notify_revoked(credentials_->current()); };
+      credentials_->on_reload = [this] {
+        certificates.notify_revoked(credentials_->current());
+        report_revocations();
+      };
+      report_revocations();
     }
     task_ = bind(settings_.all_addresses)
                 .then([this](kj::Own<kj::ConnectionReceiver>&& receiver) {
@@ -78,6 +82,11 @@ private:
       owner_.bound_.host = "0.0.0.0";  // The kernel may lack IPv6.
       return bind(false);
     });
+  }
+
+  void report_revocations() {
+    if (events_.revocations_loaded && !owner_.tls_.files.crl.empty())
+      events_.revocations_loaded(credentials_->current().revoked_ids());
   }
 
   void opened(kj::Own<kj::ConnectionReceiver> receiver) {

@@ -1,4 +1,4 @@
-/// Connects a recipe's handlers `on_message` and `guard_children` to the tree.
+/// Connects a recipe's handlers `on_message`, `guard_children` and `before_deletion` to the tree.
 #pragma once
 
 #include <algorithm>
@@ -28,6 +28,7 @@ public:
                      const identities& caller) override {
     return view_.allows_object(object, node, wanted, caller);
   }
+  acl acl_of(std::string_view path) override { return view_.acl_of(path); }
   [[nodiscard]] const access_policy& policy() const override { return view_.policy(); }
   [[nodiscard]] zxid next_zxid() const override { return view_.next_zxid(); }
   [[nodiscard]] wall_time now() const override { return view_.now(); }
@@ -52,12 +53,14 @@ public:
       : handlers_(std::move(handlers)), mount_(std::move(mount)) {}
 
   std::optional<std::string> objection(tree_view& tree, const write& what) const override {
-    if (!handlers_->child_guard || what.what != write::kind::remove || what.path == mount_ ||
-        parent_path(what.path) != mount_ || base_name(what.path).size() > znode::max_name_bytes)
-      return std::nullopt;
-    if (base_name(what.path) == ".sdk") return std::nullopt;
+    if (what.what != write::kind::remove || what.path == mount_) return std::nullopt;
     read_only_tree view{tree};
     txn in{view, mount_};
+    if (handlers_->deletion_observer)
+      handlers_->deletion_observer(in, znode{std::string{what.path}});
+    if (!handlers_->child_guard || parent_path(what.path) != mount_ ||
+        base_name(what.path).size() > znode::max_name_bytes || base_name(what.path) == ".sdk")
+      return std::nullopt;
     return handlers_->child_guard(in, std::string{base_name(what.path)});
   }
 
@@ -65,7 +68,7 @@ public:
     if (!handlers_->message_handler) return false;
     detail::mount_tree inside{tree, mount_};
     txn in{inside, mount_, {}, message.sender};
-    handlers_->message_handler(in, message);
+    in.run_for_caller([&] { handlers_->message_handler(in, message); }, true);
     if (message.after_commit != nullptr)
       std::ranges::move(in.take_after_commit(), std::back_inserter(*message.after_commit));
     return true;

@@ -5,6 +5,8 @@
 
 namespace troupe::sdk::typed {
 
+inline constexpr std::string_view private_name = ".sdk";
+
 /// The timer that ends the lifetime of a remembered key. Its key is the znode's name.
 inline constexpr const char* forget_key_timer = "sdk.forget_key";
 

@@ -15,7 +15,8 @@
 namespace troupe::sdk {
 namespace {
 
-constexpr std::string_view private_name = ".sdk";
+using typed::private_name;
+
 /// ZooKeeper's clients cannot read a larger znode.
 constexpr std::size_t max_znode_bytes = 0xfffff;
 
@@ -53,24 +54,6 @@ std::string znode::name() const { return std::string{base_name(path_)}; }
 
 void txn::refuse(error_code error, const std::string& why) { throw decision_refused{error, why}; }
 
-std::string_view txn::nearest_existing(const znode& node) {
-  std::string_view path = node.path();
-  while (path != "/" && !tree_.node(path))
-    path = parent_path(path);
-  return path;
-}
-
-bool txn::allows(const znode& node, permission wanted, const identities& who) {
-  return tree_.allows(node.path(), wanted, who) ||
-         tree_.allows(nearest_existing(node), wanted, who);
-}
-
-void txn::require(const znode& node, permission wanted) {
-  if (allows(node, wanted, caller_)) return;
-  refuse(error_code::no_auth,
-         "the ACL of " + std::string{nearest_existing(node)} + " does not allow this call");
-}
-
 void txn::check_limit(std::string_view name, std::uint64_t size, std::uint64_t limit,
                       const znode& at) {
   if (size <= limit) return;
@@ -80,6 +63,7 @@ void txn::check_limit(std::string_view name, std::uint64_t size, std::uint64_t l
 }
 
 std::optional<tree_view::node_facts> txn::find(const znode& node) {
+  note_use(node.path(), permission_read);
   auto found = tree_.node(node.path());
   if (found) note_payload(node.path(), found->data);
   return found;
@@ -101,26 +85,12 @@ std::size_t txn::child_count(const znode& parent) {
 
 std::vector<std::string> txn::children(const znode& parent, std::size_t limit,
                                        std::string_view after) {
+  note_use(parent.path(), permission_read);
   if (parent.path() != mount_.path()) return tree_.children_after(parent.path(), after, limit);
   auto names = tree_.children_after(parent.path(), after, std::max(limit, limit + 1));
   std::erase(names, private_name);
   names.resize(std::min(names.size(), limit));
   return names;
-}
-
-std::vector<std::string> txn::readable_children(const znode& parent, std::size_t limit,
-                                                std::string_view after) {
-  require(parent, permission_read);
-  for (std::string last{after};;) {
-    auto names = children(parent, limit, last);
-    if (names.empty()) return names;
-    last = names.back();
-    std::erase_if(names, [&](const std::string& name) {
-      return name.size() > znode::max_name_bytes || name == private_name ||
-             !tree_.allows((parent / name).path(), permission_read, caller_);
-    });
-    if (!names.empty()) return names;
-  }
 }
 
 void txn::must_succeed(error_code error, const char* action, const znode& node) {
@@ -142,6 +112,11 @@ std::string txn::make(const znode& node, std::string_view data, node_kind kind, 
 }
 
 znode txn::ensure(const znode& node) {
+  note_use(node.path(), permission_write);
+  return make_missing(node);
+}
+
+znode txn::make_missing(const znode& node) {
   std::vector<std::string_view> missing;
   for (std::string_view path = node.path(); path != "/" && !tree_.node(path);
        path = parent_path(path))
@@ -155,21 +130,27 @@ znode txn::ensure(const znode& node) {
   return node;
 }
 
-void txn::create(const znode& node, std::string_view data) {
-  make(node, data, node_kind::persistent, false);
+void txn::create(const znode& node, std::string_view data) { create(node, data, {}); }
+
+void txn::create(const znode& node, std::string_view data, acl list) {
+  note_use(node.path(), permission_write);
+  make(node, data, node_kind::persistent, false, std::move(list));
 }
 
 void txn::create_ephemeral(const znode& node, std::string_view data) {
+  note_use(node.path(), permission_write);
   make(node, data, node_kind::ephemeral, false);
 }
 
 znode txn::create_sequential(const znode& prefix, std::string_view data) {
+  note_use(parent_path(prefix.path()), permission_write);
   return znode{make(prefix, data, node_kind::persistent, true)};
 }
 
 void txn::put(const znode& node, std::string_view data) {
+  note_use(node.path(), permission_write);
   if (!tree_.node(node.path())) {
-    ensure(znode{std::string{parent_path(node.path())}});
+    make_missing(znode{std::string{parent_path(node.path())}});
     return create(node, data);
   }
   check_limit("a znode's size", data.size(), max_znode_bytes, node);
@@ -179,6 +160,7 @@ void txn::put(const znode& node, std::string_view data) {
 }
 
 bool txn::remove(const znode& node) {
+  note_use(node.path(), permission_write);
   const auto error = tree_.remove(node.path(), any_version);
   if (error == error_code::no_node) return false;
   must_succeed(error, "remove", node);
@@ -188,6 +170,7 @@ bool txn::remove(const znode& node) {
 bool txn::remove_some(const znode& top, std::size_t limit) {
   // Parents lie below their children. A parent is listed again when its page of children is gone.
   constexpr std::size_t page = 512;
+  note_use(top.path(), permission_write);
   std::vector<std::string> stack{top.path()};
   for (std::size_t removed = 0; !stack.empty() && removed < limit;) {
     const auto path = stack.back();
@@ -235,6 +218,7 @@ void txn::remember(std::string_view key, std::string_view value, milliseconds li
 }
 
 void txn::send(recipe_message message) {
+  note_use(mount_.path(), permission_write);
   message.after_commit = &after_commit_;
   tree_.send(message);
   if (!message.check_only) ++writes_;

@@ -29,15 +29,25 @@ blob run_handler(const recipe::served& method, txn& in, const blob& params,
   if (const auto denied =
           gate.check({handler_kind::call, method.method.name, running.handler().call}, in.now()))
     throw decision_refused{denied->for_call(), denied->reason, {.path = gate.profile().mount}};
+  const auto with_object = [&in](refusal_facts about) {
+    if (auto grants = in.take_grants(); about.object.empty() && !grants.empty())
+      about.object = std::move(grants.front().path);
+    about.always_audited = in.is_always_audited();
+    return about;
+  };
   try {
-    return method.run(in, params);
+    blob results;
+    in.run_for_caller([&] { results = method.run(in, params); });
+    return results;
   } catch (const bad_call& wrong) {
     txn::refuse(error_code::bad_arguments, wrong.what());
   } catch (const coded_refusal& refusal) {
     // The tree passes on the details only of a refusal that has a text.
     throw decision_refused{refusal.error(),
                            *refusal.what() != '\0' ? refusal.what() : "the recipe refuses the call",
-                           {.results = json::error_results(method.results, refusal)}};
+                           with_object({.results = json::error_results(method.results, refusal)})};
+  } catch (const decision_refused& refusal) {
+    throw decision_refused{refusal.error(), refusal.what(), with_object(refusal.about())};
   }
 }
 
@@ -58,10 +68,12 @@ typed_actor::typed_actor(caf::actor_config& config, reactor_unit& home, componen
       private_root_(mount() + "/.sdk") {
   use_retry_store();
   check_gate_in_decisions();
+  check_permissions_in_handlers();
+  inherit_acls();
   if (handlers_->bulk) hold_bulk_data();
   for (const auto& method : handlers_->methods)
     serve(method.method, [this, &method](const recipe_call& call) { begin(method, call); });
-  if (handlers_->message_handler || handlers_->child_guard)
+  if (handlers_->message_handler || handlers_->child_guard || handlers_->deletion_observer)
     guard(std::make_shared<mount_hooks>(handlers_, mount()));
 }
 
@@ -105,8 +117,10 @@ void typed_actor::run(const running_call& running) {
         result.runs_again = in.runs_again();
         result.changed = in.has_changes();
         result.after_commit = in.take_after_commit();
+        result.grants = in.take_grants();
+        result.always_audited = in.is_always_audited();
         if (result.changed && !result.waits_for && !result.runs_again) {
-          record.remember(result.results, in.payloads());
+          record.remember(result.results, in.payloads(), result.grants);
           legacy_calls::remember(in, record.options_id(), result.results, remembered);
         }
         return result;
@@ -123,6 +137,7 @@ void typed_actor::ran(std::uint64_t number, std::string_view method,
   if (found == running_.end()) return;
   auto& running = found->second;
   if (outcome.value == nullptr) {
+    audit_as(number, outcome.about.object, outcome.about.always_audited);
     if (outcome.about.results.size() == 0)
       refuse(number, outcome.error, outcome.why);
     else
@@ -131,7 +146,9 @@ void typed_actor::ran(std::uint64_t number, std::string_view method,
   }
   const auto& result = *outcome.value;
   if (result.runs_again) return run(running);
+  if (!result.grants.empty()) audit_as(number, result.grants.front().path, result.always_audited);
   if (result.waits_for && running.may_wait) {
+    if (!require_grants(number, result.grants)) return drop(number);
     running.parked = true;
     running.waits_for = result.waits_for;
     running.results = results_.share(result.results);
@@ -166,6 +183,7 @@ void typed_actor::wake_calls(std::string_view path, wake which) {
   for (const auto number : waiting_.take(path, which)) {
     auto& running = running_.at(number);
     running.parked = false;
+    require_grants(number, {});  // The next run checks the permissions itself.
     if (which == wake::all)
       woken_->add(std::string{path}, number, running.results);
     else
@@ -239,6 +257,10 @@ void typed_actor::on_change(const recipe_change& change) {
     on_private_change(change);
   else if (changes_)
     changes_->changed();
+}
+
+void typed_actor::add_facts(std::vector<std::pair<std::string, std::string>>& facts) {
+  if (handlers_->status) handlers_->status(facts);
 }
 
 void typed_actor::on_quarantine_change() {

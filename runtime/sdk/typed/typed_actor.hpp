@@ -48,6 +48,8 @@ private:
     bool runs_again = false;
     bool changed = false;
     txn::actions after_commit = {};
+    std::vector<required_grant> grants = {};
+    bool always_audited = false;
   };
 
   void begin(const recipe::served& method, const recipe_call& call);
@@ -69,6 +71,7 @@ private:
   void on_leader(bool leading) override;
   void on_change(const recipe_change& change) override;
   void on_quarantine_change() override;
+  void add_facts(std::vector<std::pair<std::string, std::string>>& facts) override;
   void on_cancel(std::uint64_t call) override { stop_waiting(call); }
   void on_forget(std::uint64_t call) override { drop(call); }
   void decide(std::string name, work what, completion then) override;

@@ -26,6 +26,10 @@ bool is_open_page(std::string_view path) {
          path == "/metrics" || path == "/metrics/zookeeper";
 }
 
+api_error no_admin_routes() {
+  return {403, "no_auth", "this port does not serve this route: admin_routes is false"};
+}
+
 /// Returns the text after `scheme` and its spaces, or nothing if the header has another scheme.
 std::optional<std::string_view> credentials_of(const api_headers& headers,
                                                std::string_view scheme) {
@@ -64,6 +68,7 @@ api_caller connection_caller(const client_identity& client) {
     if (all.add(subject)) caller.verified.push_back(subject);
   }
   caller.all = all.current();
+  caller.certificate_ids = client.certificate_ids;
   return caller;
 }
 
@@ -88,6 +93,11 @@ std::vector<sdk::option_spec> access_options() {
           option_spec::boolean("admin_routes", "Serve /status, /commands and the pages of recipes. "
                                                "Health, metrics and the API do not depend on it.")
               .by_default(true)};
+}
+
+bool is_recipe_page(std::string_view path) {
+  return !is_open_page(path) && path != "/" && path != "/status" && path != "/commands" &&
+         !path.starts_with("/commands/");
 }
 
 std::vector<sdk::option_problem> check_access_options(const sdk::option_values& values) {
@@ -191,28 +201,58 @@ void access_control::record_login(client_identity& client, const api_caller& cal
   audit_->login(audit_protocol::http, caller.all, {}, method, true);
 }
 
+/// The options of the gateway that serves the API decide which callers are super users.
+std::optional<identity_set> access_control::with_super(const api_caller& caller) const {
+  return gateways::http_caller(caller.all->front().id, caller.verified, caller.digest,
+                               *state_.policy, state_.logins, state_.super_digest);
+}
+
 bool access_control::is_admin(const api_caller& caller) const {
   if (!serves_admin_routes_) return false;
   if (policy_.may_inspect(caller.all)) return true;
-  // The options of the gateway that serves the API decide which callers are super users.
-  const auto all = gateways::http_caller(caller.all->front().id, caller.verified, caller.digest,
-                                         *state_.policy, state_.logins, state_.super_digest);
+  const auto all = with_super(caller);
   return all && policy_.may_inspect(all->current());
+}
+
+std::optional<api_error> access_control::identify_for_page(client_identity& client,
+                                                           const api_request& request,
+                                                           api_caller& caller) const {
+  try {
+    caller = identify(client, request.headers);
+  } catch (api_error& invalid) {
+    caller = connection_caller(client);
+    // Without these options, the header may be meant for a proxy in front of the gateway.
+    if (requires_admin() || !tokens_file_.empty()) return std::move(invalid);
+  }
+  return std::nullopt;
 }
 
 std::optional<api_error> access_control::guard_page(client_identity& client,
                                                     const api_request& request) const {
   if (is_open_page(request.target.path)) return std::nullopt;
-  if (!serves_admin_routes_)
-    return api_error{403, "no_auth", "this port does not serve this route: admin_routes is false"};
-  std::optional<api_error> error;
-  auto caller = connection_caller(client);
-  try {
-    caller = identify(client, request.headers);
-  } catch (api_error& invalid) {
-    // Without these options, the header may be meant for a proxy in front of the gateway.
-    if (requires_admin() || !tokens_file_.empty()) error = std::move(invalid);
-  }
+  if (!serves_admin_routes_) return no_admin_routes();
+  api_caller caller;
+  auto error = identify_for_page(client, request, caller);
+  return require_admin(request, caller, std::move(error));
+}
+
+result<identities, api_error> access_control::recipe_caller(client_identity& client,
+                                                            const api_request& request) const {
+  if (!serves_admin_routes_) return no_admin_routes();
+  api_caller caller;
+  auto error = identify_for_page(client, request, caller);
+  const auto all = with_super(caller);
+  const bool may_ask = !error && all && state_.logins.admits(*all) &&
+                       (!caller.verified.empty() || state_.policy->mode() == access_mode::on);
+  if (!may_ask || is_admin(caller)) error = require_admin(request, caller, std::move(error));
+  if (error) return *std::move(error);
+  return all ? all->current() : caller.all;
+}
+
+/// Records the attempt. `error` is that of the login.
+std::optional<api_error> access_control::require_admin(const api_request& request,
+                                                       const api_caller& caller,
+                                                       std::optional<api_error> error) const {
   if (!error && !is_admin(caller)) {
     error = {caller.has_credentials() ? 403U : 401U, "no_auth",
              policy_.denial("this route", caller.all) +

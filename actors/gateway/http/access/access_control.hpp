@@ -7,6 +7,7 @@
 #include <string_view>
 #include <vector>
 
+#include <troupe/base/result.hpp>
 #include <troupe/roles/access.hpp>
 #include <troupe/sdk/auditor.hpp>
 #include <troupe/sdk/disk.hpp>
@@ -27,11 +28,15 @@ struct client_identity {
   identities audited = {};
   /// The current request's token is unknown, and the member could not sync with a leader.
   bool is_unconfirmed = false;
+  std::vector<std::string> certificate_ids = {};  ///< See `tls::engine::peer_certificate_ids`.
 };
 
 /// The options `tokens_file`, `admins` and `admin_routes`, and their check.
 std::vector<sdk::option_spec> access_options();
 std::vector<sdk::option_problem> check_access_options(const sdk::option_values& values);
+
+/// Whether the gateway has no page of its own at `path`, which may then be below a recipe's mount.
+bool is_recipe_page(std::string_view path);
 
 /// The challenge for a request with X-Requested-With. `Basic` would open the browser's own prompt.
 inline constexpr const char* script_challenge = R"(Bearer realm="troupe")";
@@ -60,6 +65,12 @@ public:
   [[nodiscard]] std::optional<api_error> guard_page(client_identity& client,
                                                     const api_request& request) const;
 
+  /// Returns the identities for the page of a recipe, which checks their permissions. Beside the
+  /// callers that `guard_page` admits, those with a certificate or a token may ask, and all while
+  /// access control is on.
+  [[nodiscard]] result<identities, api_error> recipe_caller(client_identity& client,
+                                                            const api_request& request) const;
+
   /// Whether `guard_page` admits the caller. Records nothing.
   [[nodiscard]] bool is_admin(const api_caller& caller) const;
 
@@ -73,6 +84,12 @@ public:
 private:
   void add_authorization(api_caller& caller, const client_identity& client,
                          const api_headers& headers) const;
+  [[nodiscard]] std::optional<identity_set> with_super(const api_caller& caller) const;
+  [[nodiscard]] std::optional<api_error>
+  identify_for_page(client_identity& client, const api_request& request, api_caller& caller) const;
+  [[nodiscard]] std::optional<api_error> require_admin(const api_request& request,
+                                                       const api_caller& caller,
+                                                       std::optional<api_error> error) const;
   void record_login(client_identity& client, const api_caller& caller, const char* method) const;
 
   std::string tokens_file_;  ///< Empty if the option is not set.

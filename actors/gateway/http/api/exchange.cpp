@@ -168,7 +168,8 @@ private:
                            session_of(request_.headers),
                            std::move(plan_.action),
                            request_.body.size() + request_.target.path.size(),
-                           request_.caller.verified})
+                           request_.caller.verified,
+                           request_.caller.certificate_ids})
                     .then([this] { return guarded([this] { return finish(); }); });
     if (is_watch) call_->on_changes = [this](const auto& changes) { queue_events(changes); };
     if (!is_waiting_) return done;

@@ -38,6 +38,7 @@ struct api_caller {
   identities all;                     ///< The first is the client's address.
   std::vector<identity> verified;     ///< Those of a client certificate and of a bearer token.
   std::optional<std::string> digest;  ///< `user:password` of HTTP Basic.
+  std::vector<std::string> certificate_ids = {};
 
   [[nodiscard]] bool has_credentials() const noexcept { return digest || !verified.empty(); }
 };

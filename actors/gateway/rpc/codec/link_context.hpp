@@ -84,6 +84,7 @@ struct link_context : std::enable_shared_from_this<link_context> {
   std::uint64_t number = 0;
   std::string address;  ///< of the client, an identity
   std::string certificate_subject;  ///< Empty without a verified client certificate.
+  std::vector<std::string> certificate_ids;  ///< For `with_certificates`.
   std::string waiting_for;          ///< For `hello`. Empty unless the connection is turned away.
   /// The sessions again, by the desk's numbers.
   absl::flat_hash_map<std::uint64_t, session_server*> servers;

@@ -285,6 +285,7 @@ kj::Promise<recipe_outcome> recipe_server::call(std::uint64_t interface_id, std:
   auto sink =
       audited(link_->limits->audit, audit_protocol::native, mount_, made,
               std::make_unique<call_sink>(link_, session_, mount_, kj::mv(promise.fulfiller)));
+  made.who = with_certificates(made.who, link_->certificate_ids);
   const auto number = link_->recipes->call(mount_, capability_, std::move(made), std::move(sink));
   return promise.promise.attach(kj::heap<open_call>(link_, number, bytes))
       .then([](recipe_outcome&& with) { return paced(kj::mv(with)); })

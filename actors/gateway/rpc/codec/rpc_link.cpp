@@ -59,6 +59,7 @@ rpc_link::rpc_link(const sdk::ports& ports, kj::Own<kj::AsyncIoStream> socket, l
   context_->dropped.on_lost = [this] { changed(); };
   context_->address = peer_.address;
   context_->certificate_subject = peer_.certificate_subject;
+  context_->certificate_ids = peer_.certificate_ids;
   socket_ =
       sdk::make_byte_stream(ports, kj::mv(socket), static_cast<sdk::byte_stream_events&>(*this));
   network_ = kj::heap<capnp::TwoPartyVatNetwork>(static_cast<capnp::MessageStream&>(*this),

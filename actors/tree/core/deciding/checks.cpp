@@ -54,6 +54,16 @@ void give_acl(const check_context& in, node_view& to, const acl& list) {
   in.pending.permissions().forget(*to.acl);
 }
 
+/// The recipes of ZooKeeper clients create their znodes with the open ACL, which would leave the
+/// messages of a closed queue open to all clients.
+bool takes_parent_acl(const check_context& in, std::string_view path, const acl& given,
+                      const acl& parent) {
+  const auto* const mount = in.committed.mounts().find(path);
+  if (mount == nullptr || !mount->limits.inherits_acls || path == mount->path) return false;
+  return in.who != server_itself() && given.size() == 1 &&
+         allowed_to_anyone(given) == permission_all && given != parent;
+}
+
 /// The rough test of create and delete; what else is wrong with a path shows as a missing parent.
 bool has_parent(std::string_view path) noexcept {
   return path.find('/') != std::string_view::npos && path.find('\0') == std::string_view::npos;
@@ -102,7 +112,7 @@ error_code ask_guards(const check_context& in, mount_guard::write::kind what, st
     return error_code::ok;
   return in.guards->ask({what, path, creation && creation->sequential,
                          creation ? creation->kind : node_kind::persistent, writer_of(in),
-                         in.passed});
+                         in.passed, in.who});
 }
 
 /// Hard limits refuse; soft ones only inform. Usage is that of the applied state, so a burst in
@@ -204,6 +214,7 @@ error_code check_and_draft(const check_context& in, create_op& op, std::vector<t
     return error_code::no_auth;
   }
   if (!parent.exists) return error_code::no_node;
+  if (takes_parent_acl(in, path, *fixed, *parent.acl)) fixed = *parent.acl;
   if (!is_valid_path(path) || base_name(path).size() > node::max_name_size)
     return error_code::bad_arguments;
   if (in.pending.exists(path)) return error_code::node_exists;

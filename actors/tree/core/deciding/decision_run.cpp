@@ -74,6 +74,12 @@ std::vector<std::string> decision_run::children_after(std::string_view path, std
   return pending_.children_after(path, after, count);
 }
 
+acl decision_run::acl_of(std::string_view path) {
+  spend(1);
+  const auto view = pending_.look(path);
+  return view.exists ? *view.acl : acl{};
+}
+
 bool decision_run::is_open(session_id session) {
   spend(1);
   return pending_.is_open(session);
@@ -90,7 +96,9 @@ bool decision_run::allows_object(std::string_view object, std::string_view node,
                                  std::int32_t wanted, const identities& who) {
   const auto& access = pending_.access();
   if (node.empty()) return object.empty() || access.allows({who, wanted, object});
-  spend(1);
+  // A list filters its entries by their ACLs alone, which copies nothing.
+  constexpr std::size_t acl_checks_per_access = 8;
+  if (!object.empty() || acl_checks_++ % acl_checks_per_access == 0) spend(1);
   const auto view = pending_.look(node);
   if (!view.exists) return false;
   return object.empty() ? access.passes_acl(*view.acl, wanted, who, pending_.permissions())

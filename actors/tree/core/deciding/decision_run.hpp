@@ -44,6 +44,7 @@ public:
   std::vector<std::string> sample_children(std::string_view path) override;
   std::vector<std::string> children_after(std::string_view path, std::string_view after,
                                           std::size_t limit) override;
+  acl acl_of(std::string_view path) override;
   bool is_open(session_id session) override;
   bool allows(std::string_view path, std::int32_t wanted, const identities& who) override;
   bool allows_object(std::string_view object, std::string_view node, std::int32_t wanted,
@@ -81,7 +82,7 @@ private:
   overlay& pending_;
   std::vector<txn_change>& into_;
   const decision_services* const services_;  ///< May be null.
-  std::size_t accesses_ = 0, bytes_ = 0;
+  std::size_t accesses_ = 0, bytes_ = 0, acl_checks_ = 0;
   bool exceeded_ = false, lingers_ = false, spares_reserve_ = false;
 };
 

@@ -97,9 +97,7 @@ void authorizer::set_record(std::string_view path, std::optional<std::string_vie
 }
 
 void authorizer::clear_records() {
-  auto admins = policy_->admins();
-  policy_ = std::make_shared<access_policy>();
-  set_admins(std::move(admins));
+  edit().clear_records();
   mode_ = access_mode::off;
 }
 

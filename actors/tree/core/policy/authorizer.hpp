@@ -69,6 +69,12 @@ public:
   /// Forgets the mode, the users and the roles.
   void clear_records();
   void set_admins(std::vector<identity> admins) { edit().set_admins(std::move(admins)); }
+  void set_aliases(std::string_view mount, const std::vector<path_alias>& aliases) {
+    if (!aliases.empty() || !policy_->aliases().empty()) edit().set_aliases(mount, aliases);
+  }
+  void set_revoked_certificates(std::uint32_t source, access_policy::certificate_set ids) {
+    edit().set_revoked_certificates(source, std::move(ids));
+  }
   void set_time(wall_time now) { edit().set_time(now); }
   void stop_enforcing_acls() noexcept { enforces_acls_ = false; }
 

@@ -43,8 +43,9 @@ std::optional<std::string> no_more_workers(troupe::tree_view& tree, const layout
          " workers, the limit of a mount: give fewer ones more slots, or mount another scheduler";
 }
 
-nodes_guard::nodes_guard(layout paths, bool strict)
-    : paths_(std::move(paths)), strict_(strict), name_("recipe.scheduler at " + paths_.root()) {}
+nodes_guard::nodes_guard(layout paths, bool strict, std::shared_ptr<worker_logins> logins)
+    : paths_(std::move(paths)), strict_(strict), name_("recipe.scheduler at " + paths_.root()),
+      logins_(std::move(logins)) {}
 
 std::optional<std::string> nodes_guard::about_worker(troupe::tree_view& tree, const write& what,
                                                      std::string_view worker) const {
@@ -81,6 +82,25 @@ std::optional<std::string> nodes_guard::about_event(troupe::tree_view& tree, con
          " events that wait: make more when it has begun some";
 }
 
+/// A job's ACL also protects those of its other znodes that still have the open ACL.
+std::optional<std::string> nodes_guard::about_closed_job(troupe::tree_view& tree,
+                                                         const write& what) const {
+  auto rest = what.path.substr(std::min(what.path.size(), paths_.root().size() + 1));
+  const auto folder = take_name(rest);
+  const auto job = take_name(rest);
+  if (job.empty() || (folder != "jobs" && folder != "events" && folder != "runs" &&
+                      folder != "triggers" && folder != "history"))
+    return std::nullopt;
+  const auto path = paths_.job(job);
+  const auto wanted =
+      what.what == kind::set_acl ? troupe::permission_admin : troupe::permission_write;
+  const auto part = what.what == kind::create ? troupe::parent_path(what.path) : what.path;
+  if (tree.allows_object({}, path, wanted, what.writer) || !tree.node(path) ||
+      !tree.allows_object({}, part, troupe::permission_admin, nullptr))
+    return std::nullopt;
+  return std::string{what.path} + " belongs to a closed job: see the ACL of " + path;
+}
+
 /// Whether a record is none.
 bool nodes_guard::is_broken(troupe::tree_view& tree, std::string_view path) const {
   const auto facts = tree.node(path);
@@ -108,7 +128,11 @@ bool nodes_guard::is_broken(troupe::tree_view& tree, std::string_view path) cons
 
 std::optional<std::string> nodes_guard::objection(troupe::tree_view& tree,
                                                   const write& what) const {
-  if (!strict_ || what.what == kind::set_acl || !what.session) return std::nullopt;
+  if (!what.session) return std::nullopt;
+  if (troupe::parent_path(what.path) == paths_.folder("workers"))
+    logins_->note(what.session, what.writer);
+  if (auto closed = about_closed_job(tree, what)) return closed;
+  if (!strict_ || what.what == kind::set_acl) return std::nullopt;
   if (what.path.size() <= paths_.root().size() + 1) {
     if (what.what == kind::create) return std::nullopt;  // the mount, before there is a leader
     return std::string{what.path} + " is where the scheduler is mounted";
@@ -152,12 +176,12 @@ bool nodes_guard::receive(troupe::decision_tree& tree,
                           const troupe::recipe_message& message) const {
   using troupe::decision_refused, troupe::error_code;
   const auto job = message.target;
+  demand_right(tree, paths_, message.sender, right::to_control, {"jobs", std::string{job}});
   if (!is_name(job) || !tree.node(paths_.events(job))) {
     throw decision_refused{error_code::no_node, "there is no job \"" +
                                                     std::string{job.substr(0, 80)} +
                                                     "\"; define it first"};
   }
-  demand_right(tree, paths_, message.sender, right::to_control);
   if (message.check_only) return true;
   const auto path = paths_.events(job) + "/" + std::string{message.id};
   if (const auto why =

@@ -1,12 +1,14 @@
 /// What clients that do not call may write below the mount.
 #pragma once
 
+#include <memory>
 #include <optional>
 #include <string>
 
 #include <troupe/base/decision.hpp>
 
 #include "core/layout.hpp"
+#include "decisions/nodes/worker_logins.hpp"
 
 namespace scheduler {
 
@@ -27,7 +29,8 @@ std::optional<std::string> no_more_workers(troupe::tree_view& tree, const layout
 class nodes_guard final : public troupe::mount_guard {
 public:
   /// @param strict false: everybody may write everything
-  explicit nodes_guard(layout paths, bool strict = true);
+  explicit nodes_guard(layout paths, bool strict = true,
+                       std::shared_ptr<worker_logins> logins = std::make_shared<worker_logins>());
   [[nodiscard]] std::optional<std::string> objection(troupe::tree_view& tree,
                                                      const write& what) const override;
   /// The token of an assignment is its fence.
@@ -45,11 +48,14 @@ private:
                                                         std::string_view worker) const;
   [[nodiscard]] std::optional<std::string> about_event(troupe::tree_view& tree, const write& what,
                                                        std::string_view job) const;
+  [[nodiscard]] std::optional<std::string> about_closed_job(troupe::tree_view& tree,
+                                                            const write& what) const;
   [[nodiscard]] bool is_broken(troupe::tree_view& tree, std::string_view path) const;
 
   const layout paths_;
   const bool strict_;
   const std::string name_;
+  const std::shared_ptr<worker_logins> logins_;
 };
 
 }  // namespace scheduler

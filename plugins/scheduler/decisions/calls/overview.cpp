@@ -1,6 +1,7 @@
 #include "decisions/calls/overview.hpp"
 
 #include "core/text.hpp"
+#include "decisions/calls/rights.hpp"
 #include "decisions/runs/runs.hpp"
 #include "decisions/runs/triggers.hpp"
 
@@ -13,14 +14,25 @@ constexpr std::size_t runs_in_list = 10, runs_in_details = 100, max_assignments 
 /// A page of jobs ends after this many accesses, so that one more job still fits the decision.
 constexpr std::size_t page_accesses = 3'000;
 
-bool may_read(book& with, const std::string& path, const troupe::identities& caller) {
-  return with.tree().allows(path, troupe::permission_read, caller);
+void require_read(book& with, const std::string& path, const troupe::identities& caller) {
+  with.tree().require(path, path, troupe::permission_read, caller);
 }
 
-void require_read(book& with, const std::string& path, const troupe::identities& caller) {
-  if (may_read(with, path, caller)) return;
-  refuse(troupe::error_code::no_auth,
-         "this call needs the permission READ at " + path + ": see its access control list");
+/// Returns the names of a page and one more. A cursor thus reveals no hidden name.
+std::vector<std::string> readable_names(book& with, const char* folder, std::string after,
+                                        const troupe::identities& caller) {
+  const auto parent = with.paths().folder(folder);
+  const auto prefix = parent + "/";
+  std::vector<std::string> names;
+  while (names.size() <= page_size) {
+    const auto next = with.tree().children_after(parent, after, page_size + 1);
+    if (next.empty()) break;
+    after = next.back();
+    for (const auto& name : next)
+      if (names.size() <= page_size && may_read(with.tree(), prefix + name, caller))
+        names.push_back(name);
+  }
+  return names;
 }
 
 const job_record* live_job(book& with, const std::string& job) {
@@ -45,7 +57,7 @@ job_status status_of(book& with, const std::string& job, const job_record& recor
 job_page list_jobs(book& with, const std::string& after, const troupe::identities& caller) {
   job_page page;
   page.all_paused = !with.aside().has(with.paths().pool(all_tasks)) && all_are_paused(with);
-  const auto names = with.tree().children_after(with.paths().folder("jobs"), after, page_size + 1);
+  const auto names = readable_names(with, "jobs", after, caller);
   std::size_t accesses = 0;
   for (std::size_t i = 0; i < names.size(); ++i) {
     if (i == page_size || accesses > page_accesses) {
@@ -59,7 +71,7 @@ job_page list_jobs(book& with, const std::string& after, const troupe::identitie
     }
     const auto* const record = live_job(with, job);
     if (record == nullptr ||
-        !may_read(with, with.paths().definition(job, record->revision), caller))
+        !may_read(with.tree(), with.paths().definition(job, record->revision), caller))
       continue;
     page.jobs.push_back(status_of(with, job, *record));
     page.jobs.back().runs = newest_runs(with, job, runs_in_list, accesses);
@@ -87,9 +99,10 @@ job_details describe_job(book& with, const std::string& job, std::uint32_t revis
 
 worker_page list_workers(book& with, const std::string& after, const troupe::identities& caller) {
   const auto parent = with.paths().folder("workers");
-  require_read(with, parent, caller);
+  if (!with.tree().allows_object({}, parent, troupe::permission_read, caller))
+    require_read(with, parent, caller);
   worker_page page;
-  auto names = with.tree().children_after(parent, after, page_size + 1);
+  auto names = readable_names(with, "workers", after, caller);
   if (names.size() > page_size) {
     names.pop_back();
     page.next = names.back();
@@ -97,7 +110,7 @@ worker_page list_workers(book& with, const std::string& after, const troupe::ide
   for (const auto& name : names) {
     const auto path = with.paths().worker(name);
     const auto node = with.tree().node(path);
-    if (!node || !is_name(name) || !may_read(with, path, caller)) continue;
+    if (!node || !is_name(name)) continue;
     const auto settings = read_worker(node->data.view());
     if (!settings) continue;
     auto& worker = page.workers.emplace_back(
@@ -105,7 +118,7 @@ worker_page list_workers(book& with, const std::string& after, const troupe::ide
     const auto inbox = with.paths().inbox(name);
     if (with.aside().has(inbox)) continue;
     if (const auto* const holding = with.holding(name)) worker.tasks = holding->tasks;
-    if (may_read(with, inbox, caller))
+    if (may_read(with.tree(), inbox, caller))
       worker.assignments = with.tree().children_after(inbox, {}, max_assignments);
   }
   return page;

@@ -1,30 +1,46 @@
 #include "decisions/calls/rights.hpp"
 
 #include <string>
+#include <utility>
 
 namespace scheduler {
+namespace {
 
-void demand_right(troupe::tree_view& tree, const layout& paths, const troupe::identities& who,
-                  right needed) {
-  const auto at = [&](const char* folder, troupe::permission wanted, const char* name) {
-    const auto path = paths.folder(folder);
-    if (tree.allows(path, wanted, who)) return;
-    throw troupe::decision_refused(troupe::error_code::no_auth,
-                                   "this call needs the permission " + std::string{name} + " at " +
-                                       path + ": see its access control list");
-  };
+/// Returns the folder whose ACL decides, and the permission.
+std::pair<const char*, troupe::permission> acl_rule(right needed) {
   switch (needed) {
-  case right::of_own_worker:
-    return;
   case right::to_look:
-    return at("jobs", troupe::permission_read, "READ");
+    return {"jobs", troupe::permission_read};
   case right::to_control:
-    return at("jobs", troupe::permission_write, "WRITE");
-  case right::to_work:
-    return at("workers", troupe::permission_create, "CREATE");
+    return {"jobs", troupe::permission_write};
   case right::to_run_once:
-    return at("once", troupe::permission_create, "CREATE");
+    return {"once", troupe::permission_create};
+  case right::to_work:
+  case right::of_own_worker:
+    break;
   }
+  return {"workers", troupe::permission_create};
+}
+
+}  // namespace
+
+troupe::required_grant demand_right(troupe::tree_view& tree, const layout& paths,
+                                    const troupe::identities& who, right needed,
+                                    const call_object& object) {
+  const auto [folder, wanted] = acl_rule(needed);
+  const auto acl_node = needed == right::of_own_worker ? "" : paths.folder(folder);
+  const auto path = object.path(paths);
+  const bool sees_part = object.is_list && tree.policy().has_grant_below(who, wanted, path) &&
+                         tree.allows_object({}, acl_node, wanted, who);
+  if (!sees_part) tree.require(path, acl_node, wanted, who);
+  if (object.folder == "jobs" && !object.name.empty() && tree.node(path))
+    tree.require(path, path, wanted, who);
+  return {path, wanted};
+}
+
+bool may_read(troupe::tree_view& tree, const std::string& path, const troupe::identities& caller) {
+  return tree.policy().grants(caller, troupe::permission_read, path) &&
+         tree.allows_object({}, path, troupe::permission_read, caller);
 }
 
 }  // namespace scheduler

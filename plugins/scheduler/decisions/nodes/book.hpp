@@ -14,6 +14,7 @@
 #include "core/records.hpp"
 #include "decisions/nodes/definition_cache.hpp"
 #include "decisions/nodes/table.hpp"
+#include "decisions/nodes/worker_logins.hpp"
 
 namespace scheduler {
 
@@ -29,6 +30,7 @@ struct settings {
   /// Never null.
   std::shared_ptr<definition_cache> definitions = std::make_shared<definition_cache>();
   set_aside aside = {};
+  std::shared_ptr<worker_logins> logins = std::make_shared<worker_logins>();  ///< Never null.
 };
 
 /// Something that people should hear of, for the log. What does not apply is empty.

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "codec/record_codec.hpp"
+#include "decisions/calls/rights.hpp"
 
 namespace scheduler {
 
@@ -66,6 +67,7 @@ public:
     const auto most = std::max(least_listed, most_listed - std::min(most_listed, jobs.size()));
     for (auto job = std::lower_bound(jobs.begin(), jobs.end(), from.job); job != jobs.end();
          ++job) {
+      if (!may_read(with_.tree(), with_.paths().job(*job), query_.caller)) continue;
       if (listed_ > 0 && listed_ + runs_of(*job) > most) {
         page_.next = *job + "/r/";
         return std::move(page_);

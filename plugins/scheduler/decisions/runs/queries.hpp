@@ -17,6 +17,7 @@ struct run_query {
   instant from = 0, until = std::numeric_limits<instant>::max();  ///< of what they stand for
   std::size_t limit = 100;
   std::string after;  ///< `run_page::next` of the page before
+  troupe::identities caller = {};  ///< The list omits the jobs that it may not read.
 };
 
 struct run_facts {

@@ -12,9 +12,8 @@ task_details details_of(book& with, const task_name& name, const troupe::identit
   const auto parameters_path = with.paths().run(name.job, name.run) + "/~params";
   for (const auto& path :
        {with.paths().task(name), parameters_path, with.paths().definition(name.job, run->revision)})
-    if (with.tree().node(path) && !with.tree().allows(path, troupe::permission_read, caller))
-      refuse(troupe::error_code::no_auth,
-             "this call needs the permission READ at " + path + ": see its access control list");
+    if (with.tree().node(path))
+      with.tree().require(with.paths().job(name.job), path, troupe::permission_read, caller);
   const auto parameters = with.tree().node(parameters_path);
   return {*task, with.definition(name, *task),
           parameters ? std::string{parameters->data.view()} : std::string{}};

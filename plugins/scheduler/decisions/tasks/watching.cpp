@@ -16,6 +16,7 @@
 #include "decisions/tasks/promises.hpp"
 #include "decisions/tasks/settle.hpp"
 #include "decisions/tasks/speaking.hpp"
+#include "decisions/workers/worker_access.hpp"
 
 namespace scheduler {
 
@@ -194,6 +195,7 @@ std::optional<std::string> greet(book& with, const std::string& worker) {
   auto& holding = present != nullptr ? *present : with.add_holding(worker);
   holding.gone = false;
   const auto session = facts->stat.ephemeral_owner.value;
+  store_login(with, facts->stat.ephemeral_owner, holding);
   // Perhaps another program, which does not say when it begins.
   if (std::exchange(holding.session, session) != session) holding.begins = false;
   if (const auto said = read_worker(facts->data.view()); !said) {

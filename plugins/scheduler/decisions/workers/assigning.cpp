@@ -21,7 +21,7 @@ constexpr std::size_t most_listed = 6'000;
 
 /// What stands in the way of all tasks of a class: the obstacle of the worker that comes closest.
 obstacle obstacle_for(const class_record& what, const std::vector<open_worker>& workers) {
-  const open_task probe{1, what.weight, &what.needs};
+  const open_task probe{1, what.weight, &what.needs, what.job};
   auto best = obstacle::no_worker;
   for (const auto& worker : workers) {
     const auto one = obstacle_to(probe, worker);
@@ -134,6 +134,7 @@ std::string explanation_of(const std::vector<alternative>& all,
                            const std::vector<open_worker>& workers) {
   std::string text;
   for (const auto& one : all) {
+    if (one.why_not == obstacle::job) continue;  // It may be the worker of another team.
     text += text.empty() ? "" : "; ";
     text += workers[one.worker].id + ": ";
     text += one.why_not == obstacle::none ? std::to_string(one.score)
@@ -162,7 +163,7 @@ batch_reply assign_batch(book& with, const batch_limits& limits, std::string_vie
   const auto chosen = candidates_of(with, classes, room);
   std::vector<open_task> tasks;
   for (const auto& one : chosen)
-    tasks.push_back({one.matters, one.of->what.weight, &one.of->what.needs});
+    tasks.push_back({one.matters, one.of->what.weight, &one.of->what.needs, one.of->what.job});
   const auto given = place(with, chosen, tasks, workers);
   for (std::size_t i = 0; i < chosen.size() && with.copied < most_copied; ++i) {
     if (!given[i]) continue;

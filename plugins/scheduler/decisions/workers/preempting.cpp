@@ -83,7 +83,7 @@ public:
 
   /// Whether the task got somebody's place.
   bool place(const waiting_class::one& which, const class_record& what) {
-    const open_task wanted{1, what.weight, &what.needs};
+    const open_task wanted{1, what.weight, &what.needs, what.job};
     // Somebody may have got room since the last batch; then the next one gives it out.
     if (fits_somewhere(wanted)) return false;
     for (auto one = held_.begin(); one != held_.end(); ++one) {

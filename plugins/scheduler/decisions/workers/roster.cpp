@@ -4,6 +4,7 @@
 #include <optional>
 
 #include "core/text.hpp"
+#include "decisions/workers/worker_access.hpp"
 
 namespace scheduler {
 
@@ -24,6 +25,7 @@ std::optional<open_worker> look_at(book& with, const std::string& id, std::size_
   worker.load = said->load;
   worker.capacity = said->capacity;
   worker.labels.insert(said->labels.begin(), said->labels.end());
+  worker.jobs = filter_of(with, id, facts->stat.ephemeral_owner, *said);
   if (auto* has = with.holding(id)) {
     has->gone = false;  // it has come back; what it lost it may still reclaim
     worker.slots = said->slots - std::min(said->slots, has->tasks);
@@ -91,10 +93,11 @@ void inbox_reader::read(const task_name& name, std::vector<held_task>& into) {
   const auto told = with_.tree().node(with_.paths().assignment(task->attempts.back().worker, name));
   if (!told || told->stat.num_children > 0) return;
   const auto& definition = with_.definition(name, *task);
+  const auto& job = with_.definition(name.job, with_.run(name.job, name.run)->revision).job;
   if (with_.aside().has(with_.paths().pool(definition.needs.pool))) return;
   const auto matters =
       importance_of(task->priority, with_.now() - task->ready, with_.common().growth);
-  into.push_back({name, task, {matters, definition.weight, &definition.needs}});
+  into.push_back({name, task, {matters, definition.weight, &definition.needs, job.name}});
 }
 
 roster workers_after(book& with, std::string_view after, std::size_t most) {

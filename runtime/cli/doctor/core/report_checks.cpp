@@ -39,6 +39,7 @@ public:
     for (const auto& component : report_.components) {
       check_component(component);
       check_certificate(component);
+      check_open_znode(component);
     }
     check_open_ports();
   }
@@ -160,6 +161,15 @@ private:
         "the certificate, CA or revocation list of component " + component.name +
             (*left > 0 ? " expires in " + period_text(*left) : " has expired"),
         "renew the file; the server loads it without a restart. See docs/security.md#rotation");
+  }
+
+  void check_open_znode(const member_report::component& component) {
+    const auto path = text_in(component.status, "open_znode");
+    if (path.empty()) return;
+    add(severity::warning, check::open_acl,
+        "the ACL of " + path + " lets all clients read it, although its parent is closed",
+        "ask its owner to give it and its siblings the parent's ACL with `troupe setacl -R`. If it "
+        "is meant to be open, pass --ignore open_acl");
   }
 
   void check_open_ports() {

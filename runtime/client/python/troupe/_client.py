@@ -211,10 +211,13 @@ class Client:
         raise Error(f"the lock {name!r} must be a path below {' or '.join(self._lock_mounts)}",
                     {"code": "bad_path"})
 
-    def worker(self, *, labels: Sequence[str] = (), slots: int = 1,
+    def worker(self, *, labels: Sequence[str] = (), slots: int = 1, jobs: Sequence[str] = (),
                recipe: str = "tasks") -> Callable[[TaskFunction], Worker]:
-        """Returns a decorator that makes a function a worker of the scheduler named `recipe`."""
-        return lambda function: Worker(self._open_session, recipe, function, slots, labels)
+        """Returns a decorator that makes a function a worker of the scheduler named `recipe`.
+
+        With `jobs`, the worker takes only those jobs. A name may end in `*`.
+        """
+        return lambda function: Worker(self._open_session, recipe, function, slots, labels, jobs)
 
     def queue(self, name: str, *, recipe: str = "queues") -> Queue:
         """Returns a work queue of the component `recipe`. The first put creates it."""

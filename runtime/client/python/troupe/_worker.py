@@ -170,7 +170,7 @@ class Worker:
     """A function that executes the scheduler's tasks. Calling the worker calls the function."""
 
     def __init__(self, open_session: Callable[[], Session], component: str, function: TaskFunction,
-                 slots: int, labels: Sequence[str]) -> None:
+                 slots: int, labels: Sequence[str], jobs: Sequence[str] = ()) -> None:
         if slots < 1:
             raise ValueError(f"a worker needs at least one slot, not {slots}")
         self._open_session = open_session
@@ -178,6 +178,8 @@ class Worker:
         self._function = function
         self._settings = {"slots": slots,
                           "labels": [labels] if isinstance(labels, str) else list(labels)}
+        if jobs:  # A server of release 0.2.0 does not know the field.
+            self._settings["jobs"] = [jobs] if isinstance(jobs, str) else list(jobs)
         self._slots = threading.Semaphore(slots)
         self._stopping = False  # No Event: a signal handler must not take a mutex.
 

@@ -7,6 +7,8 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
+#include <span>
 #include <string>
 #include <string_view>
 #include <unordered_map>
@@ -28,12 +30,18 @@ inline constexpr std::string_view access_path = "/zookeeper/access";
 inline constexpr std::string_view token_scheme = "token";
 /// The identity `user:NAME` is for ACLs, and outlives the user's tokens. It never gives a grant.
 inline constexpr std::string_view user_scheme = "user";
+/// The identity `certificate:ID` names a certificate in the caller's chain. Only the calls of
+/// recipes carry it, so that `is_revoked` can judge a stored caller.
+inline constexpr std::string_view certificate_scheme = "certificate";
 
 /// An embedding application that names no identities has one of this scheme. It has every grant,
 /// because it could name any identity, but ACLs apply to it as to an anonymous client.
 inline constexpr std::string_view embedded_scheme = "embedded";
 /// Returns `named`, or the identity of `embedded_scheme` if `named` is null.
 identities embedded_caller(identities named);
+
+/// Returns the caller with a `certificate` identity for each of `ids`.
+identities with_certificates(const identities& caller, const std::vector<std::string>& ids);
 
 /// The permissions of a grant, as bits of `permission`. `admin` includes the other two.
 inline constexpr std::int32_t grant_read = permission_read;
@@ -84,6 +92,13 @@ struct access_grant {
   bool operator==(const access_grant&) const = default;
 };
 
+/// A recipe keeps the parts of its objects below several parents. A grant that covers
+/// `objects/NAME` then also covers `parts/NAME`.
+struct path_alias {
+  std::string parts, objects;
+  bool operator==(const path_alias&) const = default;
+};
+
 struct access_role {
   std::vector<access_grant> grants = {};  ///< Sorted by stem, then by path. Paths are unique.
 
@@ -112,6 +127,7 @@ struct caller_grants {
   bool is_unrestricted = false;  ///< A super user, or an administrator of the deployment file.
   bool is_user = false;          ///< Every user may read `/zookeeper/config`, as Curator does.
   std::vector<const access_role*> roles = {};
+  std::span<const path_alias> aliases = {};
 
   /// Whether the caller has one of the permissions `wanted` at `path`. If a role's grant decides,
   /// and `used` is not null, that grant is stored there.
@@ -131,6 +147,8 @@ class access_policy {
 public:
   template <class Record>
   using by_name = std::map<std::string, std::shared_ptr<const Record>, std::less<>>;
+
+  using certificate_set = std::shared_ptr<const std::set<std::string>>;
 
   /// The grant that decides a request. The views last as long as the policy is unchanged.
   struct match {
@@ -192,8 +210,9 @@ public:
   /// Adds `user:NAME` for each user that the caller's other identities belong to, except through
   /// `world:anyone`. Call it before the first request, and after each login.
   void add_user_identities(identity_set& caller) const;
-  /// Whether the caller has a `token` or `user` identity that is no longer valid, in every mode.
-  /// A gateway closes such a connection, and a recipe ends what it runs in that caller's name.
+  /// Whether the caller has a `token`, `user` or `certificate` identity that is no longer valid, in
+  /// every mode. A gateway closes such a connection, and a recipe ends what it runs in that
+  /// caller's name.
   [[nodiscard]] bool is_revoked(const identities& caller) const;
   /// The names of the caller's users, sorted.
   [[nodiscard]] std::vector<std::string> users_of(const identities& caller) const;
@@ -204,6 +223,7 @@ public:
   [[nodiscard]] const by_name<access_role>& roles() const noexcept { return roles_; }
   /// The option `admins` of this server's deployment file. It is not replicated.
   [[nodiscard]] const std::vector<identity>& admins() const noexcept { return admins_; }
+  [[nodiscard]] const std::vector<path_alias>& aliases() const noexcept { return aliases_; }
   /// The user that has this identity or, for `token:ID`, this token, even if it has expired.
   /// Empty if there is none.
   [[nodiscard]] std::string_view owner_of(const identity& subject) const;
@@ -215,6 +235,14 @@ public:
 
   void set_mode(access_mode mode) noexcept { mode_ = mode; }
   void set_admins(std::vector<identity> admins) { admins_ = std::move(admins); }
+  /// Replaces the aliases below `mount`. They come from the mounted recipes, on each server.
+  void set_aliases(std::string_view mount, const std::vector<path_alias>& aliases);
+  /// Replaces the ids that the revocation lists of one gateway of this server name.
+  void set_revoked_certificates(std::uint32_t source, certificate_set ids) {
+    revoked_certificates_[source] = std::move(ids);
+  }
+  /// Forgets what is replicated: the mode, the users and the roles.
+  void clear_records();
   /// Tokens that expire at or before `now` become invalid.
   void set_time(wall_time now) noexcept { time_ = now; }
   /// Null removes the user or role.
@@ -245,6 +273,8 @@ private:
   access_mode mode_ = access_mode::off;
   wall_time time_;
   std::vector<identity> admins_;
+  std::vector<path_alias> aliases_;
+  std::map<std::uint32_t, certificate_set> revoked_certificates_;  ///< None is null.
   by_name<access_user> users_;
   by_name<access_role> roles_;
   /// Has every identity and `token:ID` of `users_`.

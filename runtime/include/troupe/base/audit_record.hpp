@@ -27,7 +27,8 @@ struct audit_record {
   troupe::zxid zxid = {};
   acl new_acl = {};
   wall_time time = {};
-  std::string reason = {};  ///< For a denial: `denial_of` the result, or a recipe's message.
+  std::string reason = {};    ///< For a denial: `denial_of` the result, or a recipe's message.
+  bool is_mandatory = false;  ///< The log records it also without the option `writes`.
 };
 
 /// Returns whether the error reports a missing permission or invalid credentials.

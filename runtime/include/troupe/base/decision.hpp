@@ -24,6 +24,15 @@ struct refusal_facts {
   std::uint64_t size = 0;   ///< The value that exceeded it.
   /// If not empty, the typed SDK answers the call with these results in place of the error.
   blob results = {};
+  /// For the audit log: the path of the queue, job or other object that a recipe's call is about.
+  std::string object = {};
+  bool always_audited = false;  ///< The audit log records the call also without `writes`.
+};
+
+/// A call needs a grant of at least one of the `permission` bits `wanted` on `path`.
+struct required_grant {
+  std::string path;
+  std::int32_t wanted = 0;
 };
 
 /// The decision looked at, or did, more than its budget allows. A decision lets it pass; whatever
@@ -90,6 +99,17 @@ public:
                              std::int32_t wanted, const identities& who) {
     return node.empty() || allows(node, wanted, who);
   }
+  /// Throws `decision_refused` with `no_auth` and the policy's `denial`, unless `allows_object`.
+  void require(std::string_view object, std::string_view node, std::int32_t wanted,
+               const identities& caller) {
+    if (allows_object(object, node, wanted, caller)) return;
+    auto reason = policy().denial(caller, wanted, object);
+    if (node != object && policy().grants(caller, wanted, object))
+      reason.append("; see the ACL of ").append(node);
+    throw decision_refused{error_code::no_auth, reason, {.object = std::string{object}}};
+  }
+  /// Empty if there is no such node, or if the tree has no ACLs. A wrapping view must forward it.
+  virtual acl acl_of(std::string_view /*path*/) { return {}; }
   /// The users, roles and grants, with the changes in flight: for `is_admin`, `is_revoked` and the
   /// text of a `denial`.
   [[nodiscard]] virtual const access_policy& policy() const { return *access_policy::none(); }
@@ -195,10 +215,13 @@ public:
   virtual void refused(const refusal_facts& /*about*/) const {}
 };
 
-/// Bounds the memory of the znodes at and below a mount.
+/// What the tree enforces for the znodes at and below a mount.
 struct mount_limits {
   std::uint64_t max_bytes = 0;  ///< Zero: no limit.
   bool bulk = false;            ///< The mount holds messages, which must leave room for the rest.
+  /// A znode that a client creates with the open ACL gets its parent's instead.
+  bool inherits_acls = false;
+  std::vector<path_alias> aliases = {};
 };
 
 /// Looks at writes at and below a mount that are no decisions, on the leader, before they are done:
@@ -218,6 +241,7 @@ public:
     session_id session;
     /// The guards that the same script has passed before it; null: it is no script.
     const std::vector<guard_op>* passed = nullptr;
+    identities writer = {};
   };
   /// What stands in the place of a node that went with its session.
   struct remnant {

@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <memory>
 #include <optional>
+#include <set>
 #include <span>
 #include <string>
 #include <string_view>
@@ -47,6 +48,8 @@ result<files> read_files(const settings& names);
 
 /// The verified certificates of one peer, from its own to the CA's.
 struct peer_chain;
+/// The ids of certificates. An id consists of a hash of the issuer's name, and the serial number.
+using certificate_set = std::shared_ptr<const std::set<std::string>>;
 
 class context;
 using shared_context = std::shared_ptr<const context>;
@@ -73,6 +76,8 @@ public:
 
   /// Whether a revocation list names one of the certificates.
   [[nodiscard]] bool revokes(const peer_chain& chain) const;
+  /// The certificates that the revocation lists name. Never null.
+  [[nodiscard]] const certificate_set& revoked_ids() const noexcept;
 
   struct state;
   explicit context(std::unique_ptr<state> loaded);
@@ -143,6 +148,8 @@ public:
   [[nodiscard]] bool peer_matches(const std::string& host) const;
   /// Expires with the engine. Empty if the peer sent no certificate.
   [[nodiscard]] std::weak_ptr<const peer_chain> verified_chain() const;
+  /// The ids of the certificates in `verified_chain`.
+  [[nodiscard]] std::vector<std::string> peer_certificate_ids() const;
 
   struct state;
 

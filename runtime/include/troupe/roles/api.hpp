@@ -5,6 +5,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <optional>
+#include <set>
 #include <string>
 #include <variant>
 #include <vector>
@@ -167,6 +168,12 @@ struct request {
   std::size_t bytes = 0;  ///< The approximate size of the action.
   /// The identities of a client certificate and of a bearer token, which the sender has verified.
   std::vector<identity> verified = {};
+  std::vector<std::string> certificate_ids = {};  ///< For `with_certificates`.
+};
+/// The host passes it to the tree, as `role::tree::set_revoked_certificates`.
+struct set_revoked_certificates {
+  std::uint32_t component = 0;
+  std::shared_ptr<const std::set<std::string>> ids;
 };
 /// From now on, the host lists sessions only for callers with one of these identities.
 struct set_admins {
@@ -182,7 +189,7 @@ struct changes_sent {
   std::size_t bytes = 0;
 };
 
-using host = handle<request, cancel, changes_sent, set_admins>;
+using host = handle<request, cancel, changes_sent, set_admins, set_revoked_certificates>;
 
 }  // namespace troupe::role::api
 
@@ -190,5 +197,6 @@ TROUPE_MESSAGE(troupe::role::api::reply)
 TROUPE_MESSAGE(troupe::role::api::changes)
 TROUPE_MESSAGE(troupe::role::api::request)
 TROUPE_MESSAGE(troupe::role::api::set_admins)
+TROUPE_MESSAGE(troupe::role::api::set_revoked_certificates)
 TROUPE_MESSAGE(troupe::role::api::cancel)
 TROUPE_MESSAGE(troupe::role::api::changes_sent)

@@ -103,6 +103,11 @@ struct transact {
   std::shared_ptr<const troupe::decision> decision;
   decider to;
 };
+/// The access policy that this server has applied. It precedes the outcome of each decision that
+/// has seen it.
+struct policy_changed {
+  std::shared_ptr<const access_policy> policy;
+};
 /// From now on this guard is asked about writes at and below the mount, at the leader, until there
 /// is another one, or null. It outlives the client: a recipe that fails and is made anew must not
 /// leave its nodes open meanwhile. Whoever mounts something says it at every server.
@@ -112,6 +117,7 @@ struct guard_mount {
   std::shared_ptr<const mount_guard> guard;
   /// If set, the mount gets these limits and its own change window.
   std::optional<mount_limits> limits = {};
+  handle<policy_changed> policy_listener = {};  ///< If set, it gets the policy and each change.
 };
 /// Any read. It sees every earlier write of the same client. Watches are the client's.
 struct read {
@@ -154,6 +160,7 @@ TROUPE_MESSAGE(troupe::role::coordinator::attach)
 TROUPE_MESSAGE(troupe::role::coordinator::open)
 TROUPE_MESSAGE(troupe::role::coordinator::write)
 TROUPE_MESSAGE(troupe::role::coordinator::transact)
+TROUPE_MESSAGE(troupe::role::coordinator::policy_changed)
 TROUPE_MESSAGE(troupe::role::coordinator::guard_mount)
 TROUPE_MESSAGE(troupe::role::coordinator::read)
 TROUPE_MESSAGE(troupe::role::coordinator::heartbeat)

@@ -97,11 +97,12 @@ struct mounted {
 };
 /// To a host, from who shows documents to people and their tools: what does the recipe show at
 /// `path`, which is its mount or below it? Answered like a call, with JSON as plain text for
-/// results. No client asks, and nobody's rights are looked at: that is for the one who shows it.
+/// results.
 struct show {
   recipe::caller from;
   std::uint64_t number = 0;
   std::string path;
+  identities caller = {};  ///< Of the HTTP client, for the recipe's permission checks.
 };
 /// The recipe hears of it by a call of method 0 of this interface, which is in no schema and open
 /// to no client: without a session, and with the path as plain text for parameters.

@@ -12,6 +12,7 @@
 #include <limits>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 #include <variant>
@@ -318,6 +319,12 @@ struct set_admins {
   std::vector<identity> admins;
 };
 
+/// The certificates that the `tls_crl` of a gateway names, for `access_policy::is_revoked`.
+struct set_revoked_certificates {
+  std::uint32_t component = 0;  ///< They replace the earlier ones of this gateway.
+  std::shared_ptr<const std::set<std::string>> ids;
+};
+
 /// Asks for an `inspection`.
 struct inspect {
   std::uint32_t lane = 0;
@@ -331,9 +338,10 @@ inline constexpr const char* name = "tree";
 inline constexpr int version = 1;
 
 /// A component with role tree.
-using actor = handle<attach_sequencer, attach_sessions, attach_lane, load, load_finished, lead,
-                     session_owned, stop_leading, prepare, deliver, read, watcher_identities,
-                     watchers_gone, inspect, guard_mount, read_changes, set_admins>;
+using actor =
+    handle<attach_sequencer, attach_sessions, attach_lane, load, load_finished, lead, session_owned,
+           stop_leading, prepare, deliver, read, watcher_identities, watchers_gone, inspect,
+           guard_mount, read_changes, set_admins, set_revoked_certificates>;
 
 }  // namespace troupe::role::tree
 
@@ -361,3 +369,4 @@ TROUPE_MESSAGE(troupe::role::tree::guard_mount)
 TROUPE_MESSAGE(troupe::role::tree::changes)
 TROUPE_MESSAGE(troupe::role::tree::read_changes)
 TROUPE_MESSAGE(troupe::role::tree::set_admins)
+TROUPE_MESSAGE(troupe::role::tree::set_revoked_certificates)

@@ -20,11 +20,13 @@ public:
 
   /// Returns the first results if the call is a retry.
   /// @throws decision_refused with `key_reused` if the id belongs to another request, and with
-  ///         `operation_timeout` if the first results are no longer kept.
+  ///         `operation_timeout` if the first results are no longer kept, and with `no_auth` if
+  ///         the caller has lost one of the grants that `remember` got.
   [[nodiscard]] std::optional<blob> recall();
   /// Stores the results with the decision. A long field that is a copy from one of `payloads` is
   /// stored as a reference to that znode.
-  void remember(const blob& results, std::span<const txn::payload> payloads = {});
+  void remember(const blob& results, std::span<const txn::payload> payloads = {},
+                std::span<const required_grant> grants = {});
 
   /// The request id in the call's `CallOptions`, or zero.
   [[nodiscard]] std::uint64_t options_id() const noexcept { return options_id_; }

@@ -29,6 +29,9 @@ struct accepted_connection {
 
   /// The identity in the verified client certificate (option `tls_identity`); empty without one.
   [[nodiscard]] std::string subject() const { return session ? session->peer_identity() : ""; }
+  [[nodiscard]] std::vector<std::string> certificate_ids() const {
+    return session ? session->peer_certificate_ids() : std::vector<std::string>{};
+  }
 };
 
 /// The reason for closing a connection after `listener::on_revocation`.
@@ -58,6 +61,8 @@ struct listener_events {
   std::function<void()> accept_failed = {};
   /// A TLS handshake has failed, or a port that requires TLS has rejected a plain connection.
   std::function<void(const peer_name&)> handshake_failed = {};
+  /// Reports the certificates that `tls_crl` names, if it is set: at the start and on each reload.
+  std::function<void(tls::certificate_set)> revocations_loaded = {};
 };
 
 /// Construct it on any thread. Call `start`, `stop` and `connect` on the component's reactor.

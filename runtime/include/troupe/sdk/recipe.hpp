@@ -141,6 +141,16 @@ protected:
   /// Declares that each decision asks `gate()` itself, so that a repeated call can find its stored
   /// result first. In the constructor.
   void check_gate_in_decisions() noexcept { decisions_check_gate_ = true; }
+  /// Declares that every method, page and message checks its caller's permissions. In the
+  /// constructor. Without it, and with access control on, a call needs the grants read and write on
+  /// the whole mount, a page needs read, and a message from another recipe needs write.
+  void check_permissions_in_handlers() noexcept { handlers_check_permissions_ = true; }
+  /// Declares that a grant on `MOUNT/objects/NAME` also covers `MOUNT/parts/NAME`, for clients that
+  /// read or write those znodes directly. In the constructor.
+  void alias_grants(const std::string& parts, const std::string& objects);
+  /// Declares that the znodes of clients inherit ACLs as with the option `inherit_acl`, whatever
+  /// its value. In the constructor.
+  void inherit_acls() noexcept { inherits_acls_ = true; }
   /// Null in the constructor.
   [[nodiscard]] const std::shared_ptr<const quarantine::recipe_gate>& gate() const noexcept {
     return gate_;
@@ -163,6 +173,8 @@ protected:
   virtual void on_reconfigure(const option_values& /*options*/) {}
   /// A quarantine of one of the recipe's handlers may have begun or ended.
   virtual void on_quarantine_change() {}
+  /// Users, roles, grants, tokens or the mode of access control have changed.
+  virtual void on_policy_change() {}
   /// For the status of the component, beside what is told of every recipe.
   virtual void add_facts(std::vector<std::pair<std::string, std::string>>& /*facts*/) {}
 
@@ -180,6 +192,14 @@ protected:
   ///        failed with the same error, the default is that decision's.
   void refuse(std::uint64_t call, error_code error, std::string why,
               role::recipe::refusal_facts about = {});
+
+  /// Refuses the call with `no_auth` and returns false, unless its caller has all these grants.
+  /// They replace those of an earlier use. If the caller loses one while the call is open, the call
+  /// is refused at once, and `on_cancel` runs. The first path names the call in the audit log.
+  bool require_grants(std::uint64_t call, std::vector<required_grant> grants);
+  /// Names the object of a call in the audit log, in place of the mount.
+  /// @param always the log records the call also without its option `writes`.
+  void audit_as(std::uint64_t call, std::string object, bool always = false);
 
   /// In `on_released`: what goes on for longer, such as a decision that is tried again, keeps this
   /// to its end. Null elsewhere.
@@ -207,6 +227,10 @@ private:
     std::uint64_t number = 0;
     session_id session;  ///< The key under which `of_session_` counts the call.
     call_identity identity;
+    identities caller = {};
+    std::vector<required_grant> grants = {};  ///< Checked again whenever the policy changes.
+    std::string object = {};                  ///< See `audit_as`.
+    bool always_audited = false;
   };
   /// What is counted of every recipe.
   struct counters {
@@ -244,6 +268,10 @@ private:
   void take(const role::recipe::released& message);
   void run(const role::recipe::call& message);
   [[nodiscard]] bool refuse_quarantined(std::uint64_t call, const std::string& method);
+  [[nodiscard]] bool authorize(std::uint64_t call, bool is_page);
+  /// Returns whether it has refused the call.
+  bool refuse_if_denied(std::uint64_t call);
+  void policy_changed(std::shared_ptr<const access_policy> policy);
   struct limit_reached {
     const char* why;
     std::size_t limit;
@@ -299,6 +327,10 @@ private:
   std::set<std::string> watched_subtrees_;  ///< None is at or below the mount.
   bool holds_bulk_data_ = false;
   bool uses_retry_store_ = false;
+  bool handlers_check_permissions_ = false;
+  bool inherits_acls_ = context_.options.boolean("inherit_acl");
+  std::vector<path_alias> aliases_;
+  std::shared_ptr<const access_policy> policy_ = access_policy::none();
   bool stopping_ = false;
   timer retry_;
   const counters counters_;
@@ -349,6 +381,7 @@ public:
                      const identities& caller) override {
     return whole_.allows_object(object, node, wanted, caller);
   }
+  acl acl_of(std::string_view path) override { return whole_.acl_of(path); }
   [[nodiscard]] const access_policy& policy() const override { return whole_.policy(); }
   [[nodiscard]] zxid next_zxid() const override { return whole_.next_zxid(); }
   [[nodiscard]] wall_time now() const override { return whole_.now(); }

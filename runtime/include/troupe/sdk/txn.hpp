@@ -78,7 +78,10 @@ enum class wake : std::uint8_t {
 
 /// One run of a handler on the leader. Its changes take effect together, or not at all if it
 /// throws. It sees all earlier transactions, also those still in flight. An operation that the tree
-/// rejects refuses the whole call with the tree's error. Operations bypass ACLs; use `require`.
+/// rejects refuses the whole call with the tree's error.
+///
+/// Operations bypass ACLs, so a handler begins with `require`. If it checks nothing, and access
+/// control is on, the caller needs permission on the deepest znode above all that it has used.
 class txn {
 public:
   /// `tree` must outlive it. Recipes get a txn from the server; tests may put one on a memory_tree.
@@ -88,7 +91,7 @@ public:
   [[nodiscard]] const znode& mount() const noexcept { return mount_; }
   /// The caller's session. Zero for a call without one, and in handlers of timers and changes.
   [[nodiscard]] session_id session() const noexcept { return session_; }
-  /// The caller's identities. Null in handlers of timers and changes.
+  /// The caller's identities. Null in handlers of timers and changes, which act as the server.
   [[nodiscard]] const identities& caller() const noexcept { return caller_; }
   [[nodiscard]] wall_time now() const { return tree_.now(); }
   /// The zxid that this transaction gets if it changes something. It can serve as a fencing token.
@@ -105,11 +108,6 @@ public:
   [[noreturn]] static void refuse(Code code, const std::string& why) {
     throw coded_refusal{EnumId, static_cast<std::uint16_t>(code), why};
   }
-  /// Refuses with `no_auth` unless the caller has the permission at `node`, or at its nearest
-  /// existing ancestor, whose ACL it would inherit.
-  void require(const znode& node, permission wanted);
-  /// Whether `require` would pass for these identities.
-  [[nodiscard]] bool allows(const znode& node, permission wanted, const identities& who);
   /// Refuses the call if the tree or the mount is full. Use it in methods that accept new work.
   /// Other handlers may exceed those limits, so that they can finish accepted work.
   void require_room() { tree_.spare_reserve(); }
@@ -119,17 +117,44 @@ public:
   static void check_limit(std::string_view name, std::uint64_t size, std::uint64_t limit,
                           const znode& at);
 
+  // ---------------------------------------------------------------- permissions
+
+  /// Refuses with `no_auth` unless the caller has a grant on `node`, and the permission in the ACL
+  /// of `node` or of its nearest existing ancestor, whose ACL it would inherit. The first `node`
+  /// names the call in the audit log.
+  void require(const znode& node, permission wanted);
+  /// The same with the ACL of the parent, which governs creating and deleting `node`.
+  void require_at_parent(const znode& node, permission wanted);
+  /// Asks only for a grant, with any of these bits. For a method that acts only on what the
+  /// caller's session holds.
+  void require_grant(const znode& node, std::int32_t wanted);
+  /// Whether `require` would pass for these identities.
+  [[nodiscard]] bool allows(const znode& node, permission wanted, const identities& who);
+  /// Asks only the ACL. With null, it tells whether the znode is open to every client.
+  [[nodiscard]] bool acl_allows(const znode& node, permission wanted, const identities& who);
+  /// Whether a list of the objects below `parent` may show `node` to the caller. Below a closed
+  /// parent, an open znode stays hidden.
+  [[nodiscard]] bool may_list(const znode& parent, const znode& node);
+  /// For a page that shows nothing. If it is the first, so that `after` is empty, refuses unless
+  /// the caller may read `parent` or has a grant below it.
+  void require_list(const znode& parent, std::string_view after = {});
+  [[nodiscard]] const access_policy& policy() const { return tree_.policy(); }
+  /// Has the audit log record this call also without its option `writes`.
+  void always_audit() noexcept { always_audited_ = true; }
+
   // ---------------------------------------------------------------- reading
 
   [[nodiscard]] std::optional<tree_view::node_facts> find(const znode& node);
+  /// Empty if there is no such znode.
+  [[nodiscard]] acl acl_of(const znode& node) { return tree_.acl_of(node.path()); }
   /// Zero if there is no such znode.
   [[nodiscard]] std::size_t child_count(const znode& parent);
   /// Returns up to `limit` names in order, starting behind `after`. The cost does not depend on the
   /// number of children.
   [[nodiscard]] std::vector<std::string> children(const znode& parent, std::size_t limit,
                                                   std::string_view after = {});
-  /// The same for a listing: requires READ at `parent`, and leaves out the children that the caller
-  /// may not read. The result is empty only at the end.
+  /// The same for a listing, with `may_list` and `require_list`. The result is empty only at the
+  /// end.
   [[nodiscard]] std::vector<std::string> readable_children(const znode& parent, std::size_t limit,
                                                            std::string_view after = {});
 
@@ -139,6 +164,8 @@ public:
   /// ACL, here and below.
   znode ensure(const znode& node);
   void create(const znode& node, std::string_view data = {});
+  /// Gives the znode an ACL of its own, unless `list` is empty.
+  void create(const znode& node, std::string_view data, acl list);
   /// The znode belongs to the caller's session.
   void create_ephemeral(const znode& node, std::string_view data = {});
   /// Appends a growing number to the name of `prefix`, and returns the new znode.
@@ -212,12 +239,22 @@ public:
   [[nodiscard]] const std::vector<payload>& payloads() const noexcept { return payloads_; }
   /// Whether a member of release 0.2.0 may become the leader.
   [[nodiscard]] bool has_older_members();
+  /// Runs `handler` for a caller, and then applies the default check if it has checked nothing.
+  /// `writes` says that the call counts as a write even if it changes nothing.
+  void run_for_caller(const std::function<void()>& handler, bool writes = false);
+  /// The grants that this run has required. The first path is the call's object.
+  [[nodiscard]] std::vector<required_grant> take_grants() { return std::move(grants_); }
+  [[nodiscard]] bool is_always_audited() const noexcept { return always_audited_; }
 
 private:
+  void require_object(const znode& object, std::string_view acl_node, std::int32_t wanted);
+  void note_use(std::string_view path, permission how);
+  void require_for_uses();
   void note_payload(const std::string& path, const blob& data);
   std::string make(const znode& node, std::string_view data, node_kind kind, bool sequential,
                    acl list = {});
-  std::string_view nearest_existing(const znode& node);
+  znode make_missing(const znode& node);
+  std::string_view nearest_existing(std::string_view path);
   void must_succeed(error_code error, const char* action, const znode& node);
 
   decision_tree& tree_;
@@ -230,6 +267,13 @@ private:
   std::size_t writes_ = 0;
   bool runs_again_ = false;
   std::uint32_t timers_set_ = 0;
+  std::vector<required_grant> grants_;
+  /// Set while a handler runs for a caller, with access control, and has checked no permission.
+  bool is_unchecked_ = false;
+  std::string used_root_;              ///< The deepest znode above all uses while `is_unchecked_`.
+  std::int32_t used_permissions_ = 0;  ///< `permission_read` and `permission_write`, of those uses.
+  std::optional<std::pair<std::string, bool>> listed_parent_;  ///< And whether its ACL gives READ.
+  bool always_audited_ = false;
 };
 
 }  // namespace troupe::sdk

@@ -112,8 +112,8 @@ public:
     });
   }
 
-  /// Serves `GET` of the mount and of the paths below it on the HTTP port, without credentials. The
-  /// handler returns a JSON document, and must change nothing.
+  /// Serves `GET` of the mount and of the paths below it on the HTTP port. The txn's caller is the
+  /// HTTP client. The handler returns a JSON document, and must change nothing.
   void serve_page(std::function<std::string(txn&, std::string_view path)> handler);
 
   /// Handles timers that `txn::set_timer` stored under `name`. If the handler throws, the timer
@@ -151,6 +151,16 @@ public:
     handlers_.child_guard = std::move(handler);
   }
 
+  /// Shows a znode below the mount to `observer` just before a client deletes it, such as to note
+  /// its ACL. The observer only reads, and the deletion may still fail.
+  void before_deletion(std::function<void(txn&, const znode&)> observer) {
+    handlers_.deletion_observer = std::move(observer);
+  }
+
+  using status_facts = std::vector<std::pair<std::string, std::string>>;
+  /// Adds to the component's facts in `/status`. It runs on the recipe's thread.
+  void report_status(std::function<void(status_facts&)> add) { handlers_.status = std::move(add); }
+
   /// Starts a task whenever this server becomes the leader.
   void while_leading(std::function<std::unique_ptr<leader_task>(leader_context&)> start);
   /// Repeats a pass over the recipe's znodes, with `pause` between passes. `step` gets the empty
@@ -184,6 +194,8 @@ public:
     std::function<void(txn&, zxid, std::span<const role::tree::lost_changes>)> gap_handler;
     std::function<void(txn&, const recipe_message&)> message_handler;
     std::function<std::optional<std::string>(txn&, const std::string&)> child_guard;
+    std::function<void(txn&, const znode&)> deletion_observer;
+    std::function<void(status_facts&)> status;
     std::vector<std::function<std::unique_ptr<leader_task>(leader_context&)>> tasks;
     bool bulk = false;
   };

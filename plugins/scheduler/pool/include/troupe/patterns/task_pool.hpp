@@ -26,8 +26,9 @@ struct pool_options {
   /// With the job's `worker_grace`, bounds the time for which a dead process keeps its tasks.
   /// Default: that of the endpoint.
   std::optional<milliseconds> session_timeout = {};
-  milliseconds stop_timeout{30'000};  ///< Actors that outlast a request to stop are then killed.
-  std::string mount = {};             ///< Default: /troupe/tasks.
+  milliseconds stop_timeout{30'000};   ///< Actors that outlast a request to stop are then killed.
+  std::string mount = {};              ///< Default: /troupe/tasks.
+  std::vector<std::string> jobs = {};  ///< The pool takes only these jobs. Empty: all.
 };
 
 /// The request to an actor of the pool: one attempt of a task.
