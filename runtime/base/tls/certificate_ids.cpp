@@ -1,5 +1,6 @@
 // The ids by which a stored caller's certificate is found in a later revocation list.
-#include <kj/encoding.h>
+#include <span>
+#include <string_view>
 
 #include "runtime/base/tls/openssl.hpp"
 
@@ -14,7 +15,11 @@ std::string issuer_prefix(const X509_NAME* issuer) {
 
 std::string serial_text(const ASN1_INTEGER* serial) {
   const auto size = static_cast<std::size_t>(ASN1_STRING_length(serial));
-  return kj::encodeHex(kj::arrayPtr(ASN1_STRING_get0_data(serial), size)).cStr();
+  constexpr std::string_view digits = "0123456789abcdef";
+  std::string text;
+  for (const auto byte : std::span{ASN1_STRING_get0_data(serial), size})
+    text.append({digits[byte >> 4U], digits[byte & 0xfU]});
+  return text;
 }
 
 }  // namespace
