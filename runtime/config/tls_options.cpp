@@ -54,9 +54,10 @@ tls_options tls_options::of(const option_values& values) {
   if (values.has("tls_cipher_suites"))
     options.files.cipher_suites = values.list("tls_cipher_suites");
   const auto identity = values.has("tls_identity") ? values.text("tls_identity") : "";
-  if (identity == "uri") options.files.identity = tls::identity_source::uri;
-  if (identity == "dns") options.files.identity = tls::identity_source::dns;
-  if (identity == "email") options.files.identity = tls::identity_source::email;
+  using source = tls::identity_source;
+  for (const auto& [name, type] :
+       {std::pair{"uri", source::uri}, {"dns", source::dns}, {"email", source::email}})
+    if (identity == name) options.files.identity = type;
   std::string policy = values.has("tls_ca") ? "required" : "none";
   if (values.has("tls_client_certificates")) policy = values.text("tls_client_certificates");
   if (policy == "optional") options.client_certificates = tls::client_certificates::optional;

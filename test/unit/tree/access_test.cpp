@@ -89,7 +89,8 @@ TEST_CASE("tree: ids that may stand in a list", "[tree][acl]") {
 
 TEST_CASE("tree: an x509 entry matches whatever its spaces, and no other name", "[tree][acl]") {
   prng random{GENERATE(range(std::uint64_t{1}, std::uint64_t{50}))};
-  const std::vector<std::string> values{"a", "A", "a b", "a\\, b", "a\\,b", "\\ a", "a\\ ", "a\\\\"};
+  const std::vector<std::string> values{
+      "a", "A", "a b", "a\\, b", "a\\,b", "\\ a", "a\\ ", "a\\\\"};
   const auto spaces = [&] { return std::string(random.below(3), ' '); };
   std::vector<std::pair<std::string, std::string>> names(8);  // As printed, and as typed.
   for (auto& [printed, typed] : names) {
