@@ -134,6 +134,17 @@ bool is_wanted(const rule& by, change_kind kind) {
          (kind == change_kind::deleted && wants(api::Change::DELETED));
 }
 
+/// As in a stream, the owner must be able to read the znode now, and to list its ancestors up to
+/// the fixed part of the rule's pattern.
+bool is_within_reach(sdk::txn& txn, const rule& of, std::string_view top, std::string_view path) {
+  for (;; path = troupe::parent_path(path)) {
+    const sdk::znode node{std::string{path}};
+    if (txn.find(node) && !txn.acl_allows(node, troupe::permission_read, of.identities()))
+      return false;
+    if (path.size() <= top.size()) return true;
+  }
+}
+
 /// The ACL of a znode that is gone is unknown, unless it was open. Its name is then visible to
 /// those who may list its parent, and its data to nobody.
 void fire(sdk::txn& txn, event_writer& events, rule& matching, const sdk::change& change) {
@@ -142,8 +153,7 @@ void fire(sdk::txn& txn, event_writer& events, rule& matching, const sdk::change
   const sdk::znode node{change.path};
   const auto now = txn.find(node);
   if (now && now->stat.czxid == change.stat.czxid) {
-    if (txn.acl_allows(node, troupe::permission_read, matching.identities()))
-      events.add_change(matching, change, true);
+    events.add_change(matching, change, true);
   } else if (txn.acl_allows(sdk::znode{std::string{troupe::parent_path(change.path)}},
                             troupe::permission_read, matching.identities())) {
     events.add_change(matching, change, false);
@@ -177,6 +187,7 @@ std::size_t capture(sdk::txn& txn, const settings& options, std::span<const sdk:
         continue;
       ++matches;
       if (auto objection = owner_objection(txn, candidate); objection.empty()) {
+        if (is_within_reach(txn, candidate, pattern.prefix(), change.path))
         fire(txn, events, candidate, change);
       } else if (candidate.paused.empty()) {
         pause_for(txn, candidate, std::move(objection));

@@ -68,6 +68,15 @@ class Acls(StreamCase):
                          [{"event": "skipped", "data": {"path": "/top/payroll"}}])
         self.assertEqual([event.path[:9] for event in link.settled_events()], ["/top/mark"] * 2)
 
+    def test_a_trigger_rule_skips_such_a_subtree_too(self):
+        self.troupe("create", "-p", "/top/payroll/ann", "100")
+        self.troupe(*OWNER, "setacl", "/top/payroll", "auth::cdrwa")
+        self.api.call("triggers", "define", name="all", path="/top/**", queue="events").ok()
+        self.troupe("set", "/top/payroll/ann", SECRET)
+        self.troupe("create", "/top/public", "hello")
+        [first] = self.api.call("queues", "take", queue="events", wait_ms=20_000).json["messages"]
+        self.assertEqual(json.loads(first["data"])["path"], "/top/public")
+
 
 class Grants(StreamCase):
     enable = True
