@@ -6,6 +6,7 @@
 #include <cstdio>
 #include <string>
 
+#include <troupe/base/access_policy.hpp>
 #include <troupe/client/token.hpp>
 
 #include "runtime/client/host_name.hpp"
@@ -23,7 +24,8 @@ bool is_on_this_machine(std::string_view server) {
 }  // namespace
 
 bool exposes_token(const credential& login, const settings& options, std::string_view server) {
-  return login.scheme == "token" && !options.tls && !is_on_this_machine(server);
+  const bool has_token = login.scheme == token_scheme || !find_token(login.secret).empty();
+  return has_token && !options.tls && !is_on_this_machine(server);
 }
 
 void warn_of_exposed_token(const credential& login, const settings& options,

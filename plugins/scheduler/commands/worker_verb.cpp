@@ -175,6 +175,7 @@ int run_worker(const worker_options& options, workers::worker_settings settings,
   require_resources(options.slots);
   settings.connection = at.connection();
   const hidden_variable token{client::token_variable}, token_file{client::token_file_variable};
+  const hidden_variable login{"TROUPE_AUTH"};
   settings.mount = find_worker_mount(settings.connection, options.mount);
   background_log log{at.show, at.err};  // It outlives `signals`, so a signal can end its last wait.
   const ending_signals signals;
@@ -213,7 +214,7 @@ int run_worker(const worker_options& options, workers::worker_settings settings,
     return exit_unreachable;
   } catch (const kj::Exception& error) {
     log.error("troupe: the scheduler at " + settings.mount + " refuses this worker: " +
-              harmless(client::problem_of(error).text) + "; check --mount and --auth\n");
+              harmless(client::problem_of(error).text) + "; check --mount and the credentials\n");
     return exit_refused;
   }
 }

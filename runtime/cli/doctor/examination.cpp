@@ -94,7 +94,8 @@ examination examine_server(const client::settings& connection) {
   state.asked = {{static_cast<std::uint32_t>(*id)},
                  text_in(handshake, "mode"),
                  text_in(handshake, "writable") == "true",
-                 text_in(handshake, "waiting_for")};
+                 text_in(handshake, "waiting_for"),
+                 text_in(handshake, "access_control") == "on"};
   result.mounts = session.call([](client::session& inner) { return inner.mounts(); });
 
   const wakeup pause;

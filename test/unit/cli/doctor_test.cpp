@@ -226,6 +226,13 @@ TEST_CASE("doctor judges each member's report", "[doctor]") {
          p.set(3, "peer", "open_port", "0.0.0.0:2888");
        },
        "warning open_port 1 3"},
+      {"access control, which closes all ports but that of the peers", 3,
+       [](patient& p) {
+         p.asked->has_access_control = true;
+         p.set(1, "recipe", "open_port", "0.0.0.0:2190");
+         p.set(3, "peer", "open_port", "0.0.0.0:2888");
+       },
+       "warning open_port 3"},
       {"a failed component", 3,
        [](patient& p) {
          p.part(2, "recipe").ready = p.part(2, "recipe").answered = false;

@@ -16,6 +16,7 @@ TEST_CASE("a token is exposed only without TLS, and only to another machine", "[
        {"db:2190", "192.0.2.127", "127.0.0.1.example", "localhost.example", "[2001:db8::1]:2190"}) {
     INFO(server);
     CHECK(exposes_token(login, plain, server));
+    CHECK(exposes_token({"digest", "ann:troupe_" + std::string(64, '7')}, plain, server));
     CHECK_FALSE(exposes_token(login, {.servers = {}, .tls = tls::settings{}}, server));
     CHECK_FALSE(exposes_token({"digest", "ann:password"}, plain, server));
   }

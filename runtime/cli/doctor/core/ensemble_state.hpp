@@ -65,7 +65,8 @@ struct ensemble_state {
     server_id id;
     std::string mode;  ///< `standalone`, `leader`, `follower`, `observer` or `starting`.
     bool writable = true;
-    std::string waiting_for = {};  ///< Empty if the server serves.
+    std::string waiting_for = {};     ///< Empty if the server serves.
+    bool has_access_control = false;  ///< The mode is `on`.
   };
 
   std::optional<handshake> asked = {};  ///< Empty if no server has answered.

@@ -28,7 +28,7 @@ public:
   report_judge(const member_state& member, std::vector<finding>& findings)
       : member_(member), report_(*member.report), findings_(findings) {}
 
-  void run() {
+  void run(bool has_access_control) {
     if (report_.truncated) {
       add(severity::unknown, check::report, "has too many components for one report",
           "check the remaining ones in its /health and /status");
@@ -41,7 +41,7 @@ public:
       check_certificate(component);
       check_open_znode(component);
     }
-    check_open_ports();
+    check_open_ports(has_access_control);
   }
 
 private:
@@ -172,10 +172,10 @@ private:
         "is meant to be open, pass --ignore open_acl");
   }
 
-  void check_open_ports() {
+  void check_open_ports(bool has_access_control) {
     for (const auto& component : report_.components) {
       const auto address = text_in(component.status, "open_port");
-      if (address.empty()) continue;
+      if (address.empty() || (has_access_control && component.role != "peer")) continue;
       add(severity::warning, check::open_port,
           "other hosts can use " + address + " (" + component.name + ") without authentication",
           component.role == "peer"
@@ -193,8 +193,9 @@ private:
 
 }  // namespace
 
-void check_report(const member_state& member, std::vector<finding>& findings) {
-  report_judge{member, findings}.run();
+void check_report(const member_state& member, bool has_access_control,
+                  std::vector<finding>& findings) {
+  report_judge{member, findings}.run(has_access_control);
 }
 
 finding unwritable_log(server_id member) {

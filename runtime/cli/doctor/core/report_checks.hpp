@@ -10,7 +10,8 @@ namespace troupe::cli::doctor {
 
 /// Appends the findings.
 /// @pre `member.report` is set.
-void check_report(const member_state& member, std::vector<finding>& findings);
+void check_report(const member_state& member, bool has_access_control,
+                  std::vector<finding>& findings);
 
 /// The finding about a server whose log cannot be written.
 finding unwritable_log(server_id member);

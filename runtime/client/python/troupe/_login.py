@@ -54,6 +54,7 @@ class Login:
             token = os.environ.get("TROUPE_AUTH_TOKEN") or None
             token_file = None if token else os.environ.get("TROUPE_AUTH_TOKEN_FILE") or None
         self._file = token_file
+        self._has_token = bool(token or token_file or (auth and auth[1].startswith("troupe_")))
         self.header: str | None = None
         if token is not None:
             self.header = _bearer(token)
@@ -66,7 +67,7 @@ class Login:
     def warn_if_exposed(self, members: Sequence[Member]) -> None:
         exposed = [member.url for member in members
                    if not member.uses_tls and not _is_on_this_machine(member)]
-        if exposed and (self.header or "").startswith("Bearer "):
+        if exposed and self._has_token:
             warnings.warn(f"the token is sent to {', '.join(exposed)} without TLS, so it can be "
                           "read on the network; use https://", CleartextTokenWarning, stacklevel=3)
 
