@@ -3,8 +3,8 @@
 
 # The typed recipe SDK, on a recipe that uses each of its facilities.
 troupe_small_test_program(sdk_tests sdk sdk/mailbox.cpp sdk/mailbox_test.cpp
-                          sdk/quarantine_policy_test.cpp sdk/quarantine_test.cpp
-                          unstable/handlers.cpp)
+                          sdk/permissions_test.cpp sdk/quarantine_policy_test.cpp
+                          sdk/quarantine_test.cpp unstable/handlers.cpp)
 troupe_add_schemas(sdk_tests PRIVATE "${TROUPE_SCHEMA_DIR}/recipe.capnp" sdk/mailbox.capnp
                    unstable/unstable.capnp)
 
@@ -65,6 +65,7 @@ troupe_process_test(recipes:stray_znodes test_stray_znodes.py 120)
 troupe_process_test(recipes:sync test_sync.py 120)
 troupe_process_test(recipes:topics test_topics.py 120)
 if(TARGET plugin_scheduler)
+  troupe_process_test(recipes:closed_objects test_closed_objects.py 120)
   troupe_process_test(recipes:crowded_locks test_crowded_locks.py 60)
   troupe_process_test(recipes:inbox test_inbox.py 180)
   troupe_process_test(recipes:job_commands test_job_commands.py 120)
@@ -72,6 +73,7 @@ if(TARGET plugin_scheduler)
   troupe_process_test(recipes:parcels test_parcels.py 120
                       ENVIRONMENT "PARCELS_PROGRAM=$<TARGET_FILE:parcels>")
   troupe_process_test(recipes:recipe_acls test_recipe_acls.py 120)
+  troupe_process_test(recipes:recipe_grants test_recipe_grants.py 120)
   troupe_process_test(recipes:recipe_lists test_recipe_lists.py 60)
   troupe_process_test(recipes:run_outcomes test_run_outcomes.py 120)
   troupe_process_test(recipes:triggers test_triggers.py 120)

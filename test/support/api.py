@@ -95,13 +95,16 @@ class Api:
         token = self.post("/sessions", {"timeout_ms": timeout_ms}).ok().json["token"]
         return self.with_headers({"Troupe-Session": token})
 
+    def connect(self):
+        return http.client.HTTPConnection("127.0.0.1", self.port, timeout=DEADLINE_S)
+
     def start(self, method, path, body=None, headers=None):
         """Sends a request and returns its connection. A dictionary is sent as JSON."""
         headers = {**self.headers, **(headers or {})}
         if isinstance(body, dict):
             body = json.dumps(body)
             headers.setdefault("Content-Type", "application/json")
-        connection = http.client.HTTPConnection("127.0.0.1", self.port, timeout=DEADLINE_S)
+        connection = self.connect()
         connection.request(method, "/v1" + path, body, headers)
         return connection
 

@@ -324,6 +324,23 @@ TEST_CASE("an assignment is explained: the chosen worker, and what the others wo
   CHECK(second[1].why_not == obstacle::label);
 }
 
+TEST_CASE("no method of assignment gives a worker a job that it does not take", "[assign]") {
+  using names = std::vector<std::string>;
+  const demand any, cpu{{{"cpu", 1}}, {}, "", "", {}};
+  const auto* const needs = GENERATE(false, true) ? &cpu : &any;
+  const auto weight = GENERATE(1U, 2U);
+  const std::vector<open_task> tasks = {
+      {300, weight, needs, "other"}, {200, 1, needs, "ann-docs"}, {100, 1, needs, "bob"}};
+  std::vector<open_worker> workers(2);
+  for (auto& worker : workers) {
+    worker.slots = 3;
+    worker.capacity = {{"cpu", 3}};
+  }
+  workers[0].jobs = std::make_shared<job_filter>(job_filter{names{"bob", "ann"}});
+  workers[1].jobs = std::make_shared<job_filter>(job_filter{names{"*"}, names{"ann-*"}});
+  CHECK(assign(tasks, workers) == assignment{std::nullopt, 1, 0});
+}
+
 TEST_CASE("importance grows with waiting, and has an end", "[assign]") {
   const ageing rules{100, 60'000};
   CHECK(importance_of(0, 0, rules) == 100);

@@ -23,11 +23,12 @@ TEST_CASE("worker text: case, spacing and line ends do not change a record", "[t
     add(pick({"slots", "Slots", "SLOTS"}), "4");
     add("Labels", pick({"gpu,EU", "gpu, EU", "gpu ,\tEU,"}));
     add(pick({"resource-Big_cpu", "Resource_Big_cpu"}), "8");
+    add(pick({"jobs", "Jobs"}), pick({"a,b-*", "a, b-*"}));
     add("draining", pick({"True", "YES", "on", "1"}));
     INFO("seed " << seed << ": " << text);
     const auto record = read_worker(text);
     REQUIRE(record);
-    REQUIRE(*record == worker_record{4, 0, {{"Big_cpu", 8}}, {"gpu", "EU"}, true});
+    REQUIRE(*record == worker_record{4, 0, {{"Big_cpu", 8}}, {"gpu", "EU"}, true, {"a", "b-*"}});
     for (auto edits = random.below(6); edits > 0; --edits)
       text.replace(random.below(text.size()), random.below(3), pick({":", "\n", "-", "9", "\xff"}));
     scheduler_tests::fuzz_worker_text(text);

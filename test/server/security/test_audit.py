@@ -32,8 +32,7 @@ PASSWORD, WRONG_PASSWORD, DATA, ANN_TOKEN, CI_TOKEN, OPS_TOKEN, WRONG_TOKEN = (
 ANN = f"ann:{PASSWORD}"
 ANN_ID = f"ann:{digest_hash(ANN)}"
 OPS_TOKEN_HASH = hashlib.sha256(OPS_TOKEN.encode()).hexdigest()
-ADMIN_ROUTES = ("/", "/status", "/commands", "/commands/dump", "/commands/cons", "/troupe/locks",
-                "/%73tatus")
+ADMIN_ROUTES = ("/", "/status", "/commands", "/commands/dump", "/commands/cons", "/%73tatus")
 OPEN_ROUTES = ("/health", "/health/live", "/health/ready", "/metrics", "/metrics/zookeeper",
                "/v1/recipes", "/v1/openapi.json")
 DEPLOYMENT = f"""
@@ -149,6 +148,12 @@ class TokensAndDigests(AuditCase):
         self.expect(event="admin", outcome="ok", protocol="http", address="127.0.0.1",
                     operation="GET", path="/status", identities=["x509:CN=Ops Team"])
         self.expect(event="login", outcome="denied", operation="token", identities=[])
+
+    def test_the_page_of_a_recipe_needs_an_admin_or_a_verified_identity(self):
+        statuses = [self.curl("/troupe/locks", *arguments)[0] for arguments in (
+            (), bearer(WRONG_TOKEN), ("-u", f"ann:{WRONG_PASSWORD}"), bearer(CI_TOKEN),
+            ("-u", ANN))]
+        self.assertEqual(statuses, [401, 401, 403, 200, 200])
 
     def test_a_denied_command_does_nothing(self):
         servers.four_letter(self.server.address, "srst")
