@@ -45,7 +45,7 @@ std::vector<option_spec> recipe_options() {
               .by_default(10s)
               .between(0s, 1h),
           option_spec::boolean("inherit_acl",
-                               "Znodes that the recipe creates get the ACL of their parent instead "
+                               "New znodes below the mount get the ACL of their parent instead "
                                "of the open ACL, so that a closed mount stays closed.")
               .must_agree()
               .by_default(false),
