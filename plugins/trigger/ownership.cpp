@@ -10,17 +10,15 @@
 namespace triggers {
 namespace {
 
-using troupe::identity;
-
-std::vector<identity> caller_of(const sdk::txn& txn) {
-  return txn.caller() ? *txn.caller() : std::vector<identity>{};
+std::vector<troupe::identity> caller_of(const sdk::txn& txn) {
+  return txn.caller() ? *txn.caller() : std::vector<troupe::identity>{};
 }
 
 /// The identities that stay the same when the owner gets a new token or certificate. The address
 /// counts only if the owner has no other one.
-std::vector<identity> lasting_identities(const rule& of) {
+std::vector<troupe::identity> lasting_identities(const rule& of) {
   auto lasting = of.owner;
-  std::erase_if(lasting, [](const identity& subject) {
+  std::erase_if(lasting, [](const auto& subject) {
     return subject.scheme == "ip" || subject.scheme == troupe::token_scheme ||
            subject.scheme == troupe::certificate_scheme;
   });
@@ -31,22 +29,22 @@ std::vector<identity> lasting_identities(const rule& of) {
 
 bool is_same_user(const sdk::txn& txn, const rule& of) {
   const auto caller = caller_of(txn);
-  const auto has = [&](const identity& subject) { return std::ranges::count(caller, subject) > 0; };
+  const auto has = [&](const auto& subject) { return std::ranges::count(caller, subject) > 0; };
   auto needed = lasting_identities(of);
-  if (std::ranges::count(needed, troupe::user_scheme, &identity::scheme) > 0)
-    std::erase_if(needed, [](const identity& own) { return own.scheme != troupe::user_scheme; });
+  if (std::ranges::count(needed, troupe::user_scheme, &troupe::identity::scheme) > 0)
+    std::erase_if(needed, [](const auto& own) { return own.scheme != troupe::user_scheme; });
   return std::ranges::all_of(needed, has);
 }
 
 bool is_owner(sdk::txn& txn, const rule& of) {
-  return std::ranges::count(caller_of(txn), "super", &identity::scheme) > 0 ||
+  return std::ranges::count(caller_of(txn), "super", &troupe::identity::scheme) > 0 ||
          txn.policy().is_admin(txn.caller()) || is_same_user(txn, of);
 }
 
 std::string owner_name(const rule& of) {
   const auto lasting = lasting_identities(of);
   if (lasting.empty()) return "anonymous";
-  const auto user = std::ranges::find(lasting, troupe::user_scheme, &identity::scheme);
+  const auto user = std::ranges::find(lasting, troupe::user_scheme, &troupe::identity::scheme);
   const auto& [scheme, id] = user != lasting.end() ? *user : lasting.front();
   if (scheme != "digest") return scheme + ":" + id;
   // A password without a colon becomes the whole user name.

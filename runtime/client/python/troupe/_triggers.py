@@ -33,6 +33,7 @@ class Trigger:
     dropped: int  #: Events that were lost because the mount's `max_pending` was reached.
     gaps: int
     last_error: str
+    owner: str = ""  #: Such as `user:ann`. Empty from a server of release 0.2.0.
 
 
 @dataclasses.dataclass(frozen=True)
@@ -45,7 +46,8 @@ class DeadLetter:
 
 
 def _trigger_from(fields: Json) -> Trigger:
-    return Trigger(*(fields[field.name] for field in dataclasses.fields(Trigger)))
+    names = (field.name for field in dataclasses.fields(Trigger))
+    return Trigger(**{name: fields[name] for name in names if name in fields})
 
 
 class Triggers:
