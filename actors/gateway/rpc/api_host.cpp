@@ -98,14 +98,10 @@ std::optional<reply> error_after(gateways::access_loss loss, const role::api::ac
                                  const identities& caller, const access_policy& policy) {
   if (loss == gateways::access_loss::login)
     return error_reply(error_code::auth_failed, gateways::invalid_token);
-  if (const auto* watch = std::get_if<role::api::watch>(&action)) {
-    if (policy.grants(caller, permission_read, watch->path)) return std::nullopt;
-    return error_reply(error_code::no_auth, policy.denial(caller, permission_read, watch->path));
-  }
-  // Only the recipe knows which path a call needs, so the client must ask it again.
-  return error_reply(error_code::operation_timeout,
-                     "the permissions of " + policy.describe(caller) +
-                         " have changed during the call; retry with the same Idempotency-Key");
+  // Only a recipe knows which path a call needs, so it checks its waiting calls itself.
+  const auto* watch = std::get_if<role::api::watch>(&action);
+  if (!watch || policy.grants(caller, permission_read, watch->path)) return std::nullopt;
+  return error_reply(error_code::no_auth, policy.denial(caller, permission_read, watch->path));
 }
 
 class ignored_batch final : public pending_batch {

@@ -177,7 +177,7 @@ class Members(LoginCase):
             "queue", "take", "news", "--wait", "5m", token=token, member=self.follower))
         self.wait_for_calls(self.follower, 2)
         self.access.troupe("role", "revoke", "news", "read,write", "/troupe/queues/news")
-        self.assertIn(api.finish(take).status, (403, 504))
+        self.assertEqual(api.finish(take).outcome, (403, "no_auth"))
         self.assertIn("user news lacks the permission", command.communicate(timeout=20)[1])
         link.wait_closed()
         self.link(address, f"news:{token}", session=link).ok(wire.set_data("/news", b"still"))
