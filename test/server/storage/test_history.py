@@ -133,8 +133,10 @@ class History(BackupCase):
         key.write_text(secrets.token_hex(32) + "\n" + key.read_text())
         self.serve(options, data_dir=server.data_dir)
         key.write_text(key.read_text().splitlines()[0])
-        self.assertGreater(int(self.oldest_point(zxids[5], *flags), 16), int(zxids[50], 16))
-        self.assertEqual(self.value_at(zxids[99], *flags), 99)
+        oldest = int(self.oldest_point(zxids[5], *flags), 16)
+        self.assertGreater(oldest, int(zxids[50], 16))
+        # The commands' sessions are transactions too, so a snapshot may follow the last write.
+        self.assertEqual(self.value_at(hex(max(oldest, int(zxids[99], 16))), *flags), 99)
 
     def test_a_member_has_every_acknowledged_write_since_its_installed_snapshot(self):
         ensemble = self.ensemble(TRIMMED_LOG)
