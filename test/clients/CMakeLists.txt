@@ -33,7 +33,7 @@ if(TARGET plugin_barrier_structs AND TARGET plugin_queue AND TARGET plugin_topic
                             actors/session_test.cpp actors/stray_messages_test.cpp)
   target_link_libraries(actor_tests PRIVATE plugin_barrier_structs)
   if(NOT TROUPE_TEST_OBJECTS)
-    add_dependencies(actor_tests program_and_plugins)
+    add_dependencies(actor_tests program_and_plugins plugin_barrier)
   endif()
 endif()
 
