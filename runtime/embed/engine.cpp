@@ -331,7 +331,8 @@ result<role::recipe::local_host> engine::host_at(const std::string& mount) {
 result<role::recipe::local_host> engine::running_host(const hosted_recipe& recipe) const {
   const auto found = recipe_hosts_.find(recipe.host);
   if (found == recipe_hosts_.end())
-    return failure{"the host of recipe " + recipe.name + " is no running gateway.rpc"};
+    return failure{"the host of recipe " + recipe.name + " is no running gateway.rpc; add " +
+                   "a component { type: gateway.rpc, accept_connections: false }"};
   return found->second;
 }
 

@@ -9,16 +9,24 @@
 #include <troupe/client/send_call.hpp>
 #include <troupe/client/session.hpp>
 
+#include "runtime/client/no_session.hpp"
+
 namespace troupe::actor_api {
 namespace {
 
 class remote_transport final : public transport, private kj::TaskSet::ErrorHandler {
 public:
-  remote_transport(sdk::ports& ports, client::settings settings, listener& events)
+  remote_transport(sdk::ports& ports, const client::settings& settings, listener& events)
       : listener_(events),
-        session_({ports.network, ports.kj_timer, ports.entropy.number()}, std::move(settings),
+        session_({ports.network, ports.kj_timer, ports.entropy.number()}, settings,
                  {.on_state = [this](client::session_state state) { on_state(state); },
-                  .on_event = [this](const client::event& fired) { listener_.on_event(fired); }}) {}
+                  .on_event = [this](const client::event& fired) { listener_.on_event(fired); }}) {
+    // The native session would try for ever, so a wrong address would cause no error.
+    open_deadline_ = ports.timers.after(settings.session_timeout, [this, settings] {
+      listener_.on_lost(
+          session_lost_error(client::no_session_text(settings, session_.last_failure())));
+    });
+  }
   ~remote_transport() noexcept override {}  // NOLINT: KJ's destructors may throw by default.
 
   caf::message_handler start() override { return {}; }
@@ -53,8 +61,10 @@ public:
 
 private:
   void on_state(client::session_state state) {
-    if (state == client::session_state::connected && !std::exchange(is_open_, true))
+    if (state == client::session_state::connected && !std::exchange(is_open_, true)) {
+      open_deadline_.reset();
       listener_.on_opened(session_.id(), session_.timeout());
+    }
     if (state != client::session_state::lost) return;
     const auto cause =
         session_.is_rejected() ? client::fault::auth_failed : client::fault::session_lost;
@@ -68,6 +78,7 @@ private:
 
   listener& listener_;
   bool is_open_ = false;
+  sdk::timer open_deadline_;
   client::session session_;
   kj::TaskSet tasks_{*this};
   std::map<std::uint64_t, kj::Promise<void>> calls_;  ///< Dropping a promise cancels its call.
@@ -75,9 +86,10 @@ private:
 
 }  // namespace
 
-std::unique_ptr<transport> make_remote_transport(sdk::ports& ports, client::settings settings,
+std::unique_ptr<transport> make_remote_transport(sdk::ports& ports,
+                                                 const client::settings& settings,
                                                  transport::listener& listener) {
-  return std::make_unique<remote_transport>(ports, std::move(settings), listener);
+  return std::make_unique<remote_transport>(ports, settings, listener);
 }
 
 }  // namespace troupe::actor_api

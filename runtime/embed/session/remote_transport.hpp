@@ -11,7 +11,8 @@
 namespace troupe::actor_api {
 
 /// Returns a transport over a `client::session`, which reconnects and repeats requests by itself.
-std::unique_ptr<transport> make_remote_transport(sdk::ports& ports, client::settings settings,
+std::unique_ptr<transport> make_remote_transport(sdk::ports& ports,
+                                                 const client::settings& settings,
                                                  transport::listener& listener);
 
 }  // namespace troupe::actor_api

@@ -2,6 +2,7 @@
 /// header.
 #pragma once
 
+#include <atomic>
 #include <memory>
 #include <optional>
 
@@ -18,8 +19,8 @@ class blocking_session;
 /// One session with remote servers. Any number of threads may call it at the same time.
 class blocking_client {
 public:
-  /// Begins to connect, and calls wait for the connection. The listener runs on the client's own
-  /// thread, and must not call the client.
+  /// Begins to connect, and calls wait for the first connection for at most the session timeout.
+  /// The listener runs on the client's own thread, and must not call the client.
   explicit blocking_client(client::settings settings, client::listener listener = {});
   /// Closes the session. The calls of other threads must have returned.
   ~blocking_client();
@@ -53,9 +54,13 @@ public:
   [[nodiscard]] client::blocking_session& session() noexcept { return *session_; }
 
 private:
+  /// Waits for the first connection. Returns a problem if none is made within the session timeout.
+  std::optional<client::problem> await_first_connection();
   client::answer send(tree_call call);
   call_result<blob> send(const encoded_call& call);
 
+  const client::settings settings_;
+  std::atomic<bool> is_connecting_{true};  ///< False once a call has seen another state.
   std::unique_ptr<client::blocking_session> session_;
 };
 

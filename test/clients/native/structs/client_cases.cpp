@@ -129,6 +129,16 @@ TEST_CASE("calls fail after a close, and at a missing mount") {
   CHECK(client.error(znodes::get{"/"}).is(fault::session_lost));
 }
 
+TEST_CASE("calls fail if no server has ever answered, and name the servers") {
+  blocking_client client{{.servers = {"127.0.0.1:0"}, .session_timeout = 200ms}};
+  const auto put = client.call(queues::put{.queue = "orders"});
+  REQUIRE_FALSE(put.ok());
+  REQUIRE_THAT(put.error().message, Catch::Contains("opened at 127.0.0.1:0 within 200 ms"));
+  const auto read = client.call(znodes::get{"/"});
+  REQUIRE_FALSE(read.ok());
+  CHECK(read.error().is(fault::connection_lost));
+}
+
 TEST_CASE("a queue takes one message or a batch") {
   test_client client;
   const auto before = std::chrono::system_clock::now() - 1h;

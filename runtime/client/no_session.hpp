@@ -1,0 +1,22 @@
+/// The error of a client that has reached none of its servers.
+#pragma once
+
+#include <string>
+#include <string_view>
+
+#include <troupe/client/settings.hpp>
+
+namespace troupe::client {
+
+/// @param last_failure why the last attempt to connect has failed; may be empty.
+inline std::string no_session_text(const settings& options, std::string_view last_failure) {
+  std::string servers;
+  for (const auto& server : options.servers)
+    servers += (servers.empty() ? "" : ", ") + server;
+  return "no session was opened at " + servers + " within " +
+         std::to_string(options.session_timeout.count()) + " ms" +
+         (last_failure.empty() ? "" : " (" + std::string{last_failure} + ")") +
+         "; check that the servers run, and that these are their native ports";
+}
+
+}  // namespace troupe::client
