@@ -23,13 +23,13 @@ session_actor::session_actor(caf::actor_config& config, sdk::reactor_unit& home,
                              sdk::timers& timers, caf::actor owner, std::size_t max_waiting,
                              transport_factory make_transport)
     : sdk::pinned_actor(config, home, 0, {}), timers_(timers), owner_(std::move(owner)),
-      max_waiting_(max_waiting), make_transport_(std::move(make_transport)) {}
+      monitors_(*this, owner_.address()), max_waiting_(max_waiting),
+      make_transport_(std::move(make_transport)) {}
 
 caf::behavior session_actor::make_behavior() {
   keep_alive_ = caf::actor_cast<caf::strong_actor_ptr>(this);
   transport_ = std::exchange(make_transport_, nullptr)(*this, *this);
-  subscriptions_.emplace(*this, timers_, *transport_, owner_.address(),
-                         [this] { return next_id_++; });
+  subscriptions_.emplace(*this, timers_, *transport_, monitors_, [this] { return next_id_++; });
   adapter::set_fallback(*this, [this](const auto& message) { return on_request(message); });
   set_exception_handler([this](std::exception_ptr&) {
     const auto reason = session_lost_error("the codec of a request has thrown an exception");
@@ -41,6 +41,7 @@ caf::behavior session_actor::make_behavior() {
   set_down_handler([this](const caf::down_msg& down) {
     if (down.source == owner_.address()) return begin_close();
     subscriptions_->remove_subscriber(down.source);
+    cancel_calls_of(down.source);
     transport_->on_down(down.source);
   });
   monitor(owner_);
@@ -93,9 +94,10 @@ caf::error session_actor::on_request(const adapter::unmatched_message& message) 
     auto call = recipe->encode(message.value);
     if (!call) return to_caf_error(call.error());
     subscriptions_->on_request(*message.type, message.value);
-    requests_.emplace_hint(
+    const auto entry = requests_.emplace_hint(
         requests_.end(), id,
         pending_request{make_response_promise(), codec, call->wait.count() != 0});
+    monitor_requester(id, entry->second);
     transport_->call(id, *std::move(call));
   } else if (auto subscriber = caf::actor_cast<caf::actor>(current_sender())) {
     auto logic = std::get<subscription_factory>(*codec).create(message.value);
@@ -103,6 +105,32 @@ caf::error session_actor::on_request(const adapter::unmatched_message& message) 
     subscriptions_->add(id, std::move(logic), std::move(subscriber));
   }
   return {};
+}
+
+void session_actor::monitor_requester(std::uint64_t id, pending_request& request) {
+  // An actor that uses `send` and quits still expects its call to take effect.
+  if (!request.may_wait || !current_message_id().is_request()) return;
+  const auto sender = caf::actor_cast<caf::actor>(current_sender());
+  if (!sender || sender == owner_) return;
+  request.requester = sender.address();
+  calls_by_requester_[request.requester].insert(id);
+  monitors_.add(sender);
+}
+
+void session_actor::forget_requester(std::uint64_t id, const pending_request& request) {
+  if (!request.requester) return;
+  const auto calls = calls_by_requester_.find(request.requester);
+  calls->second.erase(id);
+  if (calls->second.empty()) calls_by_requester_.erase(calls);
+  monitors_.remove(request.requester);
+}
+
+void session_actor::cancel_calls_of(const caf::actor_addr& requester) {
+  while (calls_by_requester_.contains(requester)) {
+    const auto id = *calls_by_requester_.at(requester).begin();
+    transport_->cancel(id);
+    forget_requester(id, requests_.extract(id).mapped());
+  }
 }
 
 void session_actor::on_info_request() {
@@ -133,6 +161,7 @@ void session_actor::complete(std::uint64_t id, const Decode& decode) {
   auto entry = requests_.extract(id);
   if (!entry) return;
   auto& request = entry.mapped();
+  forget_requester(id, request);
   if (auto outcome = decode(*request.codec))
     request.promise.deliver(*std::move(outcome));
   else
@@ -190,6 +219,7 @@ void session_actor::cancel_requests(bool only_waiting) {
       continue;
     }
     transport_->cancel(entry->first);
+    forget_requester(entry->first, entry->second);
     entry->second.promise.deliver(error);
     entry = requests_.erase(entry);
   }

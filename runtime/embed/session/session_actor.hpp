@@ -7,6 +7,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <vector>
 
 #include <caf/response_promise.hpp>
@@ -16,6 +17,7 @@
 #include <troupe/sdk/actor.hpp>
 #include <troupe/sdk/ports.hpp>
 
+#include "runtime/embed/session/monitor_counts.hpp"
 #include "runtime/embed/session/subscription_table.hpp"
 #include "runtime/embed/session/transport.hpp"
 
@@ -53,11 +55,17 @@ private:
     caf::response_promise promise;
     const request_codec* codec = nullptr;
     bool may_wait = false;  ///< It is a recipe call with a wait, which a close cancels at once.
+    caf::actor_addr requester = {};  ///< Null unless the end of that actor cancels the call.
   };
 
   caf::error on_request(const adapter::unmatched_message& message);
   /// Returns the reason to refuse a new request, if there is one.
   [[nodiscard]] caf::error refusal() const;
+  /// Lets the end of the current sender cancel the call, which could otherwise acquire a lock that
+  /// no actor releases.
+  void monitor_requester(std::uint64_t id, pending_request& request);
+  void forget_requester(std::uint64_t id, const pending_request& request);
+  void cancel_calls_of(const caf::actor_addr& requester);
   void on_info_request();
   void on_close_request();
   /// Answers a request with the result of `decode(codec)`, unless it was cancelled.
@@ -79,6 +87,7 @@ private:
 
   sdk::timers& timers_;
   caf::actor owner_;
+  monitor_counts monitors_;
   const std::size_t max_waiting_;
   transport_factory make_transport_;
   /// Keeps the actor alive until it quits, so that its state is destroyed on its reactor.
@@ -91,6 +100,8 @@ private:
   std::optional<session_info_result> info_;
   std::uint64_t next_id_ = 1;
   std::map<std::uint64_t, pending_request> requests_;
+  /// The ids in `requests_` by their `requester`. No set is empty.
+  std::map<caf::actor_addr, std::set<std::uint64_t>> calls_by_requester_;
   std::vector<caf::response_promise> info_requests_;
   std::vector<caf::response_promise> close_requests_;
   sdk::timer drain_deadline_;

@@ -31,9 +31,9 @@ auto catching(Function function) -> decltype(function()) {
 }  // namespace
 
 subscription_table::subscription_table(sdk::pinned_actor& self, sdk::timers& timers,
-                                       transport& calls, caf::actor_addr owner,
+                                       transport& calls, monitor_counts& monitors,
                                        std::function<std::uint64_t()> next_id)
-    : self_(self), timers_(timers), transport_(calls), owner_(std::move(owner)),
+    : self_(self), timers_(timers), transport_(calls), monitors_(monitors),
       next_id_(std::move(next_id)) {}
 
 subscription_table::~subscription_table() {
@@ -43,8 +43,7 @@ subscription_table::~subscription_table() {
 
 void subscription_table::add(std::uint64_t id, std::unique_ptr<subscription> logic,
                              caf::actor subscriber) {
-  if (subscriber.address() != owner_ && monitored_[subscriber.address()]++ == 0)
-    self_.monitor(subscriber);
+  monitors_.add(subscriber);
   entries_.emplace(id, entry{std::move(logic), std::move(subscriber)});
   make_call(id);
 }
@@ -54,10 +53,7 @@ void subscription_table::remove(std::uint64_t id) {
   if (!removed) return;
   const auto call_id = removed.mapped().call_id;
   if (ids_by_call_.erase(call_id) > 0) transport_.cancel(call_id);
-  const auto count = monitored_.find(removed.mapped().subscriber.address());
-  if (count == monitored_.end() || --count->second > 0) return;
-  self_.demonitor(count->first);
-  monitored_.erase(count);
+  monitors_.remove(removed.mapped().subscriber.address());
 }
 
 void subscription_table::remove_if(const std::function<bool(const entry&)>& matches) {

@@ -12,6 +12,7 @@
 #include <troupe/sdk/actor.hpp>
 #include <troupe/sdk/ports.hpp>
 
+#include "runtime/embed/session/monitor_counts.hpp"
 #include "runtime/embed/session/transport.hpp"
 
 namespace troupe::actor_api {
@@ -20,10 +21,9 @@ namespace troupe::actor_api {
 /// their responses, so a slow subscriber has at most one call's messages in its mailbox.
 class subscription_table {
 public:
-  /// @param owner the session's owner, which `self` monitors already.
   /// @param next_id returns an unused request id of the session.
   subscription_table(sdk::pinned_actor& self, sdk::timers& timers, transport& calls,
-                     caf::actor_addr owner, std::function<std::uint64_t()> next_id);
+                     monitor_counts& monitors, std::function<std::uint64_t()> next_id);
   ~subscription_table();
   subscription_table(const subscription_table&) = delete;
   subscription_table& operator=(const subscription_table&) = delete;
@@ -61,12 +61,10 @@ private:
   sdk::pinned_actor& self_;
   sdk::timers& timers_;
   transport& transport_;
-  const caf::actor_addr owner_;
+  monitor_counts& monitors_;
   const std::function<std::uint64_t()> next_id_;
   std::map<std::uint64_t, entry> entries_;
   std::map<std::uint64_t, std::uint64_t> ids_by_call_;
-  /// The number of subscriptions of each monitored subscriber. The owner is not among them.
-  std::map<caf::actor_addr, std::size_t> monitored_;
 };
 
 }  // namespace troupe::actor_api

@@ -1,4 +1,6 @@
 // Each case runs the same code against an embedded server and over its native port.
+#include <caf/event_based_actor.hpp>
+
 #include <troupe/recipes/barrier.hpp>
 #include <troupe/recipes/lock_monitor.hpp>
 #include <troupe/recipes/queue.hpp>
@@ -137,6 +139,30 @@ TEST_CASE("session actor: its owner's end cancels waits and releases locks") {
   CHECK(survivor.expect(queues::stats{.queue = "reports"}).ready == 1);
   survivor.expect(queues::put{.queue = "orders", .data = "tea"});
   CHECK(survivor.expect(queues::take{.queue = "orders"}).messages.size() == 1);
+}
+
+TEST_CASE("session actor: the end of another requester cancels its waiting request") {
+  recipe_server server{each_route()};
+  test_actor owner{server};
+  const auto token = owner.expect(acquire_lock({})).locks.at(0).token;
+  const auto contender =
+      server.system.spawn([session = owner.session](caf::event_based_actor* self) {
+        self->request(session, caf::infinite, acquire_lock(wait_forever))
+            .then([](const locks::acquire_result&) { /* The actor ends before. */ });
+      });
+  REQUIRE(server.reaches("host", "recipe_calls", "1"));
+  caf::anon_send_exit(contender, caf::exit_reason::kill);
+  REQUIRE(server.reaches("host", "recipe_calls", "0"));
+  owner.expect(locks::release{.path = lock_path, .token = token});
+  owner.expect(acquire_lock(max_test_wait / 2));
+}
+
+TEST_CASE("session actor: a remote session that cannot open is lost, and names its servers") {
+  actor_application application;
+  test_actor actor{application.system, {"127.0.0.1:0"}, milliseconds{200}};
+  CHECK(actor.expect_error(znodes::get{.path = "/"}).is(fault::session_lost));
+  CHECK_THAT(actor.receive<session_lost>().reason,
+             Catch::Contains("no session was opened at 127.0.0.1:0 within 200 ms"));
 }
 
 TEST_CASE("session actor: a close is answered when the locks are free") {
