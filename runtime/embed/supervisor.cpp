@@ -1,3 +1,4 @@
+#include <exception>
 #include <stdexcept>
 #include <utility>
 
@@ -114,15 +115,22 @@ void supervisor::after(milliseconds delay, std::function<void()> action) {
   adapter::send_after(*this, delay, supervisor_timer{next_timer_++});
 }
 
-bool supervisor::adopt(const caf::actor& child) {
+caf::actor supervisor::spawn_child(const std::function<caf::actor()>& spawn) {
+  caf::actor child;
+  std::string reason = "has returned a null handle";
+  try {
+    child = spawn();
+  } catch (const std::exception& error) {
+    reason = std::string{"has thrown: "} + error.what();
+  }
   if (!child) {
     fail({troupe::client::fault::bad_arguments, "bad_arguments",
-          "the function that spawns an actor has returned a null handle"});
-    return false;
+          "the function that spawns an actor " + reason});
+    return child;
   }
   monitor(child);
   children_.emplace(child.address(), child);
-  return true;
+  return child;
 }
 
 void supervisor::stop_child(const caf::actor_addr& child) {

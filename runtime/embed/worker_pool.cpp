@@ -1,10 +1,20 @@
 #include <algorithm>
 #include <utility>
 
+#include <caf/sec.hpp>
+
 #include <troupe/base/text.hpp>
 #include <troupe/embed/worker_pool.hpp>
 
 namespace troupe::embed {
+namespace {
+
+std::string short_error_text(const caf::error& error) {
+  constexpr std::size_t max_reason_bytes = 500;
+  return std::string{utf8_prefix(adapter::error_text(error), max_reason_bytes)};
+}
+
+}  // namespace
 
 worker_pool::worker_pool(caf::actor_config& config, settings options,
                          std::function<caf::actor()> spawn_worker)
@@ -20,8 +30,8 @@ void worker_pool::on_exit() {
 caf::actor worker_pool::assign_worker(job_id id, std::function<void(std::string)> on_worker_end) {
   if (is_finishing()) return {};
   if (idle_.empty()) {
-    auto spawned = spawn_worker_();
-    if (!adopt(spawned)) return {};
+    auto spawned = spawn_child(spawn_worker_);
+    if (!spawned) return {};
     idle_.push_back(std::move(spawned));
   }
   auto worker = std::move(idle_.front());
@@ -45,8 +55,11 @@ void worker_pool::abort_job(job_id id) {
 }
 
 std::string worker_pool::reason_of(const caf::error& error) {
-  constexpr std::size_t max_reason_bytes = 500;
-  return std::string{utf8_prefix(adapter::error_text(error), max_reason_bytes)};
+  if (error == caf::sec::unexpected_response) {
+    return "the worker's handler must return queues::handled or tasks::work_result, an error or a "
+           "response promise, but it has returned nothing or another type";
+  }
+  return short_error_text(error);
 }
 
 void worker_pool::on_child_end(const caf::actor_addr& child, const caf::error& reason) {
@@ -56,7 +69,7 @@ void worker_pool::on_child_end(const caf::actor_addr& child, const caf::error& r
   if (job == jobs_.end()) return;
   const auto ended = jobs_.extract(job);
   ended.mapped().on_worker_end("the worker ended without an answer" +
-                               (reason ? ": " + reason_of(reason) : std::string{}));
+                               (reason ? ": " + short_error_text(reason) : std::string{}));
 }
 
 }  // namespace troupe::embed

@@ -1,4 +1,5 @@
 #include <algorithm>
+#include <chrono>
 #include <map>
 #include <stdexcept>
 #include <utility>
@@ -7,6 +8,7 @@
 
 #include <troupe/embed/worker_pool.hpp>
 #include <troupe/patterns/queue_pool.hpp>
+#include <troupe/sdk/log.hpp>
 
 namespace troupe::queues {
 namespace {
@@ -29,9 +31,12 @@ public:
 private:
   /// A message, from its take until the recipe has answered its ack or nack.
   struct delivery {
+    std::string message_id;
     std::string receipt;
+    std::chrono::steady_clock::time_point started = std::chrono::steady_clock::now();
     bool is_settling = false;  ///< The ack or nack is under way.
     bool is_lost = false;      ///< The receipt is stale, and the worker is being stopped.
+    bool is_overdue = false;   ///< The answer timeout has passed, and the worker is being stopped.
   };
 
   void on_session() override {
@@ -76,7 +81,7 @@ private:
   void deliver(const queues::message& next) {
     if (is_finishing()) return;  // The close of the session returns the message.
     const auto id = next_id_++;
-    deliveries_.emplace(id, delivery{next.receipt});
+    deliveries_.emplace(id, delivery{next.id, next.receipt});
     start_job<handled>(id, next,
                        [this, id](const result<handled>& outcome) { settle(id, outcome); });
   }
@@ -93,10 +98,16 @@ private:
     if (outcome)
       return call(ack{.queue = pool_.queue, .receipt = held.receipt, .mount = pool_.mount},
                   settled);
+    const auto reason = held.is_overdue
+                            ? "the worker has not answered within the answer_timeout of " +
+                                  std::to_string(pool_.answer_timeout->count()) + " ms"
+                            : outcome.error().message;
+    sdk::log::warning("queue_worker_failed",
+                      {{"queue", pool_.queue}, {"message", held.message_id}, {"reason", reason}});
     call(nack{.queue = pool_.queue,
               .receipt = held.receipt,
               .delay = pool_.retry_delay,
-              .reason = outcome.error().message,
+              .reason = reason,
               .mount = pool_.mount},
          settled);
   }
@@ -115,12 +126,24 @@ private:
 
   /// One timer serves all deliveries. Each round skips those that are younger than one period.
   void extend_periodically() {
-    const auto period = std::max(pool_.visibility / 4, milliseconds{1});
-    after(period, [this, end = next_id_] {
-      for (const auto& [id, held] : deliveries_)
-        if (id < end && !held.is_settling && !held.is_lost) extend_visibility(id, held.receipt);
+    const auto shortest =
+        std::min(pool_.visibility, pool_.answer_timeout.value_or(pool_.visibility));
+    after(std::max(shortest / 4, milliseconds{1}), [this, end = next_id_] {
+      for (auto& [id, held] : deliveries_) {
+        if (id >= end || held.is_settling || held.is_lost) continue;
+        extend_visibility(id, held.receipt);
+        abort_if_overdue(id, held);
+      }
       extend_periodically();
     });
+  }
+
+  void abort_if_overdue(job_id id, delivery& held) {
+    const auto age =
+        std::chrono::duration_cast<milliseconds>(std::chrono::steady_clock::now() - held.started);
+    if (!pool_.answer_timeout || age < *pool_.answer_timeout) return;
+    held.is_overdue = true;
+    abort_job(id);
   }
 
   void extend_visibility(job_id id, const std::string& receipt) {
@@ -146,9 +169,10 @@ private:
 
 caf::actor spawn_pool(caf::actor_system& system, endpoint servers, pool_options options,
                       std::function<caf::actor()> spawn_worker) {
-  if (options.size == 0 || options.visibility <= milliseconds{0})
+  if (options.size == 0 || options.visibility <= milliseconds{0} ||
+      options.answer_timeout.value_or(milliseconds{1}) <= milliseconds{0})
     throw std::invalid_argument{"troupe: the pool of queue \"" + options.queue +
-                                "\" needs a positive size and visibility"};
+                                "\" needs a positive size, visibility and answer_timeout"};
   return system.spawn<queue_pool>(std::move(servers), std::move(options), std::move(spawn_worker));
 }
 

@@ -76,6 +76,26 @@ TEST_CASE("queue pool: a slow worker keeps its message until the receipt is stal
   CHECK(world.started->pop().job.deliveries == 2);
 }
 
+TEST_CASE("queue pool: the answer timeout fails a message whose worker never answers", "[embed]") {
+  queue_pool_world world{1, {.retry_delay = milliseconds{0}, .answer_timeout = milliseconds{100}}};
+  CHECK(exit_reason_of(world.started->pop().worker) == caf::exit_reason::user_shutdown);
+  CHECK_THAT(world.started->pop().job.reason, Catch::Contains("answer_timeout of 100 ms"));
+}
+
+TEST_CASE("queue pool: the reason explains a handler that returns nothing", "[embed]") {
+  pattern_world world{"queue", "/troupe/queues"};
+  world.call(queues::put{.queue = "orders"});
+  const auto reasons = std::make_shared<channel<std::string>>();
+  const auto worker = [reasons]() -> caf::behavior {
+    return {[reasons](const queues::message& order) { reasons->push(order.reason); }};
+  };
+  world.keep(queues::spawn_pool(
+      world.app.system, world.servers, {.queue = "orders", .retry_delay = milliseconds{0}},
+      [&system = world.app.system, worker] { return system.spawn(worker); }));
+  CHECK(reasons->pop().empty());
+  CHECK_THAT(reasons->pop(), Catch::Contains("must return queues::handled"));
+}
+
 TEST_CASE("queue pool: an exit message lets the workers finish, and takes no more", "[embed]") {
   queue_pool_world world{2, {}};
   const auto first = world.started->pop();

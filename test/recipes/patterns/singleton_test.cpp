@@ -1,3 +1,5 @@
+#include <stdexcept>
+
 #include <troupe/patterns/singleton.hpp>
 
 #include "test/recipes/patterns/pattern_world.hpp"
@@ -99,6 +101,16 @@ TEST_CASE("singleton: it ends with its embedded deployment", "[embed]") {
   CHECK(world.deployment.stop().clean);
   CHECK(exit_reason_of(first.actor));
   CHECK_FALSE(exit_reason_of(supervisor));
+}
+
+TEST_CASE("singleton: an exception of the spawn function is its exit reason", "[embed]") {
+  singleton_world world;
+  const auto supervisor = world.keep(locks::spawn_singleton(
+      world.app.system, world.servers, {.path = election},
+      [](const locks::term&) -> caf::actor { throw std::runtime_error{"no database"}; }));
+  CHECK_THAT(to_call_error(exit_reason_of(supervisor)).message,
+             Catch::Contains("has thrown: no database"));
+  CHECK(world.call(locks::claims{election}).claims.empty());
 }
 
 TEST_CASE("singleton: a path outside the mount is the supervisor's exit reason", "[embed]") {

@@ -62,8 +62,10 @@ private:
 
   void lead(std::uint64_t token) {
     if (is_stopping()) return;
-    const auto instance = spawn_instance_(term{election_.path, token, session()});
-    if (!adopt(instance)) return;
+    const auto instance = spawn_child([&] {
+      return spawn_instance_(term{election_.path, token, session()});
+    });
+    if (!instance) return;
     instance_ = instance.address();
     token_ = token;
     sdk::log::info("singleton_started", {{"path", election_.path}, {"token", token}});

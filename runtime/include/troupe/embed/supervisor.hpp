@@ -71,8 +71,9 @@ protected:
   /// Closes the session, and opens another one after a pause.
   void replace_session();
 
-  /// Makes `child` a child, and returns true. For a null handle, it fails the supervisor.
-  bool adopt(const caf::actor& child);
+  /// Calls the application's function, and makes its actor a child. If the function throws or
+  /// returns null, this fails the supervisor and returns null.
+  caf::actor spawn_child(const std::function<caf::actor()>& spawn);
   /// Sends `child` an exit message, and kills it if it outlasts the stop timeout.
   void stop_child(const caf::actor_addr& child);
 

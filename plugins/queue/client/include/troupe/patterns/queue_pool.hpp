@@ -24,6 +24,8 @@ struct pool_options {
   std::optional<milliseconds> session_timeout = {};
   milliseconds stop_timeout{30'000};  ///< Workers that outlast a request to stop are then killed.
   std::string mount = {};             ///< Default: /troupe/queues.
+  /// A worker that has not answered after this time is stopped, and its message fails.
+  std::optional<milliseconds> answer_timeout = {};
 };
 
 /// A worker's answer to a `queues::message`. The pool then acknowledges the message.
@@ -37,7 +39,7 @@ struct handled {};
 /// first.
 ///
 /// @param spawn_worker is called whenever a message needs a worker and none is idle.
-/// @throws std::invalid_argument if `size` or `visibility` is not positive.
+/// @throws std::invalid_argument if `size`, `visibility` or `answer_timeout` is not positive.
 caf::actor spawn_pool(caf::actor_system& system, endpoint servers, pool_options options,
                       std::function<caf::actor()> spawn_worker);
 
