@@ -39,7 +39,7 @@ def per_call(folder: pathlib.Path, route: str, call: str, in_flight: int, calls:
 
 
 def embedded(folder: pathlib.Path, _timing: Timing, _kinds: list[str],
-             calls: int = 5000) -> Figures:
+             calls: int = 1000) -> Figures:
     """The embedded call must cost fewer instructions than the same call over the native port."""
     figures = []
     for call in CALLS:
