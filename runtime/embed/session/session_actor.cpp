@@ -94,10 +94,12 @@ caf::error session_actor::on_request(const adapter::unmatched_message& message) 
     auto call = recipe->encode(message.value);
     if (!call) return to_caf_error(call.error());
     subscriptions_->on_request(*message.type, message.value);
-    const auto entry = requests_.emplace_hint(
+    const bool may_wait = call->wait.count() != 0;
+    // The promise takes the sender out of the current message, so this comes first.
+    auto requester = may_wait ? monitor_requester(id) : caf::actor_addr{};
+    requests_.emplace_hint(
         requests_.end(), id,
-        pending_request{make_response_promise(), codec, call->wait.count() != 0});
-    monitor_requester(id, entry->second);
+        pending_request{make_response_promise(), codec, may_wait, std::move(requester)});
     transport_->call(id, *std::move(call));
   } else if (auto subscriber = caf::actor_cast<caf::actor>(current_sender())) {
     auto logic = std::get<subscription_factory>(*codec).create(message.value);
@@ -107,14 +109,14 @@ caf::error session_actor::on_request(const adapter::unmatched_message& message) 
   return {};
 }
 
-void session_actor::monitor_requester(std::uint64_t id, pending_request& request) {
+caf::actor_addr session_actor::monitor_requester(std::uint64_t id) {
   // An actor that uses `send` and quits still expects its call to take effect.
-  if (!request.may_wait || !current_message_id().is_request()) return;
+  if (!current_message_id().is_request()) return {};
   const auto sender = caf::actor_cast<caf::actor>(current_sender());
-  if (!sender || sender == owner_) return;
-  request.requester = sender.address();
-  calls_by_requester_[request.requester].insert(id);
+  if (!sender || sender == owner_) return {};
+  calls_by_requester_[sender.address()].insert(id);
   monitors_.add(sender);
+  return sender.address();
 }
 
 void session_actor::forget_requester(std::uint64_t id, const pending_request& request) {

@@ -62,8 +62,8 @@ private:
   /// Returns the reason to refuse a new request, if there is one.
   [[nodiscard]] caf::error refusal() const;
   /// Lets the end of the current sender cancel the call, which could otherwise acquire a lock that
-  /// no actor releases.
-  void monitor_requester(std::uint64_t id, pending_request& request);
+  /// no actor releases. Returns the call's `requester`.
+  caf::actor_addr monitor_requester(std::uint64_t id);
   void forget_requester(std::uint64_t id, const pending_request& request);
   void cancel_calls_of(const caf::actor_addr& requester);
   void on_info_request();
