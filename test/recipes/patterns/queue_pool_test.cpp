@@ -84,7 +84,7 @@ TEST_CASE("queue pool: the answer timeout fails a message whose worker never ans
 
 TEST_CASE("queue pool: the reason explains a handler that returns nothing", "[embed]") {
   pattern_world world{"queue", "/troupe/queues"};
-  world.call(queues::put{.queue = "orders"});
+  world.call(queues::put{.queue = "orders", .data = "tea"});
   const auto reasons = std::make_shared<channel<std::string>>();
   const auto worker = [reasons]() -> caf::behavior {
     return {[reasons](const queues::message& order) { reasons->push(order.reason); }};
