@@ -181,7 +181,9 @@ answer<std::string> client::call(const std::string& component, const std::string
 
 answer<zxid> client::close() {
   core_->closing();
-  return state_of("close", "the session", write(close_session_op{}));
+  auto result = state_of("close", "the session", write(close_session_op{}));
+  if (result) core_->closed();
+  return result;
 }
 
 }  // namespace troupe::embed

@@ -43,6 +43,11 @@ void client_core::closing() {
   left_ = true;
 }
 
+void client_core::closed() {
+  const std::lock_guard guard{mutex_};
+  end({error_code::session_expired, "the session is closed"});
+}
+
 void client_core::leave() {
   {
     const std::lock_guard guard{mutex_};

@@ -42,6 +42,8 @@ public:
   [[nodiscard]] std::optional<error> wait_open();
   /// The application closes the session by itself; nobody is told that it is lost.
   void closing();
+  /// Fails all later calls. The coordinator's notice of the end follows its answer to the close.
+  void closed();
   /// The application has no more use for the client: ends its actor. No callback runs afterwards,
   /// but for the one in which this is called.
   void leave();
