@@ -43,6 +43,8 @@ caf::behavior session_actor::make_behavior() {
     subscriptions_->remove_subscriber(down.source);
     cancel_calls_of(down.source);
     transport_->on_down(down.source);
+    // An ending deployment kills this actor next, possibly ahead of `session_finished`.
+    if (phase_ == phase::ended) quit(exit_reason_);
   });
   monitor(owner_);
   return transport_->start().or_else(caf::message_handler{
@@ -52,7 +54,7 @@ caf::behavior session_actor::make_behavior() {
         subscriptions_->remove(request.id);
         return unsubscribe_result{};
       },
-      [this](session_finished& finished) { quit(std::move(finished.reason)); },
+      [this](const session_finished&) { quit(exit_reason_); },
   });
 }
 
@@ -250,8 +252,8 @@ void session_actor::end(const std::optional<call_error>& error) {
       promise.deliver(close_session_result{});
   }
   // A close that fails must not take linked actors with it.
-  self<handle<session_finished>>().send(
-      session_finished{previous == phase::active ? to_caf_error(end_reason_) : caf::error{}});
+  if (previous == phase::active) exit_reason_ = to_caf_error(end_reason_);
+  self<handle<session_finished>>().send(session_finished{});
 }
 
 }  // namespace troupe::actor_api

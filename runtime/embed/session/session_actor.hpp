@@ -24,9 +24,7 @@
 namespace troupe::actor_api {
 
 /// The session sends this to itself, because only a handler may call `quit`.
-struct session_finished {
-  caf::error reason;
-};
+struct session_finished {};
 
 /// Translates between CAF's requests and a transport. It runs on a reactor, so it needs no thread
 /// of CAF's scheduler and none of its own.
@@ -96,7 +94,8 @@ private:
   std::optional<subscription_table> subscriptions_;
 
   phase phase_ = phase::active;
-  call_error end_reason_;  ///< The error of new requests, unless the phase is `active`.
+  call_error end_reason_;   ///< The error of new requests, unless the phase is `active`.
+  caf::error exit_reason_;  ///< Set when the phase becomes `ended`.
   std::optional<session_info_result> info_;
   std::uint64_t next_id_ = 1;
   std::map<std::uint64_t, pending_request> requests_;
