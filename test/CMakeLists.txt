@@ -44,7 +44,7 @@ function(troupe_process_test name script timeout_s)
   cmake_path(GET script PARENT_PATH folder)
   string(REGEX REPLACE ":.*" "" label "${name}")
   set(environment "PYTHONPATH=${PROJECT_SOURCE_DIR}/test" PYTHONDONTWRITEBYTECODE=1
-                  "TROUPE_SUITE=${name}" ${arg_ENVIRONMENT})
+                  "TROUPE_SUITE=${name}" ${TROUPE_TEST_ENVIRONMENT} ${arg_ENVIRONMENT})
   if(TARGET troupe_program)
     list(APPEND environment "TROUPE_PROGRAM=$<TARGET_FILE:troupe_program>")
   endif()
@@ -64,6 +64,11 @@ if(TROUPE_FUZZ)
 endif()
 if(NOT TROUPE_TESTS)
   return()
+endif()
+
+if(TROUPE_SANITIZE STREQUAL "thread")
+  add_library(tsan_kj_mutex OBJECT support/tsan_kj_mutex.cpp)
+  target_sources(troupe_client PRIVATE $<TARGET_OBJECTS:tsan_kj_mutex>)
 endif()
 
 # python3-kazoo belongs to Debian's interpreter, whatever else comes first in PATH.
