@@ -66,8 +66,8 @@ if(NOT TROUPE_TESTS)
   return()
 endif()
 
+add_library(tsan_kj_mutex OBJECT EXCLUDE_FROM_ALL support/tsan_kj_mutex.cpp)
 if(TROUPE_SANITIZE STREQUAL "thread")
-  add_library(tsan_kj_mutex OBJECT support/tsan_kj_mutex.cpp)
   target_sources(troupe_client PRIVATE $<TARGET_OBJECTS:tsan_kj_mutex>)
 endif()
 
