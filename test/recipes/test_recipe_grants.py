@@ -66,7 +66,7 @@ class Grants(RecipeAccessCase):
             self.assertIn(b"shown", response.ok().body)
             self.assertNotIn(b"hidden", response.body)
         self.assert_denied(ann.call("topics", "list"))
-        self.assert_denied(self.anonymous.call("queues", "list"))
+        self.assertEqual(self.anonymous.call("queues", "list").outcome, (401, "no_auth"))
 
     def test_a_job_needs_one_grant_and_its_worker_another(self):
         token = self.user("builder", "tasks/jobs/build-*", "tasks/workers/builder")
