@@ -92,12 +92,12 @@ kj::Promise<void> http_client::request(kj::HttpMethod method, kj::StringPtr url,
   status_ = 0;
   response_ = &response;
   receiving_ = identity_.is_unconfirmed = false;
-  const auto after_sync = [this, method, url, &headers, &body](bool succeeded) {
+  auto after_sync = [this, method, url, &headers, &body](bool succeeded) {
     identity_.is_unconfirmed = !succeeded;
     return route(method, url, headers, body);
   };
   auto answer = owner_.access().needs_sync(url.cStr(), authorization_of(headers))
-                    ? owner_.sync_policy().then(after_sync)
+                    ? owner_.sync_policy().then(std::move(after_sync))
                     : route(method, url, headers, body);
   return answer.attach(kj::defer([this] {
     sends_backup_ = false;
