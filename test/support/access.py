@@ -88,12 +88,12 @@ def closed_ensemble(settings=()):
 
 
 @contextlib.contextmanager
-def closed_server(options=None, enable=True):
+def closed_server(options=None, enable=True, config=None):
     """Yields a running server of single.yaml, without a super user, and its `Access`."""
     native, http = free_port(), free_port()
     settings = {"native.listen": f"127.0.0.1:{native}", "http.listen": f"127.0.0.1:{http}",
                 "clients.super_digest": None, **(options or {})}
-    with servers.Troupe(servers.troupe_config("single.yaml"), settings) as server:
+    with servers.Troupe(config or servers.troupe_config("single.yaml"), settings) as server:
         access = Access({1: (native, http)})
         servers.wait_until(access.api().serves, "the HTTP API")
         if enable:

@@ -43,6 +43,14 @@ def page(api, path):
         return Response(connection.getresponse())
 
 
+def audited_config(folder):
+    """Writes single.yaml with an audit log, which is audit.log in `folder`."""
+    config = folder / "audited.yaml"
+    config.write_text(servers.troupe_config("single.yaml").read_text("utf-8")
+                      + f"  audit: {{ type: audit.file, path: {folder}/audit.log }}\n")
+    return config
+
+
 class LoginCase(unittest.TestCase):
 
     def kazoo(self, hosts, login=None, timeout=LONG_TIMEOUT_MS / 1000, **options):
@@ -229,9 +237,9 @@ class AuditedServer(LoginCase):
         cls.audit = folder / "audit.log"
         (folder / "users").write_text("sam: sam-secret\n")
         cls.server, cls.access = cls.enterClassContext(closed_server({
-            "audit.type": "audit.file", "audit.path": str(cls.audit),
             "clients.four_letter_words": "*", "clients.sasl_users_file": str(folder / "users"),
-            "clients.require_authentication": "true", "sessions.timeout.min": "2s"}))
+            "clients.require_authentication": "true", "sessions.timeout.min": "2s"},
+            config=audited_config(folder)))
 
     def audited(self, **fields):
         def lines():
@@ -359,8 +367,7 @@ class Modes(LoginCase):
 
     def test_a_flood_of_denials_takes_a_bounded_number_of_lines(self):
         audit = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()), "audit.log")
-        with closed_server({"audit.type": "audit.file", "audit.path": str(audit)}) as made:
-            server, access = made
+        with closed_server(config=audited_config(audit.parent)) as (server, access):
             link = self.link(server.address)
             for _ in range(10):
                 for ticket in [link.submit(wire.get_data("/")) for _ in range(500)]:
