@@ -84,7 +84,7 @@ class Identities(CertificateCase):
         self.shell(self.ann, "create", "/spaced", "mine", "x509:CN=ann, O=Acme:r")
         self.assertEqual(self.shell(self.ann, "get", "/spaced").stdout, "mine\n")
         self.shell(self.own, "get", "/spaced", code=3)
-        self.assertIn("invalid_acl", self.shell(self.ann, "create", "/quoted", "",
+        self.assertIn("INVALIDACL", self.shell(self.ann, "create", "/quoted", "",
                                                 'x509:CN="ann",O=Acme:r', code=3).stderr)
 
     def test_the_server_names_its_authorities_so_that_a_client_can_choose_its_key(self):
@@ -101,7 +101,7 @@ class Faults(CertificateCase):
         self.start(variables=strict)
         self.assertEqual(self.handshake("-tls1_3").returncode, 0)
         self.assertIn("protocol version", self.handshake("-tls1_2").stderr)
-        only_12 = {"native.tls_cipher_suites": "[TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256]"}
+        only_12 = {"native.tls_cipher_suites": "TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256"}
         self.assertIn("MinProtocol", self.check(self.options | only_12, 2, variables=strict))
 
     def test_an_expired_revocation_list_is_the_servers_fault(self):

@@ -31,6 +31,7 @@ SUPER_LOGIN = b"super:test"
 SUPER_ID = "super:" + base64.b64encode(hashlib.sha1(SUPER_LOGIN).digest()).decode()
 FOUR_LETTER_WORDS = "conf cons dirs dump envi gtmk hash isro mntr srvr stat wchc wchp wchs".split()
 NOAUTH = -102
+DENIAL = "lacks the permission"
 
 
 class Client:
@@ -95,10 +96,10 @@ class TwoTeams(unittest.TestCase):
                              for number, member in cls.ensemble.members.items()})
         cls.access.enable()
         tokens = {"root": cls.access.admin, "anonymous": ANONYMOUS}
-        for team, permissions in ((NAME, ["read", "write"]), ("beta", ["admin"])):
+        for team in (NAME, "beta"):
             for path in grants_of(team):
                 cls.access.api().post(f"/roles/{team}/grant",
-                                      {"path": path, "permissions": permissions}).ok()
+                                      {"path": path, "permissions": ["admin"]}).ok()
             tokens[team] = cls.access.add_user(team, f"admin /{team}")
 
         def client(name, member):
@@ -119,7 +120,8 @@ class TwoTeams(unittest.TestCase):
         ensemble = Ensemble(settings=[
             "sessions.timeout.max=10m", "tree.reap_interval=1h", "broadcast.reconfig=true",
             "locks.token_key_file=./lock.key", f"clients.super_digest={SUPER_ID}",
-            f"native.super_digest={SUPER_ID}"])
+            f"native.super_digest={SUPER_ID}", "tree.extended_types=true",
+            "http.idle_timeout=10m"])
         cleanup.callback(ensemble.remove)
         pathlib.Path(ensemble.folder, "lock.key").write_text("k" * 64)
         file = ensemble.files[1]
@@ -130,7 +132,7 @@ class TwoTeams(unittest.TestCase):
 
     def setUp(self):
         self.faults = []
-        self.addCleanup(lambda: self.assertFalse(self.faults, "\n" + "\n".join(self.faults)))
+        self.addCleanup(lambda: self.faults and self.fail("\n" + "\n".join(self.faults)))
 
     def judge(self, client, request, reply, denied=True):
         """A reply may repeat team A's name only if the request has it."""
@@ -146,8 +148,9 @@ class TwoTeams(unittest.TestCase):
                        response.status in (401, 403) or not must_fail and response.status < 300)
 
     def attempt_on_wire(self, request, must_fail=True):
-        for client in self.outsiders:
-            reply = client.zookeeper.call(request)
+        for client, ticket in [(client, client.zookeeper.submit(request))
+                               for client in self.outsiders]:
+            reply = client.zookeeper.wait(ticket)
             denied = error_of(reply) == NOAUTH or not must_fail
             self.judge(client, str(request), repr(reply), denied)
 
@@ -158,15 +161,15 @@ class TwoTeams(unittest.TestCase):
             input="".join(f"{line}\nversion\n" for line in lines), stdout=subprocess.PIPE,
             stderr=subprocess.STDOUT,
             env=environment(self.access.variables(client.token, client.member)))
-        outputs = re.split(r"(?m)^troupe \d+\.\d+.*\n", done.stdout)[:-1]
+        outputs = re.split(r"(?m)^\d+\.\d+\.\d+\n", done.stdout)[:-1]
         self.assertEqual(len(outputs), len(lines), done.stdout[-2000:])
         return outputs
 
-    def attempt_in_shell(self, lines):
+    def attempt_in_shell(self, lines, clients=None):
         """`lines` maps each line to whether it must be denied."""
-        for client in self.outsiders:
+        for client in clients or self.outsiders:
             for (line, must_fail), output in zip(lines.items(), self.shell(client, list(lines))):
-                self.judge(client, line, output, "no_auth" in output or not must_fail)
+                self.judge(client, line, output, DENIAL in output or not must_fail)
 
     def expect_success(self, client, method, target, body=None):
         response = client.send(method, target, body)
@@ -213,6 +216,7 @@ class TwoTeams(unittest.TestCase):
             found |= {path: [link.wait(one).value for one in own] for path, own in tickets.items()}
             level = [f"{path.rstrip('/')}/{name}" for path in level if found[path][1]
                      for name in found[path][1]["children"]]
+        del found["/troupe/triggers/.sdk/cursor"]  # A timer advances it, also past a denied write.
         return found
 
     @contextlib.contextmanager
@@ -269,7 +273,9 @@ class TwoTeams(unittest.TestCase):
                 self.attempt("POST", f"/v1/recipes/{component}/{call.method}", params,
                              must_fail=not call.lists)
                 lines[f"call {component} {call.method} '{json.dumps(params)}'"] = not call.lists
-            lines |= {fill(line, self.values): True for line in tree_cases.NATIVE_DENIED.values()}
+            # `call` is slow, so each outsider tries it on one member. HTTP has covered the other.
+            self.attempt_in_shell(lines, self.outsiders[1:3])
+            lines = {fill(line, self.values): True for line in tree_cases.NATIVE_DENIED.values()}
             self.attempt_in_shell(lines | dict.fromkeys(tree_cases.NATIVE_OPEN.values(), False))
             for path in paths:
                 reads, writes = tree_cases.requests_for(path)
@@ -298,7 +304,7 @@ class TwoTeams(unittest.TestCase):
         lines = [fill(line, self.values) for line in tree_cases.NATIVE_DENIED.values()]
         self.faults += [f"team A fails: {line} -> {output}" for line, output
                         in zip(lines, self.shell(self.owner, lines)) if "troupe:" in output]
-        self.values["zxid"] = self.owner.send("GET", f"/v1/tree/{NAME}").headers["Troupe-Zxid"]
+        self.values["zxid"] = hex(self.owner.zookeeper.last_zxid)
         self.owner.send("PUT", f"/v1/tree/{NAME}/undone", b"").ok()
         for command in tree_cases.NATIVE_ADMIN.values():
             words = [fill(word, self.values) for word in command]

@@ -203,7 +203,7 @@ CROSSINGS = [
     ("locks", Call("acquire", {"locks": [{"path": f"/troupe/locks/{name}"}
                                          for name in ("beta-2", f"{NAME}-2")]})),
     *(("triggers", Call("define", {"name": "beta-2", "path": path, "queue": "beta"}))
-      for path in (f"/{NAME}", f"/{NAME}/*", f"/troupe/queues/{NAME}/*")),
+      for path in (f"/{NAME}", f"/{NAME}/*", f"/troupe/config/{NAME}")),
     *(("triggers", Call("define", {"name": "beta-2", "path": "/beta", target: NAME}))
       for target in ("queue", "topic", "job")),
     *(("tasks", Call("define_job", {"job": {"name": "beta-2", **fields}})) for fields in (

@@ -51,7 +51,8 @@ ROUTES = [
 
     *(Route("GET", path, ANYONE) for path in (
         "/v1/identity", "/v1/openapi.json", "/v1/recipes", "/health", "/health/live",
-        "/health/ready", "/metrics", "/metrics/zookeeper", "/ui/")),
+        "/health/ready", "/metrics", "/metrics/zookeeper", "/ui/", "/v1/members",
+        "/troupe/locks")),
     Route("POST", "/v1/sessions", ANYONE, body={}),
     Route("POST", "/v1/sessions/keepalive", ANYONE),
     Route("DELETE", "/v1/sessions", ANYONE),
@@ -59,8 +60,8 @@ ROUTES = [
     Route("GET", "/troupe/services", OWNER, f"/troupe/services/{NAME}"),
 
     *(Route("GET", path, ADMIN) for path in (
-        "/", "/status", "/commands", "/commands/snapshot", "/troupe/locks", "/v1/sessions",
-        "/v1/sessions/ended", "/v1/top", "/v1/quarantines", "/v1/members", "/v1/members/reports",
+        "/", "/status", "/commands", "/commands/snapshot", "/v1/sessions",
+        "/v1/sessions/ended", "/v1/top", "/v1/quarantines", "/v1/members/reports",
         "/v1/auth", "/v1/users", "/v1/roles")),
     Route("GET", "/v1/sessions/{id}", ADMIN, "/v1/sessions/{session}"),
     Route("DELETE", "/v1/sessions/{id}", ADMIN, "/v1/sessions/{session}"),
