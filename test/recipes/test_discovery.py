@@ -176,6 +176,7 @@ class Discovery(MessagingCase):
         self.assertNotIn(f'"{self.name}"', json.dumps(self.http.json(MOUNT)))
         self.assertNotEqual(self.http.get(self.path)[0], 200)
         owner.set_acl(self.path, anyone_may("rc"))
+        owner.set_acl(f"{self.path}/a", anyone_may("r"))
         self.assertEqual(self.service.pick().id, "a")
         for call in (self.service.deregister, self.service.drain, self.service.heartbeat,
                      self.service.report_failure, lambda one: self.service.update(one, weight=0),

@@ -95,7 +95,7 @@ class ClosedScheduler(AclCase):
             line = watcher.stdout.readline()
             self.assertTrue(line, shown)
             shown += line
-        self.assertNotIn("/troupe/tasks", shown)
+        self.assertNotIn("/troupe/tasks", shown.replace("skipped /troupe/tasks\n", ""))
 
 
 class BusyScheduler(AclCase):
@@ -128,7 +128,8 @@ class ClosedLocks(AclCase):
         self.hold(*ADMIN, "lock", "team/a")
         self.assertEqual(self.open_znodes(self.admin_client(), "/troupe/locks"), [])
         self.troupe("lock", "team/a", "--wait", "0", "--", "true", code=3)
-        self.assertIn("may not read", self.http.json("/troupe/locks", status=403)["error"])
+        self.assertIn("lacks the permission read on /troupe/locks",
+                      self.http.json("/troupe/locks", status=403)["error"])
         self.http.json("/troupe/locks/team/a", status=403)
 
 

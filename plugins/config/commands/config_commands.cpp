@@ -59,7 +59,8 @@ int show_history(recipe_client& client, const arguments& given) {
   auto revisions = client.call_for_all("history", params, "revisions", "revision");
   if (const auto hidden = client.call("history", params).at("hidden"); hidden != 0)
     client.at.err << "troupe: " << hidden
-                  << " revisions up to a deletion need ADMIN at the mount\n";
+                  << " revisions up to a deletion need ADMIN at the mount, and READ in the "
+                     "deleted znode's ACL\n";
   for (auto& revision : revisions)
     revision["time"] = cli::utc_text(revision.at("time_ms").get<std::int64_t>());
   return client.print_table("revisions", revisions,

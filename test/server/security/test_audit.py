@@ -150,7 +150,7 @@ class TokensAndDigests(AuditCase):
         self.expect(event="login", outcome="denied", operation="token", identities=[])
 
     def test_the_page_of_a_recipe_needs_an_admin_or_a_verified_identity(self):
-        statuses = [self.curl("/troupe/locks", *arguments)[0] for arguments in (
+        statuses = [self.curl("/troupe/locks/unused", *arguments)[0] for arguments in (
             (), bearer(WRONG_TOKEN), ("-u", f"ann:{WRONG_PASSWORD}"), bearer(CI_TOKEN),
             ("-u", ANN))]
         self.assertEqual(statuses, [401, 401, 403, 200, 200])
