@@ -1,5 +1,7 @@
 """What access control adds to the instructions of a read and of a write."""
 
+import concurrent.futures
+import functools
 import pathlib
 import shutil
 
@@ -20,30 +22,38 @@ MAX_PERCENT = 5
 SUBTREE, SPREAD = "/teams/0/app-5", "/teams/0/spread"
 
 
-def store_policy(folder: pathlib.Path, enable: bool) -> None:
-    """Leaves a data directory with all users. The load generator's address belongs to user-0."""
+def add_user(api: Api, number: int) -> None:
+    api.post(f"/users/user-{number}", {"identities": [f"sasl:user-{number}"]}).ok()
+    paths = [f"/teams/{number}/app-{app}" for app in range(GRANTS_PER_USER)]
+    if number == 0:
+        paths += [f"{SPREAD}/k0000{hundreds:02}*" for hundreds in range(11)]
+    for path in paths:
+        api.post(f"/roles/role-{number}/grant",
+                 {"path": path, "permissions": ["read", "write"]}).ok()
+    api.put(f"/users/user-{number}/roles/role-{number}").ok()
+
+
+def store_policies(folder: pathlib.Path) -> None:
+    """Leaves the data directories `off` and `on`. The load generator's address is user-0's."""
     port = free_port()
-    with Troupe(folder, **{"http.listen": f"127.0.0.1:{port}"}):
+    with Troupe(folder / "source", **{"http.listen": f"127.0.0.1:{port}"}) as server:
         api = Api(port)
         wait_until(api.serves, "the HTTP API")
         for path in ("/teams", "/teams/0"):
             api.put(f"/tree{path}").ok()
-        for number in range(USERS):
-            api.post(f"/users/user-{number}", {"identities": [f"sasl:user-{number}"]}).ok()
-            paths = [f"/teams/{number}/app-{app}" for app in range(GRANTS_PER_USER)]
-            if number == 0:
-                paths += [f"{SPREAD}/k0000{hundreds:02}*" for hundreds in range(11)]
-            for path in paths:
-                api.post(f"/roles/role-{number}/grant",
-                         {"path": path, "permissions": ["read", "write"]}).ok()
-            api.put(f"/users/user-{number}/roles/role-{number}").ok()
+        with concurrent.futures.ThreadPoolExecutor(32) as pool:
+            list(pool.map(functools.partial(add_user, api), range(USERS)))
         api.post("/users/user-0", {"identities": ["ip:127.0.0.1"]}).ok()
         api.post("/users/root", {}).ok()
         api.post("/roles/root/grant", {"path": "/", "permissions": ["admin"]}).ok()
         api.put("/users/root/roles/root").ok()
         token = api.post("/users/root/tokens", {}).ok().json["token"]
-        if enable:
-            api.put("/auth", {"mode": "on"}, {"Authorization": f"Bearer {token}"}).ok()
+        for mode in ("off", "on"):
+            wait_until(api.serves, "the HTTP API")
+            api.put("/auth", {"mode": mode}, {"Authorization": f"Bearer {token}"}).ok()
+            server.stop()
+            shutil.copytree(server.data_dir, folder / mode / server.data_dir.name)
+            server.start()
 
 
 def per_operation(prepared: pathlib.Path, load: str, root: str, operations: int) -> float:
@@ -51,7 +61,6 @@ def per_operation(prepared: pathlib.Path, load: str, root: str, operations: int)
     totals = []
     for count in (operations // 5, operations // 5 + operations):
         folder = prepared.with_name("counted")
-        shutil.rmtree(folder, ignore_errors=True)
         shutil.copytree(prepared, folder)
         with CountedTroupe(folder) as server:
             reading = run_load(server, (load, *PIPELINED), deadline_s=600, warm_up=0, keep=True,
@@ -64,8 +73,7 @@ def per_operation(prepared: pathlib.Path, load: str, root: str, operations: int)
 def access_instructions(folder: pathlib.Path, _timing: Timing, _kinds: list[str],
                         operations: int = 50_000) -> Figures:
     """Instructions with 1,000 users and 10,000 grants, with access control off and on."""
-    store_policy(folder / "off", False)
-    store_policy(folder / "on", True)
+    store_policies(folder)
     figures = []
     for load in ("write", "read"):
         for root, where in ((SUBTREE, "below one grant"), (SPREAD, "below 11 grants at random")):

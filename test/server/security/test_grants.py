@@ -7,10 +7,10 @@ import unittest
 
 from kazoo.client import KazooClient
 from kazoo.exceptions import NoAuthError
-from kazoo.security import CREATOR_ALL_ACL
+from kazoo.security import CREATOR_ALL_ACL, make_digest_acl_credential
 
 from support import curator, servers
-from support.access import ANONYMOUS, closed_server
+from support.access import closed_server
 from support.kazoo_case import WAIT_S
 from support.skips import main
 
@@ -81,18 +81,17 @@ class Grants(unittest.TestCase):
             self.assertNotIn("/zookeeper/access", listing)
 
     def test_only_a_configured_administrator_sets_quotas(self):
-        settings = {"tree.enforce_quota": "true", "http.admins": '["ip:127.0.0.2"]'}
+        hashed = make_digest_acl_credential("ops", "secret")
+        settings = {"tree.enforce_quota": "true", "http.admins": f"digest:{hashed}"}
         with closed_server(settings, enable=False) as (server, access):
             access.troupe("create", "/shop")
-            refusal = access.troupe("quota-set", "/shop", "-N", "1", token=ANONYMOUS, code=None)
+            refusal = access.troupe("quota-set", "/shop", "-N", "1", code=None)
             self.assertNotEqual(refusal.returncode, 0)
             self.assertIn("only administrators change /zookeeper/quota", refusal.stderr)
             with kazoo(server.hosts) as client:
                 self.assertRaises(NoAuthError, client.create, "/zookeeper/quota/shop")
-        settings["http.admins"] = '["ip:127.0.0.1"]'
-        with closed_server(settings, enable=False) as (_, access):
-            access.troupe("create", "/shop")
-            access.troupe("quota-set", "/shop", "-N", "1")
+            with kazoo(server.hosts, "ops:secret") as client:
+                client.create("/zookeeper/quota/shop")
 
 
 if __name__ == "__main__":
