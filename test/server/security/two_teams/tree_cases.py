@@ -85,7 +85,7 @@ NATIVE_ADMIN = {
     "top": ["top"],
     "backup": ["backup", "save", "{folder}/backup"],
     "history": ["changes", TOP],
-    "revert": ["undo", TOP, "--to", "{zxid}"],
+    "revert": ["undo", TOP, "--to", "{zxid}", "--apply"],
     "resumeRecipe": ["recipe", "resume", "queues"],
     "reload": ["reload", "--dry-run"],
 }
