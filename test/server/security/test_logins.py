@@ -46,7 +46,7 @@ def page(api, path):
 def audited_config(folder):
     """Writes single.yaml with an audit log, which is audit.log in `folder`."""
     config = folder / "audited.yaml"
-    config.write_text(servers.troupe_config("single.yaml").read_text("utf-8")
+    config.write_text((servers.ROOT / "configs/single.yaml").read_text("utf-8")
                       + f"  audit: {{ type: audit.file, path: {folder}/audit.log }}\n")
     return config
 
