@@ -1,5 +1,6 @@
 #include "codec/record_codec.hpp"
 
+#include <capnp/any.h>
 #include <schemas/scheduler.capnp.h>
 
 #include "codec/amounts.hpp"
@@ -162,7 +163,11 @@ bool decode(std::string_view bytes, bulk_record& to) {
 }
 
 troupe::blob encode(const holding_record& record) {
-  return encoded<wire::HoldingRecord>([&](wire::HoldingRecord::Builder root) {
+  return encoded<capnp::AnyPointer>([&](capnp::AnyPointer::Builder pointer) {
+    // Without users, the record keeps the bytes that release 0.2.0 writes: its struct ends before
+    // the pointer `users`. In a mixed ensemble, each new leader would otherwise rewrite it.
+    auto root = record.users.empty() ? pointer.initAsAnyStruct(3, 3).as<wire::HoldingRecord>()
+                                     : pointer.initAs<wire::HoldingRecord>();
     root.setSession(record.session);
     root.setGone(record.gone);
     root.setTasks(record.tasks);
