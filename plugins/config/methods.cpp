@@ -217,6 +217,9 @@ void list_keys(sdk::txn& txn, const settings& options, Config::ListParams::Reade
     if (!name.starts_with(prefix)) break;
     const key_store key{txn, options, name};
     const bool readable = txn.may_list(parent, key.node());
+    // Without a grant, the caller must not learn that the key exists.
+    if (!readable && txn.policy().grants(txn.caller(), troupe::permission_read, key.node().path()))
+      results.setOmitted(true);
     if (!readable && ++hidden <= max_hidden_keys) continue;
     // The cursor is always a listed key, so that it reveals no other name.
     if (!readable && page.empty()) txn.require_list(parent);
@@ -235,7 +238,6 @@ void list_keys(sdk::txn& txn, const settings& options, Config::ListParams::Reade
     if (key.is_corrupt()) corrupt.push_back(name);
   }
   if (page.empty()) txn.require_list(parent);
-  results.setOmitted(hidden > 0);
   auto corrupt_keys = results.initCorrupt(static_cast<unsigned>(corrupt.size()));
   for (unsigned i = 0; i < corrupt_keys.size(); ++i)
     corrupt_keys.set(i, corrupt[i]);

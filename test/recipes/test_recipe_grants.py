@@ -65,6 +65,7 @@ class Grants(RecipeAccessCase):
                          self.page(ann, "/troupe/locks")):
             self.assertIn(b"shown", response.ok().body)
             self.assertNotIn(b"hidden", response.body)
+        self.assertFalse(ann.call("config", "list").ok().json["omitted"])
         self.assert_denied(ann.call("topics", "list"))
         self.assertEqual(self.anonymous.call("queues", "list").outcome, (401, "no_auth"))
 
