@@ -25,7 +25,8 @@ connect_request connection_of(const tree_request& request, const surroundings& a
   // Unlike a command line, the environment is hidden from other users.
   if (auto login = around.variables("TROUPE_AUTH").value_or(""); logins.empty() && !login.empty()) {
     if (login.find(':') == std::string::npos)
-      throw usage_error("troupe: TROUPE_AUTH must be SCHEME:SECRET, such as digest:USER:PASSWORD");
+      throw usage_error("troupe: TROUPE_AUTH must be SCHEME:SECRET, such as digest:USER:PASSWORD; "
+                        "put a token in TROUPE_AUTH_TOKEN");
     logins.push_back(std::move(login));
   }
   for (const auto& one : logins) {

@@ -213,8 +213,9 @@ int run_worker(const worker_options& options, workers::worker_settings settings,
               " task(s) is unreported; the scheduler will run them again\n");
     return exit_unreachable;
   } catch (const kj::Exception& error) {
-    log.error("troupe: the scheduler at " + settings.mount + " refuses this worker: " +
-              harmless(client::problem_of(error).text) + "; check --mount and the credentials\n");
+    log.error("troupe: the scheduler at " + settings.mount +
+              " refuses this worker: " + harmless(client::problem_of(error).text) +
+              "; check --mount, --name and the credentials\n");
     return exit_refused;
   }
 }

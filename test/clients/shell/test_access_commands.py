@@ -7,7 +7,8 @@ import unittest
 
 from support.access import ANONYMOUS, closed_server
 from support.case import main
-from support.servers import wait_until
+from support.secure import run_troupe
+from support.servers import SUPER_DIGEST, wait_until
 
 EXIT_USAGE, EXIT_REFUSED = 2, 3
 
@@ -96,6 +97,27 @@ class Commands(ClosedCase):
         self.output("user", "remove", "dan", "--identity", "sasl:dan")
         self.assertEqual(self.json("user", "show", "dan")["identities"], ["x509:CN=dan,O=Acme"])
 
+    def test_a_password_is_not_stored_as_a_digest(self):
+        add = ("user", "add", "ida", "--identity")
+        refusal = self.refusal(*add, "digest:ida:hunter2")
+        self.assertIn("not the password", refusal)
+        self.assertNotIn("hunter2", refusal)
+        self.output(*add, f"digest:{SUPER_DIGEST}")
+
+    def test_explain_names_the_grant_on_a_job_for_its_runs(self):
+        self.access.add_user("joe", "read /troupe/tasks/jobs/etl")
+        self.assertEqual(self.output("auth", "explain", "joe", "read", "/troupe/tasks/runs/etl"),
+                         "allowed: role joe grants read on /troupe/tasks/jobs/etl\n")
+
+    def test_a_token_in_the_wrong_variable_is_directed_to_the_right_one(self):
+        variables = {**self.access.variables(ANONYMOUS), "TROUPE_AUTH": self.access.admin}
+        self.assertIn("TROUPE_AUTH_TOKEN",
+                      run_troupe("whoami", variables=variables, code=EXIT_USAGE).stderr)
+
+    def test_a_worker_with_a_name_outside_its_grant_is_told_of_the_option(self):
+        token = self.access.add_user("kim", "read,write /troupe/tasks/workers/kim-*")
+        self.assertIn("--name", self.refusal("worker", "--shell", token=token))
+
     def test_the_shell_has_the_commands(self):
         printed = self.output("shell", stdin="user add fay\nuser show fay\nauth status\n")
         self.assertRegex(printed, r"(?ms)^name +fay$.*^mode +on$")
@@ -138,7 +160,7 @@ class Modes(unittest.TestCase):
             return json.loads(access.troupe("--json", "auth", "status").stdout)["mode"]
         self.assertEqual(mode(), "off")
         self.assertIn("admin", access.troupe("auth", "enable", code=EXIT_REFUSED).stderr)
-        access.troupe("auth", "enable", "--audit-only")
+        self.assertEqual(access.troupe("auth", "enable", "--audit-only").stderr, "")
         self.assertEqual(mode(), "audit-only")
         access.troupe("create", "/open", token=ANONYMOUS)
         access.enable()
@@ -147,6 +169,25 @@ class Modes(unittest.TestCase):
         access.troupe("get", "/open", token=ANONYMOUS)
         self.assertIn("Access control is off",
                       access.troupe("auth", "explain", "root", "read", "/open").stdout)
+
+    def test_audit_only_warns_when_it_opens_a_closed_server(self):
+        _, access = self.enterContext(closed_server())
+        self.assertIn("denies nothing", access.troupe("auth", "enable", "--audit-only").stderr)
+
+    def test_the_last_administrator_stays(self):
+        _, access = self.enterContext(closed_server())
+        access.troupe("user", "add", "spare")  # An administrator without a valid login.
+        access.troupe("user", "grant", "spare", "root")
+        access.troupe("token", "create", "spare", "--expires", "1ms")
+        wait_until(lambda: "(expired)" in access.troupe("token", "list").stdout, "the expiry")
+        for words in ("user remove root", "user revoke root root", "role revoke root admin /",
+                      f"token revoke {access.admin}"):
+            refusal = access.troupe(*words.split(), code=EXIT_REFUSED).stderr
+            self.assertIn("last administrator", refusal)
+
+        spare = access.troupe("token", "create", "spare").stdout.strip()
+        access.troupe("user", "revoke", "root", "root")
+        access.troupe("user", "remove", "root", token=spare)
 
 
 class Routes(ClosedCase):

@@ -132,7 +132,9 @@ TEST_CASE("policy: only an administrator may enable it, and only without a locko
   REQUIRE(run({.what = action::assign_role, .user = "ann", .role = "ops"}) == ok);
   REQUIRE(run(switching_to(access_mode::on)) == ok);
 
-  REQUIRE(run({.what = action::remove_user, .user = "ann"}) == ok);
+  const access_op remove{.what = action::remove_user, .user = "ann"};
+  CHECK(run(remove) == bad_arguments);
+  REQUIRE(server.error(remove, alice, who({{"super", ""}})) == ok);
   CHECK(run(switching_to(access_mode::off), root_requirement::none) == no_auth);
   server.tree_.committed().access().set_admins({{"sasl", "ann"}});
   CHECK(run(switching_to(access_mode::off)) == ok);
@@ -252,9 +254,9 @@ TEST_CASE("policy: a change is one transaction, also in a full tree", "[policy]"
 
 TEST_CASE("policy: queries show the policy, and no hash", "[policy]") {
   governed_tree server;
-  server.administer({.what = action::add_user,
-                     .user = "ann",
-                     .subjects = {{"digest", "ann:c2VjcmV0"}, {"x509", "cn=ann, O=Acme"}}});
+  const identity digest{"digest", "ann:5en6G6MezRroT3XKqkdPOmY/BfQ="};
+  server.administer(
+      {.what = action::add_user, .user = "ann", .subjects = {digest, {"x509", "cn=ann, O=Acme"}}});
   server.administer(issuing(1));
   const auto users = server.administer({.what = action::list_users});
   CHECK_THAT(users, Catch::Contains(R"(["sasl:ann","digest:ann:x","x509:CN=ann,O=Acme"])"));

@@ -1,6 +1,7 @@
 #include "actors/tree/core/policy/changes.hpp"
 
 #include <algorithm>
+#include <memory>
 #include <utility>
 
 #include <troupe/base/text.hpp>
@@ -47,6 +48,19 @@ std::optional<identity> login_identity(const identity& given) {
       !is_valid_id({true, true, true, true}, scheme, id))
     return std::nullopt;
   return identity{scheme, scheme == "x509" ? canonical_name(id) : id};
+}
+
+/// Whether a digest's id ends in the Base64 of a SHA-1 or a longer hash, and so in no password.
+bool has_digest_hash(std::string_view id) {
+  constexpr std::size_t sha1_digits = 28;
+  const auto hash = id.substr(id.find(':') + 1);
+  const auto digits = hash.substr(0, hash.find_last_not_of('=') + 1);
+  const auto is_base64 = [](char digit) {
+    return (digit >= 'A' && digit <= 'Z') || (digit >= 'a' && digit <= 'z') ||
+           (digit >= '0' && digit <= '9') || digit == '+' || digit == '/';
+  };
+  return hash.size() >= sha1_digits && hash.size() % 4 == 0 &&
+         std::ranges::all_of(digits, is_base64);
 }
 
 class change_planner {
@@ -124,6 +138,10 @@ private:
         return invalid_argument("an identity is x509:SUBJECT, sasl:NAME, digest:NAME:HASH, "
                                 "ip:ADDRESS or world:anyone, with at most " +
                                 std::to_string(access_limits::identity_bytes) + " bytes");
+      }
+      if (subject->scheme == "digest" && !has_digest_hash(subject->id)) {
+        return invalid_argument("digest:NAME:HASH takes a hash, not the password; `printf %s "
+                                "NAME:PASSWORD | openssl sha1 -binary | base64` prints it");
       }
       if (const auto owner = policy_.owner_of(*subject); !owner.empty() && owner != user_name_) {
         return policy_refusal(error_code::node_exists,
@@ -256,14 +274,35 @@ private:
   access_role role_;  ///< The record that `plan_role` edits.
 };
 
+/// Whether the caller, or any user that can log in, is an administrator after `change`.
+bool keeps_admin(access_policy policy, const record_change& change, const identities& caller) {
+  const std::string name{base_name(change.path)};
+  const auto& data = change.data;
+  if (parent_path(change.path) == users_path) {
+    policy.set_user(name, data ? std::make_shared<access_user>(parse_user_record(*data)) : nullptr);
+  } else {
+    policy.set_role(name, data ? std::make_shared<access_role>(parse_role_record(*data)) : nullptr);
+  }
+  return policy.is_admin(caller) || std::ranges::any_of(policy.users(), [&](const auto& user) {
+           return policy.is_admin(all_logins(policy, user.first, *user.second));
+         });
+}
+
 }  // namespace
 
 result<record_change, write_result> plan_change(const access_policy& policy, const access_op& op,
                                                 const identities& caller, wall_time now) {
   using enum access_op::action;
-  if (op.what == grant || op.what == revoke || op.what == remove_role)
-    return change_planner{policy, op, now}.plan_role();
-  if (op.what != set_mode) return change_planner{policy, op, now}.plan_user();
+  if (op.what != set_mode) {
+    change_planner planner{policy, op, now};
+    const bool edits_role = op.what == grant || op.what == revoke || op.what == remove_role;
+    auto change = edits_role ? planner.plan_role() : planner.plan_user();
+    const bool may_lock_out =
+        policy.mode() == access_mode::on && policy.admins().empty() && is_withdrawal(op);
+    if (!change || !may_lock_out || keeps_admin(policy, *change, caller)) return change;
+    return invalid_argument("this would lock out the last administrator; first create another "
+                            "token for it, or give another user a login and the grant admin on /");
+  }
   if (op.mode == access_mode::on && !policy.is_admin(caller)) {
     return invalid_argument("access control would lock out " + policy.describe(caller) +
                             "; log in as a user with the grant admin on /, or with an identity "
@@ -284,6 +323,16 @@ write_result unknown_name(std::string_view kind, const std::string& name) {
   if (!is_user_name(name)) return invalid_name(noun);
   return policy_refusal(error_code::no_node,
                         "there is no " + noun + ' ' + name + "; see `troupe " + noun + " list`");
+}
+
+identities all_logins(const access_policy& policy, const std::string& name,
+                      const access_user& user) {
+  auto subjects = user.identities;
+  for (const auto& token : user.tokens)
+    if (!policy.has_expired(token))
+      subjects.push_back({std::string{token_scheme}, std::string{token_id(token.hash)}});
+  if (!subjects.empty()) subjects.push_back({std::string{user_scheme}, name});
+  return std::make_shared<const std::vector<identity>>(std::move(subjects));
 }
 
 std::string masked_text(const identity& subject) {

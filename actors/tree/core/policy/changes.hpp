@@ -37,6 +37,10 @@ bool is_withdrawal(const access_op& op) noexcept;
 /// The refusal for a user or role that does not exist. `kind` is "user" or "role".
 write_result unknown_name(std::string_view kind, const std::string& name);
 
+/// A connection that has logged in with all of the user's identities and valid tokens.
+identities all_logins(const access_policy& policy, const std::string& name,
+                      const access_user& user);
+
 /// Returns `SCHEME:ID`, with `x` in place of a digest's hash.
 std::string masked_text(const identity& subject);
 

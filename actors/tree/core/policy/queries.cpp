@@ -26,26 +26,16 @@ policy_json grant_json(const access_grant& grant) {
   return {{"path", grant.path}, {"permissions", split(text, ",")}};
 }
 
-/// A connection that has logged in with all of the user's identities and valid tokens.
-identities all_logins(const access_policy& policy, const std::string& name,
-                      const access_user& user) {
-  auto subjects = user.identities;
-  for (const auto& token : user.tokens)
-    if (!policy.has_expired(token))
-      subjects.push_back({std::string{token_scheme}, std::string{token_id(token.hash)}});
-  if (!subjects.empty()) subjects.push_back({std::string{user_scheme}, name});
-  return std::make_shared<const std::vector<identity>>(std::move(subjects));
-}
-
 /// Also finds the grants of a user that has no way to log in yet.
 access_policy::match find_user_grant(const access_policy& policy, const std::string& name,
                                      const access_user& user, std::int32_t wanted,
                                      std::string_view path) {
   for (const auto& role_name : user.roles) {
     const auto role = policy.roles().find(role_name);
-    const auto* const grant =
-        role == policy.roles().end() ? nullptr : role->second->find(wanted, path);
-    if (grant != nullptr) return {name, role_name, grant};
+    if (role == policy.roles().end()) continue;
+    const caller_grants held{.roles = {role->second.get()}, .aliases = policy.aliases()};
+    if (const access_grant* grant = nullptr; held.allow(wanted, path, &grant))
+      return {name, role_name, grant};
   }
   return policy.find_grant(nullptr, wanted, path);
 }
