@@ -29,7 +29,7 @@ KNOWN = [
           "a null list of watches is an empty one"),
     Known(r"", r"bytes_after_error", r"\d", "absent",
           "an error reply has no body; ZooKeeper appends an empty multi result to -5"),
-    Known(r"^filtered .*(below the|deleted) unreadable", r"value", r".*/flt/x/c", r"\[\]",
+    Known(r"^filtered .*(below the|deleted) unreadable", r"^$", r"/flt/x/c", r"\[\]",
           "a recursive watch does not reach below a znode that its client may not list"),
     # ---- Later versions than Debian's ----
     Known(r"(permissions|reads|schemes) .*exists ", r"err", "OK", "NOAUTH", EXISTS_READ),
