@@ -118,7 +118,7 @@ class Members(LoginCase):
         self.assertEqual(java.stdout.readline(), "working\n")
         self.revoke(token)
         for client in clients:
-            wait_until(lambda: client.client_state == "AUTH_FAILED", "kazoo's failed login")
+            wait_until(lambda: client.client_state == "CLOSED", "kazoo's end after AUTH_FAILED")
         self.assertEqual(java.communicate(timeout=20)[0], "rejected\n")
 
     def test_a_member_that_lags_accepts_a_new_token_on_every_port(self):
@@ -263,7 +263,7 @@ class AuditedServer(LoginCase):
             shown.append(str(self.link(self.server.address, login).ok(wire.who_am_i())))
             shown.append(self.access.api(ANONYMOUS).as_user(login).get("/identity").body.decode())
         for text in shown:
-            self.assertRegex(text, r"user\W+(id\W+)?ann")
+            self.assertRegex(text, r"user\W+ann|ann\W+scheme\W+user")
         self.access.troupe("token", "revoke", token)
         self.audited(operation="revoke_token", outcome="ok")
         for protocol in ("zookeeper", "native", "http"):
@@ -288,7 +288,7 @@ class AuditedServer(LoginCase):
         read, write = (f"user bob lacks the permission {word} on /payroll"
                        for word in ("read", "write"))
         self.assertIn(read, api.get("/tree/payroll").json["detail"])
-        self.assertIn(write, api.put("/tree/payroll").json["detail"])
+        self.assertIn(write, api.put("/tree/payroll", b"", {"If-Match": "*"}).json["detail"])
         failed = api.txn({"op": "set", "path": "/payroll", "data": ""}).json
         self.assertIn(write, failed["detail"])
         self.assertEqual(failed["path"], "/payroll")
