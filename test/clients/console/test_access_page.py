@@ -41,7 +41,9 @@ class AccessPage(BrowserCase):
         token = browser.text("dialog pre")
         browser.confirm("Close")
         access.troupe("set", "/shop", "closed", token=token)
-        browser.see("in 29 d", within="main")
+        [listed] = access.api().get("/users/ann").json["tokens"]
+        self.assertEqual(listed["expires_ms"] - listed["created_ms"], 30 * 86_400_000)
+        browser.see(listed["id"], within="main")
         browser.screenshot("access-user")
 
         browser.click("Explain")
