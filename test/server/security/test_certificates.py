@@ -85,7 +85,7 @@ class Identities(CertificateCase):
         self.assertEqual(self.shell(self.ann, "get", "/spaced").stdout, "mine\n")
         self.shell(self.own, "get", "/spaced", code=3)
         self.assertIn("INVALIDACL", self.shell(self.ann, "create", "/quoted", "",
-                                                'x509:CN="ann",O=Acme:r', code=3).stderr)
+                                               'x509:CN="ann",O=Acme:r', code=3).stderr)
 
     def test_the_server_names_its_authorities_so_that_a_client_can_choose_its_key(self):
         self.start()
