@@ -272,7 +272,7 @@ class Routes(ClosedCase):
                 ("POST", "/users/bob", {"identities": [7]}, (400, "invalid_value")),
                 ("POST", "/users/root/tokens", {"lifetime_ms": 0}, (400, "invalid_value")),
                 ("POST", "/users/root/tokens", {"lifetime_ms": 2**63 - 1}, (400, "bad_request")),
-                ("POST", "/users/root/tokens", {"expires": "1h"}, (400, "invalid_value")),
+                ("POST", "/users/root/tokens", {"expires": "1h"}, (400, "unknown_field")),
                 ("POST", "/roles/ops/grant", {"path": "/ops"}, (400, "invalid_value")),
                 ("POST", "/roles/ops/grant", {"path": "ops", "permissions": ["read"]},
                  (400, "bad_request"))):
