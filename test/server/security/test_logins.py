@@ -166,7 +166,8 @@ class Members(LoginCase):
             self.wait_for_calls(member, 2)
             self.revoke(token)
             link.wait_closed()
-            self.assertEqual(api.finish(take).outcome, (401, "auth_failed"))
+            # The gateway and the recipe both end the call, and either can be first.
+            self.assertIn(api.finish(take).outcome, ((401, "auth_failed"), (403, "no_auth")))
             self.assertEqual(watch.change()["code"], "auth_failed")
             self.assertNotEqual(command.wait(20), 0)
             bystander.ok(wire.get_data("/mail"))
