@@ -67,7 +67,7 @@ def per_operation(prepared: pathlib.Path, load: str, root: str, operations: int)
                                count=count, root=root)
             totals.append((server.stop_and_count(), reading["operations"]))
     (short, few), (long, many) = totals
-    return (long - short) / (many - few)
+    return float((long - short) / (many - few))
 
 
 def access_instructions(folder: pathlib.Path, _timing: Timing, _kinds: list[str],
