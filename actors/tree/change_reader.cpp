@@ -59,9 +59,19 @@ private:
   std::vector<source> sources_;
 };
 
+std::function<bool(const identities&)> reader_check(std::vector<acl_pointer> barriers) {
+  if (barriers.empty()) return nullptr;
+  return [barriers = std::move(barriers)](const identities& caller) {
+    return std::ranges::all_of(barriers, [&](const acl_pointer& list) {
+      return is_allowed(*list, permission_read, caller);
+    });
+  };
+}
+
 /// Adds what somebody asked for of a transaction. Returns what its paths and data come to.
+/// `anyone` is the filter of an anonymous reader, or null unless the request is `for_others`.
 std::size_t pick(const kept_txn& from, const std::vector<wanted_subtree>& wanted,
-                 stream_filter& filter, std::vector<tree_change>& into) {
+                 stream_filter& filter, stream_filter* anyone, std::vector<tree_change>& into) {
   std::size_t bytes = 0;
   const auto before = into.size();
   for (const auto& one : from.changes) {
@@ -79,6 +89,10 @@ std::size_t pick(const kept_txn& from, const std::vector<wanted_subtree>& wanted
     told.zxid = from.zxid;
     told.time = from.time;
     told.open = !one.readers;
+    if (anyone != nullptr) {
+      told.deleted_ancestors_admit =
+          reader_check(anyone->deleted_barriers(one.path, from.zxid, subtree->first));
+    }
     bytes += told.path.size() + told.data.size();
   }
   if (into.size() > before) into.back().last = true;
@@ -179,11 +193,13 @@ role::tree::changes read_changes(const state& current, const change_feed& all,
   merged_walk rest{windows, asked.after};
   kept_txn one;
   stream_filter filter{current, asked.who, {windows, asked.after, all.last_acl_change()}};
+  const identities anonymous;
+  stream_filter anyone{current, anonymous, {windows, asked.after, all.last_acl_change()}};
   std::size_t bytes = 0;
   for (std::size_t looked_at = 0; rest.next(one); ++looked_at) {
     answer.more = looked_at >= most_changes_looked_at || bytes >= asked.most_bytes;
     if (answer.more) break;
-    bytes += pick(one, wanted, filter, answer.changes);
+    bytes += pick(one, wanted, filter, asked.for_others ? &anyone : nullptr, answer.changes);
     answer.through = one.zxid;
   }
   if (!answer.more) answer.through = std::max(answer.through, all.last());

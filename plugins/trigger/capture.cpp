@@ -136,8 +136,11 @@ bool is_wanted(const rule& by, change_kind kind) {
 
 /// As in a stream, the owner must be able to read the znode now, and to list its ancestors up to
 /// the fixed part of the rule's pattern.
-bool is_within_reach(sdk::txn& txn, const rule& of, std::string_view top, std::string_view path) {
-  for (;; path = troupe::parent_path(path)) {
+bool is_within_reach(sdk::txn& txn, const rule& of, std::string_view top,
+                     const sdk::change& change) {
+  if (change.deleted_ancestors_admit && !change.deleted_ancestors_admit(of.identities()))
+    return false;
+  for (std::string_view path = change.path;; path = troupe::parent_path(path)) {
     const sdk::znode node{std::string{path}};
     if (txn.find(node) && !txn.acl_allows(node, troupe::permission_read, of.identities()))
       return false;
@@ -187,8 +190,8 @@ std::size_t capture(sdk::txn& txn, const settings& options, std::span<const sdk:
         continue;
       ++matches;
       if (auto objection = owner_objection(txn, candidate); objection.empty()) {
-        if (is_within_reach(txn, candidate, pattern.prefix(), change.path))
-        fire(txn, events, candidate, change);
+        if (is_within_reach(txn, candidate, pattern.prefix(), change))
+          fire(txn, events, candidate, change);
       } else if (candidate.paused.empty()) {
         pause_for(txn, candidate, std::move(objection));
         events.add_gap(candidate, "the rule's owner lacked permission", {change.zxid.value - 1});

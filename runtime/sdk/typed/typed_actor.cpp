@@ -299,7 +299,7 @@ std::uint64_t typed_actor::read_changes(const std::set<std::string>& subtrees,
       self<handle<role::tree::changes>>(), ++last_token_, prefix, after.value_or(zxid{}),
       std::make_shared<const std::vector<identity>>(1, identity{"super", ""}),
       own ? page_of_changes_bytes : page_of_tree_bytes, after ? start::after : start::now,
-      std::vector<std::string>(std::next(subtrees.begin()), subtrees.end()), !own});
+      std::vector<std::string>(std::next(subtrees.begin()), subtrees.end()), !own, !own});
   return last_token_;
 }
 

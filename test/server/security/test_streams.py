@@ -5,6 +5,8 @@ import contextlib
 import json
 import unittest
 
+from kazoo.client import KazooClient
+
 from support import wire
 from support.access import closed_server
 from support.case import main
@@ -76,6 +78,34 @@ class Acls(StreamCase):
         self.troupe("create", "/top/public", "hello")
         [first] = self.api.call("queues", "take", queue="events", wait_ms=20_000).json["messages"]
         self.assertEqual(json.loads(first["data"])["path"], "/top/public")
+
+    def test_a_trigger_rule_judges_a_deleted_subtree_by_its_last_acl(self):
+        self.troupe("create", "-p", "/top/payroll/ann", "100")
+        self.troupe(*OWNER, "setacl", "/top/payroll", "auth::cdrwa")
+        self.api.call("triggers", "define", name="all", path="/top/**", queue="events").ok()
+        self.troupe(*OWNER, "call", "triggers", "define",
+                    json.dumps({"name": "own", "path": "/top/**", "queue": "own"}))
+        # The rules see the changes of one transaction only when the subtree is gone.
+        owner = KazooClient(self.server.hosts, auth_data=[("digest", "ann:password")])
+        owner.start()
+        self.addCleanup(owner.close)
+        self.addCleanup(owner.stop)
+        with owner.transaction() as txn:
+            txn.set_data("/top/payroll/ann", SECRET.encode())
+            txn.delete("/top/payroll/ann")
+            txn.delete("/top/payroll")
+        self.troupe("create", "/top/public", "hello")
+
+        def events(queue):
+            while True:
+                [message] = self.api.call("queues", "take", queue=queue,
+                                          wait_ms=20_000).json["messages"]
+                if (event := json.loads(message["data"]))["path"] == "/top/public":
+                    return
+                yield event["path"], event.get("data")
+        self.assertEqual(list(events("events")), [("/top/payroll", None)])
+        self.assertEqual(list(events("own")), [("/top/payroll/ann", SECRET),
+                                               ("/top/payroll/ann", None), ("/top/payroll", None)])
 
 
 class Grants(StreamCase):

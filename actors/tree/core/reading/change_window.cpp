@@ -240,7 +240,7 @@ zxid change_window::newest(std::string_view path) const noexcept {
 
 void change_window::visit_closed_deletions(
     zxid after, const std::function<bool(const acl&)>& denies,
-    const std::function<void(zxid, std::string_view)>& visit) const {
+    const std::function<void(zxid, const kept_change&)>& visit) const {
   absl::flat_hash_set<const acl*> denying;
   for (const auto& [list, count] : uses_)
     if (denies(*list)) denying.insert(list);
@@ -253,7 +253,7 @@ void change_window::visit_closed_deletions(
       for (walk rest{*this, after}; txn.zxid < stored->last && rest.next(txn);) {
         for (const auto& change : txn.changes)
           if (change.what == kept_change::kind::deleted && is_closed(change))
-            visit(txn.zxid, change.path);
+            visit(txn.zxid, change);
       }
     }
     after = stored->last;

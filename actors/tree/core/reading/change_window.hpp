@@ -74,10 +74,10 @@ public:
   /// No change that was added at or below `path` is newer than this.
   [[nodiscard]] zxid newest(std::string_view path) const noexcept;
 
-  /// Calls `visit` with the zxid and path of each deletion after `after` of a znode whose last ACL
-  /// `denies` accepts. Decodes only the blocks that have such an ACL.
+  /// Calls `visit` with each deletion after `after` of a znode whose last ACL `denies` accepts.
+  /// Decodes only the blocks that have such an ACL.
   void visit_closed_deletions(zxid after, const std::function<bool(const acl&)>& denies,
-                              const std::function<void(zxid, std::string_view)>& visit) const;
+                              const std::function<void(zxid, const kept_change&)>& visit) const;
 
   /// Goes through the transactions, oldest first, until another one is added.
   class walk {
@@ -128,7 +128,7 @@ private:
   // The transaction that is being added.
   zxid at_;
   wall_time time_;
-  std::string draft_;  ///< Empty between transactions.
+  std::string draft_;                                             ///< Empty between transactions.
   std::vector<std::pair<std::size_t, std::size_t>> draft_paths_;  ///< Offsets and lengths.
   std::vector<attachment> draft_attachments_;
   std::size_t draft_attached_bytes_ = 0;

@@ -21,21 +21,45 @@ void stream_filter::skip(std::string_view path) {
     skipped_.emplace(path);
 }
 
-bool stream_filter::was_deleted_closed(std::string_view path, zxid at) {
+auto stream_filter::closed_deletions_of(std::string_view path) -> std::span<const closed_deletion> {
   if (!closed_deletions_) {
-    auto& newest = closed_deletions_.emplace();
+    auto& by_path = closed_deletions_.emplace();
     for (const auto* const window : past_.windows) {
       window->visit_closed_deletions(
           past_.after, [this](const acl& list) { return !may_read(list); },
-          [&](zxid deleted_at, std::string_view deleted) {
-            auto& known = newest[std::string{deleted}];
-            known = std::max(known, deleted_at);
+          [&](zxid deleted_at, const kept_change& deletion) {
+            auto& known = by_path[std::string{deletion.path}];
+            const auto same = std::ranges::find(known, deletion.readers, &closed_deletion::readers);
+            if (same == known.end())
+              known.push_back({deleted_at, deletion.readers});
+            else
+              same->at = std::max(same->at, deleted_at);
           });
     }
   }
-  if (closed_deletions_->empty()) return false;
+  if (closed_deletions_->empty()) return {};
   const auto found = closed_deletions_->find(std::string{path});
-  return found != closed_deletions_->end() && found->second >= at;
+  if (found == closed_deletions_->end()) return {};
+  return found->second;
+}
+
+bool stream_filter::was_deleted_closed(std::string_view path, zxid at) {
+  return std::ranges::any_of(closed_deletions_of(path),
+                             [at](const closed_deletion& deletion) { return deletion.at >= at; });
+}
+
+std::vector<acl_pointer> stream_filter::deleted_barriers(std::string_view path, zxid at,
+                                                         std::string_view top) {
+  std::vector<acl_pointer> barriers;
+  while (path.size() > top.size()) {
+    path = parent_path(path);
+    // The ancestors of an older znode cannot have been deleted.
+    if (const auto* const current = state_.find(path); current != nullptr && current->czxid < at)
+      break;
+    for (const auto& deletion : closed_deletions_of(path))
+      if (deletion.at >= at) barriers.push_back(deletion.readers);
+  }
+  return barriers;
 }
 
 bool stream_filter::shows(const kept_change& change, zxid at, std::string_view top) {

@@ -3,6 +3,7 @@
 
 #include <optional>
 #include <set>
+#include <span>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -37,21 +38,34 @@ public:
   /// `top` is the path of `change`, or one of its ancestors.
   [[nodiscard]] bool shows(const kept_change& change, zxid at, std::string_view top);
 
+  /// The ACLs that keep the reader from listing those ancestors of `path` that have been deleted at
+  /// or after `at`, up to `top`.
+  [[nodiscard]] std::vector<acl_pointer> deleted_barriers(std::string_view path, zxid at,
+                                                          std::string_view top);
+
   /// Records that a subtree is left out, because the reader may not list its root.
   void skip(std::string_view path);
   [[nodiscard]] const std::set<std::string, std::less<>>& skipped() const { return skipped_; }
 
 private:
   [[nodiscard]] bool may_read(const acl& list);
-  /// Whether the reader was unable to read a znode at `path` that was deleted at or after `at`.
+  struct closed_deletion {
+    zxid at;
+    acl_pointer readers;
+  };
+
+  /// The deletions of znodes at `path` that the reader was unable to read, in any order.
+  [[nodiscard]] std::span<const closed_deletion> closed_deletions_of(std::string_view path);
+  /// Whether one of those happened at or after `at`.
   [[nodiscard]] bool was_deleted_closed(std::string_view path, zxid at);
 
   const state& state_;
   const identities& reader_;
   const history past_;
   known_permissions known_;
-  /// The newest such deletion, by path. Only the first deleted znode makes the filter search them.
-  std::optional<absl::flat_hash_map<std::string, zxid>> closed_deletions_;
+  /// Each ACL's newest deletion, by path. Only the first deleted znode makes the filter search
+  /// them.
+  std::optional<absl::flat_hash_map<std::string, std::vector<closed_deletion>>> closed_deletions_;
   std::set<std::string, std::less<>> skipped_;
 };
 

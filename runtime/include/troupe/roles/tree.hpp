@@ -9,6 +9,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <limits>
 #include <memory>
 #include <optional>
@@ -165,6 +166,9 @@ struct tree_change {
   bool last = false;  ///< of those that are told of the transaction
   bool open = false;  ///< The znode's ACL let everybody read it at that moment. Not of present.
   std::uint32_t index = 0;  ///< The position among all znode changes of its transaction.
+  /// Whether the ancestors that have been deleted since let a caller list them. It is null if they
+  /// let everybody, and without `read_changes::for_others`.
+  std::function<bool(const identities&)> deleted_ancestors_admit = nullptr;
 };
 /// Changes at or below `prefix` are no longer kept, up to and including `through`.
 struct lost_changes {
@@ -292,6 +296,8 @@ struct read_changes {
   std::vector<std::string> more_prefixes = {};  ///< Further subtrees; not for `contents`.
   /// The reader will ask again, so the tree protects these subtrees' changes from other traffic.
   bool follows = true;
+  /// The reader passes the changes on to others, and checks their permissions itself.
+  bool for_others = false;
 };
 
 /// The connection has other identities now; they decide which events it may see.
