@@ -54,7 +54,7 @@ void set_fallback(caf::scheduled_actor& self,
 }
 
 void set_scheduler_threads(caf::actor_system_config& config, std::size_t threads) {
-  config.set(threads_option, threads);
+  config.set(std::string{threads_option}, threads);
 }
 
 void set_idle_scheduler(caf::actor_system_config& config) {

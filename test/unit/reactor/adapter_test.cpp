@@ -169,7 +169,8 @@ TEST_CASE_METHOD(shop_fixture, "adapter: a handle sends a move-only struct", "[a
   sent.contents.push_back(std::make_unique<int>(7));
   auto weight = sent.weight.get_future();
   troupe::handle<parcel>{pointer()}.send(std::move(sent));
-  CHECK(result_of(std::move(weight)) == 7);
+  const auto received = result_of(std::move(weight));
+  CHECK(received == 7);
 }
 
 TEST_CASE_METHOD(shop_fixture, "adapter: a shared copyable message is copied", "[adapter]") {
