@@ -21,7 +21,8 @@ TEST_CASE("embedded clients have every grant unless they name identities", "[emb
   REQUIRE(admin);
   const auto change = [&](access_op op) {
     op.required = root_requirement::none;
-    REQUIRE(admin->write(std::move(op)).value().results.at(0).error == error_code::ok);
+    const auto written = admin->write(std::move(op));
+    REQUIRE(written.value().results.at(0).error == error_code::ok);
   };
   using enum access_op::action;
   change({.what = add_user, .user = "app", .subjects = {{"sasl", "app"}}});
