@@ -18,7 +18,7 @@ public:
   explicit local_calls(recipe_desk& recipes) : recipes_(recipes) {}
 
   void on(role::recipe::invoke& message);
-  /// The call gets no answer. What a detached call has already acquired stays with its session.
+  /// The call gets no answer. Its session keeps anything that a detached call has acquired.
   void on(const role::recipe::cancel& message);
 
 private:

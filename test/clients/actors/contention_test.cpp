@@ -16,7 +16,7 @@ namespace {
 
 const std::string contended_lock = "/troupe/locks/contended";
 
-/// What the contenders report. They run on several threads.
+/// The reports of the contenders. They run on several threads.
 struct contest_log {
   std::mutex mutex;
   int holders = 0;

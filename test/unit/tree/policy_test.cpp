@@ -1,4 +1,4 @@
-// What grants let a client do in the tree.
+// The effect of grants on requests to the tree.
 #include <catch2/catch.hpp>
 
 #include <string>

@@ -20,7 +20,7 @@ enum class right : std::uint8_t {
   to_run_once,    ///< CREATE at once
 };
 
-/// What a call is about.
+/// The object of a call.
 struct call_object {
   std::string folder = "jobs";
   std::string name = {};  ///< Empty: the whole folder. It need not be valid.

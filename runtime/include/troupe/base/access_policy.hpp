@@ -170,7 +170,7 @@ public:
                             std::string_view path) const {
     return mode_ != access_mode::on || would_grant(caller, wanted, path);
   }
-  /// What `grants` returns with the mode `on`.
+  /// The result of `grants` with the mode `on`.
   [[nodiscard]] bool would_grant(const identities& caller, std::int32_t wanted,
                                  std::string_view path) const {
     return grants_of(caller).allow(wanted, path);

@@ -215,7 +215,7 @@ public:
   virtual void refused(const refusal_facts& /*about*/) const {}
 };
 
-/// What the tree enforces for the znodes at and below a mount.
+/// The rules that the tree enforces for the znodes at and below a mount.
 struct mount_limits {
   std::uint64_t max_bytes = 0;  ///< Zero: no limit.
   bool bulk = false;            ///< The mount holds messages, which must leave room for the rest.

@@ -138,7 +138,7 @@ struct heartbeat {
 struct heartbeat_ack {
   monotonic_time sent;  ///< Of the heartbeat.
 };
-/// What `gateway.local` offers beyond the role.
+/// The messages of `gateway.local` beyond its role.
 using liveness = handle<heartbeat>;
 
 inline constexpr const char* name = "coordinator";

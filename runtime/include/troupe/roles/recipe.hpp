@@ -127,7 +127,7 @@ struct invoke {
 
 /// A host, seen from recipes and from who shows them.
 using host = handle<mounted, show>;
-/// What `gateway.rpc` offers beyond the role of a host. A cancelled `invoke` gets no answer.
+/// The messages of `gateway.rpc` beyond the host role. A cancelled `invoke` gets no answer.
 using local_host = handle<list_mounts, invoke, cancel>;
 
 inline constexpr const char* name = "recipe";

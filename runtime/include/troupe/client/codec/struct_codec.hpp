@@ -1,4 +1,4 @@
-/// What the generated codecs of request structs call. Applications do not include this header.
+/// Support for the generated codecs of request structs. Applications do not include this header.
 ///
 /// `put` and `get` move one member. Their first template argument names its type on the wire: a
 /// number, `text`, `data`, `list<Element>`, or the generated codec of a struct. `get` leaves the
