@@ -98,7 +98,9 @@ auto read_results(const blob& message, F&& f) {
 /// And the parameters of a call, with a builder of which `fill` is called.
 template <class Params, class F>
 blob write_params(F&& fill) {
-  capnp::MallocMessageBuilder message;
+  // The default first segment has 8 KB, which every call would have to zero.
+  constexpr unsigned typical_words = 120;
+  capnp::MallocMessageBuilder message{typical_words};
   fill(message.initRoot<Params>());
   const auto words = capnp::messageToFlatArray(message);
   const auto bytes = words.asChars();
