@@ -112,7 +112,8 @@ target_compile_options(troupe_zoo_cfg PRIVATE ${TROUPE_COLD_CODE_OPTIONS})
 sources_below(sources cli offline)
 set(program_sources "${CMAKE_CURRENT_SOURCE_DIR}/cli/main.cpp"
                     "${CMAKE_CURRENT_SOURCE_DIR}/cli/prompt.cpp")
-list(REMOVE_ITEM sources ${program_sources} ${zoo_cfg_sources})
+set(allocator_source "${CMAKE_CURRENT_SOURCE_DIR}/cli/allocator.cpp")
+list(REMOVE_ITEM sources ${program_sources} ${allocator_source} ${zoo_cfg_sources})
 # `troupe migrate` adapts the package's unit.
 set(unit_source "${CMAKE_CURRENT_BINARY_DIR}/generated/packaged_unit.c++")
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS cmake/package/troupe-zookeeper.service)
@@ -174,6 +175,14 @@ pkg_check_modules(LIBEDIT REQUIRED IMPORTED_TARGET libedit)
 add_executable(troupe_program ${program_sources})
 target_link_libraries(troupe_program PRIVATE troupe_cli PkgConfig::LIBEDIT)
 target_compile_options(troupe_program PRIVATE ${TROUPE_COLD_CODE_OPTIONS})
+# Only the program links mimalloc. A sanitizer has an allocator of its own.
+if(NOT TROUPE_SANITIZE AND NOT CMAKE_CXX_FLAGS MATCHES "-fsanitize=")
+  find_package(mimalloc REQUIRED)
+  add_library(troupe_allocator OBJECT ${allocator_source})
+  target_link_libraries(troupe_allocator PUBLIC mimalloc)
+  target_compile_options(troupe_allocator PRIVATE -fno-plt)
+  target_link_libraries(troupe_program PRIVATE troupe_allocator)
+endif()
 set_target_properties(
   troupe_program
   PROPERTIES OUTPUT_NAME troupe

@@ -1,6 +1,5 @@
 #include "runtime/cli/run.hpp"
 
-#include <malloc.h>
 #include <pthread.h>
 #include <signal.h>
 #include <sys/resource.h>
@@ -163,15 +162,6 @@ int run_deployment(const compose::plan& plan, compose::plan_source read_again) {
     report(plan, refused);
     return exit_failure;
   }
-  // Large buffers, such as the answers that a slow client leaves lying, go back to the system when
-  // they are freed. By itself the allocator would keep them after the first few.
-  ::mallopt(M_MMAP_THRESHOLD, 1 << 20);
-  ::mallopt(M_TRIM_THRESHOLD, 16 << 20);
-  // Otherwise each thread has a heap of its own, and what one of them needed once, as for a
-  // snapshot, is of no use to the others. Only reactors allocate all the time.
-  // A handler whose stack overflows inside the allocator leaves its heap locked, so the notice to
-  // the other members needs a second one.
-  ::mallopt(M_ARENA_MAX, std::max(static_cast<int>(plan.reactors), 2));
   embed::report_plugin_crashes();
   // Before any thread exists, so that all inherit the mask and only the reactor takes the signals.
   kj::UnixEventPort::captureSignal(SIGTERM);

@@ -130,6 +130,9 @@ class Archive(unittest.TestCase):
         loaded = self.execute("find", f"{PREFIX}/bin", f"{PREFIX}/lib", "-type", "f",
                               "-exec", "ldd", "{}", "+")
         self.assertEqual(re.findall(r"\S+ => not found", loaded), [])
+        self.assertRegex(loaded, rf"libmimalloc\S+ => {PREFIX}/")
+        self.assertIn("libmimalloc",
+                      self.execute("ls", f"{PREFIX}/share/doc/troupe/licenses"))
 
         authority = pki.Authority(self.home, "ca")
         own, ann = authority.issue("server"), authority.issue("ann")

@@ -97,7 +97,7 @@ def check_content(development, server):
     check(DEVELOPMENT_FILES <= set(files(development)), "libtroupe-dev has headers and CMake's")
     check(all(owner == "root/root" for _, owner in listed.values()), "all belong to root")
     depends = run("dpkg-deb", "--field", server, "Depends")
-    check("libcaf-core" in depends and "libcapnp" in depends and "libc6" in depends,
+    check(all(name in depends for name in ("libcaf-core", "libcapnp", "libmimalloc", "libc6")),
           f"dependencies are found out: {depends.strip()[:60]}…")
 
 

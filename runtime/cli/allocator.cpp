@@ -1,0 +1,53 @@
+// Adapts mimalloc, which replaces the C library's allocator in the program. Troupe's libraries use
+// the allocator of the application that links them.
+#include <malloc.h>
+
+#include <cstddef>
+#include <new>
+
+#include <mimalloc.h>
+
+namespace {
+
+/// Makes mimalloc map writable memory only as it is needed, because `RLIMIT_DATA` counts unused
+/// mappings too. Environment variables such as `MIMALLOC_PURGE_DELAY` override these defaults.
+void configure_allocator() {
+#if MI_MALLOC_VERSION < 300
+  mi_option_set_default(mi_option_eager_commit, 0);
+#endif
+#if MI_MALLOC_VERSION >= 212
+  mi_option_set_default(mi_option_arena_eager_commit, 0);
+  // The default of 1 GiB would take most of an `RLIMIT_AS`. Later reservations grow.
+  mi_option_set_default(mi_option_arena_reserve, 64 << 10);  // KiB
+  mi_option_set_default(mi_option_purge_delay, 25);          // ms, as in mimalloc 2.0
+#endif
+#if MI_MALLOC_VERSION >= 300
+  mi_option_set_default(mi_option_allow_large_os_pages, 0);
+#endif
+}
+
+/// The loader calls this before the constructors of shared libraries, which allocate already.
+[[gnu::section(".preinit_array"), gnu::used]] void (*const preinit_entry)() = configure_allocator;
+
+void* checked(void* memory) {
+  if (memory == nullptr) throw std::bad_alloc{};
+  return memory;
+}
+
+}  // namespace
+
+// Debian compiles mimalloc as C, so its own `new` aborts where it must throw. Its `delete` is used.
+void* operator new(std::size_t size) { return checked(mi_malloc(size)); }
+void* operator new[](std::size_t size) { return checked(mi_malloc(size)); }
+void* operator new(std::size_t size, std::align_val_t alignment) {
+  return checked(mi_malloc_aligned(size, static_cast<std::size_t>(alignment)));
+}
+void* operator new[](std::size_t size, std::align_val_t alignment) {
+  return operator new(size, alignment);
+}
+
+/// Returns free memory to the system. mimalloc does not replace this function of the C library.
+extern "C" int malloc_trim(std::size_t) noexcept {
+  mi_collect(true);
+  return 1;
+}
