@@ -63,7 +63,7 @@ troupe_public_library(troupe server)
 target_include_directories(troupe PRIVATE "${PROJECT_SOURCE_DIR}")
 # The public headers need only these; our own tests look inside and need all.
 target_link_libraries(troupe PUBLIC troupe_client CAF::core $<BUILD_INTERFACE:troupe_dependencies>
-                      PRIVATE troupe_schemas)
+                      PRIVATE troupe_schemas simdjson::simdjson)
 
 # The part of libtroupe.so that reads deployments and starts them.
 sources_below(sources compose config plugin)

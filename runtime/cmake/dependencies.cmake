@@ -10,6 +10,7 @@ find_package(CLI11 REQUIRED)
 find_package(zstd REQUIRED)
 find_package(absl REQUIRED)
 find_package(nlohmann_json REQUIRED)
+find_package(simdjson REQUIRED)
 find_package(prometheus-cpp REQUIRED) # only its core: HTTP is KJ's here
 find_package(PkgConfig REQUIRED)
 # Cap'n Proto's own CMake config fails in a project without the C language.

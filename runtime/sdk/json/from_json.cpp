@@ -1,70 +1,58 @@
 // JSON to a method's parameters. capnp::JsonCodec is no option: in 0.9 it garbles \u escapes.
 #include <algorithm>
+#include <array>
 #include <charconv>
 #include <cmath>
 #include <limits>
+#include <optional>
 #include <utility>
 
+#include <absl/container/inlined_vector.h>
 #include <capnp/dynamic.h>
 #include <capnp/message.h>
 #include <capnp/serialize.h>
 #include <kj/encoding.h>
-#include <nlohmann/json.hpp>
 
 #include <troupe/sdk/component_type.hpp>
 
 #include "runtime/sdk/json/mapping.hpp"
+#include "runtime/sdk/json/parsed_params.hpp"
 
 namespace troupe::sdk::json {
 namespace {
 
-using input = nlohmann::json;
 using capnp::DynamicList;
 using capnp::DynamicStruct;
 using capnp::DynamicValue;
+using json_value = simdjson::dom::element;
 
-[[noreturn]] void exceed(const std::string& what, std::size_t limit, std::size_t size) {
-  throw json_error{"limit_exceeded",
-                   "the parameters exceed the limit of " + std::to_string(limit) + " " + what,
-                   {},
-                   limit,
-                   size};
+/// Returns nothing if the value has another type, or is out of the type's range.
+template <class Type>
+std::optional<Type> value_as(json_value value) {
+  Type converted{};
+  if (value.get(converted) != simdjson::SUCCESS) return std::nullopt;
+  return converted;
 }
 
-/// Runs before the parser, so that a hostile text cannot make it allocate much.
-void check_limits(std::string_view text) {
-  if (text.size() > max_json_bytes) exceed("bytes of JSON", max_json_bytes, text.size());
-  std::size_t depth = 0, values = 0;
-  bool in_string = false;
-  for (std::size_t i = 0; i < text.size(); ++i) {
-    const char c = text[i];
-    if (c == '"') in_string = !in_string;
-    if (in_string) {
-      if (c == '\\') ++i;
-      continue;
-    }
-    const bool opens = c == '{' || c == '[';
-    if (opens && ++depth > max_json_depth) exceed("levels of nesting", max_json_depth, depth);
-    if ((opens || c == ',') && ++values > max_json_values)
-      exceed("values", max_json_values, values);
-    if ((c == '}' || c == ']') && depth > 0) --depth;
-  }
-}
+struct object_member {
+  std::string_view key;
+  json_value value;
+};
+using member_list = absl::InlinedVector<object_member, 8>;
 
-input parse_object(std::string_view text) {
-  if (text.empty()) return input::object();
-  check_limits(text);
-  input value;
-  try {
-    value = input::parse(text);
-  } catch (const input::parse_error& error) {
-    throw json_error{"invalid_json",
-                     "the parameters are not valid JSON at byte " + std::to_string(error.byte)};
-  } catch (const input::out_of_range&) {
-    throw json_error{"invalid_json", "the parameters contain a number that is too large"};
-  }
-  if (!value.is_object()) throw json_error{"invalid_json", "the parameters must be a JSON object"};
-  return value;
+/// Sorts by key, so that neither the message nor the first error depends on the order in the text.
+/// A repeated key has its last value.
+member_list members_of(simdjson::dom::object object) {
+  member_list members;
+  for (const auto member : object)
+    members.push_back({member.key, member.value});
+  std::ranges::sort(members, [](const object_member& a, const object_member& b) {
+    const auto order = a.key.compare(b.key);
+    // The parser stores its strings in one buffer, in the order of the text.
+    return order != 0 ? order < 0 : a.key.data() > b.key.data();
+  });
+  members.erase(std::ranges::unique(members, {}, &object_member::key).begin(), members.end());
+  return members;
 }
 
 /// Returns the entry with this name, else the one with this alias, else null.
@@ -127,63 +115,71 @@ private:
 };
 
 /// Such a field stays unset, because a leader that does not know it does not know its default.
-bool repeats_default_text(const schema_field& field, const input& value) {
-  if (!value.is_string() || !field.getType().isText()) return false;
-  const auto proto = field.getProto();
+bool repeats_default_text(const property& what, json_value value) {
+  const auto given = value_as<std::string_view>(value);
+  if (!given || !what.type().isText()) return false;
+  const auto proto = what.path.back().getProto();
   const auto text = proto.getSlot().getDefaultValue().getText();
-  return text.size() > 0 && value.get_ref<const std::string&>() == text.cStr() &&
+  return text.size() > 0 && *given == text.cStr() &&
          proto.getDiscriminantValue() == capnp::schema::Field::NO_DISCRIMINANT;
 }
 
 /// Fills one message. Throws `json_error` at the first mistake.
 class message_filler {
 public:
-  std::int64_t take_wait(input& params) {
+  std::int64_t take_wait(member_list& params) {
     std::int64_t wait = 0;
-    for (const auto* key : {"waitMs", wait_key}) {
-      const auto found = params.find(key);
+    for (const std::string_view key : {"waitMs", wait_key}) {
+      const auto found = std::ranges::find(params, key, &object_member::key);
       if (found == params.end()) continue;
       where_ = key;
-      if (!found->is_null()) wait = integer<std::int64_t>(*found);
+      if (!found->value.is_null()) wait = integer<std::int64_t>(found->value);
       params.erase(found);
     }
     where_.clear();
     return wait;
   }
 
-  void fill(DynamicStruct::Builder into, const object_shape& shape, const input& object,
+  void fill(DynamicStruct::Builder into, const object_shape& shape, const member_list& members,
             bool has_wait = false) {
-    if (!object.is_object()) expected("an object");
-    const auto outer = where_;
-    std::vector<const property*> given;
-    for (auto entry = object.begin(); entry != object.end(); ++entry) {
-      const auto [found, is_base64] = find_key(shape, entry.key());
-      if (found == nullptr) unknown_key(shape, entry.key(), has_wait);
-      if (entry->is_null() && !found->type().isVoid()) continue;
-      where_ += (outer.empty() ? "" : ".") + entry.key();
+    const auto outer = where_.size();
+    absl::InlinedVector<const property*, 8> given;
+    for (const auto& [key, value] : members) {
+      const auto [found, is_base64] = find_key(shape, key);
+      if (found == nullptr) unknown_key(shape, key, has_wait);
+      const auto type = found->type();
+      if (value.is_null() && !type.isVoid()) continue;
+      enter(key);
       for (const auto* other : given)
         if (exclude_each_other(*found, *other))
           invalid("\"" + other->name + "\" is given already; remove one of the two");
       given.push_back(found);
       const target field{owner_of(into, *found), found->path.back()};
-      if (!repeats_default_text(found->path.back(), *entry))
-        put(field, found->type(), *found, *entry, is_base64);
-      where_ = outer;
+      if (!repeats_default_text(*found, value)) put(field, type, *found, value, is_base64);
+      where_.resize(outer);
     }
     for (const auto& one : shape.properties) {
       if (!one.is_required || std::find(given.begin(), given.end(), &one) != given.end()) continue;
-      where_ += (outer.empty() ? "" : ".") + one.name;
+      enter(one.name);
       invalid("this field is required");
     }
   }
 
 private:
+  void enter(std::string_view key) {
+    if (!where_.empty()) where_ += '.';
+    where_ += key;
+  }
   [[noreturn]] void invalid(const std::string& reason) const {
     throw json_error{"invalid_value", where_ + ": " + reason, where_};
   }
   [[noreturn]] void expected(const std::string& what) const { invalid("expected " + what); }
+  [[nodiscard]] std::string_view string_of(json_value value) const {
+    if (const auto text = value_as<std::string_view>(value)) return *text;
+    expected("a string");
+  }
 
-  [[noreturn]] void unknown_key(const object_shape& shape, const std::string& key,
+  [[noreturn]] void unknown_key(const object_shape& shape, std::string_view key,
                                 bool has_wait) const {
     auto names = names_in(shape.properties);
     if (has_wait) names.emplace_back(wait_key);
@@ -196,7 +192,7 @@ private:
 
   /// Returns the property, and whether the key asks for base64.
   static std::pair<const property*, bool> find_key(const object_shape& shape,
-                                                   const std::string& key) {
+                                                   std::string_view key) {
     if (const auto* exact = find_name(shape.properties, key)) return {exact, false};
     auto name = snake_case(key);
     if (const auto* found = find_name(shape.properties, name)) return {found, false};
@@ -220,21 +216,21 @@ private:
   void allocate(std::size_t bytes) {
     allocated_ += bytes;
     if (allocated_ > max_json_message_bytes)
-      exceed("bytes as a message", max_json_message_bytes, allocated_);
+      exceed_limit("bytes as a message", max_json_message_bytes, allocated_);
   }
 
-  void put(target into, capnp::Type type, const property& what, const input& value,
-           bool is_base64) {
+  void put(target into, capnp::Type type, const property& what, json_value value, bool is_base64) {
     if (type.isList()) return put_list(into, type.asList(), what, value, is_base64);
     if (type.isStruct()) {
       if (!into.is_element()) allocate(bytes_of(type));
-      return fill(into.init_struct(), *what.object, value);
+      const auto object = value_as<simdjson::dom::object>(value);
+      if (!object) expected("an object");
+      return fill(into.init_struct(), *what.object, members_of(*object));
     }
     if (!type.isText() && !type.isData()) return into.set(scalar(type, what, value));
-    if (!value.is_string()) expected("a string");
-    const auto& text = value.get_ref<const std::string&>();
+    const auto text = string_of(value);
     allocate(text.size() + sizeof(capnp::word));
-    if (type.isText()) return into.set(capnp::Text::Reader{text.c_str(), text.size()});
+    if (type.isText()) return into.set(capnp::Text::Reader{text.data(), text.size()});
     const auto characters = kj::arrayPtr(text.data(), text.size());
     if (!is_base64) return into.set(capnp::Data::Reader{characters.asBytes()});
     const auto bytes = kj::decodeBase64(characters);
@@ -242,37 +238,40 @@ private:
     into.set(capnp::Data::Reader{bytes.asPtr()});
   }
 
-  void put_list(target into, capnp::ListSchema type, const property& what, const input& values,
+  void put_list(target into, capnp::ListSchema type, const property& what, json_value values,
                 bool is_base64) {
-    if (!values.is_array()) expected("an array");
-    allocate(values.size() * bytes_of(type.getElementType()));
-    auto list = into.init_list(static_cast<unsigned>(values.size()));
+    const auto array = value_as<simdjson::dom::array>(values);
+    if (!array) expected("an array");
+    allocate(array->size() * bytes_of(type.getElementType()));
+    auto list = into.init_list(static_cast<unsigned>(array->size()));
     const auto outer = where_.size();
-    for (unsigned i = 0; i < list.size(); ++i) {
-      where_ += "[" + std::to_string(i) + "]";
-      put({list, i}, type.getElementType(), what, values[i], is_base64);
+    unsigned index = 0;
+    for (const auto element : *array) {
+      where_ += "[" + std::to_string(index) + "]";
+      put({list, index++}, type.getElementType(), what, element, is_base64);
       where_.resize(outer);
     }
   }
 
-  DynamicValue::Reader scalar(capnp::Type type, const property& what, const input& value) const {
+  DynamicValue::Reader scalar(capnp::Type type, const property& what, json_value value) const {
     if (what.values.empty() || value.is_number()) return unnamed_scalar(type, value);
-    if (!value.is_string()) expected("a string");
-    const auto& name = value.get_ref<const std::string&>();
+    const auto name = string_of(value);
     const auto* found = find_name(what.values, name);
     if (found == nullptr) found = find_name(what.values, snake_case(name));
     if (found == nullptr)
       invalid("unknown value " + quoted_excerpt(name) + "; " +
               suggestion(name, names_in(what.values)));
-    return unnamed_scalar(type, input(found - what.values.data()));
+    const auto number = static_cast<std::uint16_t>(found - what.values.data());
+    if (type.isEnum()) return capnp::DynamicEnum{type.asEnum(), number};
+    return number;
   }
 
-  DynamicValue::Reader unnamed_scalar(capnp::Type type, const input& value) const {
+  DynamicValue::Reader unnamed_scalar(capnp::Type type, json_value value) const {
     using kind = capnp::schema::Type;
     switch (type.which()) {
     case kind::BOOL:
-      if (!value.is_boolean()) expected("true or false");
-      return value.get<bool>();
+      if (const auto truth = value_as<bool>(value)) return *truth;
+      expected("true or false");
     case kind::INT8:
       return integer<std::int8_t>(value);
     case kind::INT16:
@@ -303,42 +302,42 @@ private:
 
   /// Accepts a number, or a string with a decimal number.
   template <class Integer>
-  Integer integer(const input& value) const {
-    if (value.is_number_unsigned()) {
-      const auto number = value.get<std::uint64_t>();
-      if (std::in_range<Integer>(number)) return static_cast<Integer>(number);
-    } else if (value.is_number_integer()) {
-      const auto number = value.get<std::int64_t>();
-      if (std::in_range<Integer>(number)) return static_cast<Integer>(number);
-    } else if (value.is_string()) {
-      const auto& text = value.get_ref<const std::string&>();
+  Integer integer(json_value value) const {
+    if (const auto natural = value_as<std::uint64_t>(value)) {
+      if (std::in_range<Integer>(*natural)) return static_cast<Integer>(*natural);
+    } else if (const auto negative = value_as<std::int64_t>(value)) {
+      if (std::in_range<Integer>(*negative)) return static_cast<Integer>(*negative);
+    } else if (const auto text = value_as<std::string_view>(value)) {
       Integer number = 0;
-      const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
-      if (error == std::errc{} && end == text.data() + text.size()) return number;
+      const auto [end, error] = std::from_chars(text->data(), text->data() + text->size(), number);
+      if (error == std::errc{} && end == text->data() + text->size()) return number;
     }
     expected("an integer from " + std::to_string(std::numeric_limits<Integer>::min()) + " to " +
              std::to_string(std::numeric_limits<Integer>::max()));
   }
 
-  double real(const input& value, double largest) const {
-    if (value == "NaN") return std::numeric_limits<double>::quiet_NaN();
-    if (value == "Infinity") return std::numeric_limits<double>::infinity();
-    if (value == "-Infinity") return -std::numeric_limits<double>::infinity();
-    if (!value.is_number()) expected("a number");
-    if (std::abs(value.get<double>()) > largest) invalid("the number is too large for its field");
-    return value.get<double>();
+  double real(json_value value, double largest) const {
+    if (const auto text = value_as<std::string_view>(value)) {
+      if (*text == "NaN") return std::numeric_limits<double>::quiet_NaN();
+      if (*text == "Infinity") return std::numeric_limits<double>::infinity();
+      if (*text == "-Infinity") return -std::numeric_limits<double>::infinity();
+    }
+    const auto number = value_as<double>(value);
+    if (!number) expected("a number");
+    if (std::abs(*number) > largest) invalid("the number is too large for its field");
+    return *number;
   }
 
   std::string where_;          ///< The path of the current value, such as `locks[0].path`.
   std::size_t allocated_ = 0;  ///< An estimate of the message's size so far.
 };
 
-void set_options(DynamicStruct::Builder options, std::uint64_t request_id, std::int64_t wait_ms) {
-  options.set("requestId", request_id);
-  options.set("timeoutMs", wait_ms);
-  // A plugin may be built with its own copy of an older recipe.capnp.
-  KJ_IF_MAYBE (detached, options.getSchema().findFieldByName("detached"))
-    options.set(*detached, true);
+void set_options(DynamicStruct::Builder params, const options_shape& shape,
+                 std::uint64_t request_id, std::int64_t wait_ms) {
+  auto options = params.init(shape.parameter).as<DynamicStruct>();
+  options.set(shape.request_id, request_id);
+  options.set(shape.timeout_ms, wait_ms);
+  if (shape.detached) options.set(*shape.detached, true);
 }
 
 }  // namespace
@@ -363,19 +362,19 @@ std::string suggestion(std::string_view wrong, const std::vector<std::string>& k
 result<encoded_params, json_error> encode_params(const method_shape& method, std::string_view text,
                                                  std::uint64_t request_id) {
   try {
-    auto params = parse_object(text);
+    const parsed_params parsed{text};
+    auto params = members_of(parsed.root());
     message_filler filler;
     const auto wait_ms = method.has_wait ? filler.take_wait(params) : 0;
-    constexpr unsigned typical_words = 128;
-    capnp::MallocMessageBuilder message{typical_words};
+    std::array<capnp::word, 128> scratch{};
+    capnp::MallocMessageBuilder message{kj::arrayPtr(scratch.data(), scratch.size())};
     auto root = message.initRoot<DynamicStruct>(method.params.schema);
     filler.fill(root, method.params, params, method.has_wait);
-    if (method.options)
-      set_options(root.init(*method.options).as<DynamicStruct>(), request_id, wait_ms);
+    if (method.options) set_options(root, *method.options, request_id, wait_ms);
     const auto words = capnp::messageToFlatArray(message);
     const auto bytes = words.asChars();
     if (bytes.size() > max_json_message_bytes)
-      exceed("bytes as a message", max_json_message_bytes, bytes.size());
+      exceed_limit("bytes as a message", max_json_message_bytes, bytes.size());
     return encoded_params{blob{std::string_view{bytes.begin(), bytes.size()}}, wait_ms};
   } catch (const json_error& error) {
     return error;

@@ -71,6 +71,14 @@ std::string default_of(schema_field field) {
   return text.empty() ? text : "Default: " + text + ".";
 }
 
+options_shape options_shape_of(schema_field parameter) {
+  const auto schema = parameter.getType().asStruct();
+  options_shape made{parameter, schema.getFieldByName("requestId"),
+                     schema.getFieldByName("timeoutMs")};
+  KJ_IF_MAYBE (detached, schema.findFieldByName("detached")) made.detached = *detached;
+  return made;
+}
+
 void check_keys(const object_shape& shape) {
   std::set<std::string> keys;
   for (const auto& one : shape.properties)
@@ -136,7 +144,7 @@ void schema_shapes::add_method(capnp::InterfaceSchema::Method method) {
   std::erase_if(results, is_error);
 
   for (const auto field : method.getParamType().getFields())
-    if (!shape.options && is_call_options(field.getType())) shape.options = field;
+    if (!shape.options && is_call_options(field.getType())) shape.options = options_shape_of(field);
   const auto& params = shape.params.properties;
   shape.has_wait = shape.options && std::none_of(params.begin(), params.end(), [](const auto& one) {
                      return one.name == wait_key;
@@ -203,6 +211,7 @@ property schema_shapes::property_of(std::vector<schema_field> path) {
                 member_doc(field.getContainingStruct(), field.getIndex()),
                 std::move(path),
                 {}};
+  made.field_type = field.getType();
   made.is_data = element.isData();
   if (annotation(field.getProto(), required_id)) made.is_required = true;
   if (element.isStruct()) made.object = &shape_of(element.asStruct());

@@ -36,8 +36,9 @@ struct property : public_name {
   const object_shape* object = nullptr;  ///< Set for a struct or group.
   bool is_data = false;
   bool is_required = false;
+  capnp::Type field_type = {};  ///< Of `path.back()`, which would derive it again on each use.
 
-  [[nodiscard]] capnp::Type type() const { return path.back().getType(); }
+  [[nodiscard]] capnp::Type type() const { return field_type; }
 };
 
 struct object_shape {
@@ -48,11 +49,18 @@ struct object_shape {
   std::vector<property> properties;
 };
 
+/// A parameter of type `CallOptions`, and its fields.
+struct options_shape {
+  schema_field parameter, request_id, timeout_ms;
+  /// A plugin may be built with its own copy of an older recipe.capnp, which lacks this field.
+  std::optional<schema_field> detached = {};
+};
+
 struct method_shape {
   public_name name;
   object_shape params, results;
-  std::vector<property> errors;         ///< The results whose struct is marked `$jsonError`.
-  std::optional<schema_field> options;  ///< The parameter of type `CallOptions`.
+  std::vector<property> errors;  ///< The results whose struct is marked `$jsonError`.
+  std::optional<options_shape> options;
   bool has_wait = false;  ///< `wait_ms` sets the options; false if a parameter has that name.
 };
 

@@ -9,6 +9,8 @@
 #include <kj/encoding.h>
 #include <nlohmann/json.hpp>
 
+#include <troupe/base/text.hpp>
+
 #include "runtime/sdk/json/mapping.hpp"
 
 namespace troupe::sdk::json {
@@ -20,8 +22,8 @@ using capnp::DynamicStruct;
 using capnp::DynamicValue;
 
 /// False for a null struct, and for a member of a union that is not the active one.
-bool is_present(DynamicStruct::Reader owner, schema_field field) {
-  if (field.getType().isStruct()) return owner.has(field);
+bool is_present(DynamicStruct::Reader owner, const schema_field& field, bool is_struct) {
+  if (is_struct) return owner.has(field);
   if (field.getProto().getDiscriminantValue() == capnp::schema::Field::NO_DISCRIMINANT) return true;
   KJ_IF_MAYBE (active, owner.which()) return *active == field;
   return false;
@@ -31,7 +33,8 @@ std::optional<DynamicValue::Reader> value_in(DynamicStruct::Reader object, const
   DynamicValue::Reader value = object;
   for (const auto& step : what.path) {
     const auto owner = value.as<DynamicStruct>();
-    if (!is_present(owner, step)) return std::nullopt;
+    const bool is_inline_struct = &step != &what.path.back();
+    if (!is_present(owner, step, is_inline_struct || what.type().isStruct())) return std::nullopt;
     value = owner.get(step);
   }
   return value;
@@ -39,8 +42,10 @@ std::optional<DynamicValue::Reader> value_in(DynamicStruct::Reader object, const
 
 /// Whether the Data, or any Data in the list, is not UTF-8.
 bool is_binary(const DynamicValue::Reader& value) {
-  if (value.getType() == DynamicValue::DATA)
-    return kj::encodeUtf16(value.as<capnp::Data>().asChars()).hadErrors;
+  if (value.getType() == DynamicValue::DATA) {
+    const auto bytes = value.as<capnp::Data>().asChars();
+    return !is_utf8({bytes.begin(), bytes.size()});
+  }
   for (const auto& element : value.as<DynamicList>())
     if (is_binary(element)) return true;
   return false;

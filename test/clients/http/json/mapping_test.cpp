@@ -172,12 +172,34 @@ TEST_CASE("JSON parameters have limits of size, nesting, values and message size
   CHECK(echoed(nested(sdk::max_json_depth)).contains("next"));
   CHECK(error_for(nested(sdk::max_json_depth + 1)).limit == sdk::max_json_depth);
   CHECK(echoed(R"({"text":"\")" + repeated("[", 99) + "\"}")["text"] == '"' + repeated("[", 99));
+  CHECK(error_for(R"({"text":"\\","grid":)" + repeated("[", 99)).limit == sdk::max_json_depth);
   CHECK(error_for(std::string(sdk::max_json_bytes + 1, ' ')).limit == sdk::max_json_bytes);
   CHECK(error_for(R"({"grid":[[)" + repeated("1,", sdk::max_json_values) + "1]]}").limit ==
         sdk::max_json_values);
   const auto large = error_for(R"({"children":[)" + repeated("null,", 90'000) + "null]}");
   CHECK(large.code == "limit_exceeded");
   CHECK(large.limit == sdk::max_json_message_bytes);
+}
+
+TEST_CASE("the order of keys does not matter, and a repeated key has its last value") {
+  CHECK(echoed(R"({"count":"x","text":"a","count":2,"te\u0078t":"b"})") ==
+        echoed(R"({"text":"b","count":2})"));
+  CHECK(error_for(R"({"token":-1,"count":-1})").field == "count");
+  CHECK(error_for(R"({"count":-1,"token":})").code == "invalid_json");
+  CHECK(sample()
+            .encode(method("take_ticket"), R"({"wait_ms":1,"wait_ms":2,"waitMs":3})", 1)
+            ->wait_ms == 2);
+}
+
+TEST_CASE("JSON parameters may have a byte order mark, and numbers of any length") {
+  CHECK(echoed("\xef\xbb\xbf{\"count\":2}")["count"] == 2);
+  CHECK(echoed(R"({"real":100000000000000000000})")["real"] == 1e20);
+  CHECK(echoed(R"({"token":18446744073709551615})")["token"] == "18446744073709551615");
+  CHECK(error_for(R"({"token":18446744073709551616})").code == "invalid_value");
+  CHECK(echoed(R"({"text":"a\u0000b\ud83d\ude00"})")["text"] ==
+        std::string{"a\0b\xf0\x9f\x98\x80", 7});
+  CHECK(error_for(R"({"text":"\ud800"})").code == "invalid_json");
+  CHECK(error_for(R"({"text":"\udc00"})").code == "invalid_json");
 }
 
 TEST_CASE("the options of a JSON call come from the request id and wait_ms") {
