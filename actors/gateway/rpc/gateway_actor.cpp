@@ -92,6 +92,15 @@ caf::behavior gateway_actor::make_behavior() {
                   role::peer::client, role::api::host, role::failures::listener,
                   role::members::asker, role::usage::asker, role::access::source,
                   role::clients::asker, role::clients::source>(
+      // CAF tries the handlers in order, so those of every request come first.
+      [this](role::api::request& m) {
+        desk_.at(ports_.clock.now());
+        api_.on(m);
+        start_ticking();
+      },
+      [this](role::recipe::answered& m) { recipes_->on(m); },
+      [this](role::recipe::invoke& m) { local_calls_.on(m); },
+      [this](const role::peer::received& m) { received(m); },
       [this](role::tree::output& m) { m.policy ? take_policy(m) : take_output(m); },
       [this](const role::access::follow& m) { followers_.add(m); },
       [this](const role::access::sync& m) { desk_.sync(gateways::policy_followers::answer_to(m)); },
@@ -105,7 +114,6 @@ caf::behavior gateway_actor::make_behavior() {
       [this](const role::recipe::mounted& m) { mounted(m); },
       [this](role::failures::changed& m) { recipes_->failed().replace(std::move(m.recipes)); },
       [this](const role::recipe::show& m) { recipes_->show(m); },
-      [this](role::recipe::invoke& m) { local_calls_.on(m); },
       [this](const role::recipe::cancel& m) { local_calls_.on(m); },
       [this](const role::recipe::list_mounts& m) {
         m.from.send(role::recipe::mounts_listed{m.number, recipes_->mounts()});
@@ -114,12 +122,6 @@ caf::behavior gateway_actor::make_behavior() {
       [](const role::peer::membership&) { /* the leader is known by its number */ },
       [this](const role::peer::link_up& m) { recipes_->link_up(m.peer, m.link); },
       [this](const role::peer::link_down& m) { recipes_->link_down(m.peer, m.link); },
-      [this](const role::peer::received& m) { received(m); },
-      [this](role::api::request& m) {
-        desk_.at(ports_.clock.now());
-        api_.on(m);
-        start_ticking();
-      },
       [this](role::api::set_admins& m) {
         tree_.send(role::tree::set_admins{m.admins});
         desk_.set_admins(std::move(m.admins));
@@ -145,7 +147,6 @@ caf::behavior gateway_actor::make_behavior() {
       [this](const role::reload::mount_removed& m) { unmounted(m.mount); },
       [this](const sdk::reconfigure& m) { take_options(m.options); },
       [this](const recipes_again&) { recipes_->retry(); },
-      [this](role::recipe::answered& m) { recipes_->on(m); },
       [this](const listening_failed& m) { fail(m.reason); },
       [this](const role::component::start&) { start(); },
       [this](const role::component::stop&) { stop(); },
