@@ -350,8 +350,8 @@ void zab_actor::received(role::peer::received& message) {
   for (const auto& bytes : message.messages) {
     auto decoded = codec::decode(bytes);
     if (!decoded) {
-      log::warning("message_refused",
-                   {{"server", message.from.value}, {"reason", decoded.error().message}});
+      const auto reason = decoded.error().message + "; run one version of Troupe on all members";
+      log::warning("message_refused", {{"server", message.from.value}, {"reason", reason}});
       continue;
     }
     bool joins = false;
@@ -409,7 +409,7 @@ void zab_actor::snapshot_read(storage::snapshot_piece& message) {
 
 void zab_actor::reload(storage::snapshot_piece& message) {
   if (std::holds_alternative<storage::reading::none>(message.piece))
-    return fail("the snapshot that the leader has sent cannot be read back");
+    return fail("the leader's snapshot cannot be read back; check this disk, then restart");
   if (auto load = to_load(message)) return tree_.send(*std::move(load));
   const auto base = snapshots_.end_reload();
   storage_.send(storage::release_snapshot{message.token});

@@ -144,7 +144,10 @@ void fast_actor::refuse(server_id from, const std::string& why) {
   ++undecodable_;
   if (const auto left_out = refusal_lines_.take(clock_.now()))
     log::warning("election_notification_refused",
-                 {{"peer", from.value}, {"reason", why}, {"left_out", *left_out}});
+                 {{"peer", from.value},
+                  {"reason", why},
+                  {"left_out", *left_out},
+                  {"do", "run the same version of Troupe on all members"}});
 }
 
 // -------------------------------------------------------------- broadcast

@@ -59,7 +59,8 @@ void peer_actor::dial(route& to) {
                      to.timer = ports_.timers.after(limits_.periods.silence, [this, &to, attempt] {
                        to.dialing = nullptr;
                        dial_failed(to, attempt,
-                                   "connecting took longer than the option `silence` allows");
+                                   "connecting took longer than the option `silence` allows; check "
+                                   "the address and the firewall");
                      });
                      return listener_.connect(kj::mv(address), to.address.host);
                    })

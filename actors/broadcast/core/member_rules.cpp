@@ -82,7 +82,8 @@ member_decision choose_heir(const member_request& request, const leader_view& vi
         "no other voter is in sync; check `troupe member list`, and retry when one has caught up");
   const auto heir = named->front();
   if (!voters.is_voter(heir))
-    return rejection(error_code::bad_arguments, server_name(heir) + " is not a voter");
+    return rejection(error_code::bad_arguments,
+                     server_name(heir) + " is not a voter; choose one from `troupe member list`");
   if (!is_in_sync(view, heir))
     return rejection(error_code::new_config_no_quorum,
                      server_name(heir) + " is not in sync; retry when it has caught up");

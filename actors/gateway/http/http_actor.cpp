@@ -307,7 +307,8 @@ bool http_actor::make_room(const kj::AsyncIoStream& socket) {
 void http_actor::refuse(kj::AsyncIoStream& socket) {
   if (!api_) return;
   const auto response = closing_response({429, "throttled",
-                                          "all max_connections connections are busy", {},
+                                          "all max_connections connections are busy; retry later, "
+                                          "or raise that option of gateway.http", {},
                                           most_clients_, most_clients_ + 1},
                                          date());
   const auto written = kj::evalNow([&] { return socket.write(response.data(), response.size()); });

@@ -98,7 +98,8 @@ std::pair<std::string, std::string> judge(const role::overview::report& all,
   }
   for (const auto& one : all.components) {
     if (!one.needed || one.answered) continue;
-    return {"unresponsive", "component '" + one.name + "' (" + one.type + ") does not answer"};
+    return {"unresponsive", "component '" + one.name + "' (" + one.type +
+                                ") does not answer; it is stuck or overloaded, so check the log"};
   }
   if (facts.has_broadcast && !facts.serving.serving) {
     return {

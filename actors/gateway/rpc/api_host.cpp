@@ -187,12 +187,13 @@ void api_host::on(role::api::request& message) {
   if (!desk_.serving()) return refuse(unavailable_reply());
   if (requests_.size() >= limits_.outstanding_operations) {
     return refuse(error_reply(error_code::throttled,
-                              "too many requests are in progress (max_outstanding_operations)",
+                              "too many requests are in progress (max_outstanding_operations); "
+                              "retry later",
                               {{}, limits_.outstanding_operations, requests_.size() + 1}));
   }
   if (bytes_ + message.bytes > limits_.held_bytes / 2) {
     return refuse(error_reply(error_code::throttled,
-                              "the requests in progress hold half of max_held_bytes",
+                              "the requests in progress hold half of max_held_bytes; retry later",
                               {{}, limits_.held_bytes / 2, bytes_ + message.bytes}));
   }
   const auto known = gateways::http_caller(message.address, message.verified, message.digest,
@@ -330,7 +331,8 @@ void api_host::start_watch(pending& request, const role::api::watch& watch) {
 void api_host::start_call(pending& request, const role::api::call& call, session_id session) {
   const auto key = request.request.key;
   if (call.params.size() > most_recipe_bytes) {
-    return finish(key, error_reply(error_code::limit_exceeded, "the parameters are too large",
+    return finish(key, error_reply(error_code::limit_exceeded,
+                                   "the parameters exceed the limit for a recipe call; send less",
                                    {call.mount, most_recipe_bytes, call.params.size()}));
   }
   request.call_session = session;

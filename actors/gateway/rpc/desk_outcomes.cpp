@@ -205,7 +205,8 @@ void desk::complete(member& from, slot&& expected, zxid at, read_result&& result
     problem behind;
     behind.what = problem::kind::behind;
     behind.limit = at.value;
-    behind.text = "the requested zxid is newer than the ensemble's last transaction";
+    behind.text = "the requested zxid is newer than the ensemble's last transaction; read the "
+                  "current state again";
     return settle(from, expected, {at, std::move(behind)});
   }
   if (result.error != error_code::ok) {

@@ -42,7 +42,8 @@ std::optional<std::string> gateway_actor::refuses(const std::string& address,
   }
   if (sdk::is_among_last_files(socket, file_limit_)) {
     return "the limit of open files is " + std::to_string(file_limit_) + ", and " +
-           std::to_string(sdk::reserved_files(file_limit_)) + " are reserved for the log";
+           std::to_string(sdk::reserved_files(file_limit_)) +
+           " are reserved for the log; raise the limit with LimitNOFILE or `ulimit -n`";
   }
   return std::nullopt;
 }

@@ -57,7 +57,8 @@ void gateway_actor::accepted(sdk::accepted_connection incoming) {
     return refuse(name, {refusal::limit_of::files,
                          "the limit of open files is " + std::to_string(file_limit_) + ", and " +
                              std::to_string(sdk::reserved_files(file_limit_)) +
-                             " are reserved for the log"});
+                             " are reserved for the log; raise the limit with LimitNOFILE or "
+                             "`ulimit -n`"});
   }
   auto& state = board_.accept(name, peer.address);
   state.add_certificate(incoming.subject());

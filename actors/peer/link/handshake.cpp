@@ -54,7 +54,8 @@ std::string told(const refusal& what, const identity& own) {
            ", not to the expected server; check the option members";
   case refusal_reason::not_a_member:
     return "the other server does not know server " + self +
-           " as a member; its members differ from " + text_of(own.members);
+           " as a member; its members differ from " + text_of(own.members) +
+           "; check the option members on both";
   case refusal_reason::same_id:
     return "another server also has the id " + self + twins_advice;
   case refusal_reason::wrong_secret:
@@ -70,7 +71,7 @@ std::string told(const refusal& what, const identity& own) {
     return describe_other_ensemble(what, own);
   case refusal_reason::wrong_certificate:
     return "this server's certificate is not valid for the host of server " + self +
-           " in the other server's members";
+           " in the other server's members; issue one for that host, or correct members";
   }
   return {};
 }
@@ -248,7 +249,8 @@ std::optional<handshake::objection> handshake::objection_to(const hello& greetin
   if (!identity_.members.contains(greeting.from)) {
     return objection{reason::not_a_member, "the other side is server " + text_of(greeting.from) +
                                                ", but the members are " +
-                                               text_of(identity_.members)};
+                                               text_of(identity_.members) +
+                                               "; check the option members on both"};
   }
   if (certified_ && !certified_->contains(greeting.from)) {
     return objection{reason::wrong_certificate,

@@ -100,9 +100,11 @@ TEST_CASE("peer link: who is not who was meant is refused, with both values") {
   SECTION("a stranger") {
     pair.acceptor.own.members = {server_id{1}, server_id{2}};
     pair.begin();
-    at_acceptor = "the other side is server 3, but the members are 1, 2";
+    at_acceptor = "the other side is server 3, but the members are 1, 2; check the option members "
+                  "on both";
     at_dialer =
-        "the other server does not know server 3 as a member; its members differ from 1, 2, 3";
+        "the other server does not know server 3 as a member; its members differ from 1, 2, 3; "
+        "check the option members on both";
   }
   SECTION("the same id") {
     pair.acceptor.own.self = server_id{3};

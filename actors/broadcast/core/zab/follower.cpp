@@ -36,9 +36,10 @@ outcome follower::received(server_id from, message& message) {
 
 outcome follower::tick() {
   if (shared_.now - heard_ > shared_.fixed.sync_limit && phase_ == phase::broadcast)
-    return give_up("the leader was silent for sync_limit");
+    return give_up("the leader was silent for sync_limit; check that server and the network");
   if (shared_.now - heard_ > shared_.fixed.init_limit)
-    return give_up("the leader did not continue the synchronisation within init_limit");
+    return give_up("the leader did not continue the synchronisation within init_limit; if this "
+                   "recurs, raise init_limit");
   return outcome::goes_on;
 }
 
@@ -80,7 +81,7 @@ void follower::join() {
 }
 
 outcome follower::take(const new_epoch& message) {
-  if (phase_ != phase::discovery) return give_up("the leader proposed an epoch twice");
+  if (phase_ != phase::discovery) return give_up(bug_reason("the leader proposed an epoch twice"));
   // Promises of those who do not vote keep nobody from leading.
   const bool votes = shared_.members.voters().is_voter(shared_.fixed.self);
   const auto oldest = votes ? shared_.epochs.accepted : shared_.epochs.current;
@@ -131,7 +132,7 @@ outcome follower::epochs_written() {
 outcome follower::take(const cut& message) {
   if (phase_ != phase::synchronization || history_complete_ || appended_ ||
       installing_ != installation::none)
-    return give_up("the leader requested a truncation at the wrong time");
+    return give_up(bug_reason("the leader requested a truncation at the wrong time"));
   if (!shared_.log.cut(message.after)) {
     shared_.out.emplace_back(
         effect::diverged{"the leader requested a truncation after " + to_string(message.after) +
@@ -154,9 +155,9 @@ outcome follower::truncated() {
 outcome follower::take(const new_leader& message) {
   if (phase_ != phase::synchronization || history_complete_ || message.epoch != epoch_ ||
       installing_ != installation::none)
-    return give_up("the leader began its epoch at the wrong time");
+    return give_up(bug_reason("the leader began its epoch at the wrong time"));
   if (message.at > shared_.log.last())
-    return give_up("the leader compared transactions that it has not sent");
+    return give_up(bug_reason("the leader compared transactions that it has not sent"));
   history_complete_ = true;
   claimed_ = message;
   begins_with_ = shared_.log.last();
@@ -185,7 +186,9 @@ void follower::located(std::uint64_t token, std::optional<std::uint64_t> hash) {
   shared_.out.emplace_back(
       effect::alarm{"histories_differ", "this server's history up to " + to_string(claimed_.at) +
                                             " differs from that of the leader, server " +
-                                            std::to_string(leader_.value)});
+                                            std::to_string(leader_.value) +
+                                            "; report a bug, unless a data directory was "
+                                            "restored or copied"});
   say(history_differs{});
 }
 
@@ -217,7 +220,7 @@ void follower::claim() {
 outcome follower::take(const snapshot_begin& message) {
   if (phase_ != phase::synchronization || history_complete_ || (appended_ && !differs_) ||
       installing_ != installation::none)
-    return give_up("the leader sent a snapshot at the wrong time");
+    return give_up(bug_reason("the leader sent a snapshot at the wrong time"));
   if ((message.at < shared_.log.committed() && !shared_.log.is_imported()) ||
       message.at.epoch() > shared_.epochs.accepted)
     return give_up("the leader's snapshot at " + to_string(message.at) +
@@ -232,7 +235,7 @@ outcome follower::take(const snapshot_begin& message) {
 
 outcome follower::take(snapshot_chunk& message) {
   if (installing_ != installation::pieces || storing_)
-    return give_up("the leader sent a snapshot chunk too early");
+    return give_up(bug_reason("the leader sent a snapshot chunk too early"));
   storing_ = true;
   shared_.out.emplace_back(effect::install_chunk{std::move(message.bytes)});
   return outcome::goes_on;
@@ -240,7 +243,7 @@ outcome follower::take(snapshot_chunk& message) {
 
 outcome follower::take(const snapshot_end&) {
   if (installing_ != installation::pieces || storing_)
-    return give_up("the leader ended a snapshot too early");
+    return give_up(bug_reason("the leader ended a snapshot too early"));
   installing_ = installation::completing;
   shared_.out.emplace_back(effect::install_end{});
   return outcome::goes_on;
@@ -251,7 +254,7 @@ outcome follower::install_progress(bool failed) {
   storing_ = false;
   if (failed) {
     installing_ = installation::none;
-    return give_up("this server has no disk space for the leader's snapshot");
+    return give_up("this server has no disk space for the leader's snapshot; free some space");
   }
   say(snapshot_taken{});
   return outcome::goes_on;
@@ -270,15 +273,17 @@ outcome follower::installed() {
 
 outcome follower::take(entries& message) {
   if (phase_ < phase::synchronization)
-    return give_up("the leader sent transactions before its epoch");
+    return give_up(bug_reason("the leader sent transactions before its epoch"));
   if (installing_ != installation::none)
-    return give_up("the leader sent transactions before the end of its snapshot");
+    return give_up(bug_reason("the leader sent transactions before the end of its snapshot"));
   if (differs_) return outcome::goes_on;  // The leader sends them again behind its snapshot.
   // As a leader, this server could choose an epoch that does not follow such a history.
   if (!message.txns.empty() && message.txns.back().zxid.epoch() > shared_.epochs.accepted)
-    return give_up("the leader sent transactions of an epoch that this server has not promised");
+    return give_up(
+        bug_reason("the leader sent transactions of an epoch that this server has not promised"));
   if (!appended_) own_end_ = shared_.log.last();
-  if (!shared_.log.append(message.txns)) return give_up("the leader's transactions have a gap");
+  if (!shared_.log.append(message.txns))
+    return give_up(bug_reason("the leader's transactions have a gap"));
   appended_ = true;
   shared_.out.emplace_back(effect::append{std::move(message.txns), shared_.log.committed()});
   return outcome::goes_on;
@@ -304,9 +309,10 @@ void follower::say_durable() {
 
 outcome follower::take(commit& message) {
   if (phase_ < phase::accepted)
-    return give_up("the leader sent a commit before this server had accepted its history");
+    return give_up(
+        bug_reason("the leader sent a commit before this server had accepted its history"));
   if (message.through > shared_.log.last())
-    return give_up("the leader committed transactions that it had not sent");
+    return give_up(bug_reason("the leader committed transactions that it had not sent"));
   const bool begins = phase_ == phase::accepted;
   auto committed = shared_.log.commit(message.through);
   std::vector<proposal> due;
@@ -333,11 +339,14 @@ void follower::digested(const tree_digest& mine) {
 }
 
 outcome follower::take(const tree_differs& message) {
-  if (!serving()) return give_up("the leader compared trees before this server was serving");
+  if (!serving())
+    return give_up(bug_reason("the leader compared trees before this server was serving"));
   distrusts_tree_ = true;
   shared_.out.emplace_back(
       effect::alarm{"trees_differ", "this server's tree differs from a quorum's at " +
-                                        to_string(message.at) + "; the leader sends a snapshot"});
+                                        to_string(message.at) +
+                                        "; the leader sends a snapshot. Report a bug, unless a "
+                                        "data directory was restored or copied"});
   return give_up("this server joins again to receive a snapshot");
 }
 
@@ -351,14 +360,14 @@ outcome follower::take(const ping& message) {
 
 outcome follower::take(session_answers& message) {
   if (phase_ != phase::broadcast)
-    return give_up("the leader sent an answer before this server was serving");
+    return give_up(bug_reason("the leader sent an answer before this server was serving"));
   shared_.out.emplace_back(effect::session_answers{std::move(message.answers)});
   return outcome::goes_on;
 }
 
 outcome follower::take(sessions_moved& message) {
   if (phase_ != phase::broadcast)
-    return give_up("the leader sent session updates before this server was serving");
+    return give_up(bug_reason("the leader sent session updates before this server was serving"));
   shared_.out.emplace_back(effect::sessions_moved{std::move(message.sessions)});
   return outcome::goes_on;
 }

@@ -92,7 +92,7 @@ private:
   /// What only a leader understands.
   template <class T>
   outcome take(const T&) {
-    return give_up("the leader sent a message that only learners send");
+    return give_up(bug_reason("the leader sent a message that only learners send"));
   }
 
   outcome give_up(const std::string& reason);

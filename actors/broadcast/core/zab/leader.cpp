@@ -47,7 +47,7 @@ outcome leader::take(learner& from, const join&) {
 
 outcome leader::take(learner& from, epoch_promised& report) {
   if (!discovery_.expects(from, report))
-    return drop(from, "the learner promised an epoch that was not proposed to it");
+    return drop(from, bug_reason("the learner promised an epoch that was not proposed to it"));
   if (const auto reason = discovery_.promised(from, std::move(report))) return end_attempt(*reason);
   if (term_.phase >= leader_phase::synchronization) transfers_.start(from);
   return outcome::goes_on;
@@ -100,7 +100,7 @@ void leader::start_broadcast() {
 
 outcome leader::take(learner& from, forward& message) {
   if (!established() || !from.accepted())
-    return drop(from, "the learner forwarded writes before it served");
+    return drop(from, bug_reason("the learner forwarded writes before it served"));
   // After a handover, the learner forwards the writes to the next leader.
   if (!hands_over()) shared_.out.emplace_back(effect::prepare{std::move(message.requests)});
   return outcome::goes_on;
@@ -130,7 +130,7 @@ outcome leader::persisted() {
 
 outcome leader::take(learner& from, const durable& message) {
   if (message.last > from.sent)
-    return drop(from, "the learner acknowledged transactions that were not sent");
+    return drop(from, bug_reason("the learner acknowledged transactions that were not sent"));
   from.durable = std::max(from.durable, message.last);
   if (from.stage == learner_stage::catching_up)
     transfers_.range_stored(from);
@@ -166,7 +166,7 @@ outcome leader::take(learner& from, touched& message) {
 
 outcome leader::take(learner& from, session_claims& message) {
   if (!established() || !from.accepted())
-    return drop(from, "the learner claimed sessions before it served");
+    return drop(from, bug_reason("the learner claimed sessions before it served"));
   shared_.out.emplace_back(effect::session_claims{from.id, std::move(message.claims)});
   return outcome::goes_on;
 }
@@ -200,7 +200,8 @@ outcome leader::tick() {
   };
   if (learners_.is_quorum(true, supports)) quorum_seen_at_ = shared_.now;
   if (shared_.now - quorum_seen_at_ > shared_.fixed.sync_limit)
-    return end_attempt("the leader has had no quorum for sync_limit");
+    return end_attempt("the leader has had no quorum for sync_limit; check the other members and "
+                       "the network");
   return propose_if_due();
 }
 
@@ -210,7 +211,8 @@ outcome leader::tick_before_broadcast() {
   if (term_.phase == leader_phase::discovery && waited > shared_.fixed.sync_limit)
     return end_attempt(discovery_.time_out());
   if (waited > shared_.fixed.init_limit)
-    return end_attempt("no quorum was synchronised within init_limit");
+    return end_attempt("no quorum was synchronised within init_limit; if this recurs, raise "
+                       "init_limit");
   if (discovery_.establish_if_accepted()) start_broadcast();  // Earlier leases may have expired.
   return outcome::goes_on;
 }

@@ -80,7 +80,7 @@ private:
   outcome take(learner& from, const leave& message);
   template <class Message>
   outcome take(learner& from, const Message&) {
-    return drop(from, "the learner sent a message that only leaders send");
+    return drop(from, bug_reason("the learner sent a message that only leaders send"));
   }
 
   void start_broadcast();

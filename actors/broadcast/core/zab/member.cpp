@@ -184,7 +184,7 @@ void member::stand_down_if_held_up() {
       "withdrawn",
       has_space_
           ? "this server waits for its disk, and cannot lead or follow until the write has finished"
-          : "there is no disk space for the log");
+          : "there is no disk space for the log; free some space");
   tell_election();
 }
 
@@ -370,7 +370,7 @@ void member::tell_moved(session_id session, server_id from, server_id to) {
 
 void member::space_changed(bool available) {
   if (available == std::exchange(has_space_, available)) return;
-  if (!available && !serves()) resign("there is no disk space for the log");
+  if (!available && !serves()) resign("there is no disk space for the log; free some space");
   const auto* const here = std::get_if<looking>(&role_);
   if (here && here->told) return tell_election();
   look_when_at_rest();
@@ -388,7 +388,8 @@ void member::watch_disk() {
     out_.emplace_back(
         effect::alarm{"disk_lags", "this server has not logged " + to_string(due_) +
                                        ", although a quorum did long ago; it does not count "
-                                       "towards the quorum until its disk catches up"});
+                                       "towards the quorum until its disk catches up; check the "
+                                       "disk"});
     if (leads() && !for_good_) hand_over("the leader's disk is too slow");
   }
 }

@@ -89,4 +89,9 @@ struct common {
 /// Whether a role goes on, or the server looks for a leader again.
 enum class outcome { goes_on, over };
 
+/// Returns the reason to log for a message that breaks the protocol.
+inline std::string bug_reason(const std::string& what) {
+  return what + "; if this recurs, report it as a bug in Troupe";
+}
+
 }  // namespace troupe::broadcast::zab

@@ -70,14 +70,23 @@ kj::Promise<void> body_reader::timeout() {
 kj::Promise<void> body_reader::within_timeout(kj::Promise<void> reading) {
   return reading.exclusiveJoin(timeout().then([this] {
     finished_ = true;
-    if (!error) error = {408, "request_timeout", "the body did not arrive within request_timeout"};
+    if (!error)
+      error = {408, "request_timeout",
+               "the body did not arrive within request_timeout; "
+               "retry, or raise that option of gateway.http"};
   }));
 }
 
 void body_reader::check_size(std::uint64_t size) {
   const auto limit = context_.settings.limits.body_bytes;
   if (size > limit && !error)
-    error = {413, "limit_exceeded", "the body exceeds max_body_bytes", {}, limit, size};
+    error = {413,
+             "limit_exceeded",
+             "the body exceeds max_body_bytes; send less, or raise that "
+             "option of gateway.http",
+             {},
+             limit,
+             size};
 }
 
 }  // namespace troupe::http

@@ -160,9 +160,13 @@ private:
     if (is_watch || plan_.wait.count() > 0) {
       const auto limit = context_.settings.max_waiting;
       if (context_.waiting >= limit) {
-        throw api_error{
-            429, "throttled", "watches and waiting calls may use three quarters of max_connections",
-            {},  limit,       limit + 1};
+        throw api_error{429,
+                        "throttled",
+                        "watches and waiting calls may use three quarters of "
+                        "max_connections; retry later, or raise that option of gateway.http",
+                        {},
+                        limit,
+                        limit + 1};
       }
       ++context_.waiting;
       is_waiting_ = true;

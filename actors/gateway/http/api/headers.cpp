@@ -110,7 +110,8 @@ std::optional<role::api::session_token> session_of(const api_headers& headers) {
 std::uint64_t request_id_for_key(const api_request& request, const std::string& method) {
   const auto& key = *request.headers.idempotency_key;
   if (key.empty() || key.size() > api_limits::key_bytes) {
-    auto error = bad_request("the Idempotency-Key is empty or too long");
+    auto error = bad_request("the Idempotency-Key must have 1 to " +
+                             std::to_string(api_limits::key_bytes) + " bytes");
     error.limit = api_limits::key_bytes;
     error.size = key.size();
     throw api_error{std::move(error)};

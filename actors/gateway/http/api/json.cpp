@@ -31,7 +31,7 @@ void check_structure(std::string_view text) {
     } else if (c == '{' || c == '[') {
       ++values;
       if (++depth <= api_limits::json_depth) continue;
-      throw api_error{413, "limit_exceeded",       "the JSON is nested too deeply",
+      throw api_error{413, "limit_exceeded",       "the JSON is nested too deeply; flatten it",
                       {},  api_limits::json_depth, depth};
     } else if (c == '}' || c == ']') {
       if (depth > 0) --depth;
@@ -40,7 +40,7 @@ void check_structure(std::string_view text) {
     }
   }
   if (values <= api_limits::json_values) return;
-  throw api_error{413, "limit_exceeded",        "the JSON has too many values",
+  throw api_error{413, "limit_exceeded",        "the JSON has too many values; split the request",
                   {},  api_limits::json_values, values};
 }
 
@@ -112,8 +112,13 @@ void put_data(json& object, std::string_view bytes) {
 
 void check_data_size(std::size_t size, const api_limits& limits) {
   if (size <= limits.data_bytes) return;
-  throw api_error{413, "limit_exceeded",  "the data of a znode exceeds max_data_bytes",
-                  {},  limits.data_bytes, size};
+  throw api_error{413,
+                  "limit_exceeded",
+                  "the data of a znode exceeds max_data_bytes; store less, "
+                  "or raise that option of gateway.http",
+                  {},
+                  limits.data_bytes,
+                  size};
 }
 
 object_reader::object_reader(const json& value, std::string place)

@@ -83,7 +83,7 @@ void message_queue::find_unusual() {
     size += std::uint64_t{number_at(rest_, i * sizeof(std::uint32_t))} * word_bytes;
   if (size > most_bytes_) {
     problem_ = "a message of " + std::to_string(size) + " bytes exceeds max_message_bytes (" +
-               std::to_string(most_bytes_) + ")";
+               std::to_string(most_bytes_) + "); send less, or raise that option";
     return;
   }
   if (rest_.size() >= size) next_bytes_ = static_cast<std::size_t>(size);

@@ -116,7 +116,8 @@ private:
       why.what = problem::kind::too_large;
       why.size = bytes.size();
       why.limit = limits_.data_bytes;
-      why.text = "the znode's data exceeds max_data_bytes of gateway.rpc";
+      why.text = "the znode's data exceeds max_data_bytes of gateway.rpc; store less, or raise "
+                 "that option";
       throw not_possible{std::move(why)};
     }
     spend(bytes.size());
@@ -196,7 +197,7 @@ private:
 
   access_op access(api::Access::Reader from) const {
     if (from.getAction() > api::Access::Action::SET_MODE || from.getMode() > api::Access::Mode::ON)
-      bad("this release does not know that action or mode of access control");
+      bad("this release does not know that action or mode of access control; upgrade the server");
     const auto decode_identity = [this](api::Identity::Reader subject) {
       spend(subject.getScheme().size() + subject.getId().size());
       return identity{std::string{view_of(subject.getScheme())},

@@ -107,7 +107,7 @@ kj::Own<capnp::MessageReader> rpc_link::take_message() {
     auto left = take(message);
     if (open_calls_.size() + direct_.open() > limits_.open_calls) {
       end("the client has more than max_open_calls (" + std::to_string(limits_.open_calls) +
-              ") unanswered or unfinished calls",
+              ") unanswered or unfinished calls; send fewer at once, or raise that option",
           true);
     }
     if (over_limits(0)) paused_ = true;

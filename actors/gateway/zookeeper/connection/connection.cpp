@@ -75,7 +75,7 @@ void connection::process(monotonic_time now) {
     const auto next = frames_.next();
     if (next.what == frame_splitter::outcome::bad_length) {
       close("a packet of " + std::to_string(next.length) + " bytes exceeds max_packet_bytes (" +
-                std::to_string(limits_.packet_bytes) + ")",
+                std::to_string(limits_.packet_bytes) + "); send less, or raise that option",
             true);
       return;
     }
@@ -93,7 +93,8 @@ void connection::process(monotonic_time now) {
       continue;
     }
     auto request = decode_connect(next.payload);
-    if (!request) return close("the first packet is not a connect request");
+    if (!request)
+      return close("the first packet is not a connect request; use a ZooKeeper client");
     phase_ = phase::connecting;
     knows_read_only_ = request->knows_read_only;
     host_.connect(*this, std::move(*request));

@@ -48,7 +48,8 @@ step_down digest_checker::compare(zxid at) {
     shared_.out.emplace_back(
         effect::alarm{"trees_differ", "the tree of server " + std::to_string(id.value) +
                                           " differs from a quorum's at " + to_string(at) +
-                                          "; the server receives a snapshot"});
+                                          "; the server receives a snapshot. Report a bug, unless "
+                                          "a data directory was restored or copied"});
     learners_.send(*outlier, tree_differs{at});
     learners_.remove(*outlier);
   }

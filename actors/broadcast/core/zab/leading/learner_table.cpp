@@ -27,7 +27,7 @@ learner* learner_table::admit(server_id server, std::uint64_t conversation, cons
 const char* learner_table::objection_to(server_id server, const join& request) const {
   if (!shared_.members.admits(server)) return "the server is not a member; add it, or stop it";
   if (shared_.members.is_dynamic() && !request.can_reconfigure)
-    return "release 0.1.0 cannot join an ensemble that has been reconfigured";
+    return "release 0.1.0 cannot join an ensemble that has been reconfigured; upgrade this member";
   if (shared_.excludes_older_releases && !request.has_retry_store) {
     return "this ensemble has retry records that releases before 0.3.0 cannot read. Upgrade this "
            "member; or restart an upgraded member with allow_downgrade: true on broadcast.zab, "
@@ -85,7 +85,7 @@ void learner_table::release_snapshot(learner& target) const {
 void learner_table::drop_silent() {
   for_each([this](learner& each) {
     if (shared_.now - each.heard_at > shared_.fixed.sync_limit)
-      drop(each, "the learner was silent for sync_limit");
+      drop(each, "the learner was silent for sync_limit; check that server and the network");
   });
 }
 

@@ -56,7 +56,7 @@ void ping_rounds::tick() {
 
 bool ping_rounds::answered(learner& from, const pong& answer) {
   if (answer.number > last_) {
-    learners_.drop(from, "the learner answered a ping that was not sent");
+    learners_.drop(from, bug_reason("the learner answered a ping that was not sent"));
     return false;
   }
   auto& pings = from.pings;

@@ -171,7 +171,8 @@ void synchronizer::snapshot_read(std::uint64_t token, snapshot_part part) {
     to->transfer.snapshot_token = 0;  // Storage holds nothing to release.
     // A chunk that is missing in the middle cannot be read again.
     if (!none->later || to->sent != zxid{})
-      learners_.drop(*to, "the leader cannot read a snapshot for the learner");
+      learners_.drop(*to, "the leader cannot read a snapshot for the learner; check the leader's "
+                          "log and disk");
   } else if (const auto* begin = std::get_if<snapshot_begin>(&part)) {
     to->sent = begin->at;
     to->durable = {};
@@ -193,7 +194,8 @@ void synchronizer::chunk_stored(learner& from) {
   auto& transfer = from.transfer;
   if (from.stage != learner_stage::installing || transfer.snapshot_token == 0 ||
       !std::exchange(transfer.chunk_unacked, false))
-    return learners_.drop(from, "the learner acknowledged a snapshot chunk that was not sent");
+    return learners_.drop(
+        from, bug_reason("the learner acknowledged a snapshot chunk that was not sent"));
   note_progress(from);
   shared_.out.emplace_back(effect::next_snapshot_chunk{transfer.snapshot_token});
 }
@@ -236,7 +238,7 @@ void synchronizer::hash_read(std::uint64_t token, zxid at, std::optional<std::ui
 /// quorum differs instead, the leader is the one to be repaired.
 step_down synchronizer::hash_differs(learner& from) {
   if (from.stage != learner_stage::streaming) {
-    learners_.drop(from, "the learner disputed a history that was not sent");
+    learners_.drop(from, bug_reason("the learner disputed a history that was not sent"));
     return {};
   }
   from.stage = learner_stage::differing;
@@ -256,7 +258,7 @@ step_down synchronizer::hash_differs(learner& from) {
 bool synchronizer::accepted(learner& from, const leader_accepted& message) {
   if (from.stage != learner_stage::streaming || from.transfer.awaits_vouching ||
       message.epoch != term_.epoch) {
-    learners_.drop(from, "the learner accepted a history that was not sent");
+    learners_.drop(from, bug_reason("the learner accepted a history that was not sent"));
     return false;
   }
   from.stage = learner_stage::accepted;
