@@ -46,7 +46,7 @@ constexpr fault_text fault_texts[] = {
     {fault::too_large, "too_large", "the request is too large; send less data at once"},
     {fault::too_many, "too_many", "the request has too many operations; split it"},
     {fault::behind, "behind", "the server has not applied the requested zxid yet; try again"},
-    {fault::not_tried, "not_tried", "an earlier step has failed"},
+    {fault::not_tried, "not_tried", "an earlier step has failed, so this step was not tried"},
     {fault::limit_exceeded, "limit_exceeded", "the request exceeds a limit"},
     {fault::fenced, "fenced", "the token is stale; stop acting as the holder"},
     {fault::not_leader, "not_leader", "the server is not the leader; try again"},

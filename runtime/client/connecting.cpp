@@ -74,7 +74,7 @@ kj::Promise<void> session::state_machine::keep_connected() {
 
 kj::Promise<void> session::state_machine::attempt() {
   if (over()) return kj::READY_NOW;
-  KJ_REQUIRE(!how_.servers.empty(), "no servers to connect to");
+  KJ_REQUIRE(!how_.servers.empty(), "no servers to connect to; name one as host:port");
   server_ = how_.servers[next_server_ % how_.servers.size()];
   next_server_ = (next_server_ + 1) % how_.servers.size();
   auto opening =

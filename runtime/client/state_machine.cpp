@@ -281,7 +281,9 @@ kj::Promise<answer> session::state_machine::backup(backup_writer write) {
         if (state_ != session_state::connected) return backup(write);
         return connection_->backup(write);
       })
-      .catch_([](kj::Exception&& error) { return failed_feature(error, "online backup"); });
+      .catch_([](kj::Exception&& error) {
+        return failed_feature(error, "online backup; upgrade it");
+      });
 }
 
 kj::Promise<answer> session::state_machine::history(history_request wanted, manifest_reader begin,

@@ -35,7 +35,8 @@ const char* meaning(error_code error) noexcept {
   case error_code::quota_exceeded:
     return "the write exceeds a hard quota; `quota` shows the limits and the usage";
   case error_code::not_read_only:
-    return "the server has no space for writes: its disk is full, or the tree is at `max_bytes`";
+    return "the server has no space for writes: its disk is full, or the tree is at `max_bytes`; "
+           "run `troupe doctor`";
   case error_code::no_watcher:
     return "this session has no such watch";
   case error_code::session_expired:
@@ -66,7 +67,7 @@ bool is_relative(const std::string& path, error_code error) {
 int refused(workplace& at, const std::string& path, error_code error, const std::string& meant) {
   auto why = at.with.why_refused();
   if (why.empty()) why = meant;
-  if (why.empty()) why = is_relative(path, error) ? "a path begins with /" : meaning(error);
+  if (why.empty()) why = is_relative(path, error) ? "a path must begin with /" : meaning(error);
   at.err << "troupe: " << harmless(path) << (path.empty() ? "" : ": ") << harmless(why) << " ("
          << to_string(error) << ")\n";
   return exit_refused;

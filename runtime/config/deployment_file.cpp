@@ -87,7 +87,8 @@ private:
                     "write node: { data_dir: ./data, ... }");
     } else if (expect_shape(data_dir->value, shape::scalar, "node.data_dir", errors_)) {
       file_.data_dir = data_dir->value.text;
-      if (file_.data_dir.empty()) errors_.error(data_dir->value.where, "node.data_dir is empty");
+      if (file_.data_dir.empty())
+        errors_.error(data_dir->value.where, "node.data_dir is empty", "name a directory");
     }
   }
 
@@ -96,7 +97,8 @@ private:
       const auto* entry = node.find(key);
       if (entry == nullptr || !expect_shape(entry->value, shape::scalar, "node." + key, errors_))
         return std::string{};
-      if (entry->value.text.empty()) errors_.error(entry->value.where, "node." + key + " is empty");
+      if (entry->value.text.empty())
+        errors_.error(entry->value.where, "node." + key + " is empty", "name a directory");
       return entry->value.text;
     };
     file_.zookeeper_data_dir = read("zookeeper_data_dir");
@@ -197,7 +199,7 @@ private:
       errors_.error(plugin.where, quoted(plugin.text) + " is not the name of a plugin",
                     "write { path: " + plugin.text + " } for a file");
     } else if (plugin.text.empty()) {
-      errors_.error(plugin.where, "the name of a plugin is empty");
+      errors_.error(plugin.where, "the name of a plugin is empty", "write a name, such as lock");
     } else {
       file_.plugins.push_back({{plugin.text, plugin.where}, false});
     }
@@ -210,7 +212,7 @@ private:
       errors_.error(plugin.where, "this plugin has no path", "write { path: ./libmine.so }");
     } else if (expect_shape(path->value, shape::scalar, "path", errors_)) {
       if (path->value.text.empty()) {
-        errors_.error(path->value.where, "the path of a plugin is empty");
+        errors_.error(path->value.where, "the path of a plugin is empty", "name its .so file");
       } else {
         file_.plugins.push_back({{path->value.text, path->value.where}, true});
       }

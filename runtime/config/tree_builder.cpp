@@ -68,7 +68,8 @@ void tree_builder::OnMapStart(const YAML::Mark& mark, const std::string& tag, YA
 void tree_builder::check(const YAML::Mark& mark, const std::string& tag) {
   if (++values_ > limits_.max_values) {
     errors_.error(lines_.at(mark),
-                  "the file has more than " + std::to_string(limits_.max_values) + " values");
+                  "the file has more than " + std::to_string(limits_.max_values) + " values",
+                  "check that this is a deployment file");
     throw gave_up{};
   }
   // The parser's own tags: `?` for plain scalars, `!` for quoted ones, none for collections.
@@ -100,7 +101,8 @@ void tree_builder::open(const YAML::Mark& mark, const std::string& tag, YAML::an
   check(mark, tag);
   if (stack_.size() == limits_.max_depth) {
     errors_.error(lines_.at(mark),
-                  "the file nests more than " + std::to_string(limits_.max_depth) + " levels deep");
+                  "the file nests more than " + std::to_string(limits_.max_depth) + " levels deep",
+                  "check the brackets and the indentation");
     throw gave_up{};
   }
   frame next;

@@ -62,7 +62,9 @@ answer<Reply> ask_host(engine& deployment, const role::recipe::local_host& host,
                                                         std::move(waiting));
   });
   auto reply = spawned ? future.get() : std::nullopt;
-  if (!reply) return error{std::nullopt, "the recipe's host ended before it answered"};
+  if (!reply)
+    return error{std::nullopt,
+                 "the recipe's host ended before it answered; the call may have taken effect"};
   return *std::move(reply);
 }
 

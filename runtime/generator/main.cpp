@@ -24,7 +24,8 @@ constexpr std::size_t fixed_arguments = 4;
 
 void load_file(schema_set& schemas, const std::string& path) {
   const kj::AutoCloseFd file{::open(path.c_str(), O_RDONLY | O_CLOEXEC)};
-  if (file.get() < 0) throw std::runtime_error("cannot read " + path);
+  if (file.get() < 0)
+    throw std::runtime_error("cannot read " + path + "; check that it exists and is readable");
   capnp::ReaderOptions options;
   options.traversalLimitInWords = kj::maxValue;
   capnp::StreamFdMessageReader message{file.get(), options};
@@ -46,7 +47,8 @@ plugin_model translate_files(std::span<const std::string> paths, const std::stri
 
 void write_file(const std::filesystem::path& path, const std::string& text) {
   std::ofstream file{path};
-  if (!(file << text << std::flush)) throw std::runtime_error("cannot write " + path.string());
+  if (!(file << text << std::flush))
+    throw std::runtime_error("cannot write " + path.string() + "; check its directory and disk");
 }
 
 int run(const std::vector<std::string>& arguments) {

@@ -199,7 +199,8 @@ std::optional<failure> downloaded_history::read_log(zxid after, const visitor& v
     extent.end = {*number, file.size};
   }
   if (extent.segments.empty() || extent.segments.front().before.zxid > after)
-    return failure{"the server has not sent the log after " + storage::to_text(after)};
+    return failure{"the server has not sent the log after " + storage::to_text(after) +
+                   "; use another member"};
   storage::log_walk walk{*files_, manifest().instance, std::move(extent), keys_};
   return decode_log(*files_, walk, after, visit);
 }

@@ -109,8 +109,10 @@ std::optional<failure> stored_history::check_pending_repairs() const {
     for (const auto& name : *names) {
       const auto path = directory.empty() ? name : directory + "/" + name;
       if (path == storage::damaged_file) {
-        return failure{disk_->full_path(path) + " exists: the server has quarantined a corrupt "
-                                                "history, and no leader has replaced it yet"};
+        return failure{
+            disk_->full_path(path) +
+            " exists: the server has quarantined a corrupt "
+            "history, and no leader has replaced it yet. Use another member's data, or a backup"};
       }
       if (path == storage::cut_file || storage::number_in(name, storage::received_suffix)) {
         return failure{disk_->full_path(path) + " exists: the server stopped while it changed its "
@@ -161,7 +163,7 @@ std::optional<failure> stored_history::verify_log() {
   const auto last = log_.last.zxid;
   if (!snapshots_.empty() && snapshots_.back().at > last) {
     return failure{snapshots_.back().corruption + ", and the log ends earlier, with transaction " +
-                   storage::to_text(last)};
+                   storage::to_text(last) + "; use another member's data, or a backup"};
   }
   if (*mark) {
     clean_ = true;
@@ -177,7 +179,7 @@ std::optional<failure> stored_history::verify_log() {
   if (epochs_.accepted < epochs_.current || epochs_.accepted < last.epoch()) {
     return failure{disk_->full_path(storage::epochs_file) +
                    " is missing, or older than the log, which ends with transaction " +
-                   storage::to_text(last)};
+                   storage::to_text(last) + "; use another member's data, or a backup"};
   }
   return {};
 }

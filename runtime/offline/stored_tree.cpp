@@ -118,7 +118,9 @@ std::optional<failure> stored_tree::read_snapshot(storage::snapshot_reader& read
       return failure{path + ": " + problem};
   }
   if (!loader.complete() || !decoder.between_records())
-    return failure{path + ": the snapshot's content is incomplete"};
+    return failure{
+        path +
+        ": the snapshot's content is incomplete; use another backup, or another member's data"};
   return {};
 }
 

@@ -81,7 +81,10 @@ std::vector<std::string> search_path::names() const {
 }
 
 std::string search_path::text() const {
-  if (directories_.empty()) return "no directory";
+  if (directories_.empty()) {
+    return "the plugin search path, which is empty; if Troupe's installation was moved, move it "
+           "back, or restart the server from the new location";
+  }
   std::vector<std::string> words;
   for (const auto& directory : directories_) {
     std::error_code unreadable;

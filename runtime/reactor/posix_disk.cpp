@@ -196,7 +196,8 @@ private:
     struct stat named {};
     if (::stat(path_.c_str(), &named) != 0) return error("stat", path_);
     if (named.st_dev == opened.st_dev && named.st_ino == opened.st_ino) return {};
-    return io_error{ESTALE, path_ + " was replaced by another file"};
+    return io_error{ESTALE, path_ + " was replaced by another file; "
+                                    "stop the process that changes the data directory"};
   }
 
   const descriptor fd_;

@@ -42,8 +42,10 @@ void leader_wait::advance() {
     timer_ = timers_.after(limit_ - wait_of_new_connections(limit_), [this] { advance(); });
   } else {
     stage_ = stage::closing;
-    log::info("clients_turned_away",
-              {{"component", component_}, {"reason", "no leader for max_leader_wait"}});
+    log::info(
+        "clients_turned_away",
+        {{"component", component_},
+         {"reason", "this server has had no leader for max_leader_wait; run `troupe status`"}});
   }
   advanced_();
 }

@@ -66,7 +66,7 @@ int refuse_step(workplace& at, const delete_tree_op& op, const write_result& res
   if (result.error == error_code::limit_exceeded && result.number == op.most)
     return refused(at, op.path, result.error,
                    "the subtree has more znodes than --most " + std::to_string(op.most) +
-                       " allows");
+                       " allows; raise that limit");
   // It may be about a node below.
   return refused(at, result.path.empty() ? op.path : result.path, result.error);
 }

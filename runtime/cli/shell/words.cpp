@@ -37,7 +37,8 @@ std::string take_quoted(std::string_view& rest) {
   rest.remove_prefix(1);
   std::string text;
   for (;;) {
-    if (rest.empty()) throw bad_line(std::string{"the quote "} + quote + " is not closed");
+    if (rest.empty())
+      throw bad_line(std::string{"the quote "} + quote + " is not closed; add the closing quote");
     if (const auto escaped = take_escape(rest, quote)) {
       text += *escaped;
       continue;

@@ -96,7 +96,9 @@ command_spec& declare_convert(command_spec& program, convert_request& request) {
       .add_option("--secrets-dir", request.secrets_dir,
                   "Write the password files that the deployment names here; none is overwritten")
       ->type_name("DIR")
-      ->check([](const std::string& word) { return word.empty() ? "the name is empty" : ""; });
+      ->check([](const std::string& word) {
+        return word.empty() ? "the name is empty; name a directory" : "";
+      });
   return command;
 }
 
@@ -107,7 +109,8 @@ int convert(const convert_request& request, standalone_workplace& at, const surr
   const auto contents = host.read(path);
   if (!contents || !is_zookeeper_file(path, *contents)) {
     at.err << "troupe: "
-           << (contents ? path + " is not a zoo.cfg: it has no setting such as dataDir"
+           << (contents ? path + " is not a zoo.cfg: it has no setting such as dataDir; name "
+                                 "ZooKeeper's configuration file"
                         : contents.error().message)
            << '\n';
     return exit_usage;

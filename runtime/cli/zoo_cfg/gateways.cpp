@@ -253,7 +253,9 @@ private:
     const auto* provider = from_.find("metricsProvider.className");
     if (provider == nullptr || provider->value.ends_with(".DefaultMetricsProvider")) return;
     if (!provider->value.ends_with(".PrometheusMetricsProvider")) {
-      from_.report().warning(provider->where, "Troupe cannot load this metrics provider");
+      from_.report().warning(
+          provider->where,
+          "Troupe cannot load this metrics provider; it supports only PrometheusMetricsProvider");
       return;
     }
     const auto port = from_.number("metricsProvider.httpPort", 0, max_port)

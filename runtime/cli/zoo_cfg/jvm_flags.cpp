@@ -189,7 +189,8 @@ private:
         word.push_back(take());
       }
     }
-    if (rest_.empty()) owner_.report_.error(quote.where, "this quote is never closed");
+    if (rest_.empty())
+      owner_.report_.error(quote.where, "this quote is never closed", "add the closing quote");
     skip(1);
   }
 

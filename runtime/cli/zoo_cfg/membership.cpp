@@ -98,7 +98,8 @@ void read_servers(settings& from, membership& members) {
     }
     if (!id || !line) continue;
     if (!members.servers.try_emplace(*id, located<server_line>{*line, setting->where}).second)
-      report.error(setting->where, "two lines describe server " + std::to_string(*id));
+      report.error(setting->where, "two lines describe server " + std::to_string(*id),
+                   "remove one of the two");
     if (line->has_more_addresses) {
       report.warning(setting->where, "Troupe uses only the first address of server " +
                                          std::to_string(*id) + ", " + sdk::to_string(line->quorum));
@@ -140,7 +141,8 @@ std::set<std::int64_t> add_weights(settings& from, const membership& members,
     if (!id || !weight) continue;
     const auto server = members.servers.find(*id);
     if (server == members.servers.end()) {
-      from.report().error(setting->where, "there is no server." + std::to_string(*id));
+      from.report().error(setting->where, "there is no server." + std::to_string(*id),
+                          "remove this weight, or add the server line");
     } else if (weight->value == 0) {
       weightless.insert(*id);
     } else if (weight->value != 1 && !server->second.value.is_observer &&

@@ -238,7 +238,8 @@ private:
     const auto each = from.getEach();
     for (unsigned i = 0; i < each.size() && i < batch.size(); ++i)
       all.each.push_back(decode(each[i], batch[i].what));
-    KJ_REQUIRE(all.each.size() == batch.size(), "the server left operations without an answer");
+    KJ_REQUIRE(all.each.size() == batch.size(),
+               "the server left operations without an answer; please report this bug");
     return all;
   }
 

@@ -77,7 +77,8 @@ kj::Promise<void> tls_acceptor::classify(pending& entry) {
         const std::string_view bytes{first.data(), size};
         if (!tls::starts_handshake(bytes)) {
           if (settings_.options.mode == tls_mode::required)
-            return handshake_error("the client does not use TLS, and this port has tls: required");
+            return handshake_error("the client does not use TLS, and this port has tls: required; "
+                                   "enable TLS in the client");
           connection.stream = kj::heap<reactor::replay_stream>(kj::mv(socket), std::string{bytes});
           return kj::READY_NOW;
         }
@@ -111,7 +112,8 @@ void tls_acceptor::evict() {
     return busiest->second == 1 || entry.second.connection.peer.address == busiest->first;
   });
   report(oldest->second.connection.peer,
-         std::to_string(pending_.size()) + " handshakes are pending, and this one was dropped");
+         std::to_string(pending_.size()) + " handshakes are pending, and this one was dropped; "
+                                           "check for a flood of connections from this peer");
   remove(oldest->first);
 }
 

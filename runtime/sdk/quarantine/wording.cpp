@@ -64,7 +64,7 @@ std::string explain(const restriction& found, const recipe_profile& recipe) {
   const std::string for_a_minute = ". This ends after one minute";
   switch (found.state) {
   case restriction_state::delayed:
-    return handler + " waits: " + reason + ", which has not recovered yet. Retry in some seconds";
+    return handler + " waits: " + reason + ", which has not recovered yet. Retry in a few seconds";
   case restriction_state::call_refused:
     return "one call of " + handler + " is quarantined: " + reason +
            (stalled ? " and may have taken effect" : "") + ". Other calls are served" +

@@ -114,7 +114,8 @@ void typed_actor::run(const running_call& running) {
         if (auto earlier = legacy_calls::recall(in, record.options_id()))
           return run_result{*earlier};
         if (call.session && !tree.is_open(call.session))
-          txn::refuse(error_code::session_expired, "the caller's session has ended");
+          txn::refuse(error_code::session_expired,
+                      "the caller's session has ended; open a new one");
         run_result result{run_handler(*method, in, call.params, *gate)};
         if (may_wait) result.waits_for = in.waits();
         result.runs_again = in.runs_again();

@@ -92,7 +92,8 @@ void recipe::on_timer(const std::string& name,
                       std::function<void(txn&, const std::string&)> handler) {
   if (name.find('\n') != std::string::npos ||
       !handlers_.timers.emplace(name, std::move(handler)).second)
-    throw std::logic_error{"the name of the timer or batch " + name + " is invalid or taken"};
+    throw std::logic_error{"the name of the timer or batch " + name +
+                           " is invalid or taken; choose a unique name without a line end"};
 }
 
 void recipe::on_batch(const std::string& name,

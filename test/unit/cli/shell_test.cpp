@@ -243,7 +243,7 @@ TEST_CASE("shell: nodes are created, shown, changed and deleted", "[cli][shell]"
   CHECK(run.said("delete /a") ==
         "3 troupe: /a: the znode has children; delete them first (NOTEMPTY)\n");
   CHECK(run.said("get /none") == "3 troupe: /none: there is no such node (NONODE)\n");
-  CHECK(run.said("get a") == "3 troupe: a: a path begins with / (NONODE)\n");
+  CHECK(run.said("get a") == "3 troupe: a: a path must begin with / (NONODE)\n");
   run.tree.reason = "what the server says";
   CHECK(run.said("get /none") == "3 troupe: /none: what the server says (NONODE)\n");
   CHECK(run.said("tree /") == "0 /\n  a\n    n-\n");
@@ -377,7 +377,7 @@ TEST_CASE("shell: what is not understood is said, and does no harm", "[cli][shel
   CHECK(run.said("") == "0 ");
   CHECK(run.said("# a comment") == "0 ");
   CHECK(run.said("gett /a") == "2 troupe: there is no command gett; `help` lists them\n");
-  CHECK(run.said("get '/a") == "2 troupe: the quote ' is not closed\n");
+  CHECK(run.said("get '/a") == "2 troupe: the quote ' is not closed; add the closing quote\n");
   CHECK(run("get") == exit_usage);
   CHECK(run("help") == exit_ok);
   CHECK(run.out.str().find("deleteall") != std::string::npos);
