@@ -77,6 +77,9 @@ http_actor::http_actor(caf::actor_config& config, sdk::reactor_unit& home,
                           .handshake_timeout = request_timeout_,
                           .dispensable = true}),
       metrics_(context.metrics) {
+  // These keep a foreign page from loading a znode as a script or an image.
+  api_headers_.add("X-Content-Type-Options", "nosniff");
+  api_headers_.add("Cross-Origin-Resource-Policy", "same-origin");
   health_.has_broadcast = static_cast<bool>(broadcast_);
   connections_ = metrics_->gauge("troupe_http_connections", "Open connections of HTTP clients.");
   held_bytes_ = metrics_->gauge("troupe_http_held_bytes",
@@ -339,8 +342,8 @@ const std::string& http_actor::date() {
   return date_;
 }
 
-kj::HttpHeaders http_actor::new_headers() {
-  kj::HttpHeaders headers{*header_table_};
+kj::HttpHeaders http_actor::new_headers(bool for_api) {
+  auto headers = for_api ? api_headers_.cloneShallow() : kj::HttpHeaders{*header_table_};
   // The caller sends the headers within this turn of the event loop.
   headers.set(kj::HttpHeaderId::DATE, kj::StringPtr{date().c_str()});
   return headers;

@@ -96,7 +96,7 @@ private:
   kj::Timer& timer() override { return ports_.kj_timer; }
   monotonic_time now() override { return ports_.clock.now(); }
   const std::string& date() override;
-  kj::HttpHeaders new_headers() override;
+  kj::HttpHeaders new_headers(bool for_api) override;
   [[nodiscard]] bool is_behind_proxy() const override { return proxy_.has_value(); }
   [[nodiscard]] kj::HttpHeaderId allow_header() const override { return allow_; }
 
@@ -149,6 +149,8 @@ private:
   kj::HttpHeaderTable::Builder header_builder_;
   const kj::HttpHeaderId allow_;
   const kj::Own<kj::HttpHeaderTable> header_table_;
+  /// Each response of the API starts with a copy, because KJ checks a header whenever it is added.
+  kj::HttpHeaders api_headers_{*header_table_};
   kj::Own<kj::HttpServer> server_;
   http_client* accepting_ = nullptr;  ///< whose connection the server is told of right now
   std::map<std::uint64_t, std::unique_ptr<http_client>> clients_;

@@ -97,7 +97,7 @@ constexpr auto answer_timeout = 4 * kj::SECONDS;
 
 kj::Promise<void> send_page(page what, bool head, client_owner& owner,
                             kj::HttpService::Response& response) {
-  auto headers = owner.new_headers();
+  auto headers = owner.new_headers(false);
   headers.set(kj::HttpHeaderId::CONTENT_TYPE, kj::str(what.media_type.c_str()));
   if (what.status == 405) headers.set(owner.allow_header(), kj::str("GET, HEAD"));
   if (what.location) headers.add("Location", what.location);

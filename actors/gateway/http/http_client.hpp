@@ -41,8 +41,8 @@ public:
   [[nodiscard]] virtual bool is_behind_proxy() const = 0;
   /// The current value of the header Date.
   virtual const std::string& date() = 0;
-  /// A set of headers with only Date, and the number of the header Allow in it.
-  virtual kj::HttpHeaders new_headers() = 0;
+  /// The headers that every page has, or every response of the API.
+  virtual kj::HttpHeaders new_headers(bool for_api) = 0;
   [[nodiscard]] virtual kj::HttpHeaderId allow_header() const = 0;
   /// Whether a connection ends with the answer whose head is sent next.
   virtual void end_with_answer(bool ends) = 0;
@@ -93,7 +93,7 @@ private:
   void require_admin(const api_request& request) override;
   kj::Promise<zookeeper_clients> ask_zookeeper_clients(bool privileged) override;
   [[nodiscard]] bool is_http_1_0() const override { return is_http_1_0_; }
-  kj::HttpHeaders new_headers() override { return owner_.new_headers(); }
+  kj::HttpHeaders new_headers() override { return owner_.new_headers(true); }
   kj::Promise<void> send_continue() override;
   void body_received() override { receiving_ = false; }
   void close_after_response() override { asked_for_end_ = true; }

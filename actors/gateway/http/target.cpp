@@ -13,12 +13,11 @@ std::string url_part(const kj::String& part) { return {part.cStr(), part.size()}
 /// that it names. An escaped dot stays in the path, where the route rejects it.
 std::string with_leading_dots_escaped(std::string_view text) {
   std::string escaped;
-  for (const char character : text) {
-    if (character == '.' && escaped.ends_with('/'))
-      escaped += "%2E";
-    else
-      escaped += character;
+  for (auto dot = text.find("/."); dot != text.npos; dot = text.find("/.")) {
+    escaped.append(text.substr(0, dot)).append("/%2E");
+    text.remove_prefix(dot + 2);
   }
+  escaped += text;
   return escaped;
 }
 
@@ -38,7 +37,7 @@ std::optional<target> parse_target(std::string_view text) {
     target found;
     found.authority = url_part(url->host);
     for (const auto& segment : url->path)
-      found.path += '/' + url_part(segment);
+      found.path.append(1, '/').append(segment.cStr(), segment.size());
     if (url->hasTrailingSlash || found.path.empty()) found.path += '/';
     for (const auto& [name, value] : url->query)
       if (name.size() > 0 || value.size() > 0)

@@ -3,6 +3,7 @@
 #include <strings.h>
 
 #include <algorithm>
+#include <chrono>
 #include <optional>
 #include <utility>
 #include <variant>
@@ -23,9 +24,9 @@ namespace troupe::http {
 namespace {
 
 /// How long the host may take, in addition to the time that a call asks to wait.
-constexpr auto host_timeout = 10 * kj::SECONDS;
+constexpr std::chrono::seconds host_timeout{10};
 /// A silent watch sends a comment this often, so that both ends notice a dead connection.
-constexpr auto heartbeat_interval = 10 * kj::SECONDS;
+constexpr std::chrono::seconds heartbeat_interval{10};
 /// Enough for the events of the largest transaction.
 constexpr std::size_t max_cached_bytes = 16 << 20;
 
@@ -192,8 +193,7 @@ private:
   /// Resolves when the host has answered, or when the time is over.
   kj::Promise<void> call_host(role::api::request request) {
     call_.emplace(context_.host, std::move(request));
-    return call_->ready().exclusiveJoin(
-        timer().afterDelay(host_timeout + plan_.wait.count() * kj::MILLISECONDS));
+    return call_->ready(context_.ports.timers, host_timeout + plan_.wait);
   }
 
   const role::api::reply& successful_reply() const {
@@ -241,8 +241,7 @@ private:
       const auto problem = problem_json(error_of(*call_->reply, plan_.path));
       return write("event: error\ndata: " + problem + "\n\n");
     }
-    return call_->ready()
-        .exclusiveJoin(timer().afterDelay(heartbeat_interval))
+    return call_->ready(context_.ports.timers, heartbeat_interval)
         .then([this]() -> kj::Promise<void> {
           if (call_->reply || unsent_->has_next()) return send_events();
           return write(": keepalive\n\n").then([this] { return send_events(); });
@@ -253,9 +252,6 @@ private:
     auto headers = connection_.new_headers();
     if (response.status != 204) headers.set(kj::HttpHeaderId::CONTENT_TYPE, response.media_type);
     headers.add("Cache-Control", response.cache_control);
-    // These keep a foreign page from loading a znode as a script or an image.
-    headers.add("X-Content-Type-Options", "nosniff");
-    headers.add("Cross-Origin-Resource-Policy", "same-origin");
     for (const auto& [name, value] : response.headers)
       headers.add(name, kj::StringPtr{value.c_str(), value.size()});
     if (!response.location.empty()) {

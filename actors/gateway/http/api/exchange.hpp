@@ -59,6 +59,7 @@ public:
   /// With `privileged`, the commands run even if `four_letter_words` disables them.
   virtual kj::Promise<zookeeper_clients> ask_zookeeper_clients(bool privileged) = 0;
   [[nodiscard]] virtual bool is_http_1_0() const = 0;
+  /// The headers that every response of the API has.
   virtual kj::HttpHeaders new_headers() = 0;
   /// Sends the interim response 100.
   virtual kj::Promise<void> send_continue() = 0;

@@ -18,10 +18,11 @@ host_calls::call::~call() {
   if (is_watch_ || !reply) owner_.host_.send(role::api::cancel{key_});
 }
 
-kj::Promise<void> host_calls::call::ready() {
+kj::Promise<void> host_calls::call::ready(sdk::timers& timers, nanoseconds timeout) {
   if (reply) return kj::READY_NOW;
   auto pair = kj::newPromiseAndFulfiller<void>();
   waiter_ = kj::mv(pair.fulfiller);
+  timeout_ = timers.after(timeout, [this] { waiter_->fulfill(); });
   return kj::mv(pair.promise);
 }
 

@@ -10,6 +10,7 @@
 #include <kj/async.h>
 
 #include <troupe/roles/api.hpp>
+#include <troupe/sdk/ports.hpp>
 
 namespace troupe::http {
 
@@ -25,8 +26,8 @@ public:
     call(const call&) = delete;
     call& operator=(const call&) = delete;
 
-    /// Resolves when `reply` has a value, or after the next call of `on_changes`.
-    kj::Promise<void> ready();
+    /// Resolves when `reply` has a value, after the next call of `on_changes`, or after `timeout`.
+    kj::Promise<void> ready(sdk::timers& timers, nanoseconds timeout);
     void acknowledge(std::size_t bytes);
 
     std::optional<role::api::reply> reply;
@@ -39,6 +40,7 @@ public:
     const role::api::request_key key_;
     const bool is_watch_;
     kj::Own<kj::PromiseFulfiller<void>> waiter_;
+    sdk::timer timeout_;  ///< Fulfils `waiter_`.
   };
 
   /// `first` must be higher than every key of an earlier instance of the component.

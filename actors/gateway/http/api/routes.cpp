@@ -121,13 +121,15 @@ api_plan plan_request(const api_request& request, const api_limits& limits) {
 }
 
 void allow_methods(const api_request& request, std::string_view methods) {
-  if ((" " + std::string{methods} + ",").find(" " + request.method + ",") != methods.npos) return;
+  // KJ accepts only known methods, and none of them is a part of an allowed one.
+  if (methods.find(request.method) != methods.npos) return;
   api_error error{405, "method_not_allowed", "this route allows " + std::string{methods}};
   error.allow = methods;
   throw api_error{std::move(error)};
 }
 
 void allow_parameters(const api_request& request, std::initializer_list<std::string_view> names) {
+  if (request.target.arguments.empty()) return;
   std::vector<std::string_view> unused{names};
   for (const auto& [name, value] : request.target.arguments) {
     if (std::erase(unused, std::string_view{name}) > 0) continue;
