@@ -75,7 +75,10 @@ void require_references(call_context& in, const job_definition& job) {
 void serve_define_job(call_context& in, calls::DefineJobParams::Reader params,
                       calls::DefineJobResults::Builder results) {
   auto job = job_of(params.getJob());
-  if (!job) throw bad_call("the job uses a rule or policy that this server does not know");
+  if (!job) {
+    throw bad_call("the job uses a rule or policy that this server does not know; remove it, or "
+                   "upgrade the server");
+  }
   normalize_schedule(job->schedule, job->zone);
   require_references(in, *job);
   results.setRevision(define_job(in.with, *job));
@@ -153,7 +156,7 @@ void serve_control(call_context& in, calls::ControlParams::Reader params,
   case Action::SET_PRIORITY:
     return set_priority(in.with, one_task(), params.getPriority());
   }
-  throw bad_call("this server does not know the action");
+  throw bad_call("this server does not know the action; choose another, or upgrade the server");
 }
 
 void serve_set_pool(call_context& in, calls::SetPoolParams::Reader params,
@@ -305,7 +308,7 @@ troupe::result<report_text> report_param(wire::Report::Reader from) {
   if (from.getText().size() > 0 || from.getFence() == 0)
     return read_report(sdk::view_of(from.getText()));
   if (from.getState() > wire::ReportState::CANCELLED)
-    throw bad_call("a report has a state that this server does not know");
+    throw bad_call("a report has a state that this server does not know; upgrade the server");
   report_text report;
   report.state = static_cast<report_text::what>(from.getState());
   report.attempt = from.getAttempt();

@@ -171,7 +171,8 @@ void wait_latch(sdk::txn& txn, Sync::WaitLatchParams::Reader params,
   const auto latch = read_latch(txn, node);
   if (params.getInstance() != 0 && params.getInstance() != latch.instance)
     sdk::txn::refuse(error_code::no_node,
-                     "the latch " + node.name() + " was deleted and created again");
+                     "the latch " + node.name() +
+                         " was deleted and created again; start a new wait for the new latch");
   results.setCount(latch.count);
   results.setInstance(latch.instance);
   if (latch.count > 0) txn.wait_for(node);
@@ -182,7 +183,8 @@ void delete_latch(sdk::txn& txn, Sync::DeleteLatchParams::Reader params,
   const auto node = txn.mount() / latches_znode / params.getName();
   require_delete(txn, node);
   if (!sdk::remove_leaf(txn, node))
-    sdk::txn::refuse(error_code::no_node, "there is no latch " + node.name());
+    sdk::txn::refuse(error_code::no_node,
+                     "there is no latch " + node.name() + "; `troupe latch list` lists them");
 }
 
 void list_latches(sdk::txn& txn, Sync::ListLatchesParams::Reader params,

@@ -183,7 +183,8 @@ void delete_counter(sdk::txn& txn, Sync::DeleteCounterParams::Reader params,
   const bool had_record = txn.find(record).has_value();
   if (!txn.remove_some(record)) return txn.run_again();
   if (!txn.remove(node) && !had_record)
-    sdk::txn::refuse(error_code::no_node, "there is no counter " + node.name());
+    sdk::txn::refuse(error_code::no_node,
+                     "there is no counter " + node.name() + "; `troupe counter list` lists them");
 }
 
 void list_counters(sdk::txn& txn, const settings& options, Sync::ListCountersParams::Reader params,

@@ -93,7 +93,10 @@ bool double_barrier::enter(std::string_view member, std::uint32_t parties) {
 }
 
 std::optional<bool> double_barrier::leave(std::string_view member, std::int64_t generation) {
-  if (!stored_) sdk::txn::refuse(error_code::no_node, "there is no double barrier " + root_.name());
+  if (!stored_) {
+    sdk::txn::refuse(error_code::no_node, "there is no double barrier " + root_.name() +
+                                              "; `troupe barrier list` lists them");
+  }
   if (generation < 1 || generation > generation_)
     sdk::txn::refuse(error_code::bad_arguments, "pass the generation that enter has returned");
   const auto age = generation_ - generation;
@@ -131,7 +134,8 @@ void double_barrier::erase() {
   settle();
   if (!txn_.remove_some(roster_) || !txn_.remove_some(record_)) return txn_.run_again();
   if (!txn_.remove(root_) && !stored_ && !corrupt_)
-    sdk::txn::refuse(error_code::no_node, "there is no double barrier " + root_.name());
+    sdk::txn::refuse(error_code::no_node, "there is no double barrier " + root_.name() +
+                                              "; `troupe barrier list` lists them");
 }
 
 sdk::znode double_barrier::own_znode(std::string_view member) const {

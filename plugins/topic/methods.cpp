@@ -233,7 +233,8 @@ void delete_group(sdk::txn& txn, const settings& options, Topics::DeleteGroupPar
   const std::string group{view_of(params.getGroup())};
   topic.require_exists();
   if (!txn.find(topic.groups() / group))
-    sdk::txn::refuse(error_code::no_node, "the topic " + topic.name() + " has no group " + group);
+    sdk::txn::refuse(error_code::no_node, "the topic " + topic.name() + " has no group " + group +
+                                              "; `troupe topic show` lists its groups");
   if (!txn.remove_some(topic.groups() / group)) return txn.run_again();
   fence(txn, topic, group);
 }

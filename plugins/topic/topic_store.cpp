@@ -97,7 +97,10 @@ void topic_store::require_valid() const {
 }
 
 void topic_store::require_exists() const {
-  if (!exists()) sdk::txn::refuse(troupe::error_code::no_node, "there is no topic " + name_);
+  if (!exists()) {
+    sdk::txn::refuse(troupe::error_code::no_node,
+                     "there is no topic " + name_ + "; `troupe topic list` lists them");
+  }
 }
 
 void topic_store::ensure_exists() {

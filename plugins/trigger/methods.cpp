@@ -38,7 +38,8 @@ rule open_rule(sdk::txn& txn, capnp::Text::Reader name, troupe::permission wante
   txn.require(txn.mount() / name, wanted);
   if (auto found = find_rule(txn, view_of(name))) return *std::move(found);
   require_no_record(txn, name);
-  sdk::txn::refuse(error_code::no_node, "there is no rule " + std::string{view_of(name)});
+  sdk::txn::refuse(error_code::no_node, "there is no rule " + std::string{view_of(name)} +
+                                            "; `troupe trigger list` lists them");
 }
 
 void check_definition(sdk::txn& txn, const settings& options, const rule& defined) {
@@ -48,7 +49,7 @@ void check_definition(sdk::txn& txn, const settings& options, const rule& define
       could_loop(options, defined.kind, pattern->prefix())) {
     sdk::txn::refuse(error_code::bad_arguments,
                      "this rule could loop, because the actions of rules write below " +
-                         pattern->prefix());
+                         pattern->prefix() + "; choose a pattern outside the recipes' mounts");
   }
   if (!txn.policy().has_grant_below(txn.caller(), troupe::grant_read, pattern->prefix()))
     txn.require_grant(sdk::znode{pattern->prefix()}, troupe::grant_read);
@@ -217,7 +218,10 @@ void delete_rule(sdk::txn& txn, Triggers::DeleteParams::Reader params,
   txn.require(node, troupe::permission_delete);
   // The record is not read, so that a corrupt rule can be deleted.
   const auto record = rules_parent(txn) / node.name();
-  if (!txn.find(record)) sdk::txn::refuse(error_code::no_node, "there is no rule " + node.name());
+  if (!txn.find(record)) {
+    sdk::txn::refuse(error_code::no_node,
+                     "there is no rule " + node.name() + "; `troupe trigger list` lists them");
+  }
   for (const auto& folder : txn.children(events_parent(txn) / node.name(), max_rule_znodes))
     txn.start_batch(erase_batch, node.name() + "/" + folder);
   txn.remove_some(record);

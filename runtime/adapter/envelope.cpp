@@ -15,7 +15,7 @@ namespace {
 
 [[noreturn]] void refuse_copy(const std::type_info& type) {
   throw std::logic_error(std::string{"a message between Troupe's actors is not copied: "} +
-                         type.name());
+                         type.name() + "; this is a bug, so please report it");
 }
 
 /// An envelope as the content of a message.

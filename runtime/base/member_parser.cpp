@@ -59,7 +59,7 @@ member_entry take_address(std::string_view& rest) {
   };
   if (entry.host.empty() || entry.host.size() > 253 ||
       !std::all_of(entry.host.begin(), entry.host.end(), is_allowed))
-    throw invalid_entry{"the host is not a name or an address"};
+    throw invalid_entry{"the host is not a name or an address; write one such as db-1 or [::1]"};
   entry.port = static_cast<std::uint16_t>(number_field(take_field(rest, ":"), "a port", 1, 65535));
   return entry;
 }
@@ -112,7 +112,7 @@ void read_member_entry(std::string_view value, bool second_pass, member_list& li
   if (key == "server" || is_bare_id) {
     if (second_pass) return;
     if (!list.members.emplace(id_field(key == "server" ? id : key), server_field(value)).second)
-      throw invalid_entry{"the server is listed twice"};
+      throw invalid_entry{"the server is listed twice; remove one entry, or correct its id"};
   } else if (key == "version") {
     const auto* end = value.data() + value.size();
     const auto parsed = std::from_chars(value.data(), end, list.version.value, 16);

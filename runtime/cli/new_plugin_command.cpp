@@ -93,7 +93,10 @@ std::size_t write_files(const fs::path& templates, const std::string& name, cons
     write_file(target, fill_in(read_file(one.path()), name, id));
     ++files;
   }
-  if (files == 0) throw std::runtime_error("there are no templates in " + templates.string());
+  if (files == 0) {
+    throw std::runtime_error("there are no templates in " + templates.string() +
+                             "; install the package libtroupe-dev again");
+  }
   return files;
 }
 

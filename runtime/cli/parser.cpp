@@ -33,7 +33,7 @@ std::string check_number(const std::string& word) {
   if (word.empty()) return "the value is empty; write a number";
   errno = 0;
   static_cast<void>(std::strtoll(word.c_str(), nullptr, 10));
-  return errno == ERANGE ? word + " is out of range" : "";
+  return errno == ERANGE ? word + " is out of range; write a number with fewer digits" : "";
 }
 
 class argument_node final : public argument_spec {

@@ -136,7 +136,8 @@ int explain(const command_spec& app, const std::string& word, std::ostream& err)
   const auto meant = sdk::nearest(word, app.subcommand_names());
   err << "troupe: there is no command " << config::quoted(word) << "; ";
   if (meant.empty())
-    err << "`troupe --help` lists them\n";
+    err << "`troupe --help` lists them. A recipe's commands need its plugin: if that is not "
+           "installed with this program, name its directory in TROUPE_PLUGIN_PATH\n";
   else
     err << "did you mean " << config::quoted(meant) << "?\n";
   return exit_usage;

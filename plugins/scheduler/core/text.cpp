@@ -93,7 +93,7 @@ troupe::result<resources> read_resources(const text_fields& fields) {
     const bool is_number = error == std::errc{} && end == value.data() + value.size();
     if ((!is_number && !value.empty()) || amount < 0 || amount > (std::int64_t{1} << 50)) {
       return failure{"\"" + std::string{value.substr(0, 40)} +
-                     "\" is not a valid amount of a resource"};
+                     "\" is not a valid amount of a resource; write a whole number from 0 to 2^50"};
     }
     if (capacity.emplace(key.substr(resource_prefix.size()), amount).first->second != amount)
       return failure{"the field " + std::string{key} + " has two values; remove one of them"};

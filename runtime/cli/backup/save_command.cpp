@@ -156,7 +156,8 @@ int save_to_stdout(const save_request& request, workplace& at) {
   }
   const auto decoded = storage::decode_snapshot_header(header);
   if (!decoded.header)
-    throw_failure({std::string{"the server sent a corrupt backup: "} + decoded.problem});
+    throw_failure({std::string{"the server sent a corrupt backup: "} + decoded.problem +
+                   "; discard the output, check the server's disk and try again"});
   at.err << summary_text(save_summary("-", offline::info_of_header(*decoded.header), size));
   return exit_ok;
 }

@@ -55,7 +55,8 @@ void throw_failure(const failure& error) { throw std::runtime_error(harmless(err
 int report_problem(workplace& at, const std::string& path, const client::problem& error) {
   using client::fault;
   if (error.what == fault::connection_lost || error.what == fault::session_lost)
-    throw not_connected("the connection to the server was lost: " + harmless(error.text));
+    throw not_connected("the connection to the server was lost: " + harmless(error.text) +
+                        "; check the servers with `troupe doctor`");
   return refused(at, path, client::to_error_code(error.what), error.text);
 }
 

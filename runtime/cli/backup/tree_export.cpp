@@ -79,7 +79,8 @@ int export_stored_tree(const export_options& options, standalone_workplace& at) 
   const auto& state = stored.state();
   const auto& nodes = state.nodes();
   const auto* top = state.find(options.path);
-  if (top == nullptr) throw_failure({options.source + " has no znode " + options.path});
+  if (top == nullptr)
+    throw_failure({options.source + " has no znode " + options.path + "; check the path"});
   export_writer writer{options.path, at.show};
   std::vector<const tree::node*> parents, siblings{top};
   while (!writer.failed()) {

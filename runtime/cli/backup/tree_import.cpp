@@ -118,7 +118,8 @@ acl_entry importer_entry(workplace& at) {
   const auto all = at.with.identities();
   const auto logged_in = std::ranges::find_if(
       all, [](const identity& one) { return one.scheme != "ip" && one.scheme != "super"; });
-  if (all.empty()) throw not_connected("the session was lost");
+  if (all.empty())
+    throw not_connected("the session was lost; check the servers with `troupe doctor`");
   return {permission_create | permission_admin, logged_in != all.end() ? *logged_in : all.front()};
 }
 

@@ -149,7 +149,8 @@ result<std::vector<tree_line>> parse_tree_lines(std::istream& input) {
       if (!lines.empty()) {
         const auto parent = index_of.find(std::string{parent_path(znode.path)});
         if (parent == index_of.end() || znode.path == "/")
-          return error("no earlier line has the parent of " + znode.path);
+          return error("no earlier line has the parent of " + znode.path +
+                       "; put each parent before its children");
         lines[parent->second].has_children = true;
       }
       lines.push_back({std::move(znode)});

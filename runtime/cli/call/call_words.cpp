@@ -61,7 +61,7 @@ std::optional<failure> add_pair(call_json& params, const sdk::json_method& metho
   const bool is_string = field != nullptr && field->is_string && (is_element || !field->is_list);
   if (!is_string && nests_too_deep(text)) return failure{key + " is nested too deeply"};
   if (params.contains(key) && !(is_element && params[key].is_array()))
-    return failure{key + " is given twice"};
+    return failure{key + " is given twice; remove one of the two"};
   if (is_element)
     params[key].push_back(value_of(text, is_string));
   else

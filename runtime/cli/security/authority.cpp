@@ -103,8 +103,12 @@ bio_ptr reader_of(const std::string& text) {
 int no_password(char*, int, int, void*) { return -1; }
 
 const char* authority_problem(X509* certificate, EVP_PKEY* key) {
-  if (certificate == nullptr) return "the CA's certificate is not in PEM format";
-  if (key == nullptr) return "the CA's key is not in PEM format, or has a password";
+  if (certificate == nullptr)
+    return "the CA's certificate is not in PEM format; use the ca.pem that `troupe init-security` "
+           "wrote";
+  if (key == nullptr)
+    return "the CA's key is not in PEM format, or has a password; use the ca-key.pem that `troupe "
+           "init-security` wrote";
   if (X509_check_ca(certificate) == 0)
     return "the certificate is not that of a CA; use the ca.pem that `troupe init-security` wrote";
   if (X509_check_private_key(certificate, key) != 1)

@@ -34,9 +34,10 @@ std::string ask_leader(workplace& at, const member_request& request) {
   const auto result = at.with.write(to_operation(request)).front();
   if (result.error == error_code::ok) return result.path;
   const auto reason = at.with.why_refused();
-  throw member_error{reason.empty() ? "the leader rejects the request (" +
-                                          std::string{to_string(result.error)} + ")"
-                                    : reason};
+  throw member_error{reason.empty()
+                         ? "the leader rejects the request (" +
+                               std::string{to_string(result.error)} + "); see `troupe member list`"
+                         : reason};
 }
 
 member_row split_words(const std::string& line) {

@@ -58,7 +58,9 @@ TEST_CASE("a command that does not exist is named", "[cli]") {
   CHECK(near.err == "troupe: there is no command \"chek\"; did you mean \"check\"?\n");
   const auto far = troupe_program({"telephone"});
   CHECK(far.code == 2);
-  CHECK(far.err == "troupe: there is no command \"telephone\"; `troupe --help` lists them\n");
+  CHECK(far.err == "troupe: there is no command \"telephone\"; `troupe --help` lists them. A "
+                   "recipe's commands need its plugin: if that is not installed with this "
+                   "program, name its directory in TROUPE_PLUGIN_PATH\n");
   CHECK(troupe_program({}).err.find("A subcommand is required") != std::string::npos);
   const auto version = troupe_program({"--version"});
   CHECK(version.code == 0);

@@ -17,7 +17,10 @@ namespace {
 task_record& existing(book& with, const task_name& name) {
   refuse_during_bulk(with, name.job, name.run);
   auto* task = with.task(name);
-  if (task == nullptr) refuse(error_code::no_node, "there is no task " + entry_of(name));
+  if (task == nullptr) {
+    refuse(error_code::no_node,
+           "there is no task " + entry_of(name) + "; `troupe tasks explain` lists the tasks");
+  }
   return *task;
 }
 
@@ -55,7 +58,10 @@ std::string who_waits_for(book& with, const std::string& pool) {
 
 void pause_job(book& with, const std::string& job, bool paused) {
   auto* record = with.job(job);
-  if (record == nullptr) refuse(error_code::no_node, "there is no job " + job);
+  if (record == nullptr) {
+    refuse(error_code::no_node,
+           "there is no job " + job + "; `troupe tasks jobs` lists the jobs");
+  }
   record->paused = paused;
   arm_trigger(with, job);
 }
@@ -82,7 +88,8 @@ void delete_pool(book& with, const std::string& pool) {
   const auto* present = with.pool(name);
   if (present == nullptr) {
     refuse(error_code::no_node, pool.empty() ? "the pool of all tasks has no limit"
-                                             : "there is no pool \"" + pool + "\" with a limit");
+                                             : "there is no pool \"" + pool +
+                                                   "\" with a limit; see `troupe tasks pools`");
   }
   if (pool.empty()) {  // what workers have is counted anew when there is a limit again
     if (present->paused) return set_pool(with, pool, no_limit, true);
@@ -121,7 +128,10 @@ void cancel_task(book& with, const task_name& name) {
 }
 
 void cancel_all(book& with, const std::string& job, const std::string& run) {
-  if (with.run(job, run) == nullptr) refuse(error_code::no_node, "there is no run " + run);
+  if (with.run(job, run) == nullptr) {
+    refuse(error_code::no_node,
+           "there is no run " + run + "; `troupe tasks runs` lists the runs");
+  }
   cancel_run(with, job, run, reason::cancel_requested);
 }
 

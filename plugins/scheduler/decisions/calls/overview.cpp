@@ -107,13 +107,17 @@ job_page list_jobs(book& with, const std::string& after, const troupe::identitie
 job_details describe_job(book& with, const std::string& job, std::uint32_t revision,
                          const troupe::identities& caller) {
   const auto* const record = live_job(with, job);
-  if (record == nullptr) refuse(troupe::error_code::no_node, "there is no job " + job);
+  if (record == nullptr) {
+    refuse(troupe::error_code::no_node,
+           "there is no job " + job + "; `troupe tasks jobs` lists the jobs");
+  }
   require_read(with, with.paths().definition(job, record->revision), caller);
   if (revision == 0) revision = record->revision;
   const auto path = with.paths().definition(job, revision);
   if (!with.tree().node(path)) {
-    refuse(troupe::error_code::no_node,
-           "job " + job + " has no revision " + std::to_string(revision));
+    refuse(troupe::error_code::no_node, "job " + job + " has no revision " +
+                                            std::to_string(revision) + "; the newest is " +
+                                            std::to_string(record->revision));
   }
   require_read(with, path, caller);
   job_details details{status_of(with, job, *record), with.definition(job, revision).job};

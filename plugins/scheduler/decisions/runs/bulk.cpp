@@ -161,7 +161,10 @@ void cancel_run(book& with, const std::string& job, const std::string& run, reas
 
 std::size_t rerun(book& with, const std::string& job, const std::string& run) {
   auto* record = with.run(job, run);
-  if (record == nullptr) refuse(troupe::error_code::no_node, "there is no run " + run);
+  if (record == nullptr) {
+    refuse(troupe::error_code::no_node,
+           "there is no run " + run + "; `troupe tasks runs` lists the runs");
+  }
   refuse_during_bulk(with, job, run);
   if (is_being_deleted(with, job, run))
     refuse(troupe::error_code::no_node, "job \"" + job + "\" is being deleted");

@@ -113,7 +113,10 @@ std::string history_of(book& with, const std::string& job, const std::string& ru
 
 void delete_job(book& with, const std::string& job) {
   auto* record = with.job(job);
-  if (record == nullptr) refuse(error_code::no_node, "there is no job " + job);
+  if (record == nullptr) {
+    refuse(error_code::no_node,
+           "there is no job " + job + "; `troupe tasks jobs` lists the jobs");
+  }
   if (!record->followers.empty()) {
     refuse(error_code::not_empty, "job \"" + job + "\" is followed by \"" +
                                       record->followers.front() +
@@ -155,7 +158,10 @@ void delete_run(book& with, const std::string& job, const std::string& run) {
     return;
   }
   const auto path = history_of(with, job, run);
-  if (path.empty()) refuse(error_code::no_node, "there is no run " + run + " of job " + job);
+  if (path.empty()) {
+    refuse(error_code::no_node,
+           "there is no run " + run + " of job " + job + "; `troupe tasks runs` lists the runs");
+  }
   remove_node(with, path);
   // No call can read any further segments, and newer logs replace them.
   auto allowance = most_tasks_removed;

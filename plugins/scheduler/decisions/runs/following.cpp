@@ -61,7 +61,8 @@ bool leads_to(book& with, const std::string& job, const std::string& wanted, std
   if (job == wanted) return true;
   if (depth == 0) {
     refuse(error_code::bad_arguments,
-           "a chain of `follows` is limited to " + std::to_string(most_follow_depth) + " jobs");
+           "a chain of `follows` is limited to " + std::to_string(most_follow_depth) +
+               " jobs; shorten it");
   }
   const auto* record = with.job(job);
   if (record == nullptr || record->revision == 0) return false;
@@ -87,16 +88,19 @@ void follow(book& with, const job_definition& job) {
     auto* record = with.job(before);
     if (before == job.name || record == nullptr || record->deleted) {
       refuse(error_code::bad_arguments, "job \"" + job.name + "\" follows \"" + before +
-                                            "\", which is this job itself or does not exist");
+                                            "\", which is this job itself or does not exist"
+                                            "; define that job first, or correct `follows`");
     }
     if (leads_to(with, before, job.name, most_follow_depth)) {
       refuse(error_code::bad_arguments,
-             "job \"" + job.name + "\" and \"" + before + "\" would follow each other in a cycle");
+             "job \"" + job.name + "\" and \"" + before +
+                 "\" would follow each other in a cycle; remove one from the other's `follows`");
     }
     if (record->followers.size() >= most_followers) {
       refuse(error_code::quota_exceeded, "job \"" + before + "\" is followed by " +
                                              std::to_string(most_followers) +
-                                             " jobs, which is the limit");
+                                             " jobs, which is the limit"
+                                             "; follow one of those instead");
     }
     record->followers.push_back(job.name);
   }

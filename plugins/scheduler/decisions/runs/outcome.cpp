@@ -174,7 +174,8 @@ run_outcome load_outcome(book& with, const std::string& job, const std::string& 
     if (const auto node = with.tree().node(history + "/" + date + "/" + run))
       return decode_history(node->data.view());
   if (const auto due = due_of(run)) return {.text = explain_no_run(with, job, *due)};
-  refuse(troupe::error_code::no_node, "there is no run " + run + " of job " + job);
+  refuse(troupe::error_code::no_node,
+         "there is no run " + run + " of job " + job + "; `troupe tasks runs` lists the runs");
 }
 
 std::string find_outcome(book& with, const std::string& job, const std::string& run) {

@@ -134,7 +134,8 @@ private:
 
 run_page list_runs(book& with, const run_query& query) {
   if (!query.job.empty() && !with.tree().node(with.paths().job(query.job))) {
-    refuse(error_code::no_node, "there is no job " + query.job);
+    refuse(error_code::no_node,
+           "there is no job " + query.job + "; `troupe tasks jobs` lists the jobs");
   }
   return lister{with, query}.list();
 }

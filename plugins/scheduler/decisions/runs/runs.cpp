@@ -48,7 +48,10 @@ void make_tasks(book& with, const std::string& job, const std::string& run,
 
 trigger_record& trigger_of(book& with, const std::string& job) {
   auto* trigger = with.trigger(job);
-  if (trigger == nullptr) refuse(error_code::no_node, "there is no job " + job);
+  if (trigger == nullptr) {
+    refuse(error_code::no_node,
+           "there is no job " + job + "; `troupe tasks jobs` lists the jobs");
+  }
   return *trigger;
 }
 
@@ -69,7 +72,10 @@ void bequeath_fence(book& with, const std::string& job) {
 
 const job_definition& newest_definition(book& with, const std::string& job) {
   const auto* record = with.job(job);
-  if (record == nullptr) refuse(error_code::no_node, "there is no job " + job);
+  if (record == nullptr) {
+    refuse(error_code::no_node,
+           "there is no job " + job + "; `troupe tasks jobs` lists the jobs");
+  }
   return with.definition(job, record->revision).job;
 }
 

@@ -21,7 +21,8 @@ client::problem refusal_in(const kj::Exception& error, const std::string& mount)
   auto why = client::problem_of(error);
   if (why.what == client::fault::session_lost) throw not_connected(why.text);
   if (why.what == client::fault::unknown && error.getType() != kj::Exception::Type::FAILED)
-    throw not_connected("the recipe at " + mount + " did not answer: " + why.text);
+    throw not_connected("the recipe at " + mount + " did not answer: " + why.text +
+                        "; check the servers with `troupe doctor`");
   return why;
 }
 

@@ -122,7 +122,8 @@ private:
     }
     add(severity::warning, check::member, {member.id}, "is down or cut off: " + link,
         "start it with its own data directory. If it runs, check the network, and look for "
-        "`peer_not_reached` and `peer_refused` in its log");
+        "`peer_not_reached` and `peer_refused` in its log. A member with an empty data directory "
+        "also has no links while it waits for data; its log then says what to do");
   }
 
   void check_lag(const member_state& member) {
