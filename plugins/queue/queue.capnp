@@ -149,14 +149,14 @@ interface Queues {
 
   inFlight @11 (queue :Text $Recipe.jsonRequired, max :UInt32 = 10, after :Text)
            -> (deliveries :List(Delivery), next :Text) $Recipe.sessionless;
-  # Returns messages that were taken and not yet acknowledged, behind the id `after`, without their
-  # receipts. `next` is the `after` of the next page, and empty on the last one.
+  # Returns messages that were taken and not yet acknowledged, following the id `after`, without
+  # their receipts. Unless `next` is empty, pass it as `after` to continue.
 
   activity @12 (queue :Text $Recipe.jsonRequired)
            -> (intervalMs :Int64, traffic :List(Traffic), consumers :List(Consumer))
            $Recipe.sessionless;
   # Returns a queue's traffic in the complete intervals of the last five minutes, oldest first, and
-  # up to 100 consumers that have called in that time. A new leader starts with none of either.
+  # up to 100 consumers that have called in that time. A change of leader resets both lists.
 }
 
 struct StoredMessage {

@@ -17,15 +17,16 @@ interface Scheduler {
   defineJob @0 (call :Recipe.CallOptions, job :Job $Recipe.jsonRequired)
             -> (revision :UInt32, keepsCommands :Bool, keepsResultModes :Bool $Recipe.jsonHidden)
       $Recipe.sessionless;
-  # Creates a job, or replaces its definition for later runs. The same definition changes nothing.
-  # A leader of release 0.1.0 drops each task's `command`, and says so in the second result.
+  # Creates a job, or replaces its definition for later runs. An identical one changes nothing.
+  # A leader of release 0.1.0 drops each task's `command`, and returns `keeps_commands` as false.
   # A leader of release 0.2.0 drops each task's `result`.
 
   startRun @1 (call :Recipe.CallOptions, job :Text $Recipe.jsonRequired, key :Text,
                parameters :Data)
            -> (run :Text, begun :Bool $Recipe.jsonName("started")) $Recipe.sessionless;
-  # Starts a run. A key starts no second run until its run is deleted or moves to the history: after
-  # `keep_runs`, or earlier if the job has over 4,000 runs. Then the key starts a new run.
+  # Starts a run. `key` is required: 1 to 64 of the characters a-z, A-Z, 0-9, _ and -. The same key
+  # starts no second run until its run is deleted or moves to the history, which happens after
+  # `keep_runs`, or earlier if the job has over 4,000 runs.
 
   backfill @2 (call :Recipe.CallOptions, job :Text $Recipe.jsonRequired,
                fromMs :Int64 $Recipe.timestamp,
@@ -35,8 +36,8 @@ interface Scheduler {
 
   control @3 (call :Recipe.CallOptions, action :Action, job :Text, run :Text, task :Text,
               priority :Int32) -> (tasks :UInt32) $Recipe.sessionless;
-  # Pauses, resumes, cancels, reruns or deletes. `run` and `task` stay empty where the action does
-  # not need them. Returns the number of affected tasks, after the last batch of a large run.
+  # Applies `action` to a job, a run, a task or all jobs. Leave `run` and `task` empty if the action
+  # does not need them. Returns the number of affected tasks, after the last batch of a large run.
 
   setPool @4 (call :Recipe.CallOptions, pool :Text, limit :UInt32, paused :Bool) -> ()
       $Recipe.sessionless;
@@ -55,7 +56,7 @@ interface Scheduler {
   poll @7 (call :Recipe.CallOptions, worker :Text $Recipe.jsonRequired, known :List(Text))
        -> (assignments :List(Assignment)) $Recipe.needsSession;
   # Returns all assignments of the worker, as soon as their names differ from `known` or the wait
-  # is over.
+  # times out.
 
   report @8 (call :Recipe.CallOptions, worker :Text $Recipe.jsonRequired, reports :List(Report))
          -> (hearings :List(Hearing) $Recipe.jsonName("replies")) $Recipe.needsSession;
@@ -67,8 +68,8 @@ interface Scheduler {
                after :Text)
       -> (runs :List(RunFacts), next :Text) $Recipe.sessionless;
   # Lists the runs whose fire time is in a range: first the recent ones, then the history from the
-  # newest day. Without `job` or `state`, it lists all. Pass `next` as `after` for the next page;
-  # `next` is empty on the last one.
+  # newest day. `job` and `state` are optional filters. Unless `next` is empty, pass it as `after`
+  # to continue.
 
   runOnce @10 (call :Recipe.CallOptions, name :Text $Recipe.jsonRequired, slot :Int64)
           -> (mine :Bool, newest :Int64) $Recipe.needsSession;
@@ -95,7 +96,7 @@ interface Scheduler {
   # Returns a job with its 100 newest runs, and the current definition or that of `revision`.
 
   listWorkers @15 (after :Text) -> (workers :List(WorkerFacts), next :Text) $Recipe.sessionless;
-  # Lists up to 100 registered workers that the caller may read. Pages as in `list_jobs`.
+  # Lists up to 100 workers that the caller may read. Pass a non-empty `next` as `after` for more.
 
   readLog @16 (job :Text $Recipe.jsonRequired, run :Text $Recipe.jsonRequired,
                task :Text $Recipe.jsonRequired, attempt :UInt32, offset :UInt64)
@@ -120,9 +121,9 @@ struct LogPage {
 }
 
 struct LogChunk {
-  name @0 :Text;                # Of the assignment.
-  attempt @1 :UInt32;           # From the assignment.
-  fence @2 :UInt64;             # From the assignment.
+  name @0 :Text;                # The name of the assignment.
+  attempt @1 :UInt32;           # The assignment's attempt number.
+  fence @2 :UInt64;             # The assignment's fencing token.
   offset @3 :UInt64;            # How many bytes the attempt printed before `data`.
   data @4 :Data;
 }
@@ -137,7 +138,7 @@ struct JobFacts {
   tasks @6 :UInt32;
   nextMs @7 :Int64 $Recipe.timestamp;  # The next fire time.
   activeRuns @8 :UInt32;
-  runs @9 :List(RunFacts);      # The newest first.
+  runs @9 :List(RunFacts);      # The job's runs, newest first.
 }
 
 struct WorkerFacts {
@@ -145,8 +146,8 @@ struct WorkerFacts {
   settings @1 :WorkerSettings $Recipe.jsonInline;
   session @2 :UInt64;
   sinceMs @3 :Int64 $Recipe.timestamp;  # The time of the registration.
-  tasks @4 :UInt32;             # The assigned tasks.
-  assignments @5 :List(Text);   # The first 20 of them, as JOB.RUN.TASK.
+  tasks @4 :UInt32;             # The number of assigned tasks.
+  assignments @5 :List(Text);   # The first 20 assigned tasks, as JOB.RUN.TASK.
 }
 
 struct RunFacts {
@@ -157,17 +158,17 @@ struct RunFacts {
   endedMs @4 :Int64 $Recipe.timestamp;
   tasks @5 :UInt32;
   overdue @6 :Bool;             # The run has missed its SLA.
-  job @7 :Text;                 # Set only in a list of runs.
+  job @7 :Text;                 # The job's name. It is set only in a list of runs.
   revision @8 :UInt32;          # The revision of the job's definition that the run uses.
 }
 
 struct TaskFacts {
   task @0 :Text;
-  state @1 :Text;               # In lower case, such as ready, running, succeeded or dead.
+  state @1 :Text;               # The task's state, such as ready, running, succeeded or dead.
   reason @2 :Text;              # Why the task is in that state.
   readyMs @3 :Int64 $Recipe.timestamp;
   overdue @4 :Bool;             # The task has missed its SLA.
-  attempts @5 :List(AttemptFacts);  # The last ten, oldest first.
+  attempts @5 :List(AttemptFacts);  # The last ten attempts, oldest first.
 }
 
 struct AttemptFacts {
@@ -178,23 +179,23 @@ struct AttemptFacts {
   startedMs @4 :Int64 $Recipe.timestamp;
   endedMs @5 :Int64 $Recipe.timestamp;
   reason @6 :Text;              # How the attempt ended.
-  error @7 :Text;               # The first 200 bytes.
+  error @7 :Text;               # The first 200 bytes of the error message.
   log @8 :Text;                 # Where the worker keeps its log.
 }
 
 struct TaskDetails {
-  state @0 :Text;               # In lower case, such as ready, running, succeeded or dead.
+  state @0 :Text;               # The task's state, such as ready, running, succeeded or dead.
   reason @1 :Text;              # Why the task is in that state.
-  attempt @2 :UInt32;           # 0 before the first.
+  attempt @2 :UInt32;           # The attempt's number; 0 before the first attempt.
   command @3 :Text;
   payload @4 :Data;
-  item @5 :Data;                # Of one task of a fan-out.
-  parameters @6 :Data;          # Of the run.
+  item @5 :Data;                # The input item, if the task is part of a fan-out.
+  parameters @6 :Data;          # The parameters of the run.
   dependsOn @7 :List(Text);
-  items @8 :UInt32;             # Of a fanned-out task. Its tasks are TASK~0, TASK~1, and so on.
+  items @8 :UInt32;             # The number of tasks in the fan-out: TASK~0, TASK~1, and so on.
   progress @9 :Data;
   result @10 :Data;
-  error @11 :Text;              # Of the last attempt.
+  error @11 :Text;              # The error message of the last attempt.
   workerGraceMs @12 :Int64;     # How long a worker keeps the task after the loss of its session.
 }
 
@@ -215,20 +216,20 @@ enum Action {
   skipTask @7;
   markSuccess @8;
   setPriority @9;
-  deleteJob @10;                # With its runs and its history, in the background.
-  deleteRun @11;                # Also from the history.
+  deleteJob @10;                # Deletes a job, its runs and its history in the background.
+  deleteRun @11;                # Deletes a run, even if it has moved to the history.
   pauseAll @12;                 # The mount starts no runs and assigns no tasks.
   resumeAll @13;
-  stopBackfill @14;             # Of a job. Its active runs continue.
+  stopBackfill @14;             # Stops a job's backfill. Its active runs continue.
 }
 
 struct WorkerSettings {
   slots @0 :UInt32 = 1;         # How many tasks the worker runs at once.
-  load @1 :Int64;               # Its load apart from the scheduler's tasks.
+  load @1 :Int64;               # The worker's load apart from the scheduler's tasks.
   labels @2 :List(Text);
   resources @3 :List(Amount);
   draining @4 :Bool;            # The worker takes no new tasks.
-  jobs @5 :List(Text);          # It takes only these jobs. A name may end in `*`. Empty: all.
+  jobs @5 :List(Text);          # The only jobs to take; empty means all. A name may end in `*`.
 }
 
 struct Assignment {
@@ -241,21 +242,21 @@ struct Assignment {
   fence @6 :UInt64;             # The fencing token of this attempt.
   cancelled @7 :Bool;           # The worker should stop, and report the state `cancelled`.
   payload @8 :Data;
-  item @9 :Data;                # Of one task of a fan-out.
-  timeoutMs @10 :Int64;         # For this attempt.
+  item @9 :Data;                # The input item, if the task is part of a fan-out.
+  timeoutMs @10 :Int64;         # The time limit of this attempt.
   heartbeatTimeoutMs @11 :Int64;  # The worker must report `running` at least this often.
 }
 
 struct Report {
-  name @0 :Text;                # Of the assignment.
+  name @0 :Text;                # The name of the assignment.
   text @1 :Data;                # The report in its text form. If set, the other fields are ignored.
   state @2 :ReportState;        # Default: running.
-  attempt @3 :UInt32;           # From the assignment.
-  fence @4 :UInt64;             # From the assignment.
+  attempt @3 :UInt32;           # The assignment's attempt number.
+  fence @4 :UInt64;             # The assignment's fencing token.
   output @5 :Data;              # The progress, the result or the error message.
-  errorClass @6 :Text;          # Of a failure, for the task's error rules.
+  errorClass @6 :Text;          # The class of a failure, which the task's error rules match.
   retry @7 :Bool = true;        # False makes a failure permanent.
-  items @8 :List(Data);         # Of a success, for a task that fans out over this one.
+  items @8 :List(Data);         # On success, the items for a task that fans out over this one.
   log @9 :Text;                 # Where the worker keeps its log.
 }
 
@@ -285,7 +286,7 @@ struct Demand {
   apart @2 :Text $Recipe.jsonName("anti_affinity");
   # Tasks with the same name here never share a worker.
   pool @3 :Text;                # The pool that limits concurrency.
-  costs @4 :List(Amount);       # From 0 to 10,000, by a worker's label or name.
+  costs @4 :List(Amount);       # Placement costs from 0 to 10,000, by a worker's label or name.
   spread @5 :Text;              # `zone` spreads the tasks over the labels zone-a, zone-b, and so on.
 }
 
@@ -301,7 +302,7 @@ struct Task {
   name @0 :Text;
   payload @1 :Data;             # Input for the worker.
   upstream @2 :List(Text) $Recipe.jsonName("depends_on");
-  rule @3 :UInt8 $Recipe.jsonEnum(.dependencyRules);  # What the upstream tasks must reach.
+  rule @3 :UInt8 $Recipe.jsonEnum(.dependencyRules);  # The required upstream outcome.
   priority @4 :Int32;           # 0 to 9, highest first.
   weight @5 :UInt32 = 1;        # The load that the task puts on a worker.
   delayMs @6 :Int64;            # The wait after the rule is met.
@@ -312,12 +313,12 @@ struct Task {
   backoffMs @11 :Int64 = 1000;  # The bound of the random wait before the first retry.
   longestBackoffMs @12 :Int64 = 60000 $Recipe.jsonName("max_backoff_ms");
   growthPercent @13 :UInt32 = 200;  # Each further retry multiplies the bound by this.
-  mostLosses @14 :UInt32 = 8 $Recipe.jsonName("max_losses");  # Workers that the task may lose.
+  mostLosses @14 :UInt32 = 8 $Recipe.jsonName("max_losses");  # The limit on lost workers.
   errors @15 :List(ErrorRule);
-  scheduleToStartMs @16 :Int64 $Recipe.jsonName("start_timeout_ms");  # From ready to running.
-  startToCloseMs @17 :Int64 $Recipe.jsonName("timeout_ms");           # For one attempt.
-  scheduleToCloseMs @18 :Int64 $Recipe.jsonName("total_timeout_ms");  # For all attempts.
-  heartbeatMs @19 :Int64 $Recipe.jsonName("heartbeat_timeout_ms");    # Between two reports.
+  scheduleToStartMs @16 :Int64 $Recipe.jsonName("start_timeout_ms");  # Limits the wait to start.
+  startToCloseMs @17 :Int64 $Recipe.jsonName("timeout_ms");           # Limits one attempt.
+  scheduleToCloseMs @18 :Int64 $Recipe.jsonName("total_timeout_ms");  # Limits all attempts.
+  heartbeatMs @19 :Int64 $Recipe.jsonName("heartbeat_timeout_ms");    # Limits a gap in reports.
   near @20 :Text;               # An upstream task whose worker is preferred.
   promiseMs @21 :Int64 $Recipe.jsonName("sla_ms");  # The task is overdue this long after ready.
   shards @22 :UInt32;           # Fan out over the items 0, 1, and so on.

@@ -106,7 +106,8 @@ interface Sync {
   getDoubleBarrier @6 (name :Text $Recipe.jsonRequired)
                    -> (generation :Int64, parties :UInt32, members :UInt32, running :Bool,
                        broken :Bool) $Recipe.sessionless;
-  # Describes the latest generation. `members` have entered and not left, or wait to enter.
+  # Describes the latest generation. `members` counts the members that have entered and not left,
+  # or that wait to enter.
 
   deleteDoubleBarrier @7 (call :Recipe.CallOptions, name :Text $Recipe.jsonRequired)
                       -> () $Recipe.sessionless;
@@ -150,7 +151,7 @@ interface Sync {
 
   reserve @16 (call :Recipe.CallOptions, name :Text $Recipe.jsonRequired, encoding :Encoding,
                count :Int64 = 1) -> (first :Int64, last :Int64) $Recipe.sessionless;
-  # Adds `count` to a counter, and returns the block of ids that the counter has passed.
+  # Adds `count` to a counter, and returns the reserved block of ids, from `first` to `last`.
 
   deleteCounter @17 (call :Recipe.CallOptions, name :Text $Recipe.jsonRequired)
                 -> () $Recipe.sessionless;

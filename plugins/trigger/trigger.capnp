@@ -72,8 +72,8 @@ interface Triggers {
   # Stops a rule's actions. Its events are kept.
 
   resume @4 (name :Text $Recipe.jsonRequired) -> () $Recipe.sessionless;
-  # Continues a rule's actions at once, also after a loop or a failure. If its owner calls, the rule
-  # takes that caller's credentials, such as a new token.
+  # Continues a rule's actions at once, also after a loop or a failure. If the caller owns the rule,
+  # the rule takes the caller's current credentials, such as a new token.
 
   deadLetters @5 (name :Text $Recipe.jsonRequired, after :Text)
               -> (letters :List(DeadLetter), next :Text) $Recipe.sessionless;
