@@ -172,7 +172,8 @@ void backup_sender::read(role::backup::read& message) {
   if (!is_newest || stage_ != stage::sending) {
     return message.from.send(role::backup::reply{
         message.token, error_code::system_error,
-        is_newest && !abort_reason_.empty() ? abort_reason_ : "this backup has ended"});
+        is_newest && !abort_reason_.empty() ? abort_reason_
+                                            : "this backup has ended; start another"});
   }
   if (client_) {
     return message.from.send(role::backup::reply{message.token, error_code::bad_arguments,
@@ -214,7 +215,8 @@ void backup_sender::abort(const std::string& reason) {
 
 void backup_sender::end() {
   answer({.error = error_code::system_error,
-          .reason = abort_reason_.empty() ? "this backup has ended" : abort_reason_});
+          .reason =
+              abort_reason_.empty() ? "this backup has ended; start another" : abort_reason_});
   stage_ = stage::idle;
   timer_.reset();
   host_.run([file = std::exchange(file_, nullptr)] { file->release(); }, [] {});

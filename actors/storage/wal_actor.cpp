@@ -125,14 +125,16 @@ messages::recovery::end wal_actor::recovery_end() const {
 }
 
 bool wal_actor::admit(const char* message, bool ready) {
-  if (!ready) context_.fail(std::string{"storage received "} + message + " during its recovery");
+  if (!ready)
+    context_.fail_on_bug(std::string{"storage received "} + message + " during its recovery");
   return ready;
 }
 
 void wal_actor::append(messages::append& message) {
   if (!admit("append") || context_.stopping) return;
   if (parts_->changes.is_pending() && !message.txns.empty())
-    return context_.fail("storage received transactions while the history was being changed");
+    return context_.fail_on_bug(
+        "storage received transactions while the history was being changed");
   parts_->appender.append(message);
 }
 

@@ -343,7 +343,8 @@ bool tree_actor::deliver_one(const encoded_txn& committed) {
   const auto decided = codec::decode(committed.body);
   if (!decided) {
     fail("transaction " + to_string(committed.zxid) +
-         " is committed but cannot be read here: " + decided.error().message);
+         " is committed but cannot be read here: " + decided.error().message +
+         "; if the leader runs a newer release, upgrade this server; otherwise report a bug");
     return false;
   }
   tree_.deliver(*decided);

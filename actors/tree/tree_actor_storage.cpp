@@ -50,6 +50,10 @@ const char* backup_denial(const acl& root, const role::backup::open& request) {
 
 void tree_actor::load(role::tree::load& message) {
   auto failure = std::visit([this](const auto& piece) { return load_piece(piece); }, message.piece);
+  if (!failure.empty())
+    failure += ". If a newer release wrote this data, run that release. Otherwise report a bug, "
+               "and start a member of an ensemble with an empty data directory, or restore a "
+               "single server from a backup";
   sequencer_.send(role::tree::loaded{std::move(failure), lineage_of(tree_.committed().secret()),
                                      members_in(tree_.committed())});
 }
@@ -104,7 +108,9 @@ std::string tree_actor::load_piece(const storage::recovery::committed& piece) {
 
 void tree_actor::load_finished(const role::tree::load_finished& message) {
   if (loader_ && !loader_->complete()) {
-    fail("the recovered snapshot ends too early: it was truncated, or written incompletely");
+    fail("the recovered snapshot ends too early: it was truncated, or written incompletely; "
+         "start a member of an ensemble with an empty data directory, or restore a single server "
+         "from a backup");
     return;
   }
   loader_.reset();
@@ -179,7 +185,8 @@ void tree_actor::open_backup(role::backup::open& message) {
   const auto files = role::backup::receiver<role::backup::open>(storage_.pointer());
   if (!files) return refuse(error_code::unimplemented, "a backup needs the component storage.wal");
   if (state.applied() == zxid{})
-    return refuse(error_code::system_error, "this server has no transaction to back up yet");
+    return refuse(error_code::system_error,
+                  "this server has no transaction to back up yet; write to a znode first");
   message.at_least = state.applied();
   files.send(std::move(message));
 }

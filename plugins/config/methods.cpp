@@ -39,7 +39,8 @@ void require_value(const key_store& key) {
 
 void require_known(sdk::txn& txn, const key_store& key) {
   if (!txn.find(key.record()))
-    sdk::txn::refuse(error_code::no_node, "there is no key " + key.key());
+    sdk::txn::refuse(error_code::no_node,
+                     "there is no key " + key.key() + "; list the keys, or set a value first");
 }
 
 void require_current(const key_store& key, std::int64_t expected) {
@@ -115,7 +116,8 @@ void release(sdk::txn& txn, const settings& options, Config::ReleaseParams::Read
   for (unsigned i = 0; i < changes.size(); ++i) {
     auto key = open_for_change(txn, options, changes[i]);
     if (!seen.insert(view_of(changes[i].getKey())).second)
-      sdk::txn::refuse(error_code::bad_arguments, "the release names " + key.key() + " twice");
+      sdk::txn::refuse(error_code::bad_arguments,
+                       "the release names " + key.key() + " twice; remove one of the changes");
     const auto data = view_of(changes[i].getData());
     bytes += data.size();
     sdk::txn::check_limit("the maximum bytes of a release", bytes, max_release_bytes, txn.mount());
@@ -296,7 +298,8 @@ key_store open_rollout(sdk::txn& txn, const settings& options, Params params) {
   if (params.getRevision() != 0 && params.getRevision() != staged)
     sdk::txn::refuse(error_code::bad_version, "the staged revision of " + key.key() + " is " +
                                                   std::to_string(staged) + ", not " +
-                                                  std::to_string(params.getRevision()));
+                                                  std::to_string(params.getRevision()) +
+                                                  "; read the key's status again");
   return key;
 }
 

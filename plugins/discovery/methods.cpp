@@ -180,7 +180,8 @@ id_filter readable_instances(sdk::txn& txn, const sdk::znode& service) {
 
 troupe::discovery::pick_options options_of(Services::PickParams::Reader params,
                                            const sdk::znode& service) {
-  expect(params.getStrategy() <= api::Strategy::HASH, "this server does not know the strategy");
+  expect(params.getStrategy() <= api::Strategy::HASH,
+         "this server does not know the strategy; choose another, or upgrade the server");
   expect(params.getStrategy() != api::Strategy::HASH || params.getKey().size() > 0,
          "the strategy hash needs a key");
   expect(params.getCanaryPercent() <= 100, "canary_percent must be from 0 to 100");
@@ -267,7 +268,8 @@ void delete_service(sdk::txn& txn, Services::DeleteParams::Reader params,
       sdk::txn::refuse(error_code::not_empty, service.path() + " has instances; deregister them");
   }
   if (!sdk::remove_leaf(txn, service))
-    sdk::txn::refuse(error_code::no_node, "there is no service " + service.name());
+    sdk::txn::refuse(error_code::no_node,
+                     "there is no service " + service.name() + "; list the services");
 }
 
 // ---------------------------------------------------------------- Prometheus

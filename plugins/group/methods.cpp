@@ -26,7 +26,8 @@ group_store open_group(sdk::txn& txn, const settings& options, capnp::Text::Read
 
 void require_exists(sdk::txn& txn, const group_store& group) {
   if (!group.exists() && !group.is_corrupt() && !txn.find(group.root()))
-    sdk::txn::refuse(error_code::no_node, "there is no group " + group.name());
+    sdk::txn::refuse(error_code::no_node,
+                     "there is no group " + group.name() + "; list the groups, or join this one");
 }
 
 // ---------------------------------------------------------------- members
@@ -76,7 +77,8 @@ void remove_member(sdk::txn& txn, const settings& options, Groups::RemoveParams:
   auto group = open_group(txn, options, params.getGroup(), troupe::permission_delete);
   const std::string member{view_of(params.getMember())};
   if (!txn.find(group.root() / member))
-    sdk::txn::refuse(error_code::no_node, "the group " + group.name() + " has no member " + member);
+    sdk::txn::refuse(error_code::no_node, "the group " + group.name() + " has no member " + member +
+                                              "; see `troupe group show " + group.name() + "`");
   group.depart(member, api::State::REMOVED);
 }
 

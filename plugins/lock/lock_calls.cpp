@@ -158,7 +158,8 @@ void lock_actor::give_back(const release_ask& ask, bool permits, std::uint64_t c
 
 void lock_actor::transfer(const recipe_call& call) {
   const auto ask = read_transfer(call);
-  if (ask.request == 0) throw troupe::sdk::bad_call("a transfer needs a request id");
+  if (ask.request == 0)
+    throw troupe::sdk::bad_call("a transfer needs a request id: set call.requestId");
   audit_as(call.number, ask.from.path);
   using outcome = answer_or_refusal<transfer_done>;
   desk_.expect(ask.from.path);

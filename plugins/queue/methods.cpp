@@ -209,7 +209,8 @@ void take(sdk::txn& txn, const settings& options, Queues::TakeParams::Reader par
   auto queue = open_for_consumer(txn, options, params.getQueue());
   const auto deadline = deadline_of(txn, options, params.getVisibilityMs());
   if (params.getReleaseWithSession() && !txn.session())
-    sdk::txn::refuse(error_code::bad_arguments, "release_with_session needs a session");
+    sdk::txn::refuse(error_code::bad_arguments,
+                     "release_with_session needs a session; open one, or omit that field");
   answer taken{queue.checked_batch(params.getMax())};
   const auto consumer = consumer_of(txn);
   std::size_t removed = 0, delivered = 0;
@@ -287,7 +288,7 @@ message require_delivery(queue_store& queue, capnp::Text::Reader receipt) {
   if (auto held = find_delivery(queue, receipt)) return *std::move(held);
   sdk::txn::refuse(error_code::fenced, "the receipt is stale: the message was acknowledged, or has "
                                        "returned to the queue " +
-                                           queue.name());
+                                           queue.name() + "; stop the work on it");
 }
 
 void ack(sdk::txn& txn, const settings& options, Queues::AckParams::Reader params,

@@ -129,8 +129,8 @@ void queue_store::require_one_format() {
 }
 
 void queue_store::require_exists() {
-  if (!txn_.find(root_) && size() == 0)
-    sdk::txn::refuse(troupe::error_code::no_node, "there is no queue " + name_);
+  if (txn_.find(root_) || size() != 0) return;
+  sdk::txn::refuse(troupe::error_code::no_node, "there is no queue " + name_ + "; check the name");
 }
 
 std::size_t queue_store::checked_batch(std::uint32_t max) const {

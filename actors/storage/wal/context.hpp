@@ -55,6 +55,9 @@ struct wal_context {
          "; the server stops, because it cannot know which part of a failed write the system kept. "
          "No acknowledged write is lost. Check the disk, then start again");
   }
+  void fail_on_bug(const std::string& what) const {
+    fail(what + "; this is a bug in Troupe, please report it");
+  }
   void request_snapshot() const { snapshot_client.send(messages::snapshot_wanted{}); }
 };
 

@@ -32,7 +32,8 @@ void history_changer::begin_truncation(zxid after) {
 
 void history_changer::request(std::function<void()> begin) {
   if (is_pending())
-    return context_.fail("storage was asked to change the history while it was being changed");
+    return context_.fail_on_bug(
+        "storage was asked to change the history while it was being changed");
   if (context_.stopping) return;
   stage_ = stage::waiting;
   begin_ = std::move(begin);

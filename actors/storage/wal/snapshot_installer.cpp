@@ -11,7 +11,8 @@ namespace troupe::storage {
 
 void snapshot_installer::begin(const messages::install_begin& message) {
   if (changes_.is_pending())
-    return context_.fail("storage received install_begin while the history was being changed");
+    return context_.fail_on_bug(
+        "storage received install_begin while the history was being changed");
   if (context_.stopping) return;
   abandon();
   auto& ports = context_.ports;
@@ -33,10 +34,12 @@ void snapshot_installer::begin(const messages::install_begin& message) {
 void snapshot_installer::add(const blob& chunk) {
   if (!file_) return;
   if (changes_.is_pending())
-    return context_.fail("storage received install_chunk while the history was being changed");
+    return context_.fail_on_bug(
+        "storage received install_chunk while the history was being changed");
   if (chunk.size() > largest_chunk) {
-    return context_.fail("the leader's snapshot has a chunk of " + std::to_string(chunk.size()) +
-                         " bytes; the limit is " + std::to_string(largest_chunk));
+    return context_.fail_on_bug("the leader's snapshot has a chunk of " +
+                                std::to_string(chunk.size()) + " bytes; the limit is " +
+                                std::to_string(largest_chunk));
   }
   context_.jobs.run(
       lane::files, [file = file_, chunk] { return file->add(chunk.view()); },

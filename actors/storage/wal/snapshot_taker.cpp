@@ -13,7 +13,7 @@ constexpr int snapshot_retry_intervals = 10;
 }  // namespace
 
 void snapshot_taker::begin(const messages::snapshot_begin& message) {
-  if (file_) return context_.fail("storage received snapshot_begin during another snapshot");
+  if (file_) return context_.fail_on_bug("storage received snapshot_begin during another snapshot");
   if (context_.stopping) return;
   // The tree began this snapshot before it learnt that its state was replaced. At `installed_`
   // itself, a valid snapshot already exists.

@@ -7,7 +7,7 @@ namespace troupe::storage {
 void snapshot_transfers::open(std::uint64_t token, zxid at_least) {
   if (context_.stopping) return;
   if (transfers_.contains(token))
-    return context_.fail("storage received read_snapshot twice with one token");
+    return context_.fail_on_bug("storage received read_snapshot twice with one token");
   if (changes_.is_changing() || transfers_.size() == max_transfers)
     return send(token, messages::reading::none{.busy = true});
   const auto opened = transfers_[token] = std::make_shared<transfer>(transfer{token});
@@ -45,7 +45,7 @@ void snapshot_transfers::read_chunk(std::uint64_t token) {
   if (found == transfers_.end()) return send(token, messages::reading::none{});
   const auto current = found->second;
   if (std::exchange(current->busy, true))
-    return context_.fail("storage received next_snapshot_chunk before it answered the last");
+    return context_.fail_on_bug("storage received next_snapshot_chunk before it answered the last");
   TROUPE_CHECK(current->file, "an open transfer holds its snapshot");
   context_.jobs.run(
       lane::reads, [current] { return current->file->next(); },

@@ -28,7 +28,8 @@ void state_replay::begin(std::shared_ptr<recovery> source) {
 }
 
 void state_replay::request_next() {
-  if (ended_) return context_.fail("storage received recover_next after the end of the recovery");
+  if (ended_)
+    return context_.fail_on_bug("storage received recover_next after the end of the recovery");
   requested_ = true;
   send_if_requested();
 }

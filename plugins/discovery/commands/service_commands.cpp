@@ -151,7 +151,8 @@ int deregister_command(recipe_client& client, const arguments& given) {
   const auto results = client.call("deregister", subject_of(given));
   if (results.at("removed") == false)
     throw cli::recipe_refusal{troupe::error_code::no_node,
-                              "the service " + given.service + " has no instance " + given.id};
+                              "the service " + given.service + " has no instance " + given.id +
+                                  "; see `troupe service list " + given.service + "`"};
   return client.print(results, "");
 }
 

@@ -218,7 +218,8 @@ std::optional<refusal> check_apart(const std::vector<wanted_lock>& locks) {
         one, locks.end(), [&](const wanted_lock& other) { return other.path < folder; });
     if (inner != locks.end() && inner->path.starts_with(folder))
       return refusal{refusal_kind::bad_request,
-                     inner->path + " is below the lock " + one->path + ": locks cannot be nested"};
+                     inner->path + " is below the lock " + one->path +
+                         ": locks cannot be nested, so use another path"};
   }
   return std::nullopt;
 }
@@ -238,7 +239,8 @@ std::optional<refusal> check(const wanted_lock& one) {
 
 answer_or_refusal<acquire_ask> canonical(const mount_rules& rules, acquire_ask ask) {
   if (ask.request == 0)
-    return refusal{refusal_kind::bad_request, "a call that takes locks needs a request id"};
+    return refusal{refusal_kind::bad_request,
+                   "a call that takes locks needs a request id: set call.requestId"};
   if (ask.locks.empty())
     return refusal{refusal_kind::bad_request,
                    "the call names no lock: pass at least one path in locks"};
@@ -252,7 +254,7 @@ answer_or_refusal<acquire_ask> canonical(const mount_rules& rules, acquire_ask a
       std::adjacent_find(ask.locks.begin(), ask.locks.end(),
                          [](const auto& a, const auto& b) { return a.path == b.path; });
   if (twice != ask.locks.end())
-    return refusal{refusal_kind::bad_request, twice->path + " is named twice"};
+    return refusal{refusal_kind::bad_request, twice->path + " is named twice: name it once"};
   if (auto wrong = check_apart(ask.locks)) return *std::move(wrong);
   return ask;
 }

@@ -20,7 +20,8 @@ void remove(troupe::decision_tree& tree, const std::string& path) {
 
 refusal not_held(const std::string& path, troupe::zxid token) {
   return {refusal_kind::not_held,
-          "the caller does not hold " + path + " with the token " + to_string(token)};
+          "the caller does not hold " + path + " with the token " + to_string(token) +
+              ": check the token, or acquire the lock again"};
 }
 
 /// A holder, and the line in which it stands.
@@ -236,7 +237,7 @@ answer_or_refusal<transfer_done> transfer(troupe::decision_tree& tree, const mou
   if (now.value().session != ask.from.session) return not_held(path, ask.from.token);
   if (!tree.is_open(ask.to.session))
     return refusal{refusal_kind::session_lost,
-                   "the session that should receive " + path + " has ended"};
+                   "the session that should receive " + path + " has ended: choose another"};
   const auto queue = claims::read(tree, rules.how, path);
   const auto digits = party_digits(ask.to);
   transfer_done done;

@@ -137,7 +137,8 @@ std::optional<refusal> check(const mount_rules& rules, const permits_ask& ask) {
   if (auto wrong = check_path(rules, ask.path)) return wrong;
   if (auto wrong = check_claimant(ask.who, ask.data)) return wrong;
   if (ask.request == 0)
-    return refusal{refusal_kind::bad_request, "a call that takes permits needs a request id"};
+    return refusal{refusal_kind::bad_request,
+                   "a call that takes permits needs a request id: set call.requestId"};
   if (ask.count < 1 || ask.permits < 0)
     return refusal{refusal_kind::bad_request, "count must be at least 1"};
   if (ask.count > rules.max_permits || ask.permits > rules.max_permits)

@@ -109,7 +109,8 @@ std::string problem_of(const job_definition& job) {
            std::to_string(most_tasks);
   }
   if (tasks_at_first(job) > most_tasks) {
-    return "it has more than " + std::to_string(most_tasks) + " tasks, shards included";
+    return "it has more than " + std::to_string(most_tasks) +
+           " tasks, shards included; use fewer shards, or split the job";
   }
   for (const auto length : {job.spread, job.misfire.tolerance, job.misfire.start_deadline,
                             job.grace, job.cancel_grace, job.promise})
@@ -126,7 +127,7 @@ std::string problem_of(const job_definition& job) {
   for (std::size_t i = 0; i < job.follows.size(); ++i) {
     if (!is_name(job.follows[i])) return "`follows` " + bad_name("job name", job.follows[i]);
     if (std::count(job.follows.begin(), job.follows.end(), job.follows[i]) > 1) {
-      return "it follows " + quote(job.follows[i]) + " twice";
+      return "it follows " + quote(job.follows[i]) + " twice; name it once";
     }
   }
   return {};
@@ -155,7 +156,7 @@ troupe::result<bool> check_job(const job_definition& job) {
   for (const auto& task : job.tasks) {
     if (!is_name(task.name)) return failure{name + "a task " + bad_name("name", task.name)};
     if (!names.insert(task.name).second) {
-      return failure{name + "two tasks are named " + quote(task.name)};
+      return failure{name + "two tasks are named " + quote(task.name) + "; rename one of them"};
     }
   }
   for (const auto& task : job.tasks) {

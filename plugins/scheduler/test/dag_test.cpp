@@ -72,7 +72,8 @@ TEST_CASE("a graph has a cycle exactly if it cannot be put into an order", "[dag
 
 TEST_CASE("definitions that make no sense are refused, with the reason", "[dag]") {
   CHECK(problem(job({})) == "job \"j\": it has 0 tasks; write 1 to 1000");
-  CHECK(problem(job({task("a"), task("a")})) == "job \"j\": two tasks are named \"a\"");
+  CHECK(problem(job({task("a"), task("a")})) ==
+        "job \"j\": two tasks are named \"a\"; rename one of them");
   CHECK(problem(job({task("a", {"x"})})) ==
         "job \"j\": the task \"a\" depends on \"x\", which is not a task of this job");
   CHECK(problem(job({task("a"), task("b", {"a", "a"})})) ==

@@ -128,7 +128,8 @@ private:
     if (!is_user_name(op_.role)) return invalid_name("role");
     if (std::erase(user_.roles, op_.role) != 0) return std::nullopt;
     return policy_refusal(error_code::no_node,
-                          "user " + user_name_ + " does not have the role " + op_.role);
+                          "user " + user_name_ + " does not have the role " + op_.role +
+                              "; see `troupe user show " + user_name_ + "`");
   }
 
   problem add_identities() {
@@ -145,7 +146,8 @@ private:
       }
       if (const auto owner = policy_.owner_of(*subject); !owner.empty() && owner != user_name_) {
         return policy_refusal(error_code::node_exists,
-                              masked_text(*subject) + " belongs to user " + std::string{owner});
+                              masked_text(*subject) + " belongs to user " + std::string{owner} +
+                                  "; remove it from that user first");
       }
       if (std::ranges::count(user_.identities, *subject) != 0) continue;
       if (user_.identities.size() >= access_limits::identities_per_user)
@@ -166,7 +168,8 @@ private:
       if (std::erase_if(user_.identities, is_meant) != 0) continue;
       return policy_refusal(error_code::no_node,
                             "user " + user_name_ + " does not have " +
-                                (subject ? masked_text(*subject) : "that identity"));
+                                (subject ? masked_text(*subject) : "that identity") +
+                                "; see `troupe user show " + user_name_ + "`");
     }
     return std::nullopt;
   }
