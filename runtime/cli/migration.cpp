@@ -132,8 +132,8 @@ std::optional<failure> check_start_without_import(const compose::plan& deploymen
   if (const auto options = import_options_of(deployment))
     return migration::check_expected_data(*options);
   if (!deployment.zookeeper_has_data) return {};
-  return failure{"node.zookeeper_has_data needs a component of the type storage.wal; add one, "
-                 "or remove the option"};
+  return failure{"node.zookeeper_has_data needs a component of the type storage.wal; add one, or "
+                 "remove the option"};
 }
 
 }  // namespace
@@ -146,8 +146,8 @@ void declare_migration_commands(command_spec& program, const run_command& run) {
 result<migration::import_options> import_options_of(const compose::plan& deployment) {
   const auto* const storage = deployment.find_type("storage.wal");
   if (storage == nullptr)
-    return failure{"node.zookeeper_data_dir needs a component of the type storage.wal; add one, "
-                   "or remove the option"};
+    return failure{"node.zookeeper_data_dir needs a component of the type storage.wal; add one, or "
+                   "remove the option"};
   migration::import_options options;
   options.zookeeper_data_dir = deployment.zookeeper_data_dir;
   options.zookeeper_log_dir = deployment.zookeeper_log_dir;

@@ -109,10 +109,9 @@ std::optional<failure> stored_history::check_pending_repairs() const {
     for (const auto& name : *names) {
       const auto path = directory.empty() ? name : directory + "/" + name;
       if (path == storage::damaged_file) {
-        return failure{
-            disk_->full_path(path) +
-            " exists: the server has quarantined a corrupt "
-            "history, and no leader has replaced it yet. Use another member's data, or a backup"};
+        return failure{disk_->full_path(path) +
+                       " exists: the server has quarantined a corrupt history, and no leader has "
+                       "replaced it yet. Use another member's data, or a backup"};
       }
       if (path == storage::cut_file || storage::number_in(name, storage::received_suffix)) {
         return failure{disk_->full_path(path) + " exists: the server stopped while it changed its "

@@ -25,11 +25,13 @@ pinned_actor::pinned_actor(caf::actor_config& config, reactor_unit& home, std::u
     : pinned_base(config, home), number_(number), supervisor_(std::move(supervisor)),
       home_(home) {
   set_exception_handler([this](std::exception_ptr& error) -> caf::error {
-    fail("unexpected exception in a handler: " + describe(error));
+    fail("unexpected exception in a handler: " + describe(error) +
+         "; report this to the component's author");
     return caf::sec::runtime_error;
   });
   adapter::set_fallback(*this, [this](const adapter::unmatched_message& message) -> caf::error {
-    fail("no handler accepts this message: " + message.describe());
+    fail("no handler accepts this message: " + message.describe() +
+         "; report this to the component's author");
     return caf::sec::unexpected_message;
   });
 }

@@ -118,10 +118,9 @@ kj::Promise<role::backup::reply> snapshot_route::await_reply(std::uint64_t token
   waiting_.emplace(token, kj::mv(pair.fulfiller));
   return pair.promise
       .exclusiveJoin(timer_.afterDelay(backup_reply_timeout).then([] {
-        return role::backup::reply{0, error_code::operation_timeout,
-                                   "the snapshot took too long; "
-                                   "check the server's disk and "
-                                   "load, and retry"};
+        return role::backup::reply{
+            0, error_code::operation_timeout,
+            "the snapshot took too long; check the server's disk and load, and retry"};
       }))
       .attach(kj::defer([this, token] { waiting_.erase(token); }));
 }

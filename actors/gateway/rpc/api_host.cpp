@@ -186,10 +186,10 @@ void api_host::on(role::api::request& message) {
   };
   if (!desk_.serving()) return refuse(unavailable_reply());
   if (requests_.size() >= limits_.outstanding_operations) {
-    return refuse(error_reply(error_code::throttled,
-                              "too many requests are in progress (max_outstanding_operations); "
-                              "retry later",
-                              {{}, limits_.outstanding_operations, requests_.size() + 1}));
+    return refuse(
+        error_reply(error_code::throttled,
+                    "too many requests are in progress (max_outstanding_operations); retry later",
+                    {{}, limits_.outstanding_operations, requests_.size() + 1}));
   }
   if (bytes_ + message.bytes > limits_.held_bytes / 2) {
     return refuse(error_reply(error_code::throttled,

@@ -92,7 +92,7 @@ caf::behavior gateway_actor::make_behavior() {
                   role::peer::client, role::api::host, role::failures::listener,
                   role::members::asker, role::usage::asker, role::access::source,
                   role::clients::asker, role::clients::source>(
-      // CAF tries the handlers in order, so those of every request come first.
+      // CAF tries the handlers in order, so the most frequent messages come first.
       [this](role::api::request& m) {
         desk_.at(ports_.clock.now());
         api_.on(m);

@@ -46,8 +46,7 @@ role::api::reply failed_read(const outcome& failed) {
 
 role::api::reply unknown_session() {
   return {0, error_code::no_node,
-          "there is no open session with this id; `troupe sessions` lists "
-          "them"};
+          "there is no open session with this id; `troupe sessions` lists them"};
 }
 
 role::api::reply report_reply(role::api::session_report report) {

@@ -48,7 +48,8 @@ std::string told(const refusal& what, const identity& own) {
   switch (what.reason) {
   case refusal_reason::version:
     return "the other server supports " + versions(what.least_version, what.newest_version) +
-           " of the peer protocol, but this server " + versions(least_version, newest_version);
+           " of the peer protocol, but this server " + versions(least_version, newest_version) +
+           "; upgrade the older server";
   case refusal_reason::wrong_server:
     return "the address belongs to server " + text_of(what.server) +
            ", not to the expected server; check the option members";
@@ -220,7 +221,8 @@ std::optional<handshake::objection> handshake::objection_to(const hello& greetin
                      "the other server supports " +
                          versions(greeting.least_version, greeting.newest_version) +
                          " of the peer protocol, but this server " +
-                         versions(own_.least_version, own_.newest_version)};
+                         versions(own_.least_version, own_.newest_version) +
+                         "; upgrade the older server"};
   }
   if (identity_.affiliation.pending) {
     return objection{reason::not_ready, "this server is still reading its history"};

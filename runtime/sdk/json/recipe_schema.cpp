@@ -31,7 +31,7 @@ result<recipe_schema> recipe_schema::load(const blob& schema,
   } catch (const json::unusable_schema& error) {
     return failure{error.what()};
   } catch (const kj::Exception& error) {
-    return failure{"the plugin's schema cannot be read: " +
+    return failure{"the plugin's schema cannot be read, so rebuild the plugin: " +
                    json::quoted_excerpt(error.getDescription().cStr())};
   }
 }

@@ -171,8 +171,10 @@ result<std::string, json_error> decode_results(const method_shape& method, std::
     append_object(text, root, method.results);
     return text;
   } catch (const kj::Exception& error) {
-    return json_error{"invalid_results", "the recipe's results do not fit its schema: " +
-                                             quoted_excerpt(error.getDescription().cStr())};
+    return json_error{
+        "invalid_results",
+        "the recipe's results do not fit its schema, so report a bug to the plugin's author: " +
+            quoted_excerpt(error.getDescription().cStr())};
   }
 }
 

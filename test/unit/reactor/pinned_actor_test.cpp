@@ -58,7 +58,8 @@ TEST_CASE("pinned actor: an exception in a handler is reported, and nothing is h
   world.settle();
   CHECK(handled == 2);
   REQUIRE(world.notes.size() == 1);
-  CHECK(world.notes[0] == "failed 1: unexpected exception in a handler: two is too many");
+  CHECK(world.notes[0] == "failed 1: unexpected exception in a handler: two is too many; "
+                          "report this to the component's author");
 }
 
 TEST_CASE("pinned actor: a message that nobody takes is reported") {

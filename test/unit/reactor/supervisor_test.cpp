@@ -77,7 +77,8 @@ TEST_CASE("supervisor: a component whose truth is on disk ends the deployment wh
     world.tell("b", throw_now{});
     REQUIRE(world.outcome);
     CHECK(world.outcome->reason ==
-          "component 'b' (toy.b): unexpected exception in a handler: thrown on purpose");
+          "component 'b' (toy.b): unexpected exception in a handler: thrown on purpose; "
+          "report this to the component's author");
   }
   CHECK_FALSE(world.outcome->clean);
   // What needs it cannot finish anything, so it is not asked to.

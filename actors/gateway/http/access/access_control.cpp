@@ -28,8 +28,8 @@ bool is_open_page(std::string_view path) {
 
 api_error no_admin_routes() {
   return {403, "no_auth",
-          "this port does not serve this route: admin_routes is false; use another "
-          "port, or set that option of gateway.http to true"};
+          "this port does not serve this route: admin_routes is false; use another port, or set "
+          "that option of gateway.http to true"};
 }
 
 /// Returns the text after `scheme` and its spaces, or nothing if the header has another scheme.

@@ -72,8 +72,8 @@ kj::Promise<void> body_reader::within_timeout(kj::Promise<void> reading) {
     finished_ = true;
     if (!error)
       error = {408, "request_timeout",
-               "the body did not arrive within request_timeout; "
-               "retry, or raise that option of gateway.http"};
+               "the body did not arrive within request_timeout; retry, or raise that option of "
+               "gateway.http"};
   }));
 }
 
@@ -82,8 +82,7 @@ void body_reader::check_size(std::uint64_t size) {
   if (size > limit && !error)
     error = {413,
              "limit_exceeded",
-             "the body exceeds max_body_bytes; send less, or raise that "
-             "option of gateway.http",
+             "the body exceeds max_body_bytes; send less, or raise that option of gateway.http",
              {},
              limit,
              size};

@@ -20,14 +20,12 @@ struct error_mapping {
 constexpr error_mapping error_mappings[] = {
     {error_code::bad_arguments, 400, "bad_request", "the path or another argument is invalid"},
     {error_code::invalid_acl, 400, "invalid_acl",
-     "the ACL is empty or has an invalid identity; "
-     "give each entry a valid scheme and id"},
+     "the ACL is empty or has an invalid identity; give each entry a valid scheme and id"},
     {error_code::auth_failed, 401, "auth_failed",
-     "the credentials are invalid; check the header "
-     "Authorization"},
+     "the credentials are invalid; check the header Authorization"},
     {error_code::no_auth, 403, "no_auth",
-     "the ACL does not permit this for the caller; send the "
-     "credentials of an identity that it permits"},
+     "the ACL does not permit this for the caller; send the credentials of an identity that it "
+     "permits"},
     {error_code::no_node, 404, "no_node", "the znode or its parent does not exist"},
     {error_code::node_exists, 409, "node_exists", "the znode already exists"},
     {error_code::bad_version, 409, "bad_version",
@@ -36,15 +34,13 @@ constexpr error_mapping error_mappings[] = {
     {error_code::no_children_for_ephemerals, 409, "no_children_for_ephemerals",
      "an ephemeral znode cannot have children"},
     {error_code::fenced, 409, "fenced",
-     "the token is not that of the lock's holder; acquire the "
-     "lock again"},
+     "the token is not that of the lock's holder; acquire the lock again"},
     {error_code::new_config_no_quorum, 409, "quorum_at_risk",
      "too few voters are serving; start the missing members first"},
     {error_code::session_expired, 410, "session_expired",
      "the session has ended, or the token is wrong; open a new session"},
     {error_code::limit_exceeded, 413, "limit_exceeded",
-     "the operation exceeds a limit; see "
-     "docs/reference/limits.md"},
+     "the operation exceeds a limit; see docs/reference/limits.md"},
     {error_code::key_reused, 422, "key_reused",
      "the Idempotency-Key belongs to a different request; use a new key for each request"},
     {error_code::quarantined, 423, "quarantined",
@@ -60,8 +56,7 @@ constexpr error_mapping error_mappings[] = {
      "the request may or may not have taken effect; repeat it with the same Idempotency-Key, or "
      "read the state first"},
     {error_code::quota_exceeded, 507, "quota_exceeded",
-     "the write exceeds a quota; delete znodes, "
-     "or raise it with `troupe quota-set`"}};
+     "the write exceeds a quota; delete znodes, or raise it with `troupe quota-set`"}};
 
 constexpr std::pair<unsigned, const char*> status_texts[] = {{200, "OK"},
                                                              {201, "Created"},

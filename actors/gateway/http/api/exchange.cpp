@@ -163,8 +163,8 @@ private:
       if (context_.waiting >= limit) {
         throw api_error{429,
                         "throttled",
-                        "watches and waiting calls may use three quarters of "
-                        "max_connections; retry later, or raise that option of gateway.http",
+                        "watches and waiting calls may use three quarters of max_connections; "
+                        "retry later, or raise that option of gateway.http",
                         {},
                         limit,
                         limit + 1};

@@ -114,8 +114,8 @@ void check_data_size(std::size_t size, const api_limits& limits) {
   if (size <= limits.data_bytes) return;
   throw api_error{413,
                   "limit_exceeded",
-                  "the data of a znode exceeds max_data_bytes; store less, "
-                  "or raise that option of gateway.http",
+                  "the data of a znode exceeds max_data_bytes; store less, or raise that option of "
+                  "gateway.http",
                   {},
                   limits.data_bytes,
                   size};

@@ -99,10 +99,10 @@ api_plan plan_get_data(const api_request& request, const std::string& path) {
             const auto& node = std::get<read_result>(reply.value);
             if ((versions && !lists_version(*versions, node.stat.version)) ||
                 (czxid && *czxid != node.stat.czxid))
-              throw api_error{412, "bad_version",
-                              "the znode has another version or czxid; read it "
-                              "again without that condition",
-                              path};
+              throw api_error{
+                  412, "bad_version",
+                  "the znode has another version or czxid; read it again without that condition",
+                  path};
             api_response response{200, {}, "application/octet-stream"};
             response.headers.reserve(3);  // With Troupe-Zxid.
             response.headers.emplace_back("ETag", etag_of(node.stat.version));

@@ -30,13 +30,9 @@ public:
     if (!list) return parsed;
     operations_ += list->size();
     if (operations_ > api_limits::txn_operations) {
-      throw api_error{413,
-                      "limit_exceeded",
-                      "the transaction has too many operations; "
-                      "split it",
-                      {},
-                      api_limits::txn_operations,
-                      operations_};
+      throw api_error{
+          413, "limit_exceeded",           "the transaction has too many operations; split it",
+          {},  api_limits::txn_operations, operations_};
     }
     for (const auto& item : *list) {
       object_reader fields{item,
@@ -97,8 +93,8 @@ private:
                                      std::pair{"container", node_kind::container}}) {
       if (!fields.flag(name)) continue;
       if (node.kind != node_kind::persistent)
-        throw fields.invalid(name, "conflicts with another field; give only one of ttl_ms, "
-                                   "ephemeral and container");
+        throw fields.invalid(
+            name, "conflicts with another field; give only one of ttl_ms, ephemeral and container");
       node.kind = kind;
     }
     if (node.kind == node_kind::ephemeral) creates_ephemeral_ = true;

@@ -171,8 +171,9 @@ void synchronizer::snapshot_read(std::uint64_t token, snapshot_part part) {
     to->transfer.snapshot_token = 0;  // Storage holds nothing to release.
     // A chunk that is missing in the middle cannot be read again.
     if (!none->later || to->sent != zxid{})
-      learners_.drop(*to, "the leader cannot read a snapshot for the learner; check the leader's "
-                          "log and disk");
+      learners_.drop(
+          *to,
+          "the leader cannot read a snapshot for the learner; check the leader's log and disk");
   } else if (const auto* begin = std::get_if<snapshot_begin>(&part)) {
     to->sent = begin->at;
     to->durable = {};
