@@ -69,6 +69,11 @@ class Grants(RecipeAccessCase):
         self.assert_denied(ann.call("topics", "list"))
         self.assertEqual(self.anonymous.call("queues", "list").outcome, (401, "no_auth"))
 
+    def test_a_denied_list_of_workers_or_jobs_exits_with_3(self):
+        token = self.user("stranger", "queues/q")
+        for kind in ("workers", "jobs"):
+            self.assertIn("stranger", self.access.troupe("tasks", kind, token=token, code=3).stderr)
+
     def test_a_job_needs_one_grant_and_its_worker_another(self):
         token = self.user("builder", "tasks/jobs/build-*", "tasks/workers/builder")
         ann = self.access.api(token)

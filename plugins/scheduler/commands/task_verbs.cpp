@@ -145,6 +145,9 @@ int with_door(task_job how, task_wish wish, workplace& at) {
   } catch (const call_refused& why) {
     at.err << "troupe: " << why.what() << '\n';
     return exit_refused;
+  } catch (const recipe_refusal& refusal) {
+    at.err << "troupe: " << harmless(refusal.what()) << '\n';
+    return exit_refused;
   }
 }
 
