@@ -160,7 +160,7 @@ private:
     if (!others.empty()) {
       errors_.error(member.entry->name.where,
                     start + versioned(need.role) + ", but " + quoted(others.front()) +
-                        " gives another",
+                        " gives another version",
                     "the two come from different releases; use matching ones");
     } else if (!some_unknown_) {
       errors_.error(member.entry->name.where, start + need.role.name + ", which no component gives",

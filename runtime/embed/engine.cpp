@@ -174,7 +174,9 @@ outcome engine::run() {
     if (how.stuck) publish(how);
     return how;
   } catch (const std::exception& problem) {
-    return {false, false, "the deployment's threads could not run: " + std::string{problem.what()}};
+    return {false, false,
+            "the deployment's threads could not run: " + std::string{problem.what()} +
+                "; check the process's limits on threads, memory and open files"};
   }
 }
 

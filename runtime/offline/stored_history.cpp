@@ -14,6 +14,7 @@
 #include "actors/storage/core/file_names.hpp"
 #include "actors/storage/files/clean_mark.hpp"
 #include "actors/storage/files/housekeeper.hpp"
+#include "actors/storage/files/segment_reader.hpp"
 #include "actors/storage/files/tail_note.hpp"
 #include "actors/tree/codec/txn_codec.hpp"
 #include "runtime/reactor/posix_disk.hpp"
@@ -197,7 +198,13 @@ decode_log(const sdk::disk& disk, storage::log_walk& walk, zxid after,
            const std::function<result<bool>(const txn&, std::uint64_t history_hash)>& visit) {
   while (true) {
     const auto record = walk.next();
-    if (!record) return failure{record.error().message};
+    if (!record) {
+      const auto& error = record.error();
+      const bool is_corrupt = error.code == EBADMSG || error.code == storage::invalid_content;
+      return failure{
+          error.message +
+          (is_corrupt ? "; for these transactions, use another member's data, or a backup" : "")};
+    }
     if (!*record) return {};
     if ((*record)->zxid <= after) continue;
     const auto decoded = tree::codec::decode(blob{(*record)->body});
@@ -207,7 +214,9 @@ decode_log(const sdk::disk& disk, storage::log_walk& walk, zxid after,
       const auto end = walk.place().at;
       return failure{disk.full_path(storage::segment_path(end.segment)) + ": transaction " +
                      storage::to_text((*record)->zxid) + " near offset " +
-                     std::to_string(end.offset) + " is invalid: " + more.error().message};
+                     std::to_string(end.offset) + " is invalid: " + more.error().message +
+                     ". If a newer release wrote this data, run that release. Otherwise use "
+                     "another member's data, or a backup"};
     }
     if (!*more) return {};
   }

@@ -115,7 +115,9 @@ std::optional<failure> stored_tree::read_snapshot(storage::snapshot_reader& read
     if (!chunk) return chunk.error();
     if (!*chunk) break;
     if (const auto problem = decoder.feed((*chunk)->view()); !problem.empty())
-      return failure{path + ": " + problem};
+      return failure{path + ": " + problem +
+                     ". If a newer release wrote this data, run that release. Otherwise use "
+                     "another backup, or another member's data"};
   }
   if (!loader.complete() || !decoder.between_records())
     return failure{

@@ -35,7 +35,10 @@ result<std::unique_ptr<snapshot_reader>> snapshot_reader::open(sdk::disk& disk,
   if (!reader) return reader;
   const auto& header = (*reader)->header();
   const auto& path = (*reader)->path_;
-  if (header.zxid != at) return failure{path + ": this is the snapshot of " + to_text(header.zxid)};
+  if (header.zxid != at) {
+    return failure{path + ": this is the snapshot of transaction " + to_text(header.zxid) +
+                   ", not of " + to_text(at) + " (if the file was renamed, restore its name)"};
+  }
   if (header.instance != instance) {
     return failure{path + ": this snapshot belongs to another data directory (to copy data, use "
                           "`troupe backup` instead of copying single files)"};

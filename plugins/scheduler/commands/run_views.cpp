@@ -181,7 +181,10 @@ void print_failed_logs(const json_value& tasks, const task_wish& wish, task_door
     if (task.at("state") == "dead" && !task.at("attempts").empty() && ++failed <= max_logs)
       print_log_end(wish.mount, {wish.on.job, wish.on.run, task.at("name").get<std::string>()},
                     door, at);
-  if (failed > max_logs) at.err << failed - max_logs << " more task(s) failed\n";
+  if (failed > max_logs) {
+    const auto more = failed - max_logs;
+    at.err << more << (more == 1 ? " more task failed\n" : " more tasks failed\n");
+  }
 }
 
 }  // namespace

@@ -31,7 +31,8 @@ void worker_output::registered() {
   print("registered",
         {{"worker", settings_.name}, {"mount", settings_.mount}, {"slots", settings_.record.slots}},
         settings_.name + " at " + settings_.mount + " with " +
-            std::to_string(settings_.record.slots) + " slot(s)");
+            std::to_string(settings_.record.slots) +
+            (settings_.record.slots == 1 ? " slot" : " slots"));
 }
 
 void worker_output::connection_changed(const std::string& message) {

@@ -228,7 +228,8 @@ int run_worker(const worker_options& options, workers::worker_settings settings,
     }
     if (unreported == 0) return code;
     log.error("troupe: no server was reachable, so the outcome of " + std::to_string(unreported) +
-              " task(s) is unreported; the scheduler will run them again\n");
+              (unreported == 1 ? " task is unreported; the scheduler will run it again\n"
+                               : " tasks is unreported; the scheduler will run them again\n"));
     return exit_unreachable;
   } catch (const kj::Exception& error) {
     log.error("troupe: the scheduler at " + settings.mount +

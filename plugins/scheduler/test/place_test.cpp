@@ -168,7 +168,7 @@ TEST_CASE("a pool is deleted when no worker has tasks of it, and none wait for i
   CHECK(refusal("db").find("tasks of job \"j\" wait") != std::string::npos);
   f.worker("w", 1);
   CHECK(f.assign().given_out == 1);
-  CHECK(refusal("db").find("assigned task(s)") != std::string::npos);
+  CHECK(refusal("db").find("has 1 assigned task;") != std::string::npos);
   CHECK(f.complete("a", {"w", 1, 1}) == hearing::accepted);
   CHECK(f.has_node("/tasks/eu/pools/db"));
   CHECK(refusal("db").empty());

@@ -75,7 +75,7 @@ public:
     if (auto* own = SSL_CTX_get0_certificate(ssl());
         own && !is_client && X509_check_purpose(own, X509_PURPOSE_SSL_SERVER, 0) != 1)
       return file_failure("certificate", names_.certificate,
-                          "is not for servers; use one whose key usage includes serverAuth");
+                          "is not for servers; use one whose extended key usage has serverAuth");
     if (auto error = load_authorities()) return *error;
     if (auto error = load_chain()) return *error;
     if (!is_client) announce_authorities();
@@ -291,7 +291,7 @@ std::optional<std::string> context::member_error(const std::string& host, bool a
            "with that subject alternative name";
   if (as_client && X509_check_purpose(own, X509_PURPOSE_SSL_CLIENT, 0) != 1)
     return name + "is not for clients, but a member also connects to the others; issue one " +
-           "whose key usage includes serverAuth and clientAuth";
+           "whose extended key usage has serverAuth and clientAuth";
   return std::nullopt;
 }
 

@@ -96,7 +96,11 @@ int print_directory(const offline::stored_history& history, const inspect_option
   at.show.record(json_line(summary), text);
 
   for (const auto& message : check.corruption)
-    at.err << "troupe: " << harmless(message) << "; the server can start without this file\n";
+    at.err << "troupe: " << harmless(message) << "\n";
+  if (!check.corruption.empty()) {
+    at.err << "troupe: the server can start without a corrupt snapshot, and without the log before "
+              "its newest valid snapshot; check the disk\n";
+  }
   return check.corruption.empty() ? exit_ok : exit_failure;
 }
 

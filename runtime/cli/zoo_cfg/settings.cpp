@@ -116,7 +116,9 @@ void settings::add_flags(jvm_flags flags) {
     const auto key = key_of_system_property(definition.key);
     if (key.empty()) continue;
     if (is_membership_key(key)) {
-      report_.warning(definition.where, quoted(definition.key) + " has no effect on a server");
+      report_.warning(definition.where, quoted(definition.key) +
+                                            " has no effect as a JVM flag; remove it, and list "
+                                            "the members in zoo.cfg");
       continue;
     }
     definition.key = key;

@@ -71,8 +71,11 @@ void txn::refuse(error_code error, const std::string& why) { throw decision_refu
 void txn::check_limit(std::string_view name, std::uint64_t size, std::uint64_t limit,
                       const znode& at) {
   if (size <= limit) return;
+  // A limit without an option is named by a phrase.
+  const bool is_option = name.find(' ') == std::string_view::npos;
   throw limit_refusal{at.path() + ": " + std::to_string(size) + " is more than " +
-                          std::string{name} + " (" + std::to_string(limit) + ")",
+                          std::string{name} + " (" + std::to_string(limit) +
+                          "); stay within this limit" + (is_option ? ", or raise the option" : ""),
                       at.path(), limit, size};
 }
 

@@ -97,7 +97,8 @@ void delete_pool(book& with, const std::string& pool) {
   }
   if (present->used > 0) {
     refuse(error_code::not_empty, "the pool \"" + pool + "\" has " + std::to_string(present->used) +
-                                      " assigned task(s); delete it after they have ended");
+                                      (present->used == 1 ? " assigned task" : " assigned tasks") +
+                                      "; delete the pool when it has none");
   }
   if (const auto job = who_waits_for(with, pool); !job.empty()) {
     refuse(error_code::not_empty, "tasks of job \"" + job + "\" wait for the pool \"" + pool +
