@@ -10,23 +10,26 @@ namespace {
 
 std::vector<sdk::option_spec> options() {
   using sdk::option_spec;
-  return {option_spec::text("path", "The log file. A relative path starts at node.data_dir.")
-              .by_default("audit.log"),
-          option_spec::boolean("writes", "Also record every write and every recipe call.")
-              .by_default(false),
-          option_spec::bytes("max_file_bytes",
-                             "Size at which the file is rotated; 0B leaves that to logrotate.")
-              .by_default(64 << 20)
-              .between(0, std::int64_t{1} << 40),
-          option_spec::integer("max_old_files", "Number of rotated files to keep.")
-              .counted_in("files")
-              .by_default(9)
-              .between(1, 1000),
-          option_spec::bytes("max_queued_bytes",
-                             "Size of the queue of events that wait for the disk. Events that do "
-                             "not fit are lost and counted.")
-              .by_default(16 << 20)
-              .between(4 << 10, 1 << 30)};
+  return {
+      option_spec::text("path", "Path of the audit log. A relative path starts at node.data_dir.")
+          .by_default("audit.log"),
+      option_spec::boolean("writes", "Also record every write and every recipe call.")
+          .by_default(false),
+      option_spec::bytes(
+          "max_file_bytes",
+          "Size at which the file is rotated; 0B turns rotation off, for use with logrotate.")
+          .by_default(64 << 20)
+          .between(0, std::int64_t{1} << 40),
+      option_spec::integer("max_old_files", "Number of rotated files to keep.")
+          .counted_in("files")
+          .by_default(9)
+          .between(1, 1000),
+      option_spec::bytes(
+          "max_queued_bytes",
+          "Maximum size of the queue of events that wait for the disk. Events that do "
+          "not fit are lost and counted.")
+          .by_default(16 << 20)
+          .between(4 << 10, 1 << 30)};
 }
 
 std::vector<sdk::option_problem> check(const sdk::option_values& values) {
@@ -38,9 +41,10 @@ std::vector<sdk::option_problem> check(const sdk::option_values& values) {
 sdk::declarations declare_audit(const sdk::option_values& values, server_id /*self*/) {
   const auto writes_file = "writes " + values.text("path");
   return {.traits = {writes_file},
-          .conflicts = {{writes_file,
-                         {"path", "both write and rotate the same file, which can lose lines",
-                          "give each its own path"}}}};
+          .conflicts = {
+              {writes_file,
+               {"path", "both components write and rotate the same file, which can lose lines",
+                "give each its own path"}}}};
 }
 
 }  // namespace

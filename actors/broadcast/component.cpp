@@ -27,10 +27,10 @@ namespace {
 sdk::option_spec downgrade_option() {
   return sdk::option_spec::boolean(
              "allow_downgrade",
-             "Prepares the way back to release 0.2.0: the leader stores retry results as that "
+             "Prepares a downgrade to release 0.2.0: the leader stores retry results as that "
              "release does, and each server logs downgrade_allowed when its data is ready. "
-             "Meanwhile a write to the tree takes only a session's growing numbers as its "
-             "Idempotency-Key. Setting it on one member is enough.")
+             "Meanwhile, a write to the tree with an Idempotency-Key needs a session, and "
+             "the keys must be increasing numbers. Set it on at least one member.")
       .must_agree()
       .by_default(false);
 }
@@ -78,8 +78,8 @@ sdk::component_type local_type() {
   type.options = {
       sdk::option_spec::integer(
           "epoch_transactions",
-          "Transactions after which a new epoch begins, so that the counter in a zxid "
-          "never overflows.")
+          "Maximum number of transactions in an epoch. A new epoch then begins, so that "
+          "the counter in a zxid never overflows.")
           .counted_in("transactions")
           .by_default(std::int64_t{0xfff00000})
           .between(16, 0xfff00000),
@@ -126,8 +126,9 @@ std::vector<sdk::option_spec> zab_options() {
                                    "step of a learner's synchronisation. A new election follows.")
           .by_default(10s)
           .between(10ms, 1h),
-      spec::duration("sync_limit", "Timeout between a leader and a learner. A leader without a "
-                                   "quorum for this long steps down.")
+      spec::duration("sync_limit", "How long a leader and a learner wait for each other's "
+                                   "messages before they disconnect. A leader without a quorum "
+                                   "for this long steps down.")
           .must_agree()
           .by_default(2s)
           .between(10ms, 1h),
@@ -136,9 +137,10 @@ std::vector<sdk::option_spec> zab_options() {
           .between(1ms, 1min),
       spec::duration(
           "lease",
-          "If not 0s, a leader answers syncs and rejected writes for almost this long after a "
-          "quorum has confirmed it, without another round trip. A new leader waits until the lease "
-          "has expired. Set it equally on all members; see docs/operate/ensembles.md.")
+          "Duration of the leader's lease; 0s for none. For almost this long after a quorum has "
+          "confirmed the leader, it answers syncs and rejected writes without another round trip. "
+          "A new leader waits until the lease has expired. Use the same value on all members; "
+          "see docs/operate/ensembles.md.")
           .must_agree()
           .by_default(0s)
           .between(0s, 1h),
@@ -153,14 +155,14 @@ std::vector<sdk::option_spec> zab_options() {
                     "they run, and publishes the members in /zookeeper/config.")
           .must_agree()
           .by_default(false),
-      spec::bytes("keep_bytes", "Memory for the newest transactions, which a returning member "
+      spec::bytes("keep_bytes", "Memory limit for recent transactions, which a returning member "
                                 "needs to catch up. Older ones are read from the log.")
           .by_default(std::int64_t{256} * 1024)
           .between(0, std::int64_t{4} * 1024 * 1024 * 1024),
       spec::bytes("max_unlogged_bytes",
-                  "Memory for transactions that cannot be logged because the disk is full or "
-                  "hangs. Meanwhile the member serves, but does not count towards the quorum. "
-                  "Above this limit it stops.")
+                  "Memory limit for transactions that cannot be logged because the disk is full "
+                  "or hangs. Meanwhile the member serves, but does not count towards the "
+                  "quorum. Above this limit the member stops.")
           .by_default(std::int64_t{256} * 1024 * 1024)
           .between(1024, std::int64_t{64} * 1024 * 1024 * 1024),
       downgrade_option(),
@@ -204,8 +206,8 @@ std::vector<sdk::option_problem> check_zab(const sdk::option_values& options) {
     if (lease > zab::usable(options.duration(limit)))
       problems.push_back(
           {"lease",
-           std::string{"the lease is not shorter than "} + limit +
-               ", minus a tenth for clock drift",
+           std::string{"the lease is longer than "} + limit +
+               " minus a tenth for clock drift",
            std::string{"make it at most nine tenths of "} + limit + ", or 0s for none"});
   }
   return problems;

@@ -202,7 +202,8 @@ void local_actor::take_epoch() {
   const auto newest =
       std::max({recovered_end_.epochs.accepted, epochs_.accepted, order_.last_proposed().epoch()});
   if (newest == std::numeric_limits<std::uint32_t>::max()) {
-    fail("the epochs are exhausted: no later epoch than 0xffffffff exists");
+    fail("the last possible epoch, 0xffffffff, has been used; report this as a bug, unless "
+         "min_epoch was set that high");
     return;
   }
   phase_ = phase::taking_epoch;

@@ -104,7 +104,7 @@ std::optional<storage::truncate> log_feed::begin_refill(zxid last) {
 std::optional<std::string> log_feed::overflow(const zab::history& history) const {
   if (history.durable() == history.last() || history.kept_bytes() <= max_kept_bytes_)
     return std::nullopt;
-  return (full_path_.empty() ? "the disk does not keep up"
+  return (full_path_.empty() ? "the disk is too slow"
                              : "there is no space for the log in " + full_path_) +
          ", and more than max_unlogged_bytes wait to be logged. This member stops, and the others "
          "continue. Fix the disk and restart the member; it catches up by itself";

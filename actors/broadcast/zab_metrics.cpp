@@ -13,8 +13,8 @@ zab_metrics::zab_metrics(std::shared_ptr<sdk::metrics> all)
       serving_(all_->gauge("troupe_broadcast_serving",
                            "1 if this server serves clients, as leader or learner.")),
       logging_(
-          all_->gauge("troupe_broadcast_logging", "0 while this server's disk is full or hangs, so "
-                                                  "that it does not count towards the quorum.")),
+          all_->gauge("troupe_broadcast_logging", "1 if this server can write its log; 0 while its "
+                                                  "disk is full or hangs.")),
       unresolved_(all_->gauge("troupe_broadcast_unresolved_writes",
                               "Writes of this server's clients whose outcome is not known yet.")),
       epoch_(all_->gauge("troupe_broadcast_epoch",
@@ -23,9 +23,9 @@ zab_metrics::zab_metrics(std::shared_ptr<sdk::metrics> all)
       learners_(all_->gauge("troupe_broadcast_learners",
                             "On the leader: other servers that are connected to it.")),
       synced_followers_(all_->gauge("troupe_broadcast_synced_followers",
-                                    "On the leader: followers that are synchronised and serve.")),
+                                    "On the leader: followers that are in sync and serving.")),
       synced_observers_(all_->gauge("troupe_broadcast_synced_observers",
-                                    "On the leader: observers that are synchronised and serve.")),
+                                    "On the leader: observers that are in sync and serving.")),
       pending_syncs_(all_->gauge("troupe_broadcast_pending_syncs",
                                  "On the leader: syncs that wait for a transaction.")),
       lag_(all_->gauge(

@@ -39,7 +39,7 @@ sdk::component_type fast_type() {
     std::vector<sdk::option_problem> problems;
     if (options.duration("repeat.first") > options.duration("repeat.most"))
       problems.push_back({"repeat.first", "repeat.first is longer than repeat.most",
-                          "make repeat.first at most repeat.most"});
+                          "lower repeat.first, or raise repeat.most"});
     return problems;
   };
   type.declare = [](const sdk::option_values&, server_id) {

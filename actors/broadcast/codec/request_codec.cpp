@@ -210,7 +210,7 @@ multi_item get_item(wire::WriteOp::Reader from) {
   case wire::WriteOp::CHECK:
     return check_op{text_of(from.getCheck().getPath()), from.getCheck().getVersion()};
   default:
-    throw not_understood{"an operation that is not allowed in a multi"};
+    throw not_understood{"a multi contains an operation that is not allowed there"};
   }
 }
 
@@ -290,7 +290,7 @@ write_op get(wire::WriteOp::Reader from) {
   default:
     break;
   }
-  throw not_understood{"an operation that is not a write"};
+  throw not_understood{"a forwarded operation is not a write"};
 }
 
 template <class List>

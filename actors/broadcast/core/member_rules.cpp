@@ -67,11 +67,12 @@ member_decision report_members(const leader_view& view) {
 
 member_decision choose_heir(const member_request& request, const leader_view& view) {
   if (view.ensemble.pinned_leader)
-    return rejection(error_code::bad_arguments, "election.fixed pins the leader; change it there");
+    return rejection(error_code::bad_arguments,
+                     "election.fixed pins the leader; change its option `leader` on all members");
   const auto& voters = view.members.current_voters();
   auto named = parse_server_ids(request.members);
   if (!named || named->size() > 1)
-    return rejection(error_code::bad_arguments, "name one server id");
+    return rejection(error_code::bad_arguments, "name exactly one server id as the new leader");
   if (named->empty()) {
     for (const auto id : voters.voters())
       if (id != view.self && is_in_sync(view, id)) named->assign(1, id);
@@ -125,9 +126,9 @@ std::optional<std::string> find_missing_quorum(const member_list& next, const le
     if (known == current.end())
       obstacle = " is new (add it as an observer first)";
     else if (known->second.address() != next.members.at(id).address())
-      obstacle = " changes its address";
+      obstacle = " would change its address (change one address at a time)";
     else if (!is_in_sync(view, id))
-      obstacle = " is not in sync";
+      obstacle = " is not in sync (wait until it has caught up)";
     if (obstacle == nullptr)
       ready.push_back(id);
     else
@@ -153,7 +154,8 @@ member_decision change_members(const member_request& request, const leader_view&
   if (const auto pinned = view.ensemble.pinned_leader;
       pinned && !next->voters().is_voter(*pinned)) {
     return rejection(error_code::bad_arguments,
-                     server_name(*pinned) + " is the leader of election.fixed and must vote");
+                     server_name(*pinned) + " is the leader of election.fixed and must stay a "
+                                            "voter; change the option `leader` first");
   }
   for (const auto& learner : view.ensemble.learners) {
     if (learner.can_reconfigure) continue;

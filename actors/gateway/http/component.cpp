@@ -28,7 +28,7 @@ std::vector<option_spec> options() {
       option_spec::integer(
           "max_connections",
           "Maximum number of connections. At the limit, a new one replaces the one that has been "
-          "idle the longest. Watches and waiting calls may use three quarters.")
+          "idle the longest. Watches and waiting calls may use three quarters of the limit.")
           .counted_in("connections")
           .by_default(1024)
           .between(1, 10'000)
@@ -41,8 +41,8 @@ std::vector<option_spec> options() {
       option_spec::duration("idle_timeout", "An idle connection is closed after this time.")
           .by_default(30s)
           .between(10ms, 24h),
-      option_spec::integer("max_list_entries", "Maximum entries in a list of /commands. A response "
-                                               "with a longer list has \"truncated\".")
+      option_spec::integer("max_list_entries", "Maximum entries in a list of /commands. A longer "
+                                               "list is cut and marked \"truncated\".")
           .counted_in("entries")
           .by_default(1000)
           .between(1, 100'000)
@@ -59,19 +59,19 @@ std::vector<option_spec> options() {
                         "the API, and no client of the port counts as a loopback client.")
           .not_required()
           .for_example("https://example.com/troupe"),
-      option_spec::bytes("max_body_bytes", "Largest body of a request to the API.")
+      option_spec::bytes("max_body_bytes", "Maximum size of the body of a request to the API.")
           .by_default(2 << 20)
           .between(1 << 10, 64 << 20)
           .reloadable(),
       option_spec::bytes(
           "max_held_bytes",
-          "Memory of the API: half for request bodies, which wait until memory is free, and half "
-          "for unsent output, whose slowest readers are disconnected. If left out, an eighth of "
-          "the available memory, from 16MiB to 512MiB.")
+          "Memory limit of the API: half for request bodies, which wait until memory is free, and "
+          "half for unsent output, whose slowest readers are disconnected. If left out, an eighth "
+          "of the available memory, from 16MiB to 512MiB.")
           .not_required()
           .between(1 << 20, std::int64_t{1} << 40)
           .for_example("64MiB"),
-      option_spec::bytes("max_data_bytes", "Largest data of one znode that the API writes.")
+      option_spec::bytes("max_data_bytes", "Maximum size of znode data that the API writes.")
           .must_agree()
           .by_default(0xfffff)
           .between(1 << 10, 32 << 20)

@@ -83,13 +83,15 @@ http_actor::http_actor(caf::actor_config& config, sdk::reactor_unit& home,
   health_.has_broadcast = static_cast<bool>(broadcast_);
   connections_ = metrics_->gauge("troupe_http_connections", "Open connections of HTTP clients.");
   held_bytes_ = metrics_->gauge("troupe_http_held_bytes",
-                                "Request bodies and unsent output that count in max_held_bytes.");
+                                "Bytes of request bodies and unsent output, which count towards "
+                                "max_held_bytes.");
   closed_for_room_ =
       metrics_->counter("troupe_http_connections_closed_for_room_total",
                         "HTTP connections closed or refused because of max_connections.");
   for (std::size_t i = 0; i < answers_.size(); ++i) {
     answers_[i] = metrics_->counter("troupe_http_requests_total",
-                                    "Answered requests, by class of status; none: the client left.",
+                                    "HTTP requests by status class. The class is none if the "
+                                    "client disconnected before the response.",
                                     {{"status", i == 0 ? "none" : std::to_string(i) + "xx"}});
   }
 }

@@ -18,7 +18,8 @@ struct derived_series {
 
 constexpr derived_series all_series[] = {
     {"election_time_count", "troupe_election_elected_total", 1, "Completed leader elections."},
-    {"fsynctime_count", "troupe_storage_sync_seconds_count", 1, "Syncs of the log."},
+    {"fsynctime_count", "troupe_storage_sync_seconds_count", 1,
+     "Number of times that the log was synced to disk."},
     {"fsynctime_sum", "troupe_storage_sync_seconds_sum", 1000,
      "Milliseconds spent writing and syncing the log."},
     {"snapshottime_count", "troupe_storage_snapshot_seconds_count", 1, "Completed snapshots."},

@@ -204,7 +204,8 @@ void local_gateway::attach(const role::coordinator::attach& message) {
   if (!message.client) {
     if (promise.pending()) {
       promise.deliver(
-          caf::make_error(caf::sec::invalid_argument, std::string{"`attach` names no client"}));
+          caf::make_error(caf::sec::invalid_argument,
+                          std::string{"`attach` names no client; set its client handle"}));
     }
     return;
   }

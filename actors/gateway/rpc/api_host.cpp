@@ -198,7 +198,9 @@ void api_host::on(role::api::request& message) {
   }
   const auto known = gateways::http_caller(message.address, message.verified, message.digest,
                                            desk_.access(), limits_.logins, limits_.super_digest);
-  if (!known) return refuse(error_reply(error_code::auth_failed, "the user name is too long"));
+  if (!known)
+    return refuse(
+        error_reply(error_code::auth_failed, "the user name is too long; send a shorter one"));
   const auto& caller = *known;
   if (desk_.access().is_revoked(caller.current()))
     return refuse(error_reply(error_code::auth_failed, gateways::invalid_token));

@@ -84,7 +84,9 @@ void backup_relay::admit(identities caller, bool trusts_loopback,
     return done({0, error_code::no_auth, desk_.policy().denial("a backup", caller)});
   const auto required = gateways::requirement_of(access);
   if (!desk_.serving()) return done({0, error_code::not_leader, backup_needs_leader});
-  if (!tree_) return done({0, error_code::unimplemented, "this server's tree makes no backups"});
+  if (!tree_)
+    return done({0, error_code::unimplemented,
+                 "this server's tree component does not support backups; use tree.znode"});
   if (unanswered_.size() >= max_unanswered_backups)
     return done({0, error_code::throttled, "too many backup requests are waiting; try again"});
 

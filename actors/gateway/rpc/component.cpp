@@ -38,15 +38,15 @@ std::vector<option_spec> refusals() {
               .between(1, 1'000'000)
               .reloadable(),
           option_spec::bytes("max_data_bytes",
-                             "Largest data of one znode that this gateway accepts. ZooKeeper "
+                             "Maximum size of a znode's data that this gateway accepts. ZooKeeper "
                              "clients cannot read more than their own limit, usually 1 MiB.")
               .must_agree()
               .by_default(0xfffff)
               .between(kib, 32 * mib)
               .reloadable(),
           option_spec::bytes("max_reply_bytes",
-                             "Largest reply, and largest initial contents of a stream. A reply "
-                             "never exceeds 60MiB, so that Cap'n Proto clients can read it.")
+                             "Maximum size of a reply, and of the initial contents of a stream. A "
+                             "reply never exceeds 60MiB, so that Cap'n Proto clients can read it.")
               .by_default(16 * mib)
               .between(64 * kib, 256 * mib),
           option_spec::integer("max_sessions_per_connection", "Maximum sessions of one connection.")
@@ -66,7 +66,8 @@ std::vector<option_spec> refusals() {
 std::vector<option_spec> bounds() {
   return {
       option_spec::integer("max_connections",
-                           "Maximum number of connections; 0 leaves only the limit of open files.")
+                           "Maximum number of connections. With 0, only the limit on open files "
+                           "applies.")
           .counted_in("connections")
           .by_default(0)
           .between(0, 1'000'000)
@@ -113,9 +114,9 @@ std::vector<option_spec> bounds() {
           .between(kib, 1024 * mib),
       option_spec::bytes(
           "max_held_bytes",
-          "Memory for all connections together. Above half of it, each connection's limits drop to "
-          "a sixteenth. Above all of it, the connection that holds the most is closed. If left "
-          "out, a quarter of the available memory, from 32MiB to 512MiB.")
+          "Memory limit for all connections together. Above half of it, each connection's limits "
+          "drop to a sixteenth. At the limit, the connection that holds the most is closed. If "
+          "left out, a quarter of the available memory, from 32MiB to 512MiB.")
           .not_required()
           .for_example("512MiB")
           .between(mib, 1024 * 1024 * mib)
@@ -147,7 +148,7 @@ std::vector<option_spec> options() {
       option_spec::boolean("tcp_keepalive", "Enable TCP keepalive probes on idle connections.")
           .by_default(true));
   all.push_back(option_spec::boolean("accept_connections",
-                                     "Open the port. Without it, the gateway only hosts recipes "
+                                     "Listen for clients. If false, the gateway only hosts recipes "
                                      "for an embedding application.")
                     .by_default(true));
   return all;

@@ -87,7 +87,7 @@ TEST_CASE("log feed: only a history that waits for the disk overflows", "[zab_pa
   auto log = partly_durable();
   CHECK_FALSE(log_feed{3}.overflow(log));
   log_feed feed{2};
-  CHECK_THAT(feed.overflow(log).value(), Catch::Contains("does not keep up"));
+  CHECK_THAT(feed.overflow(log).value(), Catch::Contains("the disk is too slow"));
   feed.space_changed({false, "/data"});
   CHECK_THAT(feed.overflow(log).value(), Catch::Contains("no space for the log in /data"));
   log.persisted(log.last());

@@ -100,7 +100,7 @@ void leader::start_broadcast() {
 
 outcome leader::take(learner& from, forward& message) {
   if (!established() || !from.accepted())
-    return drop(from, bug_reason("the learner forwarded writes before it served"));
+    return drop(from, bug_reason("the learner forwarded writes before it was serving"));
   // After a handover, the learner forwards the writes to the next leader.
   if (!hands_over()) shared_.out.emplace_back(effect::prepare{std::move(message.requests)});
   return outcome::goes_on;
@@ -166,14 +166,14 @@ outcome leader::take(learner& from, touched& message) {
 
 outcome leader::take(learner& from, session_claims& message) {
   if (!established() || !from.accepted())
-    return drop(from, bug_reason("the learner claimed sessions before it served"));
+    return drop(from, bug_reason("the learner claimed sessions before it was serving"));
   shared_.out.emplace_back(effect::session_claims{from.id, std::move(message.claims)});
   return outcome::goes_on;
 }
 
 outcome leader::members_changed() {
   if (shared_.members.record().at > shared_.log.last())
-    return end_attempt("another member knows a reconfiguration that this server lacks");
+    return end_attempt("another member has a reconfiguration that this server lacks");
   learners_.apply_members(term_.epoch);
   if (term_.phase == leader_phase::discovery) return continue_unless(discovery_.choose_epoch());
   if (!established()) return outcome::goes_on;

@@ -92,8 +92,9 @@ std::vector<sdk::option_spec> access_options() {
               .by_default(std::vector<std::string>{})
               .secret()
               .reloadable(),
-          option_spec::boolean("admin_routes", "Serve /status, /commands and the pages of recipes. "
-                                               "Health, metrics and the API do not depend on it.")
+          option_spec::boolean("admin_routes",
+                               "Serve /status, /commands and the pages of recipes. "
+                               "This option does not affect /health, /metrics or the API.")
               .by_default(true)};
 }
 
@@ -174,10 +175,11 @@ void access_control::add_authorization(api_caller& caller, const client_identity
     return;
   }
   if (client.is_unconfirmed) throw api_error{503, "unavailable", gateways::unconfirmed_token};
-  throw api_error{401, "auth_failed",
-                  state_.policy->users().empty()
-                      ? "the bearer token is unknown; send one from tokens_file, or use Basic"
-                      : gateways::invalid_token};
+  throw api_error{
+      401, "auth_failed",
+      state_.policy->users().empty()
+          ? "the bearer token is unknown; send one from tokens_file, or use Basic authentication"
+          : gateways::invalid_token};
 }
 
 api_caller access_control::identify(client_identity& client, const api_headers& headers) const {
@@ -186,7 +188,7 @@ api_caller access_control::identify(client_identity& client, const api_headers& 
     add_authorization(caller, client, headers);
     const auto all = gateways::http_caller(client.address, caller.verified, caller.digest,
                                            *state_.policy, {}, "");
-    if (!all) throw api_error{401, "auth_failed", "the user name is too long"};
+    if (!all) throw api_error{401, "auth_failed", "the user name is too long; send a shorter one"};
     caller.all = all->current();
   } catch (const api_error&) {
     if (audit_) audit_->login(audit_protocol::http, caller.all, {}, login_method(headers), false);

@@ -22,7 +22,8 @@ using access_action = access_op::action;
 using route_segments = std::vector<std::string_view>;
 
 [[noreturn]] void throw_unknown_access_route() {
-  throw api_error{404, "unknown_route", "there is no such route; /v1/openapi.json lists them"};
+  throw api_error{404, "unknown_route",
+                  "there is no such route; /v1/openapi.json lists the routes"};
 }
 
 /// Returns the leader's answer, or throws its error.

@@ -68,7 +68,8 @@ session_id parse_session_id(std::string_view text) {
   const auto id = text.starts_with("0x") ? parse_integer<std::uint64_t>(text.substr(2), 16)
                                          : parse_integer<std::uint64_t>(text);
   if (id.value_or(0) == 0)
-    throw bad_request("a session's id is a positive number, in decimal or with 0x");
+    throw bad_request(
+        "the session id must be a positive number, in decimal or in hexadecimal with 0x");
   return {*id};
 }
 

@@ -18,7 +18,9 @@ struct error_mapping {
 };
 
 constexpr error_mapping error_mappings[] = {
-    {error_code::bad_arguments, 400, "bad_request", "the path or another argument is invalid"},
+    {error_code::bad_arguments, 400, "bad_request",
+     "the path or another argument is invalid; check the request against /v1/openapi.json, and the "
+     "path for empty, . or .. segments"},
     {error_code::invalid_acl, 400, "invalid_acl",
      "the ACL is empty or has an invalid identity; give each entry a valid scheme and id"},
     {error_code::auth_failed, 401, "auth_failed",
@@ -26,13 +28,15 @@ constexpr error_mapping error_mappings[] = {
     {error_code::no_auth, 403, "no_auth",
      "the ACL does not permit this for the caller; send the credentials of an identity that it "
      "permits"},
-    {error_code::no_node, 404, "no_node", "the znode or its parent does not exist"},
-    {error_code::node_exists, 409, "node_exists", "the znode already exists"},
+    {error_code::no_node, 404, "no_node",
+     "the znode or its parent does not exist; check the path, or create the missing znode"},
+    {error_code::node_exists, 409, "node_exists",
+     "the znode already exists; use another path, or update the existing znode"},
     {error_code::bad_version, 409, "bad_version",
      "the znode has a different version; read it again"},
     {error_code::not_empty, 409, "not_empty", "the znode has children; delete them first"},
     {error_code::no_children_for_ephemerals, 409, "no_children_for_ephemerals",
-     "an ephemeral znode cannot have children"},
+     "an ephemeral znode cannot have children; use a persistent parent"},
     {error_code::fenced, 409, "fenced",
      "the token is not that of the lock's holder; acquire the lock again"},
     {error_code::new_config_no_quorum, 409, "quorum_at_risk",
@@ -47,7 +51,9 @@ constexpr error_mapping error_mappings[] = {
      "the recipe's handler has crashed, hung or stalled; see GET /v1/quarantines"},
     {error_code::throttled, 429, "throttled", "the server is busy; retry later"},
     {error_code::decision_failed, 500, "internal", "the recipe failed; see the leader's log"},
-    {error_code::unimplemented, 501, "unimplemented", "the server does not support this"},
+    {error_code::unimplemented, 501, "unimplemented",
+     "the server does not support this request; check the release of all members, and for a TTL "
+     "set extended_types of tree.znode"},
     {error_code::not_leader, 503, "unavailable", "this member has no leader; retry"},
     {error_code::not_read_only, 503, "not_writable", "the server cannot log writes now; retry"},
     {error_code::session_moved, 503, "session_moved",
@@ -56,7 +62,7 @@ constexpr error_mapping error_mappings[] = {
      "the request may or may not have taken effect; repeat it with the same Idempotency-Key, or "
      "read the state first"},
     {error_code::quota_exceeded, 507, "quota_exceeded",
-     "the write exceeds a quota; delete znodes, or raise it with `troupe quota-set`"}};
+     "the write exceeds a quota; delete znodes, or raise the quota with `troupe quota-set`"}};
 
 constexpr std::pair<unsigned, const char*> status_texts[] = {{200, "OK"},
                                                              {201, "Created"},
@@ -95,7 +101,10 @@ api_error session_required(std::string_view purpose) {
 api_error error_of(error_code code, std::string path) {
   const auto* found = std::ranges::find(error_mappings, code, &error_mapping::error);
   if (found == std::end(error_mappings))
-    return {500, "internal", "the server reports " + std::string{to_string(code)}, std::move(path)};
+    return {500, "internal",
+            "the request failed with the unexpected error " + std::string{to_string(code)} +
+                "; check the server's log",
+            std::move(path)};
   return {found->status, found->code, found->detail, std::move(path)};
 }
 
@@ -106,8 +115,8 @@ api_error error_of(const write_result& result, std::string path) {
   if ((result.error == error_code::unimplemented && result.number != 0) ||
       result.path.starts_with("this Idempotency-Key")) {
     return {501, "unimplemented",
-            "this Idempotency-Key needs release 0.3.0 on all members, and none with "
-            "allow_downgrade; until then, use a session and growing numbers as keys"};
+            "this Idempotency-Key needs release 0.3.0 on all members, each started without "
+            "allow_downgrade; until then, use a session, and increasing numbers as keys"};
   }
   if (result.error == error_code::not_read_only && result.number != 0) {
     error.status = 507;

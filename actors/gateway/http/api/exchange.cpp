@@ -163,8 +163,8 @@ private:
       if (context_.waiting >= limit) {
         throw api_error{429,
                         "throttled",
-                        "watches and waiting calls may use three quarters of max_connections; "
-                        "retry later, or raise that option of gateway.http",
+                        "watches and waiting calls have reached their limit, three quarters of "
+                        "max_connections; retry later, or raise that option of gateway.http",
                         {},
                         limit,
                         limit + 1};
@@ -330,7 +330,8 @@ api_context::api_context(api_settings configured, sdk::ports& system, host_calls
       input(settings.max_held_bytes / 2),
       output(settings.max_held_bytes / 2,
              metrics.counter("troupe_http_slow_readers_closed_total",
-                             "HTTP connections closed because of max_held_bytes.")) {}
+                             "HTTP connections closed because unsent output exceeded its half of "
+                             "max_held_bytes.")) {}
 
 bool is_api_path(std::string_view path) noexcept {
   return is_at_or_below(path, "/v1") || is_at_or_below(path, "/ui");

@@ -207,7 +207,9 @@ std::optional<acl> object_reader::access_list(const char* name) {
     for (const char letter : fields.text("permissions")) {
       const auto bit = permission_letters.find(letter);
       if (bit == permission_letters.npos)
-        throw fields.invalid("permissions", "may contain only the letters cdrwa");
+        throw fields.invalid(
+            "permissions",
+            "may contain only the letters cdrwa (create, delete, read, write, admin)");
       entry.permissions |= 1 << bit;
     }
     fields.finish();

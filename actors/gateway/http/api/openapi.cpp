@@ -234,20 +234,22 @@ struct openapi_parameter {
 
 constexpr openapi_parameter openapi_parameters[] = {
     {"path", "path", "string", "The znode's path without its leading slash."},
-    {"id", "path", "string", "A session's id, in decimal or with 0x."},
+    {"id", "path", "string", "A session's id, in decimal or in hexadecimal with 0x."},
     {"user", "path", "string", "A user's name."},
     {"role", "path", "string", "A role's name."},
     {"token", "path", "string", "A token's id."},
     {"explained-user", "query", "string", "A user's name.", "user"},
     {"explained-path", "query", "string", "A znode's path.", "path"},
-    {"permission", "query", "string", "read, write or admin."},
+    {"permission", "query", "string", "The permission to check: read, write or admin."},
     {"stat", "query", "boolean", "Selects the znode's stat."},
     {"acl", "query", "boolean", "Selects the znode's ACL."},
     {"children", "query", "boolean", "Selects a page of children, in name order."},
     {"prefix", "query", "string", "Lists only the children with this prefix."},
-    {"after", "query", "string", "The name or id before a page, or the zxid of a watch."},
-    {"limit", "query", "integer", "The most entries in a page; at most 1000."},
-    {"consistency", "query", "string", "linearizable (the default) or local."},
+    {"after", "query", "string",
+     "Starts a page after this name or id, or a watch after this zxid."},
+    {"limit", "query", "integer", "Maximum number of entries in a page, up to 1000."},
+    {"consistency", "query", "string",
+     "The consistency of the read: linearizable (the default) or local."},
     {"parents", "query", "boolean", "Also creates missing ancestors."},
     {"ephemeral", "query", "boolean", "Creates a znode that ends with the session."},
     {"sequential", "query", "boolean", "Creates a znode whose name ends with a counter."},
@@ -258,7 +260,8 @@ constexpr openapi_parameter openapi_parameters[] = {
      "With *, a PUT only creates. A GET of data with a listed ETag gets 304."},
     {"Last-Event-ID", "header", "string", "The zxid after which the watch resumes."},
     {"Troupe-Session", "header", "string", "The token of a session."},
-    {"Idempotency-Key", "header", "string", "Any text. Makes a retry safe."}};
+    {"Idempotency-Key", "header", "string",
+     "A unique text for each request. A retry with the same key does not repeat the write."}};
 
 /// A field is `"name": "TYPE"`, where TYPE is a JSON type or a schema's name, perhaps with `[]`.
 constexpr const char* openapi_objects = R"({

@@ -138,7 +138,8 @@ api_response recipe_catalog::console_page(const api_request& request) const {
     if (recipe->console_page.size() > 0 && request.target.path == console_page_path(component))
       return console_file(request, recipe->console_page.view(), javascript_type);
   }
-  throw api_error{404, "unknown_route", "no running recipe has this page; /v1/recipes lists them"};
+  throw api_error{404, "unknown_route",
+                  "no running recipe has this page; /v1/recipes lists the running recipes"};
 }
 
 api_response recipe_catalog::listing() const {

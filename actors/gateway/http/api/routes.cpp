@@ -51,7 +51,9 @@ api_plan plan_watch(const api_request& request, const std::string& path) {
   if (after) {
     const auto value = after->starts_with("0x") ? parse_integer<std::uint64_t>(after->substr(2), 16)
                                                 : parse_integer<std::uint64_t>(*after);
-    if (!value) throw bad_request("`after` and Last-Event-ID must be a zxid");
+    if (!value)
+      throw bad_request(
+          "`after` and Last-Event-ID must each be a zxid, in decimal or in hexadecimal with 0x");
     watch.after = zxid{*value};
   }
   return {std::move(watch), nullptr, path, {}, flag_parameter(request, "recursive")};
@@ -117,13 +119,15 @@ api_plan plan_request(const api_request& request, const api_limits& limits) {
     return plan_document(request, role::api::manage_sessions::kind::member_reports);
   if (route == "/v1/members" || route == "/v1/members/transfer-leader")
     return plan_members(request);
-  throw api_error{404, "unknown_route", "there is no such route; /v1/openapi.json lists them"};
+  throw api_error{404, "unknown_route",
+                  "there is no such route; /v1/openapi.json lists the routes"};
 }
 
 void allow_methods(const api_request& request, std::string_view methods) {
   // KJ accepts only known methods, and none of them is a part of an allowed one.
   if (methods.find(request.method) != methods.npos) return;
-  api_error error{405, "method_not_allowed", "this route allows " + std::string{methods}};
+  api_error error{405, "method_not_allowed",
+                  "this route allows only the methods " + std::string{methods}};
   error.allow = methods;
   throw api_error{std::move(error)};
 }

@@ -93,29 +93,30 @@ api_plan plan_children(const api_request& request, const std::string& path) {
 
 api_plan plan_get_data(const api_request& request, const std::string& path) {
   allow_parameters(request, {"children", "stat", "acl", "consistency", "czxid"});
-  return {role::api::read{get_data_op{path, false}, wants_linearizable(request)},
-          [path, versions = request.headers.if_match, czxid = expected_czxid(request),
-           cached = request.headers.if_none_match](const role::api::reply& reply) {
-            const auto& node = std::get<read_result>(reply.value);
-            if ((versions && !lists_version(*versions, node.stat.version)) ||
-                (czxid && *czxid != node.stat.czxid))
-              throw api_error{
-                  412, "bad_version",
-                  "the znode has another version or czxid; read it again without that condition",
-                  path};
-            api_response response{200, {}, "application/octet-stream"};
-            response.headers.reserve(3);  // With Troupe-Zxid.
-            response.headers.emplace_back("ETag", etag_of(node.stat.version));
-            if (cached && lists_etag(*cached, response.headers.back().second)) {
-              response.status = 304;
-            } else {
-              response.source = node.data;
-              response.encode = [](const blob& data) { return std::string{data.view()}; };
-            }
-            response.headers.emplace_back("Troupe-Czxid", std::to_string(node.stat.czxid.value));
-            return response;
-          },
-          path};
+  return {
+      role::api::read{get_data_op{path, false}, wants_linearizable(request)},
+      [path, versions = request.headers.if_match, czxid = expected_czxid(request),
+       cached = request.headers.if_none_match](const role::api::reply& reply) {
+        const auto& node = std::get<read_result>(reply.value);
+        if ((versions && !lists_version(*versions, node.stat.version)) ||
+            (czxid && *czxid != node.stat.czxid))
+          throw api_error{
+              412, "bad_version",
+              "the znode has a different version or czxid; read it again without that condition",
+              path};
+        api_response response{200, {}, "application/octet-stream"};
+        response.headers.reserve(3);  // With Troupe-Zxid.
+        response.headers.emplace_back("ETag", etag_of(node.stat.version));
+        if (cached && lists_etag(*cached, response.headers.back().second)) {
+          response.status = 304;
+        } else {
+          response.source = node.data;
+          response.encode = [](const blob& data) { return std::string{data.view()}; };
+        }
+        response.headers.emplace_back("Troupe-Czxid", std::to_string(node.stat.czxid.value));
+        return response;
+      },
+      path};
 }
 
 api_plan plan_get(const api_request& request, const std::string& path) {

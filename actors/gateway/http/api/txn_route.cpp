@@ -111,7 +111,7 @@ private:
 
   script_step choose(object_reader& fields, std::size_t depth, txn_outline& outline) {
     if (depth >= script_op::deepest) {
-      throw api_error{413, "limit_exceeded",   "`choose` is nested too deeply",
+      throw api_error{413, "limit_exceeded",   "`choose` is nested too deeply; use fewer levels",
                       {},  script_op::deepest, depth + 1};
     }
     std::vector<txn_outline> conditions;

@@ -59,7 +59,7 @@ std::size_t request_framer::filter(std::span<char> bytes) {
       bytes[kept++] = byte;
       removed_ = 0;
     } else if (!error_ && ++removed_ > max_removed_bytes) {
-      fail("the empty lines, chunk extensions or trailers exceed 16 KiB");
+      fail("the empty lines, chunk extensions or trailers exceed 16 KiB; send fewer of them");
     }
   }
   return kept;
@@ -83,7 +83,8 @@ std::size_t request_framer::take_run(std::string_view bytes) {
 bool request_framer::take(char byte) {
   const bool follows_cr = std::exchange(after_cr_, byte == '\r');
   if (byte == '\0' || (follows_cr && byte != '\n'))
-    return fail("a line has a zero byte, or a carriage return without a line feed");
+    return fail(
+        "a line has a zero byte, or a carriage return without a line feed; remove that byte");
   if (byte == '\n') {
     if (!follows_cr && state_ > state::fixed_body)
       return fail("the lines of a chunked body must end with CRLF");
@@ -106,7 +107,7 @@ bool request_framer::take(char byte) {
   case state::chunk_extension:
     return false;
   case state::chunk_end:
-    return fail("a chunk is longer than its size");
+    return fail("a chunk is longer than its declared size; correct the size");
   case state::trailer:
     in_trailer_field_ = true;
     return false;
@@ -117,7 +118,8 @@ bool request_framer::take(char byte) {
 
 bool request_framer::take_name(char byte) {
   if (is_blank(byte)) {
-    if (!token_.empty()) return fail("a header has white space before its colon");
+    if (!token_.empty())
+      return fail("a header has white space before its colon; remove the white space");
     if (!may_fold_) return fail("Content-Length and Transfer-Encoding must each be on one line");
     state_ = state::other_line;  // KJ joins the lines.
     return true;
@@ -141,7 +143,8 @@ bool request_framer::take_value(char byte) {
     return false;
   }
   if (token_.size() >= max_token_bytes)
-    return fail("Content-Length or Transfer-Encoding is too long");
+    return fail(
+        "Content-Length or Transfer-Encoding is too long; send one decimal number, or chunked");
   token_ += ascii_lower(byte);
   return true;
 }
@@ -162,7 +165,8 @@ bool request_framer::end_line() {
   case state::idle:
     return false;
   case state::field_name:
-    return token_.empty() ? end_head() : fail("a header has no colon");
+    return token_.empty() ? end_head()
+                          : fail("a header has no colon; write each header as Name: value");
   case state::length_value:
   case state::coding_value:
     return end_value();

@@ -99,8 +99,10 @@ kj::Promise<void> open_history(
   if (params.getTimeMs() != 0) wanted.point = wall_time{params.getTimeMs()};
   return open_transfer(link, session, wanted, context, [](auto results, const auto& file) {
     if (file.history) return put_manifest(results.initManifest(), *file.history);
-    put_backup_error(results.initRefused(),
-                     {0, error_code::unimplemented, "this server's storage retains no history"});
+    put_backup_error(
+        results.initRefused(),
+        {0, error_code::unimplemented,
+         "this server's storage retains no history; use storage.wal with the option `retain`"});
   });
 }
 

@@ -52,7 +52,7 @@ std::optional<problem> take_credential(const link_context& link, api::Credential
   if (outcome == identity_set::outcome::too_many) {
     error.text = "a session can have at most " + std::to_string(identity_set::most) +
                  " identities, with " + std::to_string(identity_set::most_bytes) +
-                 " bytes in total";
+                 " bytes in total; send fewer or shorter credentials";
   } else {
     error.text = presented.has_token()
                      ? gateways::invalid_token

@@ -73,7 +73,8 @@ void message_queue::find_next() {
 void message_queue::find_unusual() {
   const std::uint64_t segments = std::uint64_t{number_at(rest_, 0)} + 1;
   if (segments > most_segments) {
-    problem_ = "invalid Cap'n Proto message: it claims " + std::to_string(segments) + " segments";
+    problem_ = "invalid Cap'n Proto message: it claims " + std::to_string(segments) +
+               " segments; check that the client uses the native protocol on this port";
     return;
   }
   const auto table = (segments / 2 + 1) * word_bytes;

@@ -126,7 +126,8 @@ private:
 
   create_op create(api::Create::Reader from) const {
     if (from.getKind() > api::NodeKind::TTL)
-      bad("unknown kind of znode: " + std::to_string(static_cast<int>(from.getKind())));
+      bad("unknown kind of znode: " + std::to_string(static_cast<int>(from.getKind())) +
+          "; upgrade the server");
     return {text(from.getPath()),
             get_data(from),
             access_list(from.getAcl(), from.hasAcl()),
@@ -181,7 +182,8 @@ private:
   revert_op revert(api::Revert::Reader from) const {
     const auto decode_step = [this](api::Revert::Step::Reader step) {
       if (step.getAction() > api::Revert::Action::REMOVE)
-        bad("unknown revert action " + std::to_string(static_cast<int>(step.getAction())));
+        bad("unknown revert action " + std::to_string(static_cast<int>(step.getAction())) +
+            "; upgrade the server");
       return revert_step{static_cast<revert_step::action>(step.getAction()),
                          create(step.getNode()),
                          step.getVersion(),
@@ -377,7 +379,8 @@ private:
     case api::WatchKind::RECURSIVE:
       return watch_selector::persistent_recursive;
     }
-    bad("unknown kind of watch: " + std::to_string(static_cast<int>(kind)));
+    bad("unknown kind of watch: " + std::to_string(static_cast<int>(kind)) +
+        "; upgrade the server");
   }
 
   const link_limits& limits_;
@@ -397,7 +400,7 @@ freshness how_new(api::Operation::Freshness::Reader from) {
   case api::Operation::Freshness::MAX_LAG_MS:
     return {freshness::kind::max_lag, {}, milliseconds{from.getMaxLagMs()}};
   }
-  bad("unknown freshness; this server is older than the client");
+  bad("this server does not know the requested read consistency; upgrade the server");
 }
 
 }  // namespace

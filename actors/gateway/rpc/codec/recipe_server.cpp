@@ -235,7 +235,8 @@ kj::Promise<recipe_outcome> recipe_server::call_detached(std::uint16_t method,
   const auto wanted = params.getAs<api::DetachedCalls::InvokeParams>();
   if (method != detached_invoke || wanted.getInterfaceId() == capnp::typeId<api::DetachedCalls>())
     return outcome(
-        refused(error_code::unimplemented, "the recipe at this mount has no such method"));
+        refused(error_code::unimplemented, "the recipe at this mount has no such method; check "
+                                           "the mount and the plugin's version"));
   return call(wanted.getInterfaceId(), wanted.getMethod(), wanted.getParams())
       .then([](recipe_outcome&& with) {
         if (with.what.error != error_code::ok) return kj::mv(with);
@@ -254,8 +255,9 @@ kj::Promise<recipe_outcome> recipe_server::call(std::uint64_t interface_id, std:
   if (!client) {
     const bool moved = link_->live().end_of(session_) == session_end::moved;
     return never(
-        moved ? refused(error_code::session_moved, "the session has moved to another connection")
-              : refused(error_code::session_expired, "the session has ended"));
+        moved ? refused(error_code::session_moved, "the session has moved to another connection; "
+                                                   "use that connection")
+              : refused(error_code::session_expired, "the session has ended; open a new one"));
   }
   link_->live().touch(session_);
   if (!link_->recipes->is_mounted(mount_))
@@ -276,7 +278,7 @@ kj::Promise<recipe_outcome> recipe_server::call(std::uint64_t interface_id, std:
     return never(refused(error_code::limit_exceeded,
                          "the call's parameters have " + std::to_string(bytes) +
                              " bytes; the limit for a recipe call is " +
-                             std::to_string(most_recipe_bytes),
+                             std::to_string(most_recipe_bytes) + " bytes, so send less",
                          {mount_, most_recipe_bytes, bytes}));
   if (const auto most = link_->limits->outstanding_bytes; link_->recipe_bytes + bytes > most)
     return never(refused(error_code::throttled,

@@ -18,7 +18,7 @@ const char* revert_error_text(const write_result& refused) {
   case error_code::no_auth:
     return is(revert_op::refusal::not_admin)
                ? "undo bypasses ACLs, so it needs an identity from the option admins of "
-                 "gateway.http; without that option, the permission to take a backup"
+                 "gateway.http; if that option is not set, it needs the permission to take a backup"
                : "a recipe protects this znode; the leader's log has the reason";
   case error_code::unimplemented:
     return is(revert_op::refusal::older_members)

@@ -299,7 +299,8 @@ kj::Promise<void> rpc_link::writeMessages(
 
 kj::Promise<void> rpc_link::end() {
   output_ended_ = true;
-  if (!input_ended_) end("the client violated the Cap'n Proto RPC protocol", true);
+  if (!input_ended_)
+    end("the client violated the Cap'n Proto RPC protocol; check its client library", true);
   end("closed by the client", false);
   changed();
   return kj::READY_NOW;
@@ -345,7 +346,7 @@ void rpc_link::advance() {
 void rpc_link::end_if_due() {
   if (context_->event_bytes > limits_.unsent_event_bytes) {
     end("the client does not read its events: they exceed max_unsent_event_bytes (" +
-            std::to_string(limits_.unsent_event_bytes) + ")",
+            std::to_string(limits_.unsent_event_bytes) + "); read faster, or raise that option",
         true);
   } else if (context_->leases > 0 && context_->lease_era != context_->recipes->era()) {
     // The client comes back, and asks for its leases again by the calls that gave them.
@@ -405,7 +406,8 @@ void rpc_link::tick(monotonic_time now) {
   if (sums_.sessions > 0 || context_->open_reloads > 0) idle_since_ = now;
   if (why_.empty() && now - idle_since_ > limits_.handshake_timeout) {
     end("no session within handshake_timeout (" +
-            std::to_string(limits_.handshake_timeout / milliseconds{1}) + " ms)",
+            std::to_string(limits_.handshake_timeout / milliseconds{1}) +
+            " ms); open a session right after connecting, or raise that option",
         true);
   }
   if (why_.empty()) {

@@ -146,7 +146,7 @@ std::optional<problem> refusal(const link_context& link, api::Session::StreamPar
   if (!is_valid_path(view_of(asked.getWish().getPath())))
     return bad("the path of the stream is invalid; write an absolute path such as /app/config");
   if (asked.getWish().getBegin().which() > api::StreamWish::Begin::AFTER)
-    return bad("unknown start of a stream; this server is older than the client");
+    return bad("this server does not know the requested start of the stream; upgrade the server");
   return std::nullopt;
 }
 

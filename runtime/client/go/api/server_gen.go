@@ -179,7 +179,7 @@ type AccessMode struct {
 type ExplainAccessParams struct {
 	// A user's name.
 	User string `json:"user,omitempty"`
-	// read, write or admin.
+	// The permission to check: read, write or admin.
 	Permission string `json:"permission,omitempty"`
 	// A znode's path.
 	Path string `json:"path,omitempty"`
@@ -351,9 +351,9 @@ type RevokeParams struct {
 }
 
 type ListSessionsParams struct {
-	// The name or id before a page, or the zxid of a watch.
+	// Starts a page after this name or id, or a watch after this zxid.
 	After string `json:"after,omitempty"`
-	// The most entries in a page; at most 1000.
+	// Maximum number of entries in a page, up to 1000.
 	Limit *int64 `json:"limit,omitempty"`
 }
 
@@ -391,12 +391,12 @@ type EndedSession struct {
 }
 
 type CloseOtherSessionParams struct {
-	// A session's id, in decimal or with 0x.
+	// A session's id, in decimal or in hexadecimal with 0x.
 	ID string `json:"id"`
 }
 
 type DescribeSessionParams struct {
-	// A session's id, in decimal or with 0x.
+	// A session's id, in decimal or in hexadecimal with 0x.
 	ID string `json:"id"`
 }
 

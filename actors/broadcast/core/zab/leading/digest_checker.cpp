@@ -40,7 +40,9 @@ step_down digest_checker::compare(zxid at) {
     if (quorum_has(reported, theirs)) {
       distrusts_tree_ = true;
       const auto reason = "this leader's tree differs from a quorum's at " + to_string(at);
-      shared_.out.emplace_back(effect::alarm{"trees_differ", reason});
+      shared_.out.emplace_back(
+          effect::alarm{"trees_differ", reason + "; the leader steps down. Report a bug, unless a "
+                                                 "data directory was restored or copied"});
       return reason;
     }
     auto* const outlier = learners_.find(id);

@@ -59,7 +59,8 @@ step_down epoch_discovery::choose_epoch() {
   for (const auto& each : learners_.all())
     newest = std::max(newest, each.joined.accepted_epoch);
   if (newest == std::numeric_limits<std::uint32_t>::max())
-    return "the epochs are exhausted: no later epoch than 0xffffffff exists";
+    return "the last possible epoch, 0xffffffff, has been used; report this as a bug, unless "
+           "min_epoch was set that high";
   for (auto& each : learners_.all())
     each.promise.seen_empty = first_start;
   term_.epoch = newest + 1;
@@ -71,7 +72,8 @@ step_down epoch_discovery::choose_epoch() {
 
 std::string epoch_discovery::time_out() {
   outdone_by_ = founder();
-  std::string reason = "no quorum joined within sync_limit";
+  std::string reason =
+      "no quorum joined within sync_limit; check the other members and the network";
   if (shared_.members.is_dynamic() && shared_.members.has_pending())
     reason += "; an unfinished change of the members needs a quorum of the old voters and one of "
               "the new voters";

@@ -252,7 +252,9 @@ step_down synchronizer::hash_differs(learner& from) {
   if (!overrules_founder(from) && !learners_.is_quorum(false, differs)) return {};
   stands_alone_ = true;
   const std::string reason = "this server's history differs from a quorum's";
-  shared_.out.emplace_back(effect::alarm{"histories_differ", reason});
+  shared_.out.emplace_back(effect::alarm{
+      "histories_differ",
+      reason + "; it stops leading. Report a bug, unless a data directory was restored or copied"});
   return reason;
 }
 

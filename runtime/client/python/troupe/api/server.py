@@ -29,7 +29,7 @@ class Server(_api.Calls[_api.CallerT]):
         """Returns the grant and ACL entry that decide a request. Administrative.
 
         user: A user's name.
-        permission: read, write or admin.
+        permission: The permission to check: read, write or admin.
         path: A znode's path.
         """
         return _api.route("GET", "/v1/auth/explain", Explanation, {
@@ -117,8 +117,8 @@ class Server(_api.Calls[_api.CallerT]):
                       limit: int | None = None) -> _api.Request[Sessions]:
         """Lists a page of the open sessions, in id order. Administrative.
 
-        after: The name or id before a page, or the zxid of a watch.
-        limit: The most entries in a page; at most 1000.
+        after: Starts a page after this name or id, or a watch after this zxid.
+        limit: Maximum number of entries in a page, up to 1000.
         """
         return _api.route("GET", "/v1/sessions", Sessions, {"after": after, "limit": limit})
 
@@ -131,7 +131,7 @@ class Server(_api.Calls[_api.CallerT]):
     def close_other_session(self, *, id: str) -> _api.Request[None]:
         """Ends another client's session. Administrative.
 
-        id: A session's id, in decimal or with 0x.
+        id: A session's id, in decimal or in hexadecimal with 0x.
         """
         return _api.route("DELETE", "/v1/sessions/{id}", None, {"id": id})
 
@@ -139,7 +139,7 @@ class Server(_api.Calls[_api.CallerT]):
     def describe_session(self, *, id: str) -> _api.Request[OpenSession]:
         """Describes a session with its ephemeral znodes and watches. Administrative.
 
-        id: A session's id, in decimal or with 0x.
+        id: A session's id, in decimal or in hexadecimal with 0x.
         """
         return _api.route("GET", "/v1/sessions/{id}", OpenSession, {"id": id})
 

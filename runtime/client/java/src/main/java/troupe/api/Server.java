@@ -186,7 +186,7 @@ public final class Server {
     private String path;
     /** A user's name. */
     public ExplainAccessParams user(String value) { user = value; return this; }
-    /** read, write or admin. */
+    /** The permission to check: read, write or admin. */
     public ExplainAccessParams permission(String value) { permission = value; return this; }
     /** A znode's path. */
     public ExplainAccessParams path(String value) { path = value; return this; }
@@ -289,9 +289,9 @@ public final class Server {
   public static final class ListSessionsParams {
     private String after;
     private Long limit;
-    /** The name or id before a page, or the zxid of a watch. */
+    /** Starts a page after this name or id, or a watch after this zxid. */
     public ListSessionsParams after(String value) { after = value; return this; }
-    /** The most entries in a page; at most 1000. */
+    /** Maximum number of entries in a page, up to 1000. */
     public ListSessionsParams limit(long value) { limit = value; return this; }
   }
 
@@ -308,13 +308,13 @@ public final class Server {
 
   public static final class CloseOtherSessionParams {
     private String id;
-    /** Required. A session's id, in decimal or with 0x. */
+    /** Required. A session's id, in decimal or in hexadecimal with 0x. */
     public CloseOtherSessionParams id(String value) { id = value; return this; }
   }
 
   public static final class DescribeSessionParams {
     private String id;
-    /** Required. A session's id, in decimal or with 0x. */
+    /** Required. A session's id, in decimal or in hexadecimal with 0x. */
     public DescribeSessionParams id(String value) { id = value; return this; }
   }
 
