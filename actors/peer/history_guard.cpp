@@ -10,9 +10,9 @@ namespace troupe::peer {
 
 history_guard::history_guard(sdk::ports& ports, sdk::metrics& metrics)
     : ports_(ports),
-      conflict_(metrics.gauge("troupe_peer_history_conflict",
-                              "1 while the members' histories conflict; /health has the reason.")) {
-}
+      conflict_(metrics.gauge(
+          "troupe_peer_history_conflict",
+          "1 while the members' histories conflict, otherwise 0. /health shows the reason.")) {}
 
 bool history_guard::has_alarm() const noexcept {
   return verdict_.action != history_action::proceed && verdict_.action != history_action::delay;
@@ -31,7 +31,9 @@ bool history_guard::review(server_id self, const history_info& own,
   log_alarm();
   if (verdict_.action == history_action::refuse) {
     if (const auto bad = sdk::replace_file(ports_.disk, superseded_file, verdict_.reason + "\n"))
-      verdict_.reason += ". Disable its service, because it cannot record this: " + bad->message;
+      verdict_.reason += ". Disable this server's service so that it does not restart, because it "
+                         "cannot save this conflict to disk: " +
+                         bad->message;
   }
   return true;
 }

@@ -6,14 +6,16 @@ namespace troupe::peer {
 
 peer_metrics::peer_metrics(std::shared_ptr<sdk::metrics> all) : all_(std::move(all)) {
   messages_in_ = all_->counter("troupe_peer_messages_received_total",
-                               "Messages from other servers, all channels.");
+                               "Messages received from other servers.");
   messages_out_ =
-      all_->counter("troupe_peer_messages_sent_total", "Messages to other servers, all channels.");
-  bytes_in_ = all_->counter("troupe_peer_received_bytes_total", "Bytes from other servers.");
-  bytes_out_ = all_->counter("troupe_peer_sent_bytes_total", "Bytes to other servers.");
+      all_->counter("troupe_peer_messages_sent_total", "Messages sent to other servers.");
+  bytes_in_ = all_->counter("troupe_peer_received_bytes_total", "Bytes received from other "
+                                                                "servers.");
+  bytes_out_ = all_->counter("troupe_peer_sent_bytes_total", "Bytes sent to other servers.");
   links_lost_ = all_->counter("troupe_peer_links_lost_total", "Established links that were lost.");
   refusals_ = all_->counter("troupe_peer_refusals_total",
-                            "Failed handshakes: a wrong secret, id or version, or not a member.");
+                            "Peer handshakes that were rejected, for example for a wrong secret, "
+                            "id or version.");
   dials_failed_ =
       all_->counter("troupe_peer_dials_failed_total", "Attempts to reach a server that failed.");
   accepts_failed_ =

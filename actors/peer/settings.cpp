@@ -45,7 +45,7 @@ void check_voter(const option_values& values, const char* option, std::int64_t i
   const auto number = std::to_string(id);
   if (!values.addresses("members").contains(id)) {
     to.push_back({option, "server " + number + " is not a member",
-                  "the members are " + members_text(values)});
+                  "use the id of a member: " + members_text(values)});
   } else if (!voter_numbers(values).contains(id)) {
     to.push_back({option, "server " + number + " is an observer, and observers do not vote",
                   "remove it here, or from observers"});
@@ -117,7 +117,8 @@ std::uint32_t weight_of(const option_values& values, std::int64_t id) {
 std::vector<option_spec> link_options() {
   return {
       option_spec::duration("keep_alive",
-                            "A link that has sent nothing for this time sends a heartbeat.")
+                            "Idle time after which the server sends a heartbeat on a link to "
+                            "another member.")
           .by_default(200ms)
           .between(1ms, 1min),
       option_spec::duration("silence", "A link that has received nothing for this time is closed. "
@@ -128,13 +129,13 @@ std::vector<option_spec> link_options() {
                                           "server. The pause starts at 10 ms and doubles.")
           .by_default(500ms)
           .between(10ms, 10min),
-      option_spec::bytes("max_unsent_bytes", "A link is closed when its unsent data, not counting "
-                                             "the largest message, reaches this size.")
+      option_spec::bytes("max_unsent_bytes", "Size limit for a link's unsent data, not counting "
+                                             "the largest message. Above it, the link is closed.")
           .by_default(128 * mib)
           .between(64 * mib, 16 * 1024 * mib),
       option_spec::bytes("max_untaken_bytes",
-                         "The server stops reading from a link when its unprocessed messages reach "
-                         "this size, and resumes at half of it.")
+                         "Size limit for a link's received but unprocessed messages. At this "
+                         "limit, the server stops reading from the link; it resumes at half of it.")
           .by_default(16 * mib)
           .between(kib, 1024 * mib)};
 }
@@ -157,8 +158,9 @@ std::vector<option_spec> options() {
           .between(1, 1000)
           .for_example("{ 1: 2 }"),
       option_spec::id_groups("groups",
-                             "Hierarchical quorum: more than half of the groups, each with more "
-                             "than half of its votes. Each voter is in one group.")
+                             "Groups of voters for a hierarchical quorum, which needs a majority "
+                             "of the votes in a majority of the groups. Each voter is in one "
+                             "group.")
           .not_required()
           .for_example("[ [ 1, 2, 3 ], [ 4, 5, 6 ], [ 7, 8, 9 ] ]"),
       option_spec::addresses("client_addresses",
@@ -167,8 +169,8 @@ std::vector<option_spec> options() {
           .not_required()
           .for_example("{ 1: \"localhost:2181\" }"),
       option_spec::numbers("election_ports",
-                           "Ports to publish in /zookeeper/config, whose syntax demands them. "
-                           "Troupe does not use them.")
+                           "Election ports to publish in /zookeeper/config, whose syntax requires "
+                           "them. Troupe does not use them.")
           .not_required()
           .between(1, 65535)
           .for_example("{ 1: 3888 }"),
@@ -200,8 +202,9 @@ problems problems_of(const option_values& values) {
   check_votes(values, found);
   sdk::tls_options::check(values, found);
   if (sdk::tls_options::of(values).mode != sdk::tls_mode::off && !values.has("tls_ca")) {
-    found.push_back({"tls", "no CA can verify the certificates of the other members",
-                     "set tls_ca to the authority that signs them"});
+    found.push_back({"tls", "TLS is on, but tls_ca is not set, so the other members' certificates "
+                            "cannot be verified",
+                     "set tls_ca to the certificate file of the CA that signs them"});
   }
   if (values.has("secret") && values.has("secret_file")) {
     found.push_back({"secret_file", "secret and secret_file are both given", "remove one of them"});

@@ -17,7 +17,7 @@ sdk::component_type replicated_type() {
   using sdk::option_spec;
   sdk::component_type type;
   type.name = "session.replicated";
-  type.summary = "Client sessions that survive the loss of a server: opening, resuming, expiry.";
+  type.summary = "Opens, resumes and expires client sessions, which survive the loss of a server.";
   type.gives = {role::session::name, role::session::version};
   type.needs = {{"broadcast", {role::broadcast::name, role::broadcast::version}},
                 {"tree", {role::tree::name, role::tree::version}}};
@@ -33,7 +33,8 @@ sdk::component_type replicated_type() {
           .reloadable(),
       option_spec::duration(
           "tick", "Precision of session expiry. A session never expires early, and at most one "
-                  "tick late, or three ticks if its client uses another member than the leader.")
+                  "tick late, or three ticks if its client is connected to a member other than the "
+                  "leader.")
           .by_default(500ms)
           .between(1ms, 1min)};
   type.check = [](const sdk::option_values& options) {

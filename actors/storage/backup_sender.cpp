@@ -84,9 +84,11 @@ struct backup_sender::held_file {
     std::string bytes(std::min({backup_chunk_bytes, listed.size - offset, stored - sent}), '\0');
     const auto got = file->read_at(offset, std::as_writable_bytes(std::span{bytes}));
     if (!got) return fail(got.error());
-    if (*got == 0 || *got != bytes.size()) error = listed.path + " has become shorter";
+    if (*got == 0 || *got != bytes.size())
+      error =
+          listed.path + " was truncated while it was read; check the disk, or use another member";
     if (!history && offset == 0 && !stamp_snapshot(bytes, {opened, selected.manifest.ensemble}))
-      error = "the header of " + listed.path + " is corrupt";
+      error = "the header of " + listed.path + " is corrupt; check the disk, or use another member";
     offset += *got;
     sent += *got;
     chunk = blob{std::string_view{bytes}};
@@ -170,14 +172,15 @@ void backup_sender::snapshot_failed(const std::string& reason) {
 void backup_sender::read(role::backup::read& message) {
   const bool is_newest = message.transfer == transfer_;
   if (!is_newest || stage_ != stage::sending) {
-    return message.from.send(role::backup::reply{
-        message.token, error_code::system_error,
-        is_newest && !abort_reason_.empty() ? abort_reason_
-                                            : "this backup has ended; start another"});
+    return message.from.send(role::backup::reply{message.token, error_code::system_error,
+                                                 is_newest && !abort_reason_.empty()
+                                                     ? abort_reason_
+                                                     : "this backup has ended; start another"});
   }
   if (client_) {
     return message.from.send(role::backup::reply{message.token, error_code::bad_arguments,
-                                                 "wait for a chunk before you ask for the next"});
+                                                 "a read of this backup is already pending; wait "
+                                                 "for its chunk before you request the next"});
   }
   client_ = std::move(message.from);
   token_ = message.token;
@@ -202,7 +205,9 @@ void backup_sender::use_chunk() {
 void backup_sender::close(const role::backup::close& message) {
   if (message.transfer != transfer_ || stage_ != stage::sending) return;
   // A client that only wanted a snapshot to be written reads nothing.
-  if (file_->has_reader) return abort("the client has disconnected, or was too slow");
+  if (file_->has_reader)
+    return abort("the client has disconnected, or was too slow; check the client and the network, "
+                 "then try again");
   end();
 }
 
@@ -214,9 +219,9 @@ void backup_sender::abort(const std::string& reason) {
 }
 
 void backup_sender::end() {
-  answer({.error = error_code::system_error,
-          .reason =
-              abort_reason_.empty() ? "this backup has ended; start another" : abort_reason_});
+  answer(
+      {.error = error_code::system_error,
+       .reason = abort_reason_.empty() ? "this backup has ended; start another" : abort_reason_});
   stage_ = stage::idle;
   timer_.reset();
   host_.run([file = std::exchange(file_, nullptr)] { file->release(); }, [] {});
@@ -230,7 +235,9 @@ void backup_sender::shut_down() {
 void backup_sender::restart_timer() {
   timer_ = ports_.timers.after(max_backup_pause, [this] {
     const auto pause = " for " + std::to_string(max_backup_pause.count()) + " s";
-    if (stage_ == stage::sending && !client_) return abort("the client has read nothing" + pause);
+    if (stage_ == stage::sending && !client_)
+      return abort("the client has read nothing" + pause +
+                   "; check the client and the network, then try again");
     if (stage_ == stage::awaiting_snapshot && !host_.is_writing_snapshot())
       return abort("no snapshot has begun" + pause + "; write to a znode and try again");
     if (stage_ == stage::awaiting_log)

@@ -51,16 +51,18 @@ std::vector<sdk::option_spec> wal_options() {
           .between(0s, 10 * 365 * 24h),
       spec::bytes(
           "retain_bytes",
-          "Maximum disk space that retain adds. It also takes at most half of the free space.")
+          "Maximum disk space for the extra history that the option retain keeps. That history "
+          "also never takes more than half of the free space.")
           .by_default(1 * gibibyte)
           .between(0, 1024 * gibibyte),
-      spec::duration("slow_sync", "A log write that takes longer is logged as a warning.")
+      spec::duration("slow_sync", "A log write that takes longer than this is logged as a warning.")
           .by_default(1s)
           .between(1ms, 1h),
       spec::duration(
           "reactor_sync",
-          "While syncs are faster than this, and all active clients write or only one is active, "
-          "the serving thread syncs small batches itself instead of waking a worker; 0s: never.")
+          "While disk syncs take less than this time, the serving thread syncs small batches "
+          "itself instead of waking a worker. This applies only if all active clients write, or "
+          "only one is active. 0s disables it.")
           .by_default(2ms)
           .between(0s, 10ms),
       spec::boolean("direct_writes", "Bypass the page cache (O_DIRECT) for log writes where the "
@@ -80,8 +82,8 @@ std::vector<sdk::option_spec> wal_options() {
                    "How batches of the log are compressed. Snapshots are always compressed.")
           .by_default("none"),
       spec::text("encryption_key_file",
-                 "Encrypts the log and snapshots. The file has one key of 64 hexadecimal digits "
-                 "per line; the first encrypts, and the others only decrypt.")
+                 "File with the keys that encrypt the log and snapshots. It has one key of 64 "
+                 "hexadecimal digits per line; the first encrypts, and the others only decrypt.")
           .not_required()
           .secret()  // An operator may paste the key itself.
           .for_example("/etc/troupe/storage.key"),
@@ -112,7 +114,8 @@ sdk::declarations declare_wal(const sdk::option_values& /*options*/, server_id /
   constexpr const char* owns_directory = "data_directory";
   return {.traits = {owns_directory},
           .conflicts = {{owns_directory,
-                         {{}, "a data directory holds only one log", "remove one of the two"},
+                         {{}, "a data directory holds only one log", "remove one of the two "
+                                                                     "storage components"},
                          sdk::severity::error}}};
 }
 

@@ -405,7 +405,8 @@ void gateway_actor::end_largest() {
   if (largest == links_.end() || held(*largest) == 0) return;
   largest->second->end(
       "all connections together exceed max_held_bytes (" + std::to_string(limits_.held_bytes) +
-          "), and this one holds the most: " + std::to_string(largest->second->counted) + " bytes",
+          "), and this one holds the most: " + std::to_string(largest->second->counted) +
+          " bytes; make the client send less at once, or raise that option",
       true);
 }
 

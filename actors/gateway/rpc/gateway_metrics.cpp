@@ -5,7 +5,8 @@
 namespace troupe::rpc {
 
 gateway_metrics::gateway_metrics(std::shared_ptr<sdk::metrics> all) : all_(std::move(all)) {
-  batches_ = all_->counter("troupe_rpc_batches_total", "Calls of submit by native clients.");
+  batches_ = all_->counter("troupe_rpc_batches_total", "Batches of operations that native clients "
+                                                       "submitted.");
   const auto operations = [&](const char* kind) {
     return all_->counter("troupe_rpc_operations_total", "Operations of native clients, by kind.",
                          {{"kind", kind}});
@@ -14,7 +15,7 @@ gateway_metrics::gateway_metrics(std::shared_ptr<sdk::metrics> all) : all_(std::
   writes_ = operations("write");
   events_ = all_->counter("troupe_rpc_events_total", "Watch events for native clients.");
   listed_names_ = all_->counter("troupe_rpc_listed_names_total",
-                                "Names read from the tree to make pages of children.");
+                                "Child names read from the tree for paginated listings.");
   changes_ =
       all_->counter("troupe_rpc_changes_total", "Changes sent to native clients in streams.");
   const auto begun = [&](const char* how) {
@@ -39,7 +40,8 @@ gateway_metrics::gateway_metrics(std::shared_ptr<sdk::metrics> all) : all_(std::
   outstanding_ =
       all_->gauge("troupe_rpc_outstanding_operations", "Unanswered operations of native clients.");
   held_bytes_ = all_->gauge("troupe_rpc_held_bytes",
-                            "Bytes held for native clients: calls, answers and events.");
+                            "Bytes of memory held for calls, replies and events of native "
+                            "clients.");
 }
 
 void gateway_metrics::publish(const connection_counters& connections, const desk_counters& desk,

@@ -25,11 +25,12 @@ void local_calls::on(role::recipe::invoke& message) {
   auto& call = message.what;
   // No link between members carries a larger call, so a follower would repeat it for ever.
   if (const auto size = call.params.size(); size > most_recipe_bytes) {
-    role::recipe::answered refusal{call.number,
-                                   error_code::limit_exceeded,
-                                   "the parameters exceed the limit for a recipe call; send less",
-                                   {},
-                                   {}};
+    role::recipe::answered refusal{
+        call.number,
+        error_code::limit_exceeded,
+        "the parameters exceed the limit for a recipe call; send smaller parameters",
+        {},
+        {}};
     refusal.about = {message.mount, most_recipe_bytes, size};
     return call.from.send(std::move(refusal));
   }

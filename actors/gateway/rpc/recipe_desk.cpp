@@ -81,7 +81,8 @@ void recipe_desk::show(const role::recipe::show& message) {
     message.from.send(role::recipe::answered{message.number, error, std::move(why), {}, {}});
   };
   if (message.path.find('\0') != std::string::npos)
-    return refuse(error_code::bad_arguments, "the path of a page cannot contain a zero byte");
+    return refuse(error_code::bad_arguments, "the path of a recipe's web page contains a zero "
+                                             "byte; remove it");
   if (auto reason = failed_.explain(message.path))
     return refuse(error_code::system_error, *std::move(reason));
   const auto at = std::find_if(mounts_.begin(), mounts_.end(), [&](const auto& one) {
@@ -253,7 +254,7 @@ void recipe_desk::tick() {
     role::recipe::answered gone;
     gone.call = number;
     gone.error = error_code::session_expired;
-    gone.why = "the session has ended";
+    gone.why = "the session has ended; open a new session";
     // The call itself is cancelled when its client's side has heard this.
     std::exchange(one.sink, nullptr)->answered(std::move(gone), 0);
   }
@@ -357,7 +358,8 @@ void recipe_desk::refuse_answer(role::recipe::answered& message, const std::stri
   message = {message.call,
              error_code::limit_exceeded,
              "the recipe's answer has " + std::to_string(message.results.size()) +
-                 " bytes; the limit between members is " + std::to_string(most_recipe_bytes),
+                 " bytes; the limit between members is " + std::to_string(most_recipe_bytes) +
+                   " bytes; request less data per call",
              {},
              {}};
 }

@@ -44,7 +44,8 @@ public:
     }
     if (results.size() > 0) return;
     answer.what.error = error_code::system_error;
-    answer.what.why = "the leader's answer refers to results that this member has not received";
+    answer.what.why = "the leader's answer refers to results that this member has not received; "
+                      "this is a bug in Troupe, please report it";
   }
 
 private:

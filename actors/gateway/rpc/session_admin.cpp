@@ -166,7 +166,7 @@ void session_admin::resume_unless_risky(const task& request,
   if (risk.empty()) return resume_recipe(request, max_resume_attempts);
   request.done({0, error_code::new_config_no_quorum,
                 "not resumed: " + risk +
-                    ". A resumed handler can end another member. Start or replace the missing "
+                    ". The resumed recipe could crash another member. Start or replace the missing "
                     "members first, or accept that risk with \"force\": true"});
 }
 
@@ -204,7 +204,9 @@ void session_admin::resume_recipe(const task& request, int attempts_left) {
                results ? role::api::reply{0, results->at(0).error} : failed_read(outcomes.front());
            if (reply.error == error_code::bad_version || reply.error == error_code::node_exists) {
              if (attempts_left > 1) return resume_recipe(request, attempts_left - 1);
-             reply = {0, error_code::throttled, "new faults keep arriving; read the servers' logs"};
+             reply = {0, error_code::throttled,
+                      "the recipe was not resumed, because new faults keep arriving; fix the cause "
+                      "that the servers' logs show, then retry"};
            }
            if (reply.error == error_code::ok) {
              sdk::log::info("recipe_resumed", {{"mount", mount}});

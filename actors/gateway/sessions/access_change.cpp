@@ -25,8 +25,11 @@ bool repeats_grant(const access_role* role, const access_grant& wanted) {
 
 const char* to_string(access_loss loss) noexcept {
   if (loss == access_loss::login)
-    return "its token has expired or was revoked, or its user was removed";
-  return loss == access_loss::grant ? "its user has lost a grant" : "access control was enabled";
+    return "the client's token has expired or was revoked, or its user was removed; give the "
+           "client a valid token";
+  return loss == access_loss::grant ? "the client's user has lost a grant; the client can "
+                                      "reconnect with the remaining grants"
+                                    : "access control was enabled";
 }
 
 access_change::access_change(std::shared_ptr<const access_policy> before,

@@ -38,8 +38,8 @@ std::string admin_policy::denial(std::string_view action, const identities& call
 std::string admin_policy::control_denial(std::string_view action, const identities& caller) const {
   const auto text = denial(action, caller);
   if (access_->mode() == access_mode::on) return text;
-  return text +
-         "; without that option, a super user, or a loopback address while the ACL of / is open";
+  return text + "; if that option is not set, log in as a super user, or connect from a loopback "
+                "address while the ACL of / is open";
 }
 
 admin_access admin_policy::decide(admin_action action, const identities& caller,

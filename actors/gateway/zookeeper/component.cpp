@@ -35,7 +35,8 @@ std::vector<option_spec> limits() {
           .by_default(0xfffff)
           .between(kib, 64 * mib),
       option_spec::integer("max_connections",
-                           "Maximum number of connections; 0 leaves only the limit of open files.")
+                           "Maximum number of connections; with 0, only the limit of open files "
+                           "applies.")
           .counted_in("connections")
           .by_default(0)
           .between(0, 1'000'000)
@@ -49,36 +50,39 @@ std::vector<option_spec> limits() {
           .between(0, 1'000'000)
           .reloadable(),
       option_spec::integer("max_outstanding_requests",
-                           "The server stops reading from a connection with this many unanswered "
-                           "requests, and resumes at half of them.")
+                           "Maximum unanswered requests per connection. At this limit, the server "
+                           "stops reading from the connection; it resumes at half of it.")
           .counted_in("requests")
           .by_default(1000)
           .between(2, 1'000'000)
           .reloadable(),
       option_spec::bytes(
           "max_outstanding_bytes",
-          "The server stops reading from a connection whose unanswered requests have this size.")
+          "Maximum total size of a connection's unanswered requests. At this limit, the server "
+          "stops reading from the connection.")
           .by_default(16 * mib)
           .between(kib, 1024 * mib)
           .reloadable(),
       option_spec::bytes(
           "max_unsent_bytes",
-          "The server stops reading from a connection that has this much unsent output.")
+          "Size of a connection's unsent output at which the server stops reading from the "
+          "connection.")
           .by_default(4 * mib)
           .between(kib, 1024 * mib)
           .reloadable(),
       option_spec::bytes(
           "max_unsent_event_bytes",
-          "A connection that has this much unsent output is closed at its next watch event.")
+          "Size limit for a connection's unsent output. Above it, the next watch event closes the "
+          "connection.")
           .by_default(32 * mib)
           .between(kib, 4096 * mib)
           .reloadable(),
       option_spec::bytes(
           "max_held_bytes",
-          "Memory for all connections together: unanswered requests, unsent replies and events, "
-          "and incomplete packets. Above half of it, each connection's limits drop to a sixteenth. "
-          "Above all of it, the connection that holds the most is closed. If left out, a quarter "
-          "of the available memory, from 32MiB to 512MiB.")
+          "Memory limit for all connections together: unanswered requests, unsent replies and "
+          "events, and incomplete packets. Above half of it, each connection's limits drop to a "
+          "sixteenth. Above the limit, the connection that holds the most is closed. If left out, "
+          "a quarter of the available memory, from 32MiB to 512MiB.")
           .not_required()
           .for_example("512MiB")
           .between(mib, 1024 * 1024 * mib)

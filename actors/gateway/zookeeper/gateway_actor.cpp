@@ -217,7 +217,9 @@ void gateway_actor::turn_clients_away() {
 void gateway_actor::log_read_only_change() {
   logged_read_only_ = board_.read_only();
   if (logged_read_only_) {
-    log::warning("read_only_started", {{"component", component_}});
+    log::warning("read_only_started",
+                 {{"component", component_},
+                  {"do", "this server has no leader; check the other members and the network"}});
     return;
   }
   const char* const reason = board_.serving() ? "this server has a leader again"

@@ -69,7 +69,8 @@ gateway_metrics::gateway_metrics(std::shared_ptr<sdk::metrics> all) : all_(std::
   connections_ = all_->gauge("troupe_zookeeper_connections", "Open connections of clients.");
   outstanding_ = all_->gauge("troupe_zookeeper_outstanding_requests", "Unanswered requests.");
   held_bytes_ = all_->gauge("troupe_zookeeper_held_bytes",
-                            "Bytes held for clients: requests, replies and incomplete packets.");
+                            "Bytes of memory held for requests, replies and incomplete packets of "
+                            "clients.");
 }
 
 void gateway_metrics::publish(const gateway_counters& counted, std::size_t connections) {

@@ -113,7 +113,8 @@ void switchboard::close_for_memory(connection& one) {
   ++counters_.closed_for_memory;
   one.abort("all connections together exceed max_held_bytes (" +
                 std::to_string(settings_.limits.held_bytes) +
-                "), and this one holds the most: " + std::to_string(one.counted_held) + " bytes",
+                "), and this one holds the most: " + std::to_string(one.counted_held) +
+                " bytes; make the client send less at once, or raise that option",
             true);
   recount(one);
   mark(one);
@@ -394,7 +395,8 @@ void switchboard::deliver(role::tree::read_piece& item) {
   if (!to) return;
   if (item.given_up) {
     to->abort(
-        "a getChildren request was aborted, because too many children were deleted while it waited",
+        "a getChildren request was aborted, because too many children were deleted while it "
+        "waited; the client can reconnect and retry",
         true);
   } else {
     to->names_arrived(std::move(item.names));

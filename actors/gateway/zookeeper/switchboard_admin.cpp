@@ -133,7 +133,7 @@ std::string switchboard::do_at_once(std::string_view name, const role::admin::co
   } else if (name == "is_read_only") {
     shown["read_only"] = read_only();
   } else if (name == "initial_configuration") {
-    error = "the configuration file is not shown; GET /status shows the deployment";
+    error = "Troupe does not return its configuration file; GET /status shows the deployment";
   }
   if (room.truncated()) shown["truncated"] = true;
   return admin_text(std::move(shown), name, error);

@@ -178,7 +178,9 @@ std::vector<blob> connection::take_messages() {
 void connection::fail(std::string why) { finish(phase::closed, std::move(why)); }
 
 void connection::fail_greeting(std::string why) {
-  refused_ = handshake::failure{why, true, false};
+  refused_ = handshake::failure{
+      why + "; check that only Troupe servers use the peer port, and that their TLS options match",
+      true, false};
   finish(phase::closed, std::move(why));
 }
 

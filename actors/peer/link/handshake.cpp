@@ -48,8 +48,8 @@ std::string told(const refusal& what, const identity& own) {
   switch (what.reason) {
   case refusal_reason::version:
     return "the other server supports " + versions(what.least_version, what.newest_version) +
-           " of the peer protocol, but this server " + versions(least_version, newest_version) +
-           "; upgrade the older server";
+           " of the peer protocol, but this server supports " +
+           versions(least_version, newest_version) + "; upgrade the older server";
   case refusal_reason::wrong_server:
     return "the address belongs to server " + text_of(what.server) +
            ", not to the expected server; check the option members";
@@ -115,7 +115,8 @@ std::string handshake::step(frame_kind kind, std::string_view payload) {
   } else if (kind == frame_kind::refusal) {
     on_refusal(payload);
   } else {
-    malformed("an unexpected frame arrived during the handshake");
+    malformed("an unexpected frame arrived during the handshake; check that only Troupe servers "
+              "connect to the peer port");
   }
   return {};
 }
@@ -123,7 +124,8 @@ std::string handshake::step(frame_kind kind, std::string_view payload) {
 std::string handshake::on_hello(std::string_view payload) {
   const auto greeting = decode_hello(payload);
   if (!greeting) {
-    malformed("the handshake is malformed");
+    malformed("the handshake is malformed; check that only Troupe servers connect to the peer "
+              "port");
     return {};
   }
   other_ = *greeting;
@@ -183,7 +185,8 @@ void handshake::on_welcome(std::string_view payload) {
 
 void handshake::on_refusal(std::string_view payload) {
   const auto what = decode_refusal(payload);
-  if (!what) return malformed("the other server's rejection is malformed");
+  if (!what) return malformed("the other server's rejection is malformed; read its log for the "
+                              "reason");
   state_ = state::refused;
   failure_ = {told(*what, identity_), what->reason != refusal_reason::not_ready, true};
   if (is_probe() && side_ == side::dialed) note_refused_probe(*what);
@@ -220,7 +223,7 @@ std::optional<handshake::objection> handshake::objection_to(const hello& greetin
     return objection{reason::version,
                      "the other server supports " +
                          versions(greeting.least_version, greeting.newest_version) +
-                         " of the peer protocol, but this server " +
+                         " of the peer protocol, but this server supports " +
                          versions(own_.least_version, own_.newest_version) +
                          "; upgrade the older server"};
   }
@@ -257,14 +260,16 @@ std::optional<handshake::objection> handshake::objection_to(const hello& greetin
   if (certified_ && !certified_->contains(greeting.from)) {
     return objection{reason::wrong_certificate,
                      "the other server's certificate is not valid for the host of server " +
-                         text_of(greeting.from) + " in members"};
+                         text_of(greeting.from) +
+                         " in members; issue one for that host, or correct members"};
   }
   // The larger id dials; so the two of a pair never dial each other at once.
   const bool may_dial = side_ == side::dialed || greeting.from > self || is_probe();
   if (!may_dial || greeting.channel != own_.channel) {
     return objection{reason::wrong_server,
                      "server " + text_of(greeting.from) +
-                         " connected in the wrong direction or on the wrong channel"};
+                         " connected in the wrong direction or on the wrong channel; check the "
+                         "option members on both servers"};
   }
   const bool has_secret = !identity_.secret.empty();
   if (greeting.has_secret != has_secret) {
@@ -286,7 +291,9 @@ std::optional<handshake::objection> handshake::objection_to_probe(const hello& g
     return objection{refusal_reason::not_ready, "this server is still reading its history"};
   if (greeting.to != identity_.self || greeting.from == identity_.self ||
       (side_ == side::dialed && greeting.from != own_.to))
-    return objection{refusal_reason::wrong_server, "the probe has reached another server"};
+    return objection{refusal_reason::wrong_server, "a history probe reached a different server "
+                                                   "than intended; check the option members on "
+                                                   "both servers"};
   return std::nullopt;
 }
 

@@ -129,7 +129,8 @@ private:
     if (!end) return end.error();
     const auto& place = end->place;
     if (place.point.zxid != newest_)
-      return sdk::io_error{EBADMSG, "the log lacks transaction " + to_text(newest_)};
+      return sdk::io_error{EBADMSG, "the log lacks transaction " + to_text(newest_) +
+                                        "; check the disk, or use another member"};
     auto& files = selected_.manifest.files;
     const auto first = survey_.segment_after(after);
     for (const auto& header : headers_) {

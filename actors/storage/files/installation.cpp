@@ -125,7 +125,7 @@ result<bool, start_failure> finish_installation(sdk::disk& disk, std::uint64_t i
       return start_failure::of_damage(bad->message +
                                           ". This snapshot came from another server to replace the "
                                           "history, which may already be partly removed",
-                                      ". Choice: start this member with an empty data directory");
+                                      ". Start this member with an empty data directory");
     }
     const auto settled =
         settle_installation(disk, instance, {at, (*reader)->header().history_hash}, format);

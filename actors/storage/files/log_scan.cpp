@@ -205,7 +205,7 @@ private:
     if (point.hash == snapshot_.hash) return {};
     return damage(where, "its history differs from the one in " +
                              disk_.full_path(snapshot_path(snapshot_.zxid)) +
-                             "; one of the two comes from another server");
+                             "; the log or that snapshot comes from another server");
   }
 
   problem check_joint(const segment_header& next) const {

@@ -214,8 +214,8 @@ problem recovery::scan() {
   if (!found) {
     auto bad = found.error();
     for (const auto& warning : facts_.warnings) {
-      bad.message += ". Not usable: " + warning;
-      if (!bad.damage.empty()) bad.damage += ". Not usable: " + warning;
+      bad.message += ". A snapshot is also unusable: " + warning;
+      if (!bad.damage.empty()) bad.damage += ". A snapshot is also unusable: " + warning;
     }
     return bad;
   }
@@ -259,7 +259,7 @@ problem recovery::check_epochs() {
   }
   if (facts_.epochs.accepted < facts_.epochs.current || facts_.epochs.accepted < last.epoch()) {
     return failure{path + ": the promised epoch " + std::to_string(facts_.epochs.accepted) +
-                   " is older than the current one, " + std::to_string(facts_.epochs.current) +
+                   " is older than the current epoch, " + std::to_string(facts_.epochs.current) +
                    ", or than the last transaction, " + to_text(last) +
                    "; this file and the log are from different times. Choices: " + usual_choices};
   }

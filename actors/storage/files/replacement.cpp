@@ -69,7 +69,7 @@ result<std::optional<loss>> read_loss(sdk::disk& disk) {
   if (bad) {
     return failure{disk.full_path(damaged_file) +
                    ": this marker of a quarantined history is corrupt: " + *bad +
-                   ". Choice: start this member with an empty data directory"};
+                   ". Start this member with an empty data directory"};
   }
   return std::optional{loss{static_cast<std::uint32_t>(facts[0].value), facts[1].value == 1}};
 }

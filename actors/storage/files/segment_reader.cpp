@@ -64,9 +64,10 @@ sdk::io_status segment_reader::load_unpacker() {
   if ((*first)->kind == record_kind::key) {
     const auto envelope = (*first)->body;
     if (envelope.size() == envelope_size && !(keys_ && keys_->has(key_id_of(envelope))))
-      return error(ENOKEY, "needs the key " + hex16(key_id_of(envelope)));
+      return error(ENOKEY, "needs the encryption key " + hex16(key_id_of(envelope)) +
+                               "; add it to encryption_key_file");
     if (keys_) key = keys_->open_envelope(encode(*found->header), envelope);
-    if (!key) return error(invalid_content, "has a data key that is not authentic");
+    if (!key) return error(invalid_content, "has a corrupt data key");
   }
   unpacker_ = std::make_unique<batch_codec>(std::move(key));
   return {};
@@ -84,7 +85,7 @@ sdk::io_status segment_reader::unpack(std::uint64_t offset) {
   unpacked_offset_ = offset;
   if (!unpacked_.empty()) return {};
   return error(invalid_content, "has a batch at offset " + std::to_string(offset) +
-                                    " that does not decrypt or unpack");
+                                    " that cannot be decrypted or decompressed");
 }
 
 sdk::io_result<std::optional<record>> segment_reader::record_at(std::uint64_t offset,

@@ -49,7 +49,7 @@ std::optional<std::string> decode_facts(std::string_view text, std::string_view 
   const auto first = take_line(rest);
   if (first.starts_with(std::string{title} + " ") && first.substr(title.size() + 1) != version) {
     return "it has format version " + std::string{first.substr(title.size() + 1)} +
-           ", this program reads version 1";
+           ", but this program reads version 1";
   }
   for (auto& one : facts) {
     auto line = take_line(rest);

@@ -36,8 +36,9 @@ result<std::unique_ptr<snapshot_reader>> snapshot_reader::open(sdk::disk& disk,
   const auto& header = (*reader)->header();
   const auto& path = (*reader)->path_;
   if (header.zxid != at) {
-    return failure{path + ": this is the snapshot of transaction " + to_text(header.zxid) +
-                   ", not of " + to_text(at) + " (if the file was renamed, restore its name)"};
+    return failure{path + ": the snapshot's header has zxid " + to_text(header.zxid) +
+                   ", but its file name has zxid " + to_text(at) +
+                   " (if the file was renamed, restore its name)"};
   }
   if (header.instance != instance) {
     return failure{path + ": this snapshot belongs to another data directory (to copy data, use "
@@ -81,9 +82,10 @@ std::optional<failure> snapshot_reader::load_key(const shared_keys& keys) {
     return broken("the first block holds no data key");
   const auto envelope = (*block)->substr(block_header_size);
   if (!keys || !keys->has(key_id_of(envelope)))
-    return failure{path_ + ": this snapshot needs the key " + hex16(key_id_of(envelope))};
+    return failure{path_ + ": this snapshot needs the key " + hex16(key_id_of(envelope)) +
+                   " (add it to encryption_key_file)"};
   cipher_ = keys->open_envelope(associated_with_key(header_), envelope);
-  if (!cipher_) return broken("its data key is not authentic");
+  if (!cipher_) return broken("its data key cannot be decrypted");
   return {};
 }
 
@@ -93,7 +95,7 @@ result<std::string_view> snapshot_reader::frame_of(std::string_view block) {
   const auto header = block_codec::announced(block);
   if (!cipher_->decrypt(decrypted_, associated_with_block(header.plain_size, header.number),
                         stored))
-    return broken("a block is not authentic");
+    return broken("a block cannot be decrypted");
   return std::string_view{decrypted_};
 }
 

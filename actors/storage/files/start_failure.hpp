@@ -11,8 +11,8 @@ namespace troupe::storage {
 /// What to do about damage, for the end of a message. An old copy of a member does not have what
 /// that member acknowledged since, and the others count on it.
 inline constexpr const char* usual_choices =
-    "on a member of an ensemble, start it with an empty data directory, never with a backup; else "
-    "restore the data directory from a backup";
+    "start a member of an ensemble with an empty data directory, never with a backup; restore a "
+    "single server from a backup";
 
 /// The message has the choices of the person who reads it.
 struct start_failure : failure {

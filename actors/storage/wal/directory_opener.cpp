@@ -14,16 +14,20 @@ namespace {
 
 void log_recovered(const recovered_facts& found) {
   for (const auto& warning : found.warnings)
-    sdk::log::warning("snapshot_unusable", {{"reason", warning}});
+    sdk::log::warning("snapshot_unusable",
+                      {{"reason", warning}, {"do", "check the disk, and take a backup"}});
   if (!found.replaced.empty()) {
-    sdk::log::error("history_damaged",
-                    {{"reason", found.replaced},
-                     {"evidence", found.evidence},
-                     {"do", "nothing: this server fetches the leader's state, and does not vote "
-                            "until then. Check the disk; remove the evidence when you no longer "
-                            "need it"}});
+    sdk::log::error(
+        "history_damaged",
+        {{"reason", found.replaced},
+         {"evidence", found.evidence},
+         {"do", "check the disk, and delete the evidence directory when you no longer need it; "
+                "this server fetches the leader's state by itself, and does not vote until then"}});
   } else if (found.epochs.incomplete) {
-    sdk::log::warning("history_incomplete", {{"evidence", found.evidence}});
+    sdk::log::warning("history_incomplete",
+                      {{"evidence", found.evidence},
+                       {"do", "check that the other members have a leader; this server must fetch "
+                              "its state before it can vote"}});
   }
   if (found.rewritten)
     sdk::log::info("history_rewritten", {{"last_zxid", to_text(found.log.last.zxid)}});
@@ -119,8 +123,10 @@ void directory_opener::recover(std::uint64_t new_instance) {
 void directory_opener::wait_for_space(std::uint64_t new_instance, const sdk::io_error& error) {
   if (!error.may_pass()) return context_.fail(error.message);
   if (!retry_timer_) {
-    sdk::log::warning("waiting_for_space", {{"path", context_.ports.disk.full_path(log_directory)},
-                                            {"reason", error.message}});
+    sdk::log::warning("waiting_for_space",
+                      {{"path", context_.ports.disk.full_path(log_directory)},
+                       {"reason", error.message},
+                       {"do", "free disk space; the server retries by itself"}});
   }
   retry_timer_ = context_.jobs.after(context_.settings.space_retry,
                                      [this, new_instance] { recover(new_instance); });

@@ -5,7 +5,8 @@ namespace troupe::storage {
 void epoch_store::write(const messages::epochs& wanted) {
   // The retry of an older promise must not undo a newer one.
   if (pending_)
-    return context_.fail_on_bug("storage received write_epochs before it answered the last");
+    return context_.fail_on_bug(
+        "storage received write_epochs before it answered the previous request");
   pending_ = wanted;
   attempt();
 }

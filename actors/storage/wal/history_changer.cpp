@@ -72,7 +72,9 @@ void history_changer::end() {
 
 void history_changer::on_error(const sdk::io_error& error) {
   if (!error.may_pass()) return context_.fail_on_disk_error("the history cannot be changed", error);
-  sdk::log::warning("no_space_for_change", {{"reason", error.message}});
+  sdk::log::warning(
+      "no_space_for_change",
+      {{"reason", error.message}, {"do", "free disk space; the server retries by itself"}});
   stage_ = stage::stalled;
   if (context_.stopping) return abandon_if_stalled();
   retry_timer_ = context_.jobs.after(context_.settings.space_retry, [this] {
@@ -89,7 +91,9 @@ void history_changer::cancel_if_waiting() {
 void history_changer::abandon_if_stalled() {
   if (stage_ != stage::stalled) return;
   // The change may be half done, so the end of the log is unknown and cannot be marked.
-  sdk::log::warning("unclean_shutdown", {{"reason", "the history was being changed"}});
+  sdk::log::warning("unclean_shutdown",
+                    {{"reason", "the server stopped while a change of its history waited for disk "
+                                "space; free space before the next start"}});
   appender_.abandon();
 }
 

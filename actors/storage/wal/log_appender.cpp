@@ -111,7 +111,9 @@ void log_appender::close() {
       [this](const sdk::io_status& error) {
         if (error && !error->no_space())
           return context_.fail_on_disk_error("the log cannot be closed", *error);
-        if (error) sdk::log::warning("unclean_shutdown", {{"reason", error->message}});
+        if (error)
+          sdk::log::warning("unclean_shutdown", {{"reason", error->message},
+                                                 {"do", "free disk space before the next start"}});
         closed_ = true;
       });
 }

@@ -16,7 +16,10 @@ void segment_supplier::on_prepared(sdk::io_result<prepared_segment>& segment) {
   } else if (const auto& error = segment.error(); error.may_pass()) {
     directory_.log.not_prepared();
     // One warning is enough until there was space again.
-    if (error_.empty()) sdk::log::warning("no_space_for_segment", {{"reason", error.message}});
+    if (error_.empty())
+      sdk::log::warning("no_space_for_segment",
+                        {{"reason", error.message},
+                         {"do", "free disk space or file descriptors, or writes will soon fail"}});
     wait_for_space(error.message);
   } else {
     return context_.fail_on_disk_error("a log segment cannot be prepared", error);

@@ -53,7 +53,9 @@ void snapshot_installer::on_step(const std::shared_ptr<snapshot_writer>& file,
   if (!error->may_pass())
     return context_.fail_on_disk_error("a received snapshot cannot be written", *error);
   sdk::log::warning("installation_given_up",
-                    {{"zxid", to_text(base_.zxid)}, {"reason", error->message}});
+                    {{"zxid", to_text(base_.zxid)},
+                     {"reason", error->message},
+                     {"do", "free disk space or file descriptors; the server retries by itself"}});
   abandon();
   if (error->no_space()) directory_.yield_history(context_);
   context_.history_client.send(messages::install_progress{.failed = true});
@@ -76,7 +78,8 @@ void snapshot_installer::complete_file() {
   TROUPE_CHECK(file_, "a received snapshot stays until its change of the history has ended");
   if (const auto error = directory_.log.check_installation(base_.zxid))
     return context_.fail(error->message);
-  backups_.abort("this member is loading a snapshot from the leader");
+  backups_.abort(
+      "this member is loading a snapshot from the leader; try again later, or use another member");
   snapshots_.abort("the leader's snapshot replaces this server's history");
   transfers_.invalidate();
   // The old files move to a directory where they would no longer yield to a filling disk.
@@ -109,10 +112,11 @@ void snapshot_installer::on_replaced(const log_place& end) {
   const auto kept_in =
       old_history_.keep ? context_.ports.disk.full_path(old_history_.directory()) : "";
   if (old_history_.keep && old_history_.diverged != 0) {
-    sdk::log::error("history_quarantined",
-                    {{"path", kept_in},
-                     {"reason", "this server's history differed from the leader's"},
-                     {"do", "look there for writes that the ensemble lacks, then delete it"}});
+    sdk::log::error(
+        "history_quarantined",
+        {{"path", kept_in},
+         {"reason", "this server's history differed from the leader's"},
+         {"do", "check that directory for writes that the ensemble lacks, then delete it"}});
   }
   sdk::log::warning("history_replaced", {{"snapshot_zxid", to_text(base_.zxid)},
                                          {"was", to_text(directory_.log.durable())},

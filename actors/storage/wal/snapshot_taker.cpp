@@ -41,7 +41,7 @@ void snapshot_taker::on_step(const sdk::io_status& error) {
   if (!file_) return;
   if (!error) return context_.snapshot_client.send(messages::snapshot_progress{});
   if (error->no_space()) directory_.yield_history(context_);
-  if (error->may_pass()) return abort(error->message);
+  if (error->may_pass()) return abort(error->message + "; free disk space or file descriptors");
   context_.fail_on_disk_error("a snapshot cannot be written", *error);
 }
 
@@ -54,7 +54,9 @@ void snapshot_taker::end() {
 void snapshot_taker::finish() {
   complete_ = false;
   const auto hash = directory_.log.snapshot_hash();
-  if (!hash) return abort("the history hash at the snapshot's zxid is no longer known");
+  if (!hash)
+    return abort("the history hash at the snapshot's zxid is no longer known; the server takes "
+                 "another snapshot later");
   struct outcome {
     sdk::io_status error;
     std::uint64_t oldest_needed_segment = 0;

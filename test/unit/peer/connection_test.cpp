@@ -146,10 +146,11 @@ TEST_CASE("peer link: no version in common is refused, and both are named") {
   peer::put_frame(stream, peer::frame_kind::hello, peer::encode(newer));
   pair.acceptor->receive(stream, {});
   CHECK(pair.acceptor->why() == "the other server supports versions 4 to 6 of the peer protocol, "
-                                "but this server versions 1 to 2; upgrade the older server");
+                                "but this server supports versions 1 to 2; upgrade the older "
+                                "server");
   carry(pair.acceptor, pair.dialer);
   CHECK(pair.dialer->why() == "the other server supports versions 1 to 2 of the peer protocol, but "
-                              "this server versions 1 to 2; upgrade the older server");
+                              "this server supports versions 1 to 2; upgrade the older server");
 }
 
 TEST_CASE("peer link: a channel that nobody uses is refused, and that is nothing to warn of") {

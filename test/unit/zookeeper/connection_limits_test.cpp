@@ -145,8 +145,8 @@ TEST_CASE_METHOD(fixture, "an identity too many is refused as any other, and the
   send(auth_request_bytes(-4, "digest", "another:p") + set_data_request(3, "/a"));
   CHECK(header_of(frames_of(take()).front()) == header{-4, 0, -115});
   CHECK(it.state() == phase::closing);
-  CHECK(it.why() == "authentication failed: a connection has at most 64 identities of 16384 "
-                    "bytes in all");
+  CHECK(it.why() == "authentication failed: a connection has at most 64 identities of 16384 bytes "
+                    "in all; add fewer credentials to one connection");
   CHECK(host.writes.empty());
   CHECK(host.all.auth_failures == 1);
 }
@@ -155,7 +155,8 @@ TEST_CASE_METHOD(fixture, "before its session a client cannot make the server ke
   send(std::string("\0\0\x10\1half", 8));
   CHECK(it.state() == phase::closing);
   CHECK(it.warns());
-  CHECK(it.why() == "a first packet of 4097 bytes exceeds the limit of 4096");
+  CHECK(it.why() == "a first packet of 4097 bytes exceeds the limit of 4096 bytes; check that the "
+                    "client uses ZooKeeper's protocol");
   CHECK(host.connects.empty());
 }
 

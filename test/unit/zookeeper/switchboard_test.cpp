@@ -216,7 +216,7 @@ TEST_CASE_METHOD(fixture, "a session that ends while it is being resumed is not 
   yes(0);
   yes(1);
   CHECK(late.state() == phase::closing);
-  CHECK(late.why() == "session expired or password wrong");
+  CHECK(late.why() == "the session has expired, or its password is wrong");
   REQUIRE(frames_of(text(late)).size() == 1);
   CHECK(other.state() == phase::serving);
   // Once it is resumed, its end is that of its connection.

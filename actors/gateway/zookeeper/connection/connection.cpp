@@ -81,7 +81,8 @@ void connection::process(monotonic_time now) {
     }
     if (phase_ == phase::greeting && next.length > largest_first_packet) {
       close("a first packet of " + std::to_string(next.length) + " bytes exceeds the limit of " +
-                std::to_string(largest_first_packet),
+                std::to_string(largest_first_packet) +
+                " bytes; check that the client uses ZooKeeper's protocol",
             true);
       return;
     }
@@ -154,7 +155,7 @@ void connection::connected(session_id session, milliseconds timeout, std::string
 void connection::expired() {
   if (phase_ != phase::connecting) return;
   encode_expired(output_.end(), knows_read_only_);
-  close("session expired or password wrong");
+  close("the session has expired, or its password is wrong");
 }
 
 void connection::report(std::string_view text) {
@@ -197,7 +198,8 @@ void connection::tick(monotonic_time now) {
     if (now - past_.accepted > limits_.handshake_timeout) {
       ++counters_.handshake_timeouts;
       abort("no session within handshake_timeout (" +
-                std::to_string(limits_.handshake_timeout / milliseconds{1}) + " ms)",
+                std::to_string(limits_.handshake_timeout / milliseconds{1}) +
+                " ms); check the client and the network, or raise that option",
             true);
     }
     return;

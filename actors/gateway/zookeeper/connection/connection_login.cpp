@@ -10,7 +10,8 @@ namespace {
 
 constexpr std::string_view not_authenticated = "authentication failed";
 constexpr std::string_view too_many_identities =
-    "authentication failed: a connection has at most 64 identities of 16384 bytes in all";
+    "authentication failed: a connection has at most 64 identities of 16384 bytes in all; add "
+    "fewer credentials to one connection";
 static_assert(identity_set::most == 64 && identity_set::most_bytes == 16384, "the text says so");
 
 }  // namespace
@@ -57,12 +58,15 @@ void connection::start_sasl_step(slot&& reply, jute_reader& in) {
   // A Kerberos ticket from Active Directory has at most this size.
   constexpr std::size_t max_token_bytes = 64 * 1024;
   if (!limits_.offers_sasl) {
-    return finish_login(std::move(reply), "the client asked for SASL, but neither sasl_users_file "
-                                          "nor sasl_keytab is set");
+    return finish_login(std::move(reply),
+                        "the client asked for SASL, but neither sasl_users_file nor sasl_keytab is "
+                        "set; set one of them, or disable SASL in the client");
   }
   const auto token = in.buffer().value_or(std::string_view{});
   if (!in.ok() || token.size() > max_token_bytes)
-    return finish_login(std::move(reply), "a SASL token is malformed or larger than 64 KiB");
+    return finish_login(
+        std::move(reply),
+        "a SASL token is malformed or larger than 64 KiB; check the client's SASL configuration");
   login_step_ = std::make_unique<slot>(std::move(reply));
   host_.sasl_step(*this, token);
 }
@@ -75,7 +79,8 @@ void connection::sasl_done(const sasl_result& outcome, monotonic_time now) {
   if (!outcome.error.empty()) {
     finish_login(std::move(reply), "SASL login failed: " + outcome.error);
   } else if (!outcome.user.empty() && !identities_.add({"sasl", outcome.user})) {
-    finish_login(std::move(reply), "SASL login failed: the connection has too many identities");
+    finish_login(std::move(reply), "SASL login failed: the connection has too many identities; add "
+                                   "fewer credentials to one connection");
   } else {
     reply.more = std::make_unique<details>();
     reply.more->token = outcome.token;

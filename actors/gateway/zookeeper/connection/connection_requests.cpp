@@ -278,7 +278,8 @@ void connection::event(std::string_view frame) {
   if (phase_ != phase::serving) return;
   if (output_.size() > limits_.unsent_event_bytes) {
     return abort("the client does not read its events: they exceed max_unsent_event_bytes (" +
-                     std::to_string(limits_.unsent_event_bytes) + ")",
+                     std::to_string(limits_.unsent_event_bytes) +
+                     "); make the client read faster, or raise that option",
                  true);
   }
   output_.end().append(frame);

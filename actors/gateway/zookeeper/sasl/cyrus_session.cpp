@@ -160,8 +160,12 @@ struct cyrus_session::state {
       if (!context.logged_error.empty()) return context.logged_error;
     } else if (!context.name.empty()) {
       // An unknown name is left out, because it may be a password in the wrong field.
-      if (!context.users->contains(context.name)) return "the user is not in sasl_users_file";
-      if (status == SASL_BADAUTH) return "wrong password for the user " + context.name;
+      if (!context.users->contains(context.name))
+        return "the user is not in sasl_users_file; add the user, or correct the client's user "
+               "name";
+      if (status == SASL_BADAUTH)
+        return "wrong password for the user " + context.name +
+               "; use the password in sasl_users_file";
     }
     return connection ? TROUPE_SASL(sasl_errdetail)(connection)
                       : TROUPE_SASL(sasl_errstring)(status, nullptr, nullptr);
@@ -218,7 +222,8 @@ std::optional<failure> cyrus_session::check_installed(sasl_mechanism mechanism) 
   if (!sasl_library().is_installed()) return failure{missing_sasl_library};
   state probe{sasl_users{}};
   if (const int status = probe.open(); status != SASL_OK)
-    return failure{"cannot start Cyrus SASL: " + probe.describe(status)};
+    return failure{"cannot start Cyrus SASL: " + probe.describe(status) +
+                   "; check the installation of libsasl2-2"};
   const char* names = nullptr;
   const std::string name = name_of(mechanism);
   if (TROUPE_SASL(sasl_listmech)(probe.connection, nullptr, " ", " ", " ", &names, nullptr,

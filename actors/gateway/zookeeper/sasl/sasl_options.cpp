@@ -42,8 +42,9 @@ void add_sasl_options(std::vector<sdk::option_spec>& options) {
                          "Enables SASL logins with Kerberos, using the keys in this file.")
            .not_required()
            .for_example("/etc/troupe/zookeeper.keytab"),
-       option_spec::text("sasl_principal", "The server's Kerberos principal. If left out, every "
-                                           "principal in the keytab.")
+       option_spec::text("sasl_principal",
+                         "The server's Kerberos principal. If left out, the server accepts logins "
+                         "for every principal in the keytab.")
            .not_required()
            .for_example("zookeeper/zk1.example.com@EXAMPLE.COM"),
        option_spec::text("sasl_auth_to_local", "Rules that shorten a client's Kerberos principal. "
@@ -76,8 +77,8 @@ void check_sasl_options(const sdk::option_values& values,
   }
   if (const auto error = check_users_file(values)) {
     problems.push_back({"sasl_users_file", "sasl_users_file: " + error->message,
-                        "the file has one USER:PASSWORD per line; a relative path starts at "
-                        "node.data_dir"});
+                        "write one USER:PASSWORD per line into this file; a relative path starts "
+                        "at node.data_dir"});
   }
   if (const auto error = check_keytab(values)) {
     problems.push_back({"sasl_keytab", "sasl_keytab: " + error->message,

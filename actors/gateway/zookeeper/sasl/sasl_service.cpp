@@ -25,13 +25,15 @@ result<cyrus_session::secrets> load_secrets(sasl_mechanism mechanism, const sasl
                                             sdk::disk& disk) {
   if (mechanism == sasl_mechanism::digest_md5) {
     if (settings.users_file.empty())
-      return failure{"the client uses DIGEST-MD5, but sasl_users_file is not set"};
+      return failure{"the client uses DIGEST-MD5, but sasl_users_file is not set; set it, or "
+                     "change the client's mechanism"};
     auto users = read_sasl_users(disk, settings.users_file);
     if (!users) return failure{"sasl_users_file: " + users.error().message};
     return cyrus_session::secrets{*std::move(users)};
   }
   if (settings.keytab.empty())
-    return failure{"the client uses Kerberos, but sasl_keytab is not set"};
+    return failure{"the client uses Kerberos, but sasl_keytab is not set; set it, or change the "
+                   "client's mechanism"};
   auto acceptor = open_keytab(disk.full_path(settings.keytab), settings.principal);
   if (!acceptor) return failure{"sasl_keytab: " + acceptor.error().message};
   return cyrus_session::secrets{*std::move(acceptor)};
@@ -42,7 +44,9 @@ result<cyrus_session::secrets> load_secrets(sasl_mechanism mechanism, const sasl
 class sasl_login {
 public:
   sasl_result step(std::string_view token, const sasl_settings& settings, sdk::disk& disk) {
-    if (finished_) return {.error = "the connection has logged in already"};
+    if (finished_)
+      return {.error = "the connection has already completed a SASL login; open a new connection "
+                       "to log in again"};
     if (!session_) {
       // The protocol does not name the mechanism, but a first GSSAPI token has this ASN.1 tag.
       const bool is_gssapi = token.starts_with('\x60');
@@ -60,7 +64,9 @@ public:
     if (finished_) session_.reset();
     if (outcome.user.empty() || !default_realm_) return outcome;
     auto user = settings.rules.map(outcome.user, *default_realm_);
-    if (!user) return {.error = "the principal " + outcome.user + " is anonymous or malformed"};
+    if (!user)
+      return {.error = "the principal " + outcome.user +
+                       " is anonymous or malformed; log in with a named principal"};
     outcome.user = *std::move(user);
     return outcome;
   }

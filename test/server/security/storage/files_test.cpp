@@ -214,7 +214,8 @@ TEST_CASE("an altered last batch with a valid checksum is corruption") {
   bytes.resize(2048);
   disk.put(segment_path(1), bytes);
   CHECK_THAT(start_on(disk, format).error().message,
-             Contains("corruption at offset " + std::to_string(offset)) && Contains("not decrypt"));
+             Contains("corruption at offset " + std::to_string(offset)) &&
+                 Contains("cannot be decrypted"));
 }
 
 TEST_CASE("a write that runs out of space keeps its batch whole or not at all") {
