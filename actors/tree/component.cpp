@@ -19,13 +19,13 @@ using namespace std::chrono_literals;
 std::vector<sdk::option_spec> options() {
   return {
       sdk::option_spec::boolean("extended_types",
-                                "Allow TTL znodes. ZooKeeper's extendedTypesEnabled.")
+                                "Allow TTL znodes, as ZooKeeper's extendedTypesEnabled does.")
           .must_agree()
           .by_default(false),
       sdk::option_spec::bytes("max_bytes",
-                              "Memory that znodes and ACLs may take. Beyond it, writes that make "
-                              "the tree grow are refused. If left out, a little under half of the "
-                              "memory that the process may use; 0 for no limit.")
+                              "Maximum memory for znodes and ACLs. At this limit, writes that "
+                              "make the tree grow are refused. If left out, a little under half "
+                              "of the memory that the process may use; 0 for no limit.")
           .not_required()
           .between(0, std::int64_t{1} << 44)
           .for_example("4GiB")
@@ -59,40 +59,41 @@ std::vector<sdk::option_spec> options() {
           .between(1, 100'000'000),
       sdk::option_spec::duration(
           "container_never_used",
-          "After this time a container that never had a child is removed too; 0s: never.")
+          "Age at which a container znode that never had a child is deleted; 0s means never.")
           .must_agree()
           .by_default(0s)
           .between(0s, 8760h),
       sdk::option_spec::integer(
           "decision_accesses",
-          "Maximum tree reads and writes of one recipe decision or one native script.")
+          "Maximum number of tree reads and writes in one recipe call or one native script.")
           .must_agree()
           .counted_in("accesses")
           .by_default(20'000)
           .between(1, 100'000'000)
           .reloadable(),
       sdk::option_spec::bytes("change_window",
-                              "Memory for recent changes, which lets a watch or a rule fall behind "
-                              "or reconnect. Each mount and each watched subtree has its own.")
+                              "Maximum memory for the recent changes from which a watch or a rule "
+                              "catches up. The limit applies to each mount and watched subtree.")
           .by_default(std::int64_t{3} << 20)
           .between(0, std::int64_t{1} << 30),
       sdk::option_spec::duration("retry_window",
-                                 "For at least this long, a request that is repeated with the same "
-                                 "idempotency key takes no second effect.")
+                                 "Minimum time for which a request that is repeated with the same "
+                                 "idempotency key is not executed again.")
           .must_agree()
           .by_default(2min)
           .between(1s, 168h),
       sdk::option_spec::bytes("max_retry_bytes",
-                              "Memory for the records of those requests. Beyond it, the callers "
-                              "that hold the most are throttled. If left out, an eighth of "
-                              "max_bytes, and at least 8MiB.")
+                              "Maximum memory for the records that detect repeated requests. At "
+                              "this limit, the callers with the most records are throttled. If "
+                              "left out, an eighth of max_bytes, and at least 8MiB.")
           .not_required()
           .between(std::int64_t{64} << 10, std::int64_t{1} << 40)
           .for_example("256MiB")
           .reloadable(),
       sdk::option_spec::duration("decision_watchdog",
-                                 "A decision that takes longer is logged, and the process exits so "
-                                 "that another server can lead; 0s turns the watchdog off.")
+                                 "Time limit for one recipe decision. If it is exceeded, the "
+                                 "server logs the decision and exits, so that another server can "
+                                 "lead; 0s turns the watchdog off.")
           .by_default(10s)
           .between(0s, 1h),
   };

@@ -34,7 +34,8 @@ void size_monitor::report(const tree& of,
   set("troupe_tree_nearly_full", "1 if the tree has reached 80 percent of its limit.",
       is_nearly_full());
   warn("the tree takes", size_, limit_,
-       "(max_bytes); at the limit, writes that make it grow are refused");
+       "(max_bytes); at the limit, writes that make it grow are refused, so delete znodes or raise "
+       "the limit");
 
   const auto bulk = of.preparing().budget().bulk();
   set("troupe_tree_bulk_bytes", "Estimated memory of the mounts that hold messages.", bulk.bytes);
@@ -44,7 +45,8 @@ void size_monitor::report(const tree& of,
   facts.emplace_back("bulk_max_bytes", std::to_string(bulk.limit));
   if (bulk.bytes > 0)
     warn("messages take", bulk.bytes, bulk.limit,
-         "(their share of max_bytes); at the limit, new messages are refused");
+         "(their share of max_bytes); at the limit, new messages are refused, so consume or delete "
+         "messages");
 
   for (const auto& mount : of.committed().mounts().all()) {
     if (mount.removed) continue;
@@ -56,13 +58,15 @@ void size_monitor::report(const tree& of,
     if (mount.limits.max_bytes != 0)
       facts.emplace_back("mount_max_bytes:" + mount.path, std::to_string(mount.limits.max_bytes));
     warn("the mount " + mount.path + " takes", mount.bytes, mount.limits.max_bytes,
-         "(max_mount_bytes); at the limit, new work is refused");
+         "(max_mount_bytes); at the limit, new work is refused, so delete data or raise the limit");
   }
 
   const auto& retries = of.committed().retries();
-  set("troupe_tree_retry_bytes", "Estimated memory of the retry records.", retries.bytes());
+  set("troupe_tree_retry_bytes", "Estimated memory of the records that detect repeated requests.",
+      retries.bytes());
   set("troupe_tree_retry_max_bytes", "Limit of troupe_tree_retry_bytes.", retries.max_bytes());
-  set("troupe_tree_change_bytes", "Memory of the recent changes.", of.changes().bytes());
+  set("troupe_tree_change_bytes",
+      "Memory of the recent changes that are kept for watches and rules.", of.changes().bytes());
 }
 
 }  // namespace troupe::tree

@@ -256,7 +256,8 @@ void tree_actor::prepare(role::tree::prepare& message) {
   publisher_.log_missing_grants();
   if (tree_.preparing().exhausted() && !std::exchange(told_exhausted_, true))
     log::error("zxids_exhausted", {{"epoch", answer.epoch},
-                                   {"effect", "writes are refused until a new epoch begins"}});
+                                   {"effect", "writes are refused until a new epoch begins"},
+                                   {"do", "restart this server, and report a bug"}});
   sequencer_.send(std::move(answer));
 }
 

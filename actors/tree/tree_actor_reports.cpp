@@ -52,6 +52,8 @@ void tree_actor::tell_complaints() {
       sdk::log::error("decision_failed", {{"decision", one.name},
                                           {"session", to_string(one.session)},
                                           {"reason", one.reason},
+                                          {"do", "if the reason names no remedy, "
+                                                 "report a bug in the recipe"},
                                           {"not_told", *left_out}});
       break;
     case complaint::kind::guard_failed:
@@ -59,6 +61,7 @@ void tree_actor::tell_complaints() {
                                              {"session", to_string(one.session)},
                                              {"path", one.path},
                                              {"reason", one.reason},
+                                             {"do", "report a bug in the recipe"},
                                              {"not_told", *left_out}});
       break;
     case complaint::kind::guard_objected:
@@ -66,12 +69,13 @@ void tree_actor::tell_complaints() {
                                                    {"session", to_string(one.session)},
                                                    {"path", one.path},
                                                    {"reason", one.reason},
+                                                   {"do", "fix the client that sent this write"},
                                                    {"not_told", *left_out}});
       break;
     case complaint::kind::too_slow:
       sdk::log::warning("write_too_slow",
                         {{"session", to_string(one.session)},
-                         {"reason", "preparing it takes more than three quarters of sync_limit"},
+                         {"reason", "preparing the write takes over three quarters of sync_limit"},
                          {"do", "write less at once, or raise sync_limit"},
                          {"not_told", *left_out}});
       break;

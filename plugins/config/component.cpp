@@ -12,7 +12,8 @@ namespace {
 
 std::vector<sdk::option_spec> option_specs() {
   using sdk::option_spec;
-  return {option_spec::integer("max_keys", "Maximum keys of this mount, including deleted ones.")
+  return {option_spec::integer("max_keys",
+                               "Maximum number of keys in this mount, including deleted ones.")
               .must_agree()
               .by_default(10'000)
               .between(1, 1'000'000),
@@ -20,11 +21,11 @@ std::vector<sdk::option_spec> option_specs() {
               .must_agree()
               .by_default(std::int64_t{256} << 10U)
               .between(1, std::int64_t{512} << 10U),
-          option_spec::integer("max_revisions", "Maximum revisions that each key keeps.")
+          option_spec::integer("max_revisions", "Maximum number of revisions that each key keeps.")
               .must_agree()
               .by_default(100)
               .between(2, revisions_limit),
-          option_spec::integer("max_subscribers", "Maximum subscribers of one key.")
+          option_spec::integer("max_subscribers", "Maximum number of subscribers of one key.")
               .must_agree()
               .by_default(1000)
               .between(1, subscribers_limit)};

@@ -310,8 +310,9 @@ bool key_store::set(std::string_view data, api::Kind kind, std::string_view mess
     require_leaf();
     const auto found = txn_.find(node_);
     if (found && found->kind == troupe::node_kind::ephemeral)
-      sdk::txn::refuse(error_code::node_exists,
-                       key_ + " is an ephemeral znode, and would vanish; choose another key");
+      sdk::txn::refuse(
+          error_code::node_exists,
+          key_ + " is an ephemeral znode, and would vanish with its session; choose another key");
     if (found && !found->data.view().empty()) adopt(*found);
   }
   txn_.put(node_, data);

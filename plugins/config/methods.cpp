@@ -60,7 +60,9 @@ std::string_view checked_message(const sdk::txn& txn, capnp::Text::Reader messag
 key_store open_for_change(sdk::txn& txn, const settings& options, api::Change::Reader change) {
   auto key = open_key(txn, options, change.getKey(), troupe::permission_write);
   if (!change.hasData())
-    sdk::txn::refuse(error_code::bad_arguments, "the change of " + key.key() + " needs data");
+    sdk::txn::refuse(error_code::bad_arguments,
+                     "the change of " + key.key() +
+                         " needs data; pass the new value in the field data");
   require_current(key, change.getExpectedRevision());
   return key;
 }
@@ -120,7 +122,8 @@ void release(sdk::txn& txn, const settings& options, Config::ReleaseParams::Read
                        "the release names " + key.key() + " twice; remove one of the changes");
     const auto data = view_of(changes[i].getData());
     bytes += data.size();
-    sdk::txn::check_limit("the maximum bytes of a release", bytes, max_release_bytes, txn.mount());
+    sdk::txn::check_limit("the maximum size of a release in bytes", bytes, max_release_bytes,
+                          txn.mount());
     const bool changed =
         key.set(data, api::Kind::SET, checked_message(txn, params.getMessage()), budget);
     write_outcome(key, changed, outcomes[i]);
@@ -340,7 +343,8 @@ void acknowledge(sdk::txn& txn, const settings& options, Config::AcknowledgePara
   require_known(txn, key);
   if (params.getRevision() < 0 || params.getRevision() > key.state().latest)
     sdk::txn::refuse(error_code::bad_arguments, "the revisions of " + key.key() + " end at " +
-                                                    std::to_string(key.state().latest));
+                                                    std::to_string(key.state().latest) +
+                                                    "; pass a revision from 0 to that number");
   const auto node = key.subscribers() / params.getSubscriber();
   sdk::txn::check_limit("the maximum number of labels", params.getLabels().size(), max_labels,
                         key.node());

@@ -17,19 +17,21 @@ using namespace std::chrono_literals;
 std::vector<sdk::option_spec> option_specs() {
   using sdk::option_spec;
   return {
-      option_spec::integer("max_services", "Maximum services of this mount.")
+      option_spec::integer("max_services", "Maximum number of services in this mount.")
           .must_agree()
           .by_default(1000)
           .between(1, 1000),
-      option_spec::integer("max_instances", "Maximum instances of one service.")
+      option_spec::integer("max_instances", "Maximum number of instances of one service.")
           .must_agree()
           .by_default(10'000)
           .between(1, 10'000),
-      option_spec::list("check_ranges",
-                        "The only addresses that TCP and HTTP checks reach, each as ADDRESS/BITS.")
+      option_spec::list(
+          "check_ranges",
+          "Address ranges that TCP and HTTP health checks may connect to, each as ADDRESS/BITS.")
           .must_agree()
           .by_default(std::vector<std::string>{"127.0.0.0/8", "::1/128"}),
-      option_spec::duration("check_timeout", "A check without an answer fails after this time.")
+      option_spec::duration("check_timeout",
+                            "A health check without an answer fails after this time.")
           .by_default(2s)
           .between(10ms, 1min),
       option_spec::integer("check_fall",
@@ -42,12 +44,14 @@ std::vector<sdk::option_spec> option_specs() {
           .must_agree()
           .by_default(2)
           .between(1, 100),
-      option_spec::integer("eject_after",
-                           "Failure reports within eject_time that eject an instance.")
+      option_spec::integer("eject_after", "Number of failure reports within eject_time after which "
+                                          "an instance is ejected and gets no traffic.")
           .must_agree()
           .by_default(3)
           .between(1, 1000),
-      option_spec::duration("eject_time", "Duration of an instance's first ejection.")
+      option_spec::duration(
+          "eject_time",
+          "How long an ejected instance gets no traffic; repeated ejections last longer.")
           .must_agree()
           .by_default(30s)
           .between(100ms, 1h)};

@@ -76,7 +76,7 @@ instance instance_of(Services::RegisterParams::Reader params, const sdk::znode& 
       params.getId().size() == 0 ? host_and_port(endpoint) : std::string{view_of(params.getId())};
   sdk::txn::check_limit("the maximum length of an id", endpoint.id.size(), max_id_bytes, service);
   endpoint.weight = params.getWeight();
-  sdk::txn::check_limit("the highest weight", endpoint.weight, max_weight, service);
+  sdk::txn::check_limit("the maximum weight", endpoint.weight, max_weight, service);
   endpoint.zone = label_of(params.getZone(), service);
   sdk::txn::check_limit("the maximum number of tags of an instance", params.getTags().size(),
                         max_tags, service);
@@ -104,7 +104,8 @@ void register_instance(sdk::txn& txn, const registry& shared,
   if (const auto objection =
           added.is_probed() ? check_objection(*shared.options, added) : std::nullopt)
     sdk::txn::refuse(error_code::bad_arguments, *objection);
-  expect(added.ttl_ms != 0 || txn.session(), "register in a session, or pass ttl_ms");
+  expect(added.ttl_ms != 0 || txn.session(),
+         "an instance needs a session or a TTL; register in a session, or pass ttl_ms");
   if (txn.find(service.root() / added.endpoint.id))
     txn.require(service.root(), troupe::permission_delete);
   service.add(added);
@@ -137,10 +138,10 @@ void update(sdk::txn& txn, const registry& shared, Services::UpdateParams::Reade
   auto changed = service.open(view_of(params.getId()), troupe::permission_write);
   const auto weight = params.getWeight(), load = params.getLoad();
   expect(std::min(weight, load) >= -1 && std::max(weight, load) >= 0,
-         "pass a weight or a load, and no negative number");
+         "pass a weight or a load; neither may be negative");
   if (weight >= 0) changed.endpoint.weight = static_cast<std::uint32_t>(weight);
   if (load >= 0) changed.endpoint.load = static_cast<std::uint32_t>(load);
-  sdk::txn::check_limit("the highest weight", changed.endpoint.weight, max_weight, service.root());
+  sdk::txn::check_limit("the maximum weight", changed.endpoint.weight, max_weight, service.root());
   service.save(changed);
 }
 
@@ -327,7 +328,8 @@ std::string http_sd_page(sdk::txn& txn, const registry& shared,
     names.emplace_back(troupe::base_name(path));
     txn.require(txn.mount() / names.front(), troupe::permission_read);
   } else {
-    sdk::txn::refuse(error_code::no_node, "get " + txn.mount().path() + ", or a service below it");
+    sdk::txn::refuse(error_code::no_node, "this path is not a service; get " + txn.mount().path() +
+                                              ", or a service below it");
   }
   std::vector<const service_view*> views;
   auto budget = cache_budget;

@@ -18,13 +18,14 @@ std::vector<sdk::option_problem> check_options(const sdk::option_values& options
   if (domain.size() > 60 || ("." + domain + ".").find("..") != std::string::npos ||
       domain.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789-.") != std::string::npos)
     problems.push_back({"domain", "this is not a domain",
-                        "write up to 60 of a-z, 0-9, - and ., without a dot at the end"});
+                        "write up to 60 lower-case letters, digits, hyphens and dots, with a dot "
+                        "only between labels"});
   if (!troupe::is_valid_path(options.text("services")) || options.text("services") == "/")
     problems.push_back(
         {"services", "this is not the path of a mount", "write one such as /troupe/services"});
   if (options.address("listen").port == 0)
-    problems.push_back({"listen", "UDP and TCP need the same port, so it cannot be 0",
-                        "write one such as 127.0.0.1:2153"});
+    problems.push_back({"listen", "the port cannot be 0, because UDP and TCP need the same port",
+                        "write an address such as 127.0.0.1:2153"});
   return problems;
 }
 
@@ -35,22 +36,25 @@ void register_types(sdk::catalog& types) {
   using sdk::option_spec;
   sdk::component_type type;
   type.name = "gateway.dns";
-  type.summary = "SRV, A and AAAA records of the services that recipe.discovery knows.";
+  type.summary = "Answers DNS queries (SRV, A and AAAA) for the services of recipe.discovery.";
   type.gives = {"resolver", 1};
   type.needs = {{"tree", {role::tree::name, role::tree::version}},
                 {"broadcast", {role::broadcast::name, role::broadcast::version}}};
   type.options = {
-      option_spec::address("listen", "Address and port, for UDP and TCP.")
+      option_spec::address("listen",
+                           "Address and port on which to answer DNS queries over UDP and TCP.")
           .by_default("127.0.0.1:2153"),
-      option_spec::text("domain", "A service has the name NAME.service.DOMAIN.")
+      option_spec::text("domain", "The DNS domain. Each service resolves as NAME.service.DOMAIN.")
           .by_default("troupe"),
-      option_spec::text("services", "The mount of recipe.discovery.")
+      option_spec::text(
+          "services", "Mount path of the recipe.discovery component whose services are published.")
           .by_default("/troupe/services"),
       option_spec::duration("ttl", "How long resolvers may keep a record, in whole seconds.")
           .by_default(0s)
           .between(0s, 24h),
       option_spec::integer("weight_scale",
-                           "SRV weights are multiplied by this. HAProxy divides them by 256.")
+                           "Factor by which instance weights are multiplied in SRV records. Use "
+                           "256 for HAProxy, which divides them by 256.")
           .by_default(1)
           .between(1, 65535)};
   type.check = check_options;

@@ -25,7 +25,8 @@ bool is_wildcard(const sdk::address& address) {
 
 sdk::counter queries(sdk::component_context& context, const char* outcome) {
   return context.metrics->counter("dns_queries_total",
-                                  "DNS messages; ignored ones were no valid query.",
+                                  "DNS messages received, by outcome: answered, or ignored because "
+                                  "they were not valid queries.",
                                   {{"outcome", outcome}});
 }
 

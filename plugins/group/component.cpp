@@ -15,15 +15,15 @@ constexpr const char* scan_batch = "scan";
 
 std::vector<sdk::option_spec> option_specs() {
   using sdk::option_spec;
-  return {option_spec::integer("max_groups", "Maximum groups of this mount.")
+  return {option_spec::integer("max_groups", "Maximum number of groups in this mount.")
               .must_agree()
               .by_default(1000)
               .between(1, 10'000),
-          option_spec::integer("max_members", "Maximum members of one group.")
+          option_spec::integer("max_members", "Maximum number of members of one group.")
               .must_agree()
               .by_default(500)
               .between(1, 500),
-          option_spec::integer("max_partitions", "Maximum partitions of one group.")
+          option_spec::integer("max_partitions", "Maximum number of partitions of one group.")
               .must_agree()
               .by_default(1024)
               .between(1, 4096),

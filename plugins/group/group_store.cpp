@@ -263,9 +263,10 @@ void group_store::configure(std::size_t partitions, std::int64_t settle_ms) {
   mark_departures();
   for (auto number = partitions; number < partitions_.size(); ++number) {
     if (partitions_[number].owner == no_member) continue;
-    sdk::txn::refuse(troupe::error_code::bad_arguments,
-                     "the partition " + std::to_string(number) + " of the group " + name_ +
-                         " has an owner; stop the members before you lower the number");
+    sdk::txn::refuse(
+        troupe::error_code::bad_arguments,
+        "the partition " + std::to_string(number) + " of the group " + name_ +
+            " has an owner; stop the members before you lower the number of partitions");
   }
   const bool resized = partitions != partitions_.size();
   partitions_.resize(partitions);

@@ -54,7 +54,7 @@ void join(sdk::txn& txn, const settings& options, Groups::JoinParams::Reader par
   const auto node = group.root() / params.getMember();
   sdk::txn::check_limit("the maximum size of a member's data", params.getData().size(),
                         max_data_bytes, node);
-  sdk::txn::check_limit("the highest weight", params.getWeight(), max_weight, node);
+  sdk::txn::check_limit("the maximum weight", params.getWeight(), max_weight, node);
   if (txn.find(node)) return txn.wait_for(node);
   group.join(view_of(params.getMember()), view_of(params.getData()), params.getWeight());
   results.setJoined(true);
@@ -107,7 +107,7 @@ void read_views(sdk::txn& txn, const settings& options, Groups::ViewsParams::Rea
     sdk::txn::refuse(error_code::bad_arguments,
                      "the group " + group.name() + " has no view " + std::to_string(after) +
                          "; its current view is " + std::to_string(current) +
-                         ". If it was deleted, start again without after");
+                         ". If the group was deleted, start again without the parameter `after`");
   }
   std::vector<sdk::record<api::View>> found;
   std::size_t bytes = 0;
@@ -214,7 +214,7 @@ void configure(sdk::txn& txn, const settings& options, Groups::ConfigureParams::
   };
   const auto partitions = chosen("max_partitions", params.getPartitions(), options.max_partitions,
                                  group.partitions().size());
-  const auto settle_ms = chosen("the highest settle_ms", params.getSettleMs(), max_settle_ms,
+  const auto settle_ms = chosen("the maximum settle_ms", params.getSettleMs(), max_settle_ms,
                                 static_cast<std::uint64_t>(group.settle_ms()));
   group.configure(partitions, static_cast<std::int64_t>(settle_ms));
 }

@@ -452,7 +452,7 @@ std::size_t snapshot_decoder::take_whole(std::string_view bytes) {
     std::uint32_t length = 0;
     std::memcpy(&length, bytes.data(), sizeof length);
     if (length == 0 || length > max_record_bytes) {
-      failure_ = "the snapshot has a record of an impossible length";
+      failure_ = "the snapshot has a record with an invalid length";
       break;
     }
     if (bytes.size() - sizeof length < length) break;

@@ -260,7 +260,7 @@ txn get(wire::Txn::Reader from) {
                     from.getOriginSequence()};
   decided.request_id = from.getRequestId();
   decided.kind = enumerant(from.getKind(), txn_kind::reap, "kind of transaction");
-  decided.support = enumerant(from.getSupport(), member_support::not_all, "support of the members");
+  decided.support = enumerant(from.getSupport(), member_support::not_all, "member support level");
   decided.changes.reserve(from.getChanges().size());
   for (const auto change : from.getChanges())
     decided.changes.push_back(get(change));

@@ -72,7 +72,8 @@ int show_diff(recipe_client& client, const arguments& given) {
   const auto after = client.call("get", {{"key", given.key}, {"revision", given.to}});
   const auto to = after.at("revision").get<std::int64_t>();
   if (given.revision == 0 && to == 1)
-    throw cli::usage_error{given.key + " has no revision before 1 to compare with"};
+    throw cli::usage_error{
+        given.key + " has no revision before 1 to compare with; name two revisions as FROM and TO"};
   const auto from = given.revision != 0 ? given.revision : to - 1;
   const auto before = client.call("get", {{"key", given.key}, {"revision", from}});
   auto text =
@@ -138,11 +139,12 @@ int import_files(recipe_client& client, const arguments& given) {
     if (file.name.find('|') != std::string::npos || !troupe::is_valid_path("/" + file.name))
       throw cli::usage_error{file.name, "this name cannot be a key; rename the file"};
   if (skipped > 0)
-    client.at.err << "troupe: skipped " << skipped << " names that start with a dot\n";
+    client.at.err << "troupe: skipped " << skipped
+                  << (skipped == 1 ? " name that starts" : " names that start") << " with a dot\n";
   const auto releases = releases_of(files);
   if (releases.size() > 1)
     client.at.err << "troupe: " << files.size() << " keys take " << releases.size()
-                  << " releases, which are not atomic together\n";
+                  << " releases; each release is atomic, but the whole import is not\n";
   auto outcomes = json_value::array();
   try {
     for (const auto& release : releases) {
@@ -214,7 +216,9 @@ int manage_schema(recipe_client& client, const arguments& given) {
   }
   const auto schema = given.remove ? "" : read_value_file(given.path);
   if (schema.empty() && !given.remove)
-    throw cli::usage_error{given.path, "the file is empty; --remove removes a schema"};
+    throw cli::usage_error{
+        given.path,
+        "the file is empty; write a schema into it, or pass --remove to remove the key's schema"};
   const auto results = client.call("set_schema", {{"key", given.key}, {"schema", schema}});
   for (const auto& warning : results.value("warnings", json_value::array()))
     client.at.err << "troupe: warning: " << cli::harmless(warning.get<std::string>()) << '\n';
@@ -304,7 +308,8 @@ class subcommand {
 public:
   subcommand(cli::command_host& host, const char* name, const char* summary, handler run)
       : spec(*host.root.find_subcommand("config")->add_subcommand(name, summary)) {
-    spec.add_option("--mount", given->mount, "The component or its mount, if there are several");
+    spec.add_option("--mount", given->mount,
+                    "The name or mount path of the recipe.config component, if there are several");
     spec.callback(
         [parent = host.root.find_subcommand("config"), take = host.take, run, values = given] {
           // The parser would run the built-in command next. Each command line has its own parser.
@@ -370,7 +375,7 @@ void add_value_commands(cli::command_host& host) {
       .key()
       .option("FROM", &arguments::revision, "The older revision (default: the one before TO)")
       .option("TO", &arguments::to, "The newer revision (default: the current one)");
-  subcommand rollback{host, "rollback", "Set the value of an earlier revision", roll_back};
+  subcommand rollback{host, "rollback", "Restore the value of an earlier revision", roll_back};
   rollback.key().message().expect();
   rollback.spec
       .add_option("REVISION", rollback.given->revision,
@@ -393,9 +398,10 @@ void add_value_commands(cli::command_host& host) {
                 "Remove the schema, so that the key accepts any value")
       ->excludes(schema.spec.get_option("FILE"));
   schema.spec.footer(
-      "The schema is of draft 7, and has at most 64 KiB and 64 levels. A value has at most 32 "
-      "levels, a property name 256 bytes, and a number 512 characters. Patterns have the syntax of "
-      "ECMA-262, without lookarounds, backreferences and counts above 1000.");
+      "The schema must follow JSON Schema draft 7. The limits are 64 KiB and 64 nesting levels for "
+      "a schema, 32 levels for a value, 256 bytes for a property name, and 512 characters for a "
+      "number. Patterns have the syntax of "
+      "ECMA-262, without lookarounds, backreferences or repetition counts above 1000.");
   subcommand{host, "import", "Set one key for each file of a directory", import_files}
       .directory()
       .message()
@@ -422,7 +428,8 @@ void add_examples(cli::command_spec& config) {
 
 void add_config_commands(cli::command_host& host) {
   add_value_commands(host);
-  subcommand{host, "stage", "Give a value to some subscribers only", stage_value}
+  subcommand{host, "stage", "Start a rollout: give a new value to some subscribers only",
+             stage_value}
       .key()
       .value()
       .target()

@@ -34,8 +34,8 @@ std::string read_value_file(const std::string& path) {
   if (!file.is_open() || file.bad())
     throw usage_error{path, "cannot read this file; check its path and its permissions"};
   if (!file.eof())
-    throw usage_error{path,
-                      "the file has more than 1 MiB, which is too large for a value or a schema"};
+    throw usage_error{path, "the file has more than 1 MiB, which is too large for a value or a "
+                            "schema; make it smaller"};
   return bytes.substr(0, static_cast<std::size_t>(file.gcount()));
 }
 
@@ -46,7 +46,8 @@ std::vector<value_file> find_value_files(const std::string& directory, std::size
   for (fs::recursive_directory_iterator entry{directory, options}, end; entry != end; ++entry) {
     const auto& path = entry->path();
     if (++entries > max_entries)
-      throw usage_error{directory, "it has more than 1000000 entries; import a subdirectory"};
+      throw usage_error{directory,
+                        "the directory has more than 1000000 entries; import a subdirectory"};
     if (path.filename().string().starts_with('.')) {
       entry.disable_recursion_pending();
       ++skipped;
@@ -57,8 +58,8 @@ std::vector<value_file> find_value_files(const std::string& directory, std::size
       throw usage_error{path, "a key has at most 16 levels; look for a link to a parent directory"};
     } else if (entry->is_regular_file()) {
       if (entry->file_size() > max_release_bytes)
-        throw usage_error{
-            path, "the file has more than 1 MiB, which is too large for a value or a schema"};
+        throw usage_error{path, "the file has more than 1 MiB, which is too large for a value or a "
+                                "schema; make it smaller"};
       files.push_back({path.lexically_relative(directory), entry->file_size()});
     } else if (!entry->is_directory()) {
       throw usage_error{path, "this is a special file; remove it from the directory"};
@@ -75,12 +76,14 @@ std::vector<value_file> find_value_files(const std::string& directory, std::size
 
 void write_value_files(const std::string& directory, const value_files& files) try {
   fs::create_directories(directory);
-  if (!fs::is_empty(directory)) throw usage_error{directory, "choose a new or empty directory"};
+  if (!fs::is_empty(directory))
+    throw usage_error{directory, "the directory is not empty; choose a new or empty directory"};
   for (const auto& [name, data] : files) {
     const fs::path relative{name};
     if (relative.is_absolute() ||
         std::find(relative.begin(), relative.end(), "..") != relative.end())
-      throw usage_error{name, "the server sent a key that leaves the directory"};
+      throw usage_error{name, "the server sent a key that leaves the directory; check the server's "
+                              "address, or report a bug"};
     const auto path = directory / relative;
     fs::create_directories(path.parent_path());
     std::ofstream file{path, std::ios::binary};

@@ -37,7 +37,8 @@ public:
 
   bool key(string_t& name) override {
     if (name.size() > max_property_bytes)
-      throw validation_error{subject_ + " has a property name of more than 256 bytes", true};
+      throw validation_error{
+          subject_ + " has a property name of more than 256 bytes; shorten the name", true};
     slot_ = &(*open_.back())[name];
     return true;
   }
@@ -45,8 +46,8 @@ public:
   bool parse_error(std::size_t /*position*/, const std::string& /*token*/,
                    const json::exception& error) override {
     const std::string_view reason = error.what();  // It starts with "[json.exception.NAME] ".
-    throw validation_error{subject_ +
-                           " is not JSON: " + excerpt(reason.substr(reason.find(' ') + 1))};
+    throw validation_error{subject_ + " is not JSON: " +
+                           excerpt(reason.substr(reason.find(' ') + 1)) + "; correct the syntax"};
   }
 
 private:
@@ -61,7 +62,8 @@ private:
 
   bool open(json container) {
     if (open_.size() > max_depth_)
-      throw validation_error{subject_ + " has more than " + std::to_string(max_depth_) + " levels",
+      throw validation_error{subject_ + " has more than " + std::to_string(max_depth_) +
+                                 " levels; reduce the nesting",
                              true};
     add(std::move(container));
     open_.push_back(slot_);

@@ -144,7 +144,8 @@ private:
   /// Draft 7 ignores unknown keywords. Those of a declared later draft must not be lost silently.
   void note_if_ignored(const std::string& keyword, bool is_beside_ref) {
     if (is_later_draft_ && is_later_assertion(keyword))
-      throw validation_error{keyword + " is not a keyword of draft 7; rewrite the schema for that"};
+      throw validation_error{keyword +
+                             " is not a keyword of draft 7; rewrite the schema for that draft"};
     if (!is_assertion(keyword) && !is_annotation(keyword))
       info_.unknown_keywords.insert(keyword);
     else if (is_beside_ref && is_assertion(keyword) && keyword != "$ref")
@@ -299,7 +300,7 @@ private:
     if (keyword == "contains") {
       constraints::ContainsConstraint constraint;
       constraint.setSubschema(subschema(argument));
-      rules.push_back(library_rule("no item matches the schema of contains", constraint));
+      rules.push_back(library_rule("no item matches the `contains` schema", constraint));
     } else if (keyword == "items" && argument.is_array()) {
       constraints::LinearItemsConstraint constraint;
       for (const auto& element : argument)
@@ -451,7 +452,7 @@ private:
     } else if (keyword == "not") {
       constraints::NotConstraint constraint;
       constraint.setSubschema(subschema(argument));
-      rules.push_back(library_rule("the value matches the schema of not", constraint));
+      rules.push_back(library_rule("the value matches the `not` schema", constraint));
     } else if (keyword == "if") {
       constraints::ConditionalConstraint constraint;
       constraint.setIfSubschema(subschema(argument));
@@ -485,7 +486,9 @@ schema_info check_schema(std::string_view schema) {
 
 void validate(std::string_view schema, std::string_view value, work_budget& budget) {
   const auto mismatch = compiled_schema{schema, budget}.mismatch_of(value);
-  if (!mismatch.empty()) throw validation_error{"the value does not match the schema " + mismatch};
+  if (!mismatch.empty())
+    throw validation_error{"the value does not match the schema " + mismatch +
+                           "; change the value or the schema"};
 }
 
 }  // namespace configuration

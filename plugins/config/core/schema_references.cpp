@@ -155,7 +155,8 @@ const json& schema_references::target_of(const json& schema) const {
                                   "target into definitions"};
   if (!fragment.starts_with("#/")) {
     if (const auto named = by_id_.find(uri); named != by_id_.end()) return *named->second;
-    throw validation_error{name + " matches no $id of the schema"};
+    throw validation_error{name +
+                           " matches no $id of the schema; correct the reference, or add that $id"};
   }
   try {
     const json::json_pointer pointer{fragment.substr(1)};

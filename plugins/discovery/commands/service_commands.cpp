@@ -88,8 +88,8 @@ public:
     try {
       if (!is_removed_ && life_.sessions().has_session()) life_.try_call("deregister", params);
     } catch (const std::runtime_error& error) {
-      err_ << "troupe: the instance stays until its session ends: " << cli::harmless(error.what())
-           << '\n';
+      err_ << "troupe: cannot deregister the instance, so it stays until its session ends: "
+           << cli::harmless(error.what()) << '\n';
     }
   }
 
@@ -261,9 +261,9 @@ void declare_pick(declared added) {
       ->one_of({"weighted", "random", "round_robin", "least_loaded", "hash"})
       ->show_default();
   command.add_option("--key", given.key,
-                     "With the strategy hash: equal keys get the same instance");
+                     "The key to hash: with --strategy hash, equal keys get the same instance");
   command.add_option("--zone", given.zone, "Prefer this zone");
-  command.add_option("--tag", given.tag, "Only instances with this tag");
+  command.add_option("--tag", given.tag, "Pick only instances with this tag");
   command.add_option("--canary-tag", given.canary_tag, "The tag that marks canary instances");
   command.add_option("--canary-percent", given.canary_percent,
                      "The percentage of the picks that go to canary instances");
@@ -287,11 +287,14 @@ void add_service_commands(cli::command_host& host) {
   declare_register(for_service("register", "Add an instance", register_command));
   declare_pick(for_service("pick", "Print HOST:PORT of an available instance", pick_command));
   for_instance("deregister", "Remove an instance", deregister_command);
-  for_instance("heartbeat", "Renew an instance's TTL, and pass its ttl check", heartbeat_command);
-  for_instance("report-failure", "Count a failed request to an instance", report_command);
+  for_instance("heartbeat",
+               "Send a heartbeat, which renews an instance's TTL and satisfies its ttl check",
+               heartbeat_command);
+  for_instance("report-failure", "Report a failed request to an instance", report_command);
   for_service("delete", "Delete a service that has no instances", delete_command);
   {
-    auto [command, given] = for_instance("update", "Set a weight or a load", update_command);
+    auto [command, given] =
+        for_instance("update", "Set an instance's weight or load", update_command);
     command.add_option("--weight", given.weight, "The instance's share of the traffic");
     command.add_option("--load", given.load, "The instance's load, such as its requests in flight");
   }
@@ -307,7 +310,7 @@ void add_service_commands(cli::command_host& host) {
     cli::add_max_outage(command, given.max_outage_s);
     command.example("service watch web");
   }
-  const auto show = for_service("show", "Show a service's instances, or one", show_command);
+  const auto show = for_service("show", "Show one or all instances of a service", show_command);
   show.command.add_option("ID", show.given.id, "The instance's id");
   auto [command, given] = commands.add("list", "List services or instances", list_command);
   command.add_option("SERVICE", given.service, "List the instances of this service");

@@ -142,7 +142,9 @@ int print_views(recipe_client& client, const arguments& given) {
     const auto page = sessions.call(client.mount(), "views", params);
     if (page.at("views").empty()) return cli::exit_ok;
     if (page.at("missed") != 0)
-      client.at.err << "troupe: " << page.at("missed") << " earlier views are no longer kept\n";
+      client.at.err << "troupe: " << page.at("missed")
+                    << (page.at("missed") == 1 ? " earlier view is" : " earlier views are")
+                    << " no longer kept; raise max_views to keep more\n";
     for (const auto& view : page.at("views"))
       client.print(view, view_line(view));
     if (client.at.show.failed()) return cli::exit_failure;
@@ -211,7 +213,7 @@ void add_group_commands(cli::command_host& host) {
                      "The command to run; TROUPE_PARTITIONS lists its partitions")
         ->required();
     command.add_option("--data", given.data, "Data for other members, such as an address");
-    command.add_option("--weight", given.weight, "The relative share of the partitions")
+    command.add_option("--weight", given.weight, "The member's relative share of the partitions")
         ->show_default();
     cli::add_duration(command, "--wait", given.wait_s, "How long to wait if the name is taken");
     command.add_flag("--rejoin", given.rejoin,
@@ -234,7 +236,9 @@ void add_group_commands(cli::command_host& host) {
                       "Combine the joins and departures within this time into one view");
   }
   {
-    auto [command, given] = add("verify", "Exit with 0 if a token owns a partition", verify_token);
+    auto [command, given] =
+        add("verify", "Check that a fencing token is current for a partition; exit with 0 if it is",
+            verify_token);
     command.add_option("PARTITION", given.partition, "The partition's number")->required();
     command.add_option("TOKEN", given.token, "The fencing token")->required();
   }

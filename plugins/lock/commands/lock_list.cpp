@@ -35,7 +35,8 @@ void read_pages(workplace& at, const lock_address& address, lock_statuses& into)
     const auto next = page.value("next", "");
     if (next.empty() && page.at("truncated") == true)
       at.err << "troupe: warning: " << harmless(address.path)
-             << " has more claims than a list can hold; `troupe locks show NAME` shows one lock\n";
+             << " has more holders and waiters than a list can hold; `troupe locks show NAME` "
+                "shows one lock\n";
     if (next.empty()) return;
     params["after"] = next;
   }

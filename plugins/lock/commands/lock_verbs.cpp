@@ -100,18 +100,21 @@ int hold(const lock_wish& wish, lock_calls& door, workplace& at) {
                      {"TROUPE_LOCK_SIGNED_TOKEN", for_stores}},
                     got.got->lost(), grace_ms);
   } catch (const std::system_error& problem) {
-    at.err << "troupe: the command could not be run: " << problem.what() << '\n';
+    at.err << "troupe: the command could not be run: " << problem.what()
+           << "; check the command and the process limits\n";
     return 126;
   }
   if (!done.lost) return done.code;
   at.err << "troupe: the lock " << wish.path
-         << " was lost, and the command was ended: " << got.got->why_lost() << '\n';
+         << " was lost, and the command was ended: " << got.got->why_lost()
+         << "; check its work before you run it again\n";
   return exit_unreachable;
 }
 
 int lock(const lock_wish& wish, lock_calls& door, workplace& at) {
   if (wish.revoke != 0 && !wish.command.empty())
-    at.err << "troupe: warning: the command is not run, because --revoke acquires no lock\n";
+    at.err << "troupe: warning: the command is not run, because --revoke acquires no lock; "
+              "run it without --revoke\n";
   if (wish.revoke != 0) return revoke(wish, door, at);
   if (wish.force)
     at.err << "troupe: warning: --force has no effect without --revoke TOKEN; `troupe lock "

@@ -240,7 +240,8 @@ TEST_CASE("policy: once an administrator is configured, only administrators chan
   governed_tree server{access_mode::off};
   const auto limits = create("/zookeeper/quota/troupe");
   CHECK(denial_of(server.one(limits, alice, server.ann)) ==
-        "user ann is not an administrator, and only administrators change /zookeeper/quota");
+        "user ann is not an administrator, and only administrators change /zookeeper/quota; "
+        "log in as an administrator");
   CHECK(server.error(limits, alice, server.root) == ok);
   CHECK(server.ann_writes(set(limits.path, "x")) == no_auth);
   CHECK(server.ann_writes(delete_op{limits.path}) == no_auth);

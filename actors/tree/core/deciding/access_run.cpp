@@ -33,7 +33,9 @@ std::string not_admin_reason(const access_policy& policy, const identities& call
   return policy.describe(caller) +
          " is not an administrator: that needs the grant admin on /, or an identity from the "
          "option admins of gateway.http on the leader" +
-         (policy.requires_admin() ? "" : "; until then, the permission to take a backup");
+         (policy.requires_admin()
+              ? ""
+              : "; until administrators are configured, the permission to take a backup is enough");
 }
 
 }  // namespace
@@ -65,7 +67,10 @@ write_result draft_access(const check_context& in, const access_op& op, bool has
   auto error = top.exists ? error_code::ok : draft_first_records(in, into);
   if (error == error_code::ok) error = draft_record(in, *change, into);
   if (error == error_code::ok) return {};
-  return {error, "the leader cannot store the change below /zookeeper", {}};
+  return {error,
+          "the leader cannot store the change below /zookeeper; retry, and report a bug if the "
+          "error persists",
+          {}};
 }
 
 }  // namespace troupe::tree

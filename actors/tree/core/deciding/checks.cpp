@@ -43,7 +43,7 @@ std::optional<std::string> system_denial(const check_context& in, mount_guard::w
   if (!is_at_or_below(path, quota_root) || !policy.requires_admin() || policy.is_admin(in.who))
     return std::nullopt;
   return policy.describe(in.who) + " is not an administrator, and only administrators change " +
-         std::string{quota_root};
+         std::string{quota_root} + "; log in as an administrator";
 }
 
 void give_acl(const check_context& in, node_view& to, const acl& list) {

@@ -38,16 +38,18 @@ void decision_run::spend(std::size_t accesses) {
   accesses_ += accesses;
   if (accesses_ <= options_.decision_accesses) return;
   exceeded_ = true;
-  throw decision_over_budget{"more than " + std::to_string(options_.decision_accesses) +
-                             " accesses to the tree (option decision_accesses of tree.znode)"};
+  throw decision_over_budget{"the request needs more than " +
+                             std::to_string(options_.decision_accesses) +
+                             " accesses to the tree (option decision_accesses of tree.znode); "
+                             "split the request, or raise the option"};
 }
 
 void decision_run::spend_bytes(std::size_t bytes) {
   bytes_ += bytes;
   if (bytes_ <= most_bytes) return;
   exceeded_ = true;
-  throw decision_over_budget{"more than " + std::to_string(most_bytes) +
-                             " bytes of data and paths to write"};
+  throw decision_over_budget{"the request writes more than " + std::to_string(most_bytes) +
+                             " bytes of data and paths; split it into smaller requests"};
 }
 
 std::optional<tree_view::node_facts> decision_run::node(std::string_view path) {

@@ -13,7 +13,8 @@ std::variant<txn, verdict> preparer::prepare_members(const write_request& reques
     return made;
   };
   if (request.ruling == nullptr)
-    return answer(error_code::reconfig_disabled, "this is a single server, not an ensemble");
+    return answer(error_code::reconfig_disabled, "this is a single server, not an ensemble; run "
+                                                 "the command against a member of an ensemble");
   const auto& ruling = *request.ruling;
   if (ruling.error == error_code::reconfig_disabled) return answer(ruling.error, ruling.text);
   if (request.session && !overlay_.is_open(request.session))

@@ -22,7 +22,7 @@ std::string size_budget::excess::message() const {
   const auto bytes = std::to_string(limit) + " bytes";
   if (of == kind::tree)
     return "the tree has reached its limit of " + bytes +
-           " (max_bytes of tree.znode); delete znodes";
+           " (max_bytes of tree.znode); delete znodes, or raise the option";
   if (of == kind::mount) {
     return "the mount " + mount + " has reached its limit of " + bytes +
            " (max_mount_bytes); consume or delete its data";

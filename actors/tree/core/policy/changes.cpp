@@ -25,8 +25,9 @@ write_result invalid_argument(std::string reason) {
 }
 
 write_result invalid_name(const std::string& kind) {
-  return invalid_argument("the name of a " + kind + " has 1 to 64 letters, digits and characters " +
-                          "of `_.@-`, and starts with a letter or digit");
+  return invalid_argument("the name of a " + kind +
+                          " must have 1 to 64 letters, digits or the characters `_.@-`, and start "
+                          "with a letter or digit");
 }
 
 write_result over_limit(std::size_t limit, const std::string& things) {
@@ -127,16 +128,16 @@ private:
     }
     if (!is_user_name(op_.role)) return invalid_name("role");
     if (std::erase(user_.roles, op_.role) != 0) return std::nullopt;
-    return policy_refusal(error_code::no_node,
-                          "user " + user_name_ + " does not have the role " + op_.role +
-                              "; see `troupe user show " + user_name_ + "`");
+    return policy_refusal(error_code::no_node, "user " + user_name_ + " does not have the role " +
+                                                   op_.role + "; see `troupe user show " +
+                                                   user_name_ + "`");
   }
 
   problem add_identities() {
     for (const auto& given : op_.subjects) {
       const auto subject = login_identity(given);
       if (!subject) {
-        return invalid_argument("an identity is x509:SUBJECT, sasl:NAME, digest:NAME:HASH, "
+        return invalid_argument("an identity must be x509:SUBJECT, sasl:NAME, digest:NAME:HASH, "
                                 "ip:ADDRESS or world:anyone, with at most " +
                                 std::to_string(access_limits::identity_bytes) + " bytes");
       }
@@ -145,9 +146,9 @@ private:
                                 "NAME:PASSWORD | openssl sha1 -binary | base64` prints it");
       }
       if (const auto owner = policy_.owner_of(*subject); !owner.empty() && owner != user_name_) {
-        return policy_refusal(error_code::node_exists,
-                              masked_text(*subject) + " belongs to user " + std::string{owner} +
-                                  "; remove it from that user first");
+        return policy_refusal(error_code::node_exists, masked_text(*subject) + " belongs to user " +
+                                                           std::string{owner} +
+                                                           "; remove it from that user first");
       }
       if (std::ranges::count(user_.identities, *subject) != 0) continue;
       if (user_.identities.size() >= access_limits::identities_per_user)
@@ -159,7 +160,8 @@ private:
 
   /// Lists hide a digest's hash, so the text that they show is accepted too.
   problem drop_identities() {
-    if (op_.subjects.empty()) return invalid_argument("name the identities to remove");
+    if (op_.subjects.empty())
+      return invalid_argument("no identity was given; name the identities to remove");
     for (const auto& given : op_.subjects) {
       const auto subject = login_identity(given);
       const auto is_meant = [&](const identity& held) {
@@ -187,7 +189,8 @@ private:
   /// Also deletes the user's expired tokens, so that a rotation needs no clean-up.
   problem add_token() {
     if (!is_token_hash(op_.token))
-      return invalid_argument("a token's hash is its SHA-256 as 64 lower-case hexadecimal digits");
+      return invalid_argument(
+          "a token's hash must be its SHA-256 as 64 lower-case hexadecimal digits");
     if (op_.lifetime < milliseconds{0} || op_.lifetime > std::chrono::years{300})
       return invalid_argument("a token's lifetime cannot be negative, or longer than 300 years");
     if (std::ranges::count(user_.tokens, op_.token, &access_token::hash) != 0) return std::nullopt;
@@ -232,16 +235,16 @@ private:
   [[nodiscard]] problem check_grant() const {
     const auto& path = op_.path;
     if (parse_grant_permissions(grant_permissions_text(op_.permissions)) != op_.permissions)
-      return invalid_argument("the permissions of a grant are read, write and admin");
+      return invalid_argument("a grant needs one or more of the permissions read, write and admin");
     if (path.size() > access_limits::path_bytes || !is_valid_path(path) ||
         path.find('*') < path.size() - 1) {
-      return invalid_argument("the path of a grant is that of a znode, with at most " +
+      return invalid_argument("the path of a grant must be a valid znode path of at most " +
                               std::to_string(access_limits::path_bytes) +
                               " bytes; only its last character may be `*`");
     }
     if (!is_at_or_below(path, access_path)) return std::nullopt;
-    return invalid_argument("no grant opens " + std::string{access_path} +
-                            "; administrators have the grant admin on /");
+    return invalid_argument("a grant cannot give access to " + std::string{access_path} +
+                            "; to make a user an administrator, grant admin on /");
   }
 
   [[nodiscard]] problem check_unused() const {

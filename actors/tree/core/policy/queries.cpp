@@ -171,7 +171,8 @@ write_result answer_query(const overlay& tree, const access_op& op) {
   constexpr std::size_t max_path_bytes = 4096;
   if (!is_one_permission || op.path.size() > max_path_bytes || !is_valid_path(op.path)) {
     return {error_code::bad_arguments,
-            "explain takes one of read, write and admin, and a znode's path of at most 4096 bytes",
+            "explain needs one permission (read, write or admin) and a valid znode path of at most "
+            "4096 bytes",
             {}};
   }
   return query_answer(explain_access(tree, op, *user->second));

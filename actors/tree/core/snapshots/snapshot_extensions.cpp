@@ -81,7 +81,7 @@ std::string feed_loader::add(const snapshot::followed_change& record) {
   if (!window_ || record.list > lists_.size() || record.at > at_ || record.at <= window_->floor() ||
       record.at < open_txn_ || !change.path.starts_with('/') ||
       change.what > kept_change::kind::acl_changed)
-    return "the snapshot has an invalid change of a followed subtree";
+    return "the snapshot has an invalid change record for a watched subtree";
   change.readers = record.list == 0 ? nullptr : lists_[record.list - 1];
   if (change.data && change.data->size() >= kept_change::long_bytes)
     change.long_data = blob{*change.data};

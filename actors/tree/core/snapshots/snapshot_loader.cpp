@@ -13,7 +13,7 @@ snapshot_loader::snapshot_loader(state& into, zxid at, std::uint64_t digest, cha
 }
 
 std::string snapshot_loader::add(const snapshot::record& record) {
-  if (complete_) return "the snapshot goes on after its end";
+  if (complete_) return "the snapshot has data after its end record";
   if (!has_header_ && !std::holds_alternative<snapshot::header>(record))
     return "the snapshot does not begin with its header";
   return std::visit([&](const auto& r) { return add_one(r); }, record);
@@ -21,7 +21,7 @@ std::string snapshot_loader::add(const snapshot::record& record) {
 
 std::string snapshot_loader::add_one(const snapshot::header& r) {
   if (has_header_) return "the snapshot has two headers";
-  if (r.zxid != at_) return "the snapshot's zxid differs from the announced one";
+  if (r.zxid != at_) return "the zxid in the snapshot's header is not the expected zxid";
   has_header_ = true;
   state_.nodes_.reserve(r.nodes);
   return {};
@@ -34,7 +34,7 @@ std::string snapshot_loader::add_one(const snapshot::secret& r) {
 }
 
 std::string snapshot_loader::add_one(const snapshot::session& r) {
-  if (!r.id || state_.sessions_.find(r.id)) return "the snapshot has a session twice or without id";
+  if (!r.id || state_.sessions_.find(r.id)) return "the snapshot has a repeated or zero session id";
   state_.sessions_.open(r.id, r.timeout);
   state_.sessions_.wrote(r.id, r.newest.server, r.newest.at);
   state_.digest_ += session_hash(r.id, r.timeout);
@@ -47,13 +47,13 @@ std::string snapshot_loader::add_one(const snapshot::session& r) {
 
 std::string snapshot_loader::add_one(const snapshot::request& r) {
   if (!state_.sessions_.find(r.session))
-    return "the snapshot has a request of a session that is not there";
+    return "the snapshot has a request of an unknown session";
   state_.remember(r.session, r.what);
   return {};
 }
 
 std::string snapshot_loader::add_one(member_support r) {
-  if (r > member_support::not_all) return "the snapshot has an unknown support of the members";
+  if (r > member_support::not_all) return "the snapshot has an unknown member support level";
   state_.retries_.set_support(r);
   return {};
 }
@@ -96,13 +96,13 @@ std::string snapshot_loader::add_one(const snapshot::znode& r) {
   const auto list = lists_.find(r.acl);
   if (list == lists_.end())
     return "the snapshot's node " + std::string{r.path} +
-           " uses an access control list that is not there";
+           " uses an access control list that the snapshot lacks";
   if (r.kind == node_kind::ephemeral &&
       !state_.sessions_.own(session_id{r.owner_or_ttl}, std::string{r.path}))
-    return "the snapshot's node " + std::string{r.path} + " belongs to a session that is not there";
+    return "the snapshot's node " + std::string{r.path} + " belongs to an unknown session";
   node* made = place_for(r);
   if (!made)
-    return "the snapshot's node " + std::string{r.path} + " has no parent or is there twice";
+    return "the snapshot's node " + std::string{r.path} + " has no parent or is a duplicate";
   made->czxid = r.czxid;
   made->mzxid = r.mzxid;
   made->ctime_ms = r.ctime_ms;

@@ -12,7 +12,9 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* bytes, std::size_t siz
     configuration::work_budget budget{100'000};
     configuration::validate(input.substr(0, line_end), input.substr(line_end), budget);
   } catch (const configuration::validation_error& error) {
-    if (std::string_view{error.what()}.ends_with(": ")) std::abort();
+    const std::string_view reason{error.what()};
+    if (reason.ends_with(": ") || reason.ends_with(": ; change the value or the schema"))
+      std::abort();
   }
   return 0;
 }
