@@ -39,9 +39,9 @@ troupe::sdk::component_type component_type() {
   auto options = troupe::sdk::recipe_options();
   options.push_back(
       option_spec::choice("dialect", {"curator", "kazoo", "native"},
-                          "The naming scheme of lock znodes. ZooKeeper clients of this library can "
+                          "The naming scheme of lock znodes. Clients of the chosen library can "
                           "share the locks; lock znodes of other libraries are rejected. `native`: "
-                          "only callers of the recipe.")
+                          "only callers of the recipe can share them.")
           .must_agree()
           .by_default("curator"));
   options.push_back(

@@ -71,8 +71,8 @@ lock_actor::lock_actor(caf::actor_config& config, troupe::sdk::reactor_unit& hom
       granted_(outcomes(context, "granted")), refused_(outcomes(context, "refused")),
       deadlocks_(outcomes(context, "deadlock")),
       orphans_(context.metrics->counter("lock_orphans_total",
-                                        "Locks that a disconnected client had cancelled, and that "
-                                        "stayed held until it reconnected.")),
+                                        "Locks that stayed held until their client reconnected, "
+                                        "although the client had cancelled the request.")),
       waits_(context.metrics->gauge("lock_calls_waiting",
                                     "Calls that wait for a lock or for permits.")) {
   serve_all();

@@ -248,7 +248,7 @@ void lock_actor::list_locks(const recipe_call& call) {
       !(troupe::is_valid_path(request.after) && troupe::is_at_or_below(request.after, path)))
     return answer(call.number,
                   write_refused(method::list, {refusal_kind::bad_request,
-                                               "after must be the `next` of the previous page"}));
+                                               "`after` must be the `next` of the previous page"}));
   transact(
       "list",
       [rules = rules_, request, rights = call.who](decision_tree& tree) {
@@ -281,7 +281,8 @@ void lock_actor::sign_token(const recipe_call& call) {
         if (reply.value == nullptr) return refuse(number, reply.error, reply.why);
         if (!*reply.value)
           return refused(refusal_kind::not_held,
-                         "only the sole holder of a lock can get a signed token");
+                         "only the sole holder of a lock can get a signed token: acquire the lock "
+                         "exclusively, and pass its token");
         answer(number, write_signed_token(troupe::client::sign_token(
                            {ask.token.value, ask.session.value}, ask.path, token_key_)));
       });

@@ -17,12 +17,12 @@ using namespace std::chrono_literals;
 std::vector<sdk::option_spec> option_specs() {
   using sdk::option_spec;
   return {
-      option_spec::choice(
-          "format", {"kazoo", "curator"},
-          "The clients that share the queues: kazoo's LockingQueue, or Curator's DistributedQueue.")
+      option_spec::choice("format", {"kazoo", "curator"},
+                          "The znode format of the queues: that of kazoo's LockingQueue, or of "
+                          "Curator's DistributedQueue.")
           .must_agree()
           .by_default("kazoo"),
-      option_spec::integer("max_queues", "Maximum queues of this mount.")
+      option_spec::integer("max_queues", "Maximum number of queues in this mount.")
           .must_agree()
           .by_default(10'000)
           .between(1, 1'000'000),
@@ -40,11 +40,14 @@ std::vector<sdk::option_spec> option_specs() {
           .must_agree()
           .by_default(10)
           .between(0, 1'000'000),
-      option_spec::duration("visibility", "The visibility timeout of a take that names none.")
+      option_spec::duration("visibility", "How long a taken message stays hidden from other "
+                                          "consumers, unless the take sets its own timeout.")
           .must_agree()
           .by_default(30s)
           .between(1ms, 24h),
-      option_spec::duration("dedup_window", "How long a put's dedup_id is remembered.")
+      option_spec::duration(
+          "dedup_window",
+          "How long a put's dedup_id is remembered, so that a repeated put adds nothing.")
           .must_agree()
           .by_default(5min)
           .between(1s, 168h)};
@@ -56,7 +59,8 @@ void define(sdk::recipe& recipe) {
     return static_cast<std::uint64_t>(given.integer(name));
   };
   const auto events = [&](const char* event) {
-    return recipe.metrics().counter("queue_events_total", "Events of queue messages, by kind.",
+    return recipe.metrics().counter("queue_events_total",
+                                    "Operations on queue messages, by kind of event.",
                                     {{"event", event}});
   };
   const auto options = std::make_shared<const settings>(

@@ -46,7 +46,7 @@ std::vector<std::string> holder_index::held_by(troupe::zxid now, const std::stri
                                                std::size_t limit) {
   const std::lock_guard lock{mutex_};
   const auto& index = index_of(now, queue);
-  TROUPE_CHECK(!index.scan_position, "the queue is fully indexed");
+  TROUPE_CHECK(!index.scan_position, "the holder index is read before its scan has finished");
   std::vector<std::string> ids;
   for (auto entry = index.held.upper_bound({session.value, after});
        entry != index.held.end() && entry->first.first == session.value && ids.size() < limit;

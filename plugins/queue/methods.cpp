@@ -59,13 +59,15 @@ void prepare_put(sdk::txn& txn, const settings& options, queue_store& queue) {
 
 message checked_message(sdk::txn& txn, const settings& options, const queue_store& queue,
                         api::NewMessage::Reader given) {
-  if (!given.hasData()) sdk::txn::refuse(error_code::bad_arguments, "a message needs data");
+  if (!given.hasData())
+    sdk::txn::refuse(error_code::bad_arguments, "a message needs data; set the field `data`");
   sdk::txn::check_limit("max_message_bytes", given.getData().size(), options.max_message_bytes,
                         queue.root());
   if (given.getPriority() > 999)
     sdk::txn::refuse(error_code::bad_arguments, "priority must be from 0 to 999");
   if (options.curator && given.getPriority() != default_priority)
-    sdk::txn::refuse(error_code::bad_arguments, "a queue in Curator's format has no priorities");
+    sdk::txn::refuse(error_code::bad_arguments,
+                     "a queue in Curator's format has no priorities; omit the priority");
   const auto now = txn.now().ms, ttl = checked_ms("ttl_ms", given.getTtlMs());
   if (ttl != 0 && ttl <= given.getDelayMs())
     sdk::txn::refuse(error_code::bad_arguments,
@@ -93,7 +95,8 @@ std::vector<api::NewMessage::Reader> messages_of(Queues::PutParams::Reader param
   std::size_t bytes = 0;
   for (const auto given : params.getMessages())
     bytes += all.emplace_back(given).getData().size();
-  sdk::txn::check_limit("the maximum bytes of a batch", bytes, max_put_bytes, queue.root());
+  sdk::txn::check_limit("the maximum number of bytes in a batch", bytes, max_put_bytes,
+                        queue.root());
   return all;
 }
 
@@ -410,9 +413,10 @@ void erase(sdk::txn& txn, const settings& options, Queues::DeleteParams::Reader 
   for (const auto& id : queue.ready_ids({}, 1))
     sdk::require_no_children(txn, sdk::znode{queue.parent(state::ready).path() + "/" + id});
   if (queue.has_messages()) {
-    sdk::txn::refuse(error_code::not_empty, "the queue " + queue.name() + " has " +
-                                                std::to_string(queue.size()) +
-                                                " messages or dead letters; purge them first");
+    sdk::txn::refuse(error_code::not_empty,
+                     "the queue " + queue.name() + " has " + std::to_string(queue.size()) +
+                         (queue.size() == 1 ? " message or dead letter; purge it first"
+                                            : " messages or dead letters; purge them first"));
   }
   if (!queue.erase()) txn.run_again();
 }

@@ -123,8 +123,8 @@ void queue_store::require_one_format() {
   }
   if (options_.curator ? txn_.find(entries_).has_value() : has_curator_messages()) {
     sdk::txn::refuse(troupe::error_code::bad_arguments,
-                     root_.path() + " is in another format than its mount; restore the option "
-                                    "format, or delete these znodes");
+                     root_.path() + " does not have the format of its mount; restore the option "
+                                    "`format`, or delete the queue's znodes");
   }
 }
 

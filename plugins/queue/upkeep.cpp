@@ -171,10 +171,11 @@ void define_gauges(sdk::recipe& recipe, const shared_settings& options) {
   for (const auto* name : {"ready", "in_flight", "delayed", "blocked", "dead"})
     gauges.push_back(recipe.metrics().gauge("queue_messages", "Messages in all queues, by state.",
                                             {{"state", name}}));
-  gauges.push_back(recipe.metrics().gauge("queue_next_age_seconds",
-                                          "The highest age of a queue's first ready message."));
+  gauges.push_back(recipe.metrics().gauge(
+      "queue_next_age_seconds", "Age of the next ready message; the maximum over all queues."));
   const auto open_queues = recipe.metrics().gauge(
-      "queue_open_queues", "Queues with a znode that all clients may read below a closed parent.");
+      "queue_open_queues",
+      "Queues that have a world-readable znode although the ACL of its parent restricts reading.");
   gauges.push_back(open_queues);
   const auto open_path = std::make_shared<std::string>();  // Used only on the recipe's thread.
   recipe.report_status([open_queues, open_path](sdk::recipe::status_facts& facts) {

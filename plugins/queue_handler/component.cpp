@@ -44,7 +44,8 @@ troupe::sdk::component_type component_type() {
                .counted_in("items"),
            option_spec::bytes(
                "batch_bytes",
-               "A transaction takes no further item once its data and results exceed this size.")
+               "Size limit of a transaction: it takes no further item once its data and results "
+               "exceed this size.")
                .by_default(1 << 20)
                .between(1 << 10, 16 << 20)},
       .on_failure = troupe::sdk::failure_policy::restart,

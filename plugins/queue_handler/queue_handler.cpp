@@ -14,7 +14,7 @@ namespace {
 
 /// The counter of all items with one outcome.
 troupe::sdk::counter items_counter(troupe::sdk::component_context& context, const char* outcome) {
-  return context.metrics->counter("queue_handler_items_total", "Items that were processed.",
+  return context.metrics->counter("queue_handler_items_total", "Processed items, by outcome.",
                                   {{"outcome", outcome}});
 }
 

@@ -118,7 +118,8 @@ kj::Promise<kj::uint> alert_sender::post(std::string text) {
             if (may_be_taken_later(answer.statusCode))
               kj::throwFatalException(
                   kj::Exception{kj::Exception::Type::FAILED, __FILE__, __LINE__,
-                                kj::str("the HTTP status is ", answer.statusCode)});
+                                kj::str("the HTTP status is ", answer.statusCode,
+                                        "; check the receiver that `alerts` names")});
             return answer.statusCode;
           });
   return ports_.kj_timer.timeoutAfter(answer_limit, answered.attach(kj::mv(client)));

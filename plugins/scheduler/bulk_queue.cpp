@@ -12,7 +12,7 @@ void bulk_queue::push(const run_name& run) {
 }
 
 run_name bulk_queue::pop() {
-  TROUPE_CHECK(!runs_.empty(), "a batch needs a run");
+  TROUPE_CHECK(!runs_.empty(), "a run is taken from an empty bulk queue");
   auto run = std::move(runs_.front());
   runs_.pop_front();
   return run;

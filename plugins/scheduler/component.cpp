@@ -35,7 +35,7 @@ std::vector<troupe::sdk::option_problem> check_options(const troupe::sdk::option
 troupe::sdk::component_type component_type() {
   using troupe::sdk::option_spec;
   auto options = troupe::sdk::recipe_options();
-  options.push_back(option_spec::integer("batch", "The most tasks that one transaction assigns.")
+  options.push_back(option_spec::integer("batch", "Maximum tasks assigned in one transaction.")
                         .by_default(64)
                         .between(1, 256)
                         .counted_in("tasks"));
@@ -54,7 +54,7 @@ troupe::sdk::component_type component_type() {
           .by_default(1h)
           .between(0s, 30 * 24h));
   options.push_back(option_spec::bytes("max_log_bytes",
-                                       "The size of all task logs together. The oldest output is "
+                                       "Maximum total size of all task logs. The oldest output is "
                                        "deleted first. 0 stores no logs.")
                         .must_agree()
                         .by_default(std::int64_t{32} << 20)
@@ -74,7 +74,7 @@ troupe::sdk::component_type component_type() {
                         .by_default(true));
   options.push_back(option_spec::text("alerts",
                                       "The URL of an Alertmanager, or a compatible receiver, for "
-                                      "runs and tasks that miss their SLA.")
+                                      "alerts about runs and tasks that miss their SLA.")
                         .for_example("http://alertmanager:9093/api/v2/alerts")
                         .secret()  // the path or the query may hold a token
                         .not_required());

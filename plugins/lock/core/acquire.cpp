@@ -176,7 +176,8 @@ std::optional<refusal> check_size(std::string_view path) {
                  "a lock's path may have at most " + std::to_string(most_path_bytes) +
                      " bytes and " + std::to_string(most_path_components) +
                      " components; a path below \"" +
-                     std::string{path.substr(0, path.rfind('/', shown) + 1)} + "\" has more"};
+                     std::string{path.substr(0, path.rfind('/', shown) + 1)} +
+                     "\" has more: use a shorter path"};
 }
 
 }  // namespace
@@ -193,7 +194,8 @@ bool is_below(const mount_rules& rules, std::string_view path) {
 std::optional<refusal> check_below(const mount_rules& rules, std::string_view path) {
   if (is_below(rules, path)) return std::nullopt;
   return refusal{refusal_kind::bad_path,
-                 "\"" + std::string{path} + "\" is not a valid path below the mount " + rules.path};
+                 "\"" + std::string{path} + "\" is not a valid path below the mount " + rules.path +
+                     ": use one such as " + rules.path + "/orders"};
 }
 
 std::optional<refusal> check_path(const mount_rules& rules, std::string_view path) {
@@ -205,7 +207,8 @@ std::optional<refusal> check_claimant(const party& who, std::string_view data) {
   if (who.owner.size() <= most_owner_bytes && data.size() <= most_data_bytes) return std::nullopt;
   return refusal{refusal_kind::over_limit,
                  "an owner may have at most " + std::to_string(most_owner_bytes) +
-                     " bytes, and a claim's data at most " + std::to_string(most_data_bytes)};
+                     " bytes, and a claim's data at most " + std::to_string(most_data_bytes) +
+                     ": send less"};
 }
 
 namespace {
@@ -229,10 +232,12 @@ std::optional<refusal> check(const wanted_lock& one) {
   if (one.as.is_special() && one.kind != claim_kind::leader)
     return refusal{refusal_kind::bad_request,
                    "only election candidates can have a priority or eligible_if, but " + one.path +
-                       " is requested as kind " + std::string{to_string(one.kind)}};
+                       " is requested as kind " + std::string{to_string(one.kind)} +
+                       ": ask for kind leader, or omit both"};
   if (one.as.eligible_if.empty() || troupe::is_valid_path(one.as.eligible_if)) return std::nullopt;
   return refusal{refusal_kind::bad_path,
-                 "eligible_if \"" + one.as.eligible_if + "\" is not a valid znode path"};
+                 "eligible_if \"" + one.as.eligible_if +
+                     "\" is not a valid znode path: write one such as /ready/db-1"};
 }
 
 }  // namespace

@@ -38,7 +38,8 @@ std::string to_text(const blocking& what) {
   auto text = what.waiter + " waits for " + std::to_string(what.count) + " permits (" + what.path +
               "), which are taken by " + what.leases.front();
   if (what.leases.size() > 1)
-    text += " and " + std::to_string(what.leases.size() - 1) + " other leases";
+    text += " and " + std::to_string(what.leases.size() - 1) +
+            (what.leases.size() == 2 ? " other lease" : " other leases");
   return text;
 }
 

@@ -295,7 +295,8 @@ void desk::lose(const std::string& node) {
   if (found == by_node_.end()) return;
   const refusal why{
       refusal_kind::session_lost,
-      node + " was deleted: its session has ended, or another client removed it from the queue"};
+      node + " was deleted: its session has ended, or another client removed it from the queue; "
+             "request the lock again, in a new session if necessary"};
   for (const auto number : std::set<call_number>{found->second}) {
     auto& one = calls_.at(number);
     if (one.stage != stage::waiting) continue;

@@ -101,7 +101,7 @@ void observers::tell(elections_by_path::value_type& entry) {
       effects_.answers.push_back(
           {call, entry.first,
            refusal{refusal_kind::timed_out,
-                   "the election has not changed, and the call does not wait"}});
+                   "the election has not changed, and the call did not ask to wait"}});
     one = calls.erase(one);
   }
 }

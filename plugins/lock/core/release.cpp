@@ -247,7 +247,9 @@ answer_or_refusal<transfer_done> transfer(troupe::decision_tree& tree, const mou
   for (const auto& one : queue.value().all()) {
     if (one.name == now.value().name) place = one.parsed;
     if (!made_by(one.parsed.id, digits)) continue;
-    if (one.holds) return refusal{refusal_kind::bad_request, "the receiver already holds " + path};
+    if (one.holds)
+      return refusal{refusal_kind::bad_request,
+                     "the receiver already holds " + path + ": choose another receiver"};
     waits_for = one.parsed.kind;
     done.replaced = one.name;
     id = one.parsed.id;  // by which a retry of its own request looks for it
@@ -255,7 +257,8 @@ answer_or_refusal<transfer_done> transfer(troupe::decision_tree& tree, const mou
   if (waits_for && *waits_for != place.kind)
     return refusal{refusal_kind::wrong_kind, "the receiver waits for " + path + " as kind " +
                                                  std::string{to_string(*waits_for)} + ", not " +
-                                                 std::string{to_string(place.kind)}};
+                                                 std::string{to_string(place.kind)} +
+                       ": cancel that wait first, or choose another receiver"};
   if (auto wrong = cannot_part(path, queue.value())) return *std::move(wrong);
   if (auto wrong = cannot_pass(tree, path, queue.value())) return *std::move(wrong);
   remove(tree, below(path, now.value().name));

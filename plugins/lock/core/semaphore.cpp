@@ -140,7 +140,8 @@ std::optional<refusal> check(const mount_rules& rules, const permits_ask& ask) {
     return refusal{refusal_kind::bad_request,
                    "a call that takes permits needs a request id: set call.requestId"};
   if (ask.count < 1 || ask.permits < 0)
-    return refusal{refusal_kind::bad_request, "count must be at least 1"};
+    return refusal{refusal_kind::bad_request,
+                   "count must be at least 1, and permits must not be negative"};
   if (ask.count > rules.max_permits || ask.permits > rules.max_permits)
     return refusal{refusal_kind::over_limit, "a semaphore of this mount can have at most " +
                                                  std::to_string(rules.max_permits) +
@@ -220,7 +221,8 @@ answer_or_refusal<bool> release_permits(troupe::decision_tree& tree, const mount
   const auto node = tree.node(folder);
   if (ask.token.value == 0 || (node && ask.token > node->stat.pzxid))
     return refusal{refusal_kind::not_held,
-                   "no permits of " + ask.path + " are held with token " + to_string(ask.token)};
+                   "no permits of " + ask.path + " are held with token " + to_string(ask.token) +
+                       ": pass the token of the grant"};
   return false;
 }
 

@@ -34,8 +34,8 @@ int put_message(recipe_client& client, const arguments& given) {
                  {"group", given.group}});
   const auto results = client.call("put", params);
   if (results.at("duplicates") != 0)
-    client.at.err << "troupe: a duplicate: the queue has already seen this --dedup-id, so nothing "
-                     "was added\n";
+    client.at.err << "troupe: the message is a duplicate: the queue has already seen this "
+                     "--dedup-id, so nothing was added\n";
   return client.print(results, results.at("ids").at(0).get<std::string>() + "\n");
 }
 
@@ -151,13 +151,13 @@ cli::declared_command<arguments> add(const cli::recipe_commands& commands, const
 
 void add_put(const cli::recipe_commands& commands) {
   auto [command, given] = add(commands, "put", "Add a message, and print its id", put_message);
-  command.add_option("DATA", given.data, "The message (default: read from stdin)");
+  command.add_option("DATA", given.data, "The message's data (default: read from stdin)");
   command.add_option("--priority", given.priority, "Lower numbers are delivered first")
       ->between(0, 999)
       ->show_default();
   cli::add_duration(command, "--delay", given.delay_s, "Deliver the message only after this time");
   cli::add_duration(command, "--ttl", given.ttl_s,
-                    "Drop the message if it still waits after this time");
+                    "Drop the message if it is still waiting after this time");
   command.add_option("--dedup-id", given.dedup_id, "A second put with this id adds nothing");
   command.add_option("--group", given.group,
                      "Deliver this group's messages one at a time, in order");
@@ -185,7 +185,7 @@ void add_consume(const cli::recipe_commands& commands) {
       command, "--visibility", options.visibility_s,
       "The visibility timeout, which is extended while the command runs (default: 30s)");
   cli::add_duration(command, "--retry-delay", options.retry_delay_s,
-                    "The delay of a message whose command has failed (default: 1s)");
+                    "How long to delay a message after its command has failed (default: 1s)");
   command.add_option("-n,--count", options.count, "Exit after this many deliveries");
   cli::add_max_outage(command, options.max_outage_s);
   command.add_program("COMMAND", options.command, "The command to run, with the message on stdin")
@@ -205,7 +205,7 @@ void add_receipt_commands(const cli::recipe_commands& commands) {
   nack.command.add_option("--reason", nack.given.reason,
                           "Why the message failed; `queue peek` shows it");
   cli::add_duration(extend.command, "--visibility", extend.given.visibility_s,
-                    "The new timeout, from now");
+                    "The new visibility timeout, counted from now");
 }
 
 void add_queue_commands(cli::command_host& host) {
@@ -223,7 +223,7 @@ void add_queue_commands(cli::command_host& host) {
       ->between(1, 500)
       ->show_default();
   peek.command.add_flag("--dead", peek.given.dead, "Show dead letters");
-  const auto purge = add(commands, "purge", "Delete the messages that wait", purge_queue);
+  const auto purge = add(commands, "purge", "Delete the waiting messages", purge_queue);
   purge.command.add_flag("--dead", purge.given.dead, "Delete the dead letters instead");
   add(commands, "redrive", "Return the dead letters to the queue", redrive_all);
   add(commands, "delete", "Delete an empty queue", delete_queue);

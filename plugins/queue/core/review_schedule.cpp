@@ -31,7 +31,7 @@ std::int64_t review_schedule::next_due_ms() const {
 }
 
 review_schedule::range review_schedule::begin() {
-  TROUPE_CHECK(!by_time_.empty(), "a range has a due time");
+  TROUPE_CHECK(!by_time_.empty(), "a review begins although no range is scheduled");
   const auto first = due_ms_.find(by_time_.begin()->second);
   by_time_.erase(by_time_.begin());
   first->second = never;

@@ -46,7 +46,7 @@ const handle_function& handler_called(std::string_view name) {
   const auto all = registered_handlers();
   const auto found = std::find_if(all.begin(), all.end(),
                                   [&](const registered_handler& one) { return one.name == name; });
-  TROUPE_CHECK(found != all.end(), "the option `handler` takes only registered names");
+  TROUPE_CHECK(found != all.end(), "the option `handler` names no registered handler");
   return found->handle;
 }
 

@@ -50,7 +50,8 @@ void background_log::write_all() {
     }
     if (dropped > 0)
       err_ << "troupe: warning: " << dropped
-           << " lines of this log were dropped, because its reader is too slow\n";
+           << (dropped == 1 ? " line of this log was" : " lines of this log were")
+           << " dropped, because its reader is too slow; redirect the output to a file\n";
   }
 }
 

@@ -164,12 +164,12 @@ int missing_task(const task_wish& wish, task_door& door, workplace& at) {
   if (tasks.error == error_code::no_node)
     return no_result(wish,
                      "the run has moved to the history, which keeps no results; the scheduler's "
-                     "option keep_runs sets how long they stay",
+                     "option keep_runs sets how long results are kept",
                      at);
   if (const auto error = at.with.read(get_data_op{child_path(run, wish.on.task)}).error;
       error == error_code::no_auth)
     return refused(at, child_path(run, wish.on.task), error);
-  return no_result(wish, "the run has no such task; `tasks explain` lists its tasks", at);
+  return no_result(wish, "the run has no such task; `troupe tasks explain` lists its tasks", at);
 }
 
 /// A fanned-out task has no attempts; its tasks are listed themselves.

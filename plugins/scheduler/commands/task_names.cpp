@@ -46,7 +46,7 @@ std::string run_named(const std::string& word, const std::string& job, const std
   auto of_key = scheduler::run_of_key(word);
   if (!scheduler::is_run(of_key) && !scheduler::is_run(name))
     throw usage_error(config::quoted(word) +
-                      " names no run; write its key (1 to 64 of a-z, A-Z, "
+                      " names no run; write its key (1 to 64 of the characters a-z, A-Z, "
                       "0-9, _ and -) or its time, such as 2026-11-22T05:00:00Z");
   if (!scheduler::is_run(of_key)) return name;
   if (!name.starts_with("k-") && !scheduler::due_of(name)) return of_key;

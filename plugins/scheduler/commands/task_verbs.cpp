@@ -191,7 +191,7 @@ public:
       const char* help;
     } words[] = {{"JOB", wish_->on.job, "The job's name"},
                  {"RUN", wish_->on.run, "The run's name, key or fire time"},
-                 {"TASK", wish_->on.task, "The task's name; in a fan-out, such as pack~0"}};
+                 {"TASK", wish_->on.task, "The task's name, such as pack, or pack~0 in a fan-out"}};
     for (int i = 0; i < most; ++i)
       command.add_option(words[i].name, words[i].value, words[i].help)
           ->required(i < needed)
@@ -213,7 +213,7 @@ private:
 void add_views(declarer& to) {
   to.add("jobs", "List the jobs and their next fire times", show_jobs, "");
   to.about(to.add("show", "Print a job's definition as a job file", show_definition, "etl"), 1, 1);
-  auto& runs = to.about(to.add("runs", "List the runs of one job or of all, with the history",
+  auto& runs = to.about(to.add("runs", "List current and past runs of one job or of all jobs",
                                show_runs, "etl --state failed"),
                         0, 1);
   runs.add_option("--state", to.wish().state, "List only the runs in this state")
@@ -250,7 +250,8 @@ void add_beginnings(declarer& to) {
   run_command
       .add_option(
           "--key", to.wish().key,
-          "Names the run; while that run is kept, the key starts no other (default: a new key)")
+          "The run's key; while that run is kept, the same key starts no second run (default: a "
+          "new key)")
       ->check(not_empty_word);
   run_command.add_option("--parameters", to.wish().parameters, "Input for all tasks of the run");
   run_command.add_flag("--wait", to.wish().wait,
@@ -279,22 +280,21 @@ void add_controls(declarer& to) {
   some(to.add("pause", "Pause a job, all jobs or one task", pause, "etl"));
   some(to.add("resume", "Resume a job, all jobs or one task", resume, "etl"));
   to.about(to.add("cancel", "Cancel a run or one task", cancel, "etl first"), 2, 3);
-  to.about(to.add("rerun", "Repeat the tasks of a run that did not succeed", rerun, "etl first"), 2,
-           2);
+  to.about(to.add("rerun", "Repeat a run's unsuccessful tasks", rerun, "etl first"), 2, 2);
   to.about(to.add("stop-backfill", "Stop a backfill; active runs continue", stop_backfill, "etl"),
            1, 1);
   to.about(to.add("skip", "Mark an unassigned task as skipped", skip, "etl first pack"), 3, 3);
   to.about(to.add("succeed", "Mark an unassigned task as succeeded", succeed, "etl first pack"), 3,
            3);
   to.about(to.add("priority", "Change a task's priority", set_priority, "etl first pack 9"), 3, 3)
-      .add_option("PRIORITY", to.wish().priority, "0 to 9, highest first")
+      .add_option("PRIORITY", to.wish().priority, "0 (lowest) to 9 (highest)")
       ->required();
   to.about(to.add("delete", "Delete a job with all its runs, or one run", remove, "etl first"), 1,
            2);
   auto& pool = to.add("pool", "Limit the concurrent tasks of a pool", set_pool, "db --limit 4");
   pool.add_option("POOL", to.wish().pool, "The pool (default: all tasks)")->check(not_empty_word);
   pool.add_option("--limit", to.wish().limit, "The maximum number of assigned tasks")->required();
-  pool.add_flag("--pause", to.wish().paused, "Assign no tasks of the pool");
+  pool.add_flag("--pause", to.wish().paused, "Stop assigning the pool's tasks");
   to.add("delete-pool", "Remove the limit of an unused pool", delete_pool, "db")
       .add_option("POOL", to.wish().pool, "The pool (default: all tasks)")
       ->check(not_empty_word);

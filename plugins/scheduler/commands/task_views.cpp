@@ -129,8 +129,10 @@ std::string draining_cell(const scheduler::worker_record& record, const read_res
 
 /// Explains why the scheduler does not use a worker or a part of its record. Empty if it does.
 std::string worker_problem(const std::string& name, const read_result& node) {
-  if (!scheduler::is_name(name)) return "gets no tasks: a name is 1 to 64 of a-z A-Z 0-9 _ and -";
-  if (!node.stat.ephemeral_owner) return "gets no tasks: the znode is not ephemeral";
+  if (!scheduler::is_name(name))
+    return "gets no tasks: its name must have 1 to 64 of the characters a-z A-Z 0-9 _ -";
+  if (!node.stat.ephemeral_owner)
+    return "gets no tasks: the znode is not ephemeral; recreate it as an ephemeral znode";
   if (const auto record = scheduler::read_worker(node.data.view()); !record)
     return "gets no tasks: " + record.error().message;
   const auto unknown = scheduler::unknown_worker_keys(node.data.view());
@@ -175,7 +177,7 @@ int show_definition(const task_wish& wish, task_door&, workplace& at) {
   const auto shown = definition ? show_job(definition->data.view()) : nullptr;
   if (shown.is_null()) {
     at.err << "troupe: there is no definition of a job at " << path
-           << "; `tasks jobs` lists them\n";
+           << "; `troupe tasks jobs` lists the jobs\n";
     return exit_refused;
   }
   at.show.document("job", shown.dump(),

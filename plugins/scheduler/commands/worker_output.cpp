@@ -56,7 +56,7 @@ void worker_output::mount_is_open(const std::vector<std::string>& paths) {
 
 void worker_output::output_dropped(const std::string& reason) {
   log_.error("troupe: warning: the tasks go on, but the scheduler does not store their output: " +
-             harmless(reason) + "\n");
+             harmless(reason) + "; --log-dir keeps the output on this worker\n");
 }
 
 void worker_output::started(const scheduler::assignment_text& task) { print_task("started", task); }

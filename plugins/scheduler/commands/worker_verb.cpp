@@ -56,8 +56,9 @@ std::vector<std::string> split_at(char separator, const std::string& text) {
 
 void require_name(const std::string& option, const std::string& word) {
   if (!scheduler::is_name(word))
-    throw usage_error(option, config::quoted(word) +
-                                  " is not a name; write 1 to 64 of a-z, A-Z, 0-9, _ and -");
+    throw usage_error(option,
+                      config::quoted(word) +
+                          " is not a name; write 1 to 64 of the characters a-z, A-Z, 0-9, _ and -");
 }
 
 /// The host's name and the process id, so that workers do not collide.
@@ -124,8 +125,9 @@ void require_resources(std::uint32_t slots) {
   rlimit limit{};
   or_throw(::getrlimit(RLIMIT_NOFILE, &limit), "getrlimit");
   if (limit.rlim_max < needed)
-    throw usage_error("--slots", std::to_string(slots) + " slots need " + std::to_string(needed) +
-                                     " open files, and the limit is " +
+    throw usage_error("--slots", std::to_string(slots) +
+                                     (slots == 1 ? " slot needs " : " slots need ") +
+                                     std::to_string(needed) + " open files, and the limit is " +
                                      std::to_string(limit.rlim_max) + "; raise `ulimit -n`");
   limit.rlim_cur = std::max(limit.rlim_cur, needed);
   or_throw(::setrlimit(RLIMIT_NOFILE, &limit), "setrlimit");
@@ -197,7 +199,8 @@ int run_worker(const worker_options& options, workers::worker_settings settings,
   auto fault = kj::newPromiseAndFulfiller<void>();
   int code = exit_ok;
   const auto on_fault = [&](const std::string& reason) {
-    log.error("troupe: this worker drains, because it cannot start commands: " + reason + "\n");
+    log.error("troupe: this worker drains, because it cannot start commands: " + reason +
+              "; check TMPDIR and the limits on processes and open files, then restart it\n");
     code = exit_failure;
     fault.fulfiller->fulfill();
   };
@@ -264,11 +267,17 @@ void add_worker_verb(command_host& host) {
   command.add_option("--slots", options->slots, "How many tasks run at a time")
       ->between(1, 10'000)
       ->show_default();
-  command.add_option("--label,--labels", options->labels, "A label that tasks can ask for")
+  command
+      .add_option("--label,--labels", options->labels,
+                  "A label of this worker, which tasks can require")
       ->type_name("NAME");
-  command.add_option("--resource,--resources", options->resources, "A capacity, such as cpu=8")
+  command
+      .add_option("--resource,--resources", options->resources,
+                  "How much of a resource this worker has, such as cpu=8")
       ->type_name("NAME=AMOUNT");
-  command.add_option("--job,--jobs", options->jobs, "Take only this job; the name may end in *")
+  command
+      .add_option("--job,--jobs", options->jobs,
+                  "Run only tasks of this job; the name may end in *")
       ->type_name("NAME");
   command.add_option("--name", options->name, "The worker's name (default: HOST-PID)");
   command

@@ -58,8 +58,8 @@ troupe::result<cron> cron::parse(std::string_view text) {
   if (words.size() != 6) return not_an_expression(text, words.size());
   const auto explained = [&](troupe::failure error) {
     if (has_seconds)
-      error.message += ". The first of six fields is the second; an AWS expression needs its "
-                       "last field, the year, removed";
+      error.message += ". With six fields, the first is the seconds; in an AWS expression, "
+                       "remove the last field (the year)";
     return error;
   };
   const auto seconds = parse_cron_field(words[0], {"second", 0, 59});

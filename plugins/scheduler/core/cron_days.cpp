@@ -38,7 +38,8 @@ unsigned nearest_workday(unsigned target, unsigned weekday_of_first, unsigned le
 }  // namespace
 
 troupe::result<cron_days> cron_days::parse(std::string_view day, std::string_view weekday) {
-  TROUPE_CHECK(!day.empty() && !weekday.empty(), "the fields of a cron expression are words");
+  TROUPE_CHECK(!day.empty() && !weekday.empty(),
+               "the day or weekday field of a cron expression is empty");
   cron_days result;
   for (const auto element : cron_elements(day))
     if (auto error = result.add_day(element)) return *error;

@@ -21,7 +21,7 @@ troupe::failure bad(std::string_view text, const cron_field& field, const std::s
   auto message =
       "\"" + std::string{text} + "\" in the field " + std::string{field.name} + " " + why;
   return {message + "; it takes " + std::to_string(field.low) + " to " +
-          std::to_string(field.high) + (field.words.empty() ? "" : ", names,") +
+          std::to_string(field.high) + (field.words.empty() ? "," : ", names,") +
           " ranges, lists and steps"};
 }
 

@@ -7,7 +7,7 @@ namespace scheduler {
 namespace {
 
 std::uint32_t& counter(upstream_counts& counts, task_state end) {
-  TROUPE_CHECK(is_over(end), "only tasks that are over count");
+  TROUPE_CHECK(is_over(end), "an upstream task is counted before it has ended");
   if (end == task_state::succeeded) return counts.succeeded;
   return end == task_state::skipped ? counts.skipped : counts.failed;
 }

@@ -28,7 +28,7 @@ std::string bad_name(std::string_view what, std::string_view name) {
 /// Empty if nothing is wrong.
 std::string problem_of_needs(const demand& needs) {
   if (needs.needs.size() > 16 || needs.labels.size() > 16) {
-    return "needs more than 16 resources or labels";
+    return "needs more than 16 resources or labels; remove some";
   }
   for (const auto& [name, amount] : needs.needs) {
     if (!is_name(name)) return bad_name("resource name", name);
@@ -36,10 +36,10 @@ std::string problem_of_needs(const demand& needs) {
       return "needs " + std::to_string(amount) + " of " + name + "; write 0 to 2^50";
     }
   }
-  if (needs.costs.size() > 64) return "has costs for more than 64 labels";
+  if (needs.costs.size() > 64) return "has costs for more than 64 labels; remove some";
   for (const auto& [label, cost] : needs.costs) {
     if (!is_name(label)) return bad_name("label", label);
-    if (cost < 0 || cost > most_cost) return "has a cost outside the range 0 to 10000";
+    if (cost < 0 || cost > most_cost) return "has a cost that is out of range; write 0 to 10000";
   }
   for (const auto& label : needs.labels)
     if (!is_name(label)) return bad_name("label", label);
@@ -53,32 +53,35 @@ std::string problem_of_limits(const task_definition& task) {
   for (const auto length :
        {task.delay, limits.schedule_to_start, limits.start_to_close, limits.schedule_to_close,
         limits.heartbeat, task.retry.backoff, task.retry.longest_backoff, task.promise})
-    if (!is_length(length)) return "has a duration that is negative or over ten years";
+    if (!is_length(length))
+      return "has a duration that is negative or over ten years; write 0 to ten years";
   if (task.retry.most_attempts == 0 || task.retry.most_attempts > 1000) {
     return "has max_attempts " + std::to_string(task.retry.most_attempts) + "; write 1 to 1000";
   }
   if (task.retry.growth_percent < 100 || task.retry.growth_percent > 1000) {
-    return "has a growth_percent outside the range 100 to 1000";
+    return "has a growth_percent that is out of range; write 100 to 1000";
   }
-  if (task.retry.errors.size() > 32) return "has more than 32 error rules";
+  if (task.retry.errors.size() > 32) return "has more than 32 error rules; remove some";
   return {};
 }
 
 std::string problem_of(const task_definition& task) {
   if (task.payload.size() > most_payload) {
     return "has a payload of " + std::to_string(task.payload.size()) + " bytes; at most " +
-           std::to_string(most_payload) + " are allowed";
+           std::to_string(most_payload) + " are allowed, so move the content to a file";
   }
   if (task.command.size() > most_payload) {
     return "has a command of " + std::to_string(task.command.size()) + " bytes; at most " +
-           std::to_string(most_payload) + " are allowed";
+           std::to_string(most_payload) + " are allowed, so move the content to a file";
   }
-  if (task.command.find('\0') != std::string::npos) return "has a command with a zero byte";
+  if (task.command.find('\0') != std::string::npos)
+    return "has a command with a zero byte; remove that byte";
   if (task.priority < least_priority || task.priority > most_priority) {
-    return "has priority " + std::to_string(task.priority) + "; write 0 to 9, highest first";
+    return "has priority " + std::to_string(task.priority) + "; write 0 (lowest) to 9 (highest)";
   }
-  if (task.weight == 0 || task.weight > 1000) return "has a weight outside the range 1 to 1000";
-  if (task.most_items > most_tasks) return "has a max_items above the limit of 1000";
+  if (task.weight == 0 || task.weight > 1000)
+    return "has a weight that is out of range; write 1 to 1000";
+  if (task.most_items > most_tasks) return "has a max_items above the limit of 1000; lower it";
   if (task.shards > 0 && !task.each_of.empty()) {
     return "has both shards and for_each; remove one of them";
   }
@@ -90,14 +93,15 @@ std::string problem_of_upstream(const task_definition& task, const std::set<std:
   std::set<std::string> seen;
   for (const auto& before : task.upstream) {
     if (!names.contains(before))
-      return "depends on " + quote(before) + ", which is not a task of this job";
-    if (!seen.insert(before).second) return "depends on " + quote(before) + " twice";
+      return "depends on " + quote(before) +
+          ", which is not a task of this job; correct its depends_on";
+    if (!seen.insert(before).second) return "depends on " + quote(before) + " twice; name it once";
   }
   if (!task.near.empty() && !seen.contains(task.near)) {
-    return "is near " + quote(task.near) + ", which is not in its depends_on";
+    return "is near " + quote(task.near) + ", which is not in its depends_on; add it there";
   }
   if (!task.each_of.empty() && !seen.contains(task.each_of)) {
-    return "has for_each " + quote(task.each_of) + ", which is not in its depends_on";
+    return "has for_each " + quote(task.each_of) + ", which is not in its depends_on; add it there";
   }
   return {};
 }
@@ -114,15 +118,16 @@ std::string problem_of(const job_definition& job) {
   }
   for (const auto length : {job.spread, job.misfire.tolerance, job.misfire.start_deadline,
                             job.grace, job.cancel_grace, job.promise})
-    if (!is_length(length)) return "it has a duration that is negative or over ten years";
-  if (job.misfire.most_missed > 100) return "max_missed is above the limit of 100";
+    if (!is_length(length))
+      return "it has a duration that is negative or over ten years; write 0 to ten years";
+  if (job.misfire.most_missed > 100) return "max_missed is above the limit of 100; lower it";
   if (job.overlap.most_active == 0 || job.overlap.most_active > 100 ||
       job.overlap.most_queued > 100) {
     return "max_active must be 1 to 100, and max_queued 0 to 100";
   }
-  if (job.days_kept > most_days_kept) return "history_days is above the limit of 3660";
+  if (job.days_kept > most_days_kept) return "history_days is above the limit of 3660; lower it";
   if (job.follows.size() > most_followed) {
-    return "it follows more than " + std::to_string(most_followed) + " jobs";
+    return "it follows more than " + std::to_string(most_followed) + " jobs; remove some";
   }
   for (std::size_t i = 0; i < job.follows.size(); ++i) {
     if (!is_name(job.follows[i])) return "`follows` " + bad_name("job name", job.follows[i]);

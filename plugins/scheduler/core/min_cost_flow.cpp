@@ -52,7 +52,8 @@ public:
     }
     simplex_.emplace(graph_);
     simplex_->upperMap(capacity).costMap(cost).stSupply(source_, sink_, supply_);
-    TROUPE_CHECK(simplex_->run() == simplex::OPTIMAL, "every task can go nowhere");
+    TROUPE_CHECK(simplex_->run() == simplex::OPTIMAL,
+        "the task assignment has no optimal solution");
   }
   bool used(std::size_t number) const { return simplex_->flow(arcs_[number].which) > 0; }
 
@@ -146,7 +147,7 @@ std::optional<assignment> pair_by_flow(const std::vector<open_task>& tasks,
 
 assignment assign_by_cost(const std::vector<open_task>& tasks,
                           const std::vector<open_worker>& workers, const cost_matrix& cost) {
-  TROUPE_CHECK(tasks.size() <= most_flow_tasks, "more tasks than a flow may have");
+  TROUPE_CHECK(tasks.size() <= most_flow_tasks, "too many tasks for one assignment by cost");
   matching flow{tasks.size()};
   std::vector<lemon::SmartDigraph::Node> left, right;
   for (const auto& task : tasks)

@@ -58,7 +58,7 @@ void check_cron(std::vector<std::string_view> fields, warning_list& warnings) {
   const auto hour = fields[2], day = fields[3], month = fields[4], weekday = fields[5];
   if (has_seconds && (hour == "?" || month == "?"))
     warnings.emplace_back("this looks like an AWS expression, which ends with the year, but the "
-                          "first of six fields is the second here; remove the last field");
+                          "first of six fields is read as the seconds here; remove the last field");
   const bool like_quartz = day == "?" || weekday.find_first_of("#Ll") != weekday.npos;
   if (like_quartz && has_weekday_number(weekday))
     warnings.push_back("in the weekday \"" + std::string{weekday} +
@@ -83,12 +83,13 @@ std::vector<std::string> schedule_warnings(std::string_view text, const schedule
   const std::string start = "the schedule never fires: ";
   constexpr instant year_1973 = 100'000'000'000;
   if (once == nullptr)
-    warnings.push_back(start + "no date in the next twelve years matches it");
+    warnings.push_back(start +
+                       "no date in the next twelve years matches it; check the day and the month");
   else if (once->at < year_1973)
     warnings.push_back(start + "@at takes milliseconds since 1970, not seconds; write @at " +
                        std::to_string(once->at) + "000");
   else
-    warnings.push_back(start + "its time is in the past");
+    warnings.push_back(start + "its time is in the past; write a future time");
   return warnings;
 }
 

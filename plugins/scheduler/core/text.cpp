@@ -31,7 +31,8 @@ std::string in_one_line(std::string text) {
 }
 
 failure not_a_number(std::string_view what) {
-  return {"a numeric field of this " + std::string{what} + " is not a number"};
+  return {"a numeric field of this " + std::string{what} +
+      " is not a number; write a whole number"};
 }
 
 bool take(std::string_view& from, std::uint64_t bytes, std::string& to) {

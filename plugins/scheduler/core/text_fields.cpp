@@ -33,7 +33,8 @@ troupe::result<text_fields> text_fields::parse(std::string_view text) {
     const auto colon = line.find(':');
     if (colon == line.npos || colon == 0 || result.fields_.size() >= 100) {
       return troupe::failure{"\"" + std::string{line.substr(0, 80)} +
-                             "\" is not a line of the form key: value"};
+                             "\" is not a line of the form key: value; "
+                             "write at most 100 such lines"};
     }
     const auto key = troupe::trim_blanks(line.substr(0, colon));
     if (!is_plain_key(key)) {

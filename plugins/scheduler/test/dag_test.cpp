@@ -75,9 +75,10 @@ TEST_CASE("definitions that make no sense are refused, with the reason", "[dag]"
   CHECK(problem(job({task("a"), task("a")})) ==
         "job \"j\": two tasks are named \"a\"; rename one of them");
   CHECK(problem(job({task("a", {"x"})})) ==
-        "job \"j\": the task \"a\" depends on \"x\", which is not a task of this job");
+        "job \"j\": the task \"a\" depends on \"x\", which is not a task of this job; "
+        "correct its depends_on");
   CHECK(problem(job({task("a"), task("b", {"a", "a"})})) ==
-        "job \"j\": the task \"b\" depends on \"a\" twice");
+        "job \"j\": the task \"b\" depends on \"a\" twice; name it once");
   CHECK(problem(job({task("a.b")})).find("use 1 to 64 of the characters") != std::string::npos);
   auto each = job({task("a"), task("b")});
   each.tasks[1].each_of = "a";

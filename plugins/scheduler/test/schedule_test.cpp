@@ -56,7 +56,7 @@ TEST_CASE("day and weekday: one of them is enough if both are restricted", "[cro
 }
 
 TEST_CASE("errors say which field, and what it takes", "[cron]") {
-  CHECK(problem("61 * * * *") == "\"61\" in the field minute is not understood; it takes 0 to 59 "
+  CHECK(problem("61 * * * *") == "\"61\" in the field minute is not understood; it takes 0 to 59, "
                                  "ranges, lists and steps");
   CHECK(problem("* * * * FRI-XYZ") == "\"FRI-XYZ\" in the field weekday is not understood; it "
                                       "takes 0 to 7, names, ranges, lists and steps");

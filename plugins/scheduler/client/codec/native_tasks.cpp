@@ -179,8 +179,8 @@ scheduler::log_page native_tasks::read_log(const std::string& mount, const task_
           if (error.getType() != kj::Exception::Type::UNIMPLEMENTED)
             kj::throwFatalException(kj::mv(error));
           kj::throwFatalException({kj::Exception::Type::FAILED, __FILE__, __LINE__,
-                                   kj::str("the leader keeps no task logs; they need a scheduler "
-                                           "of release 0.3.0 or later")});
+                                   kj::str("the leader keeps no task logs; upgrade the servers "
+                                           "to release 0.3.0 or later")});
         });
   });
 }

@@ -149,7 +149,8 @@ void mark_success(book& with, const task_name& name) {
 void set_priority(book& with, const task_name& name, std::int32_t priority) {
   if (priority < least_priority || priority > most_priority) {
     refuse(error_code::bad_arguments,
-           "the priority " + std::to_string(priority) + " is invalid; write 0 to 9, highest first");
+           "the priority " + std::to_string(priority) +
+               " is invalid; write 0 (lowest) to 9 (highest)");
   }
   auto& task = existing(with, name);
   task.priority = priority;

@@ -59,7 +59,7 @@ std::optional<std::string> nodes_guard::about_worker(troupe::tree_view& tree, co
     return std::string{what.path} + " must be ephemeral, because a worker ends with its session";
   }
   if (is_worker(tree, paths_.worker(worker), what.session)) return std::nullopt;
-  return std::string{what.path} + " belongs to another session";
+  return std::string{what.path} + " belongs to another session; use another worker name";
 }
 
 std::optional<std::string> nodes_guard::about_report(troupe::tree_view& tree, const write& what,
@@ -99,7 +99,8 @@ std::optional<std::string> nodes_guard::about_closed_job(troupe::tree_view& tree
   if (tree.allows_object({}, path, wanted, what.writer) || !tree.node(path) ||
       !tree.allows_object({}, part, troupe::permission_admin, nullptr))
     return std::nullopt;
-  return std::string{what.path} + " belongs to a closed job: see the ACL of " + path;
+  return std::string{what.path} + " belongs to a job with restricted access: authenticate as a "
+                                  "user with permission in the ACL of " + path;
 }
 
 /// Whether a record is none.
@@ -136,7 +137,8 @@ std::optional<std::string> nodes_guard::objection(troupe::tree_view& tree,
   if (!strict_ || what.what == kind::set_acl) return std::nullopt;
   if (what.path.size() <= paths_.root().size() + 1) {
     if (what.what == kind::create) return std::nullopt;  // the mount, before there is a leader
-    return std::string{what.path} + " is where the scheduler is mounted";
+    return std::string{what.path} +
+        " is the scheduler's mount, which clients cannot change; use `troupe tasks`";
   }
   auto rest = what.path.substr(paths_.root().size() + 1);
   const auto folder = take_name(rest);

@@ -51,7 +51,8 @@ public:
   bulk_batch(book& with, const std::string& job, const std::string& run, run_record& record)
       : with_(with), job_(job), run_name_(run), run_(record), bulk_(*with.bulk(job, run)),
         tasks_(with.definition(job, record.revision).job.tasks) {
-    TROUPE_CHECK(bulk_.phase != bulk_phase::remove, "a deletion needs no cursor");
+    TROUPE_CHECK(bulk_.phase != bulk_phase::remove,
+                 "a batch with a cursor is started for a deletion");
   }
 
   /// Returns true if more remains.
@@ -167,7 +168,8 @@ std::size_t rerun(book& with, const std::string& job, const std::string& run) {
   }
   refuse_during_bulk(with, job, run);
   if (is_being_deleted(with, job, run))
-    refuse(troupe::error_code::no_node, "job \"" + job + "\" is being deleted");
+    refuse(troupe::error_code::no_node,
+           "job \"" + job + "\" is being deleted; define it again after that, and start a new run");
   const auto count = count_tasks_to_rerun(with, job, run);
   if (count == 0) return 0;
   record->withdrawn = false;
@@ -183,7 +185,7 @@ bool continue_bulk(book& with, const std::string& job, const std::string& run) {
   if (bulk->phase == bulk_phase::remove) return continue_deleting_run(with, job, run);
   if (is_being_deleted(with, job, run)) return false;  // The record goes with the job.
   auto* record = with.run(job, run);
-  TROUPE_CHECK(record != nullptr, "a bulk record is a child of its run");
+  TROUPE_CHECK(record != nullptr, "a bulk record exists without its run");
   return bulk_batch{with, job, run, *record}.run();
 }
 

@@ -52,7 +52,8 @@ std::string why_none(book& with, const std::string& job, instant due) {
     return "it waits until no other run is active (overlap: queue)";
   }
   if (due > trigger.last) return why_not_yet(with, job, due);
-  return "there is no record of it; the job or its schedule may be newer, or the run was deleted";
+  return "there is no record of it; the job or its schedule may have been defined later, or the "
+         "run was deleted";
 }
 
 std::string line_of(const dropped_range& one) {

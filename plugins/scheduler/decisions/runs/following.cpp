@@ -93,14 +93,14 @@ void follow(book& with, const job_definition& job) {
     }
     if (leads_to(with, before, job.name, most_follow_depth)) {
       refuse(error_code::bad_arguments,
-             "job \"" + job.name + "\" and \"" + before +
+             "jobs \"" + job.name + "\" and \"" + before +
                  "\" would follow each other in a cycle; remove one from the other's `follows`");
     }
     if (record->followers.size() >= most_followers) {
       refuse(error_code::quota_exceeded, "job \"" + before + "\" is followed by " +
                                              std::to_string(most_followers) +
                                              " jobs, which is the limit"
-                                             "; follow one of those instead");
+                                             "; follow one of its followers instead");
     }
     record->followers.push_back(job.name);
   }

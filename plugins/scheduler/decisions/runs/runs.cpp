@@ -192,11 +192,13 @@ run_reply request_run(book& with, const run_request& request) {
   if (request.parameters.size() > most_parameters) {
     refuse(error_code::bad_arguments,
            "the parameters have " + std::to_string(request.parameters.size()) + " bytes; at most " +
-               std::to_string(most_parameters) + " are allowed");
+               std::to_string(most_parameters) +
+                   " are allowed, so pass a reference to the data instead");
   }
   if (with.run(request.job, run) != nullptr) return {run, false};
   if (with.job(request.job)->deleted) {
-    refuse(error_code::no_node, "job \"" + request.job + "\" is being deleted");
+    refuse(error_code::no_node, "job \"" + request.job +
+        "\" is being deleted; define it again after that");
   }
   if (is_full(with, request.job)) {
     refuse(error_code::quota_exceeded, "job \"" + request.job + "\" has " +
@@ -207,7 +209,8 @@ run_reply request_run(book& with, const run_request& request) {
   if (active_beside_backfill(with, request.job).size() >= definition.overlap.most_active) {
     refuse(error_code::quota_exceeded,
            "job \"" + request.job + "\" has " + std::to_string(definition.overlap.most_active) +
-               " active runs, which is its max_active; try again after one has ended");
+               (definition.overlap.most_active == 1 ? " active run" : " active runs") +
+               ", which is its max_active; try again after one has ended");
   }
   begin_run(with, request.job, run, with.now(), run_cause::request);
   if (!request.parameters.empty()) {

@@ -8,7 +8,8 @@ task_details details_of(book& with, const task_name& name, const troupe::identit
   if (task == nullptr)
     refuse(troupe::error_code::no_node, "there is no task " + name.task + " in the run " +
                                             name.run + " of job " + name.job +
-                                            "; a run in the history keeps no tasks");
+                                            "; check the names with `troupe tasks explain` (a run "
+                                            "in the history keeps no task details)");
   const auto parameters_path = with.paths().run(name.job, name.run) + "/~params";
   for (const auto& path :
        {with.paths().task(name), parameters_path, with.paths().definition(name.job, run->revision)})

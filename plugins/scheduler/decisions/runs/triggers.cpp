@@ -191,7 +191,7 @@ std::string problem_of_event(const std::string& run, const troupe::blob& paramet
   if (!is_run(run)) return "its name is invalid; use 1 to 64 of the characters a-z A-Z 0-9 _ -";
   if (parameters.view().size() <= most_parameters) return {};
   return "it has " + std::to_string(parameters.view().size()) + " bytes; at most " +
-         std::to_string(most_parameters) + " are allowed as parameters";
+         std::to_string(most_parameters) + " are allowed as parameters, so send less data";
 }
 
 /// Begins the runs that nodes below events/<job> stand for, and takes the nodes away.
@@ -343,14 +343,16 @@ void backfill(book& with, const std::string& job, instant from, instant until,
       at_a_time == 0) {
     refuse(error_code::bad_arguments,
            definition.schedule.empty()
-               ? "job \"" + job + "\" has no schedule, so it has no fire times to backfill"
+               ? "job \"" + job +
+                   "\" has no schedule, so it has no fire times to backfill; use `troupe tasks run`"
            : at_a_time == 0
-               ? "a backfill needs at least one run at a time"
+               ? "a backfill needs at least one run at a time; set --at-a-time to 1 or more"
                : "the range of a backfill must start in the past, and not after its end");
   }
   if (trigger.backfill_from != 0) {
     refuse(error_code::node_exists,
-           "a backfill of job \"" + job + "\" is in progress; wait for its end, or stop it");
+           "a backfill of job \"" + job +
+               "\" is in progress; wait for its end, or use `troupe tasks stop-backfill`");
   }
   trigger.backfill_from = from;
   trigger.backfill_until = std::min(until, with.now());  // what is not due yet comes by itself

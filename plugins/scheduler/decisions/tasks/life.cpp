@@ -111,8 +111,10 @@ void move(book& with, const task_name& name, task_record& task, task_state to, r
   const auto from = task.state;
   if (!is_legal(from, to, why)) {
     refuse(troupe::error_code::bad_arguments,
-           "the task " + entry_of(name) + " is " + std::string{to_string(from)} + "; " +
-               std::string{to_string(why)} + " cannot make it " + std::string{to_string(to)} +
+           "the task " + entry_of(name) + " is " + std::string{to_string(from)} +
+               "; the action " +
+               std::string{to_string(why)} + " cannot change its state to " +
+               std::string{to_string(to)} +
                (is_held(from)   ? ". It is assigned to a worker; wait for its end, or cancel it"
                 : is_over(from) ? ". It has ended; `rerun` repeats the tasks that did not succeed"
                                 : ""));
