@@ -102,8 +102,8 @@ void serve_backfill(call_context& in, calls::BackfillParams::Reader params,
   constexpr std::size_t min_run_bytes = 512;
   if (!in.with.tree().has_room(in.with.paths().folder("runs"), min_run_bytes)) {
     throw troupe::decision_refused{troupe::error_code::not_read_only,
-                                   "there is no room for runs below max_mount_bytes, or below "
-                                   "max_bytes of tree.znode; delete runs or other znodes",
+                                   "a new run would exceed max_mount_bytes, or max_bytes of "
+                                   "tree.znode; delete runs or other znodes, or raise that limit",
                                    {in.with.paths().root()}};
   }
 }
@@ -227,7 +227,7 @@ void serve_list_runs(call_context& in, calls::ListRunsParams::Reader params,
   run_query query;
   if (params.getJob().size() > 0) query.job = job_param(params);
   if (params.getState() != 255 && !read_enum(params.getState(), 4, query.state.emplace()))
-    throw bad_call("this server does not know the state; 255 means all");
+    throw bad_call("this server does not know the run state; pass another, or 255 for all states");
   query.from = params.getFromMs();
   query.until = params.getUntilMs();
   query.limit = params.getLimit();
@@ -260,7 +260,7 @@ void serve_register(call_context& in, calls::RegisterParams::Reader params,
                     calls::RegisterResults::Builder) {
   auto record = string_of(params.getRecord());
   if (params.hasSettings()) {
-    if (!record.empty()) throw bad_call("give either `record` or the other settings");
+    if (!record.empty()) throw bad_call("give either `record` or `settings`, not both");
     const auto given = params.getSettings();
     worker_record worker{given.getSlots(),
                          given.getLoad(),
@@ -324,7 +324,7 @@ troupe::result<report_text> report_param(wire::Report::Reader from) {
 
 void plan_call(calls::ReportParams::Reader params, call_plan& plan) {
   plan.reports = params.getReports().size();
-  if (plan.reports > 256) throw bad_call("a call may have 256 reports; split it");
+  if (plan.reports > 256) throw bad_call("a call may have at most 256 reports; split it");
 }
 
 void serve_report(call_context& in, calls::ReportParams::Reader params,
@@ -354,7 +354,7 @@ void serve_append_logs(call_context& in, calls::AppendLogsParams::Reader params,
   for (const auto chunk : params.getChunks()) {
     bytes += chunk.getData().size();
     if (chunks.size() == max_log_chunks || bytes > max_log_call_bytes)
-      throw bad_call("a call may have " + std::to_string(max_log_chunks) + " chunks with " +
+      throw bad_call("a call may have at most " + std::to_string(max_log_chunks) + " chunks with " +
                      std::to_string(max_log_call_bytes) + " bytes in all; split it");
     const auto task = task_of(string_of(chunk.getName()));
     if (!task || chunk.getOffset() >> 62 != 0)

@@ -7,7 +7,7 @@ namespace {
 std::vector<double> seconds() { return {0.01, 0.1, 0.5, 1, 5, 30, 60, 300, 1800, 3600}; }
 
 troupe::sdk::counter tasks(troupe::sdk::component_context& context, const char* became) {
-  return context.metrics->counter("scheduler_tasks_total", "Outcomes of tasks.",
+  return context.metrics->counter("scheduler_tasks_total", "Outcomes of tasks, by kind.",
                                   {{"became", became}});
 }
 
@@ -44,7 +44,7 @@ numbers::numbers(troupe::sdk::component_context& context)
           "Occasions on which fire times were noticed too late and skipped.")),
       dropped_log_bytes_(
           context.metrics->counter("scheduler_log_dropped_bytes_total",
-                                   "Output of tasks that the scheduler had no room for.")),
+                                   "Bytes of task output dropped for lack of space.")),
       runs_succeeded_(runs(context, "succeeded")), runs_failed_(runs(context, "failed")),
       runs_cancelled_(runs(context, "cancelled")),
       runs_overdue_(
@@ -52,13 +52,13 @@ numbers::numbers(troupe::sdk::component_context& context)
       lateness_(context.metrics->histogram("scheduler_run_lateness_seconds",
                                            "Time from a run's fire time to its start.", seconds())),
       waited_(context.metrics->histogram("scheduler_task_wait_seconds",
-                                         "Time from READY to ASSIGNED.", seconds())),
+                                         "Time that a READY task waits for a worker.", seconds())),
       classes_(
           context.metrics->gauge("scheduler_waiting_kinds",
                                  "Kinds of waiting tasks, by job, labels, resources and pool.")),
       stuck_(context.metrics->gauge("scheduler_unschedulable_kinds",
-                                    "Kinds of waiting tasks that fit no current worker.")),
-      slots_(context.metrics->gauge("scheduler_slots", "Slots of all workers.")),
+                                    "Kinds of waiting tasks that no worker can run.")),
+      slots_(context.metrics->gauge("scheduler_slots", "Task slots of all workers.")),
       free_slots_(context.metrics->gauge("scheduler_free_slots", "Unused slots of all workers.")),
       idle_(workers(context, "idle")), busy_(workers(context, "busy")),
       full_(workers(context, "full")) {}

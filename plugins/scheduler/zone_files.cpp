@@ -13,7 +13,8 @@ constexpr const char* folder = "/usr/share/zoneinfo/";
 
 troupe::result<time_zone> read_zone(const std::string& name) {
   if (!is_zone_name(name))
-    return troupe::failure{"\"" + name + "\" is not the name of a time zone"};
+    return troupe::failure{"\"" + name + "\" is not the name of a time zone; write one such as "
+                           "Europe/Berlin"};
   std::error_code unreadable;
   if (std::filesystem::is_directory(folder + name, unreadable)) {
     return troupe::failure{"\"" + name + "\" is a group of time zones; name one of those in " +
@@ -28,8 +29,8 @@ troupe::result<time_zone> read_zone(const std::string& name) {
   // With an absolute path, the variables TZ and TZDIR have no effect.
   if (absl::TimeZone zone; absl::LoadTimeZone(folder + name, &zone)) return time_zone{zone};
   return troupe::failure{folder + name +
-                         " is not a zoneinfo file, or counts leap seconds as those below right/ "
-                         "do; name a zone such as Europe/Berlin"};
+                         " is not a zoneinfo file, or is one with leap seconds (right/...); "
+                         "name a zone such as Europe/Berlin"};
 }
 
 }  // namespace scheduler

@@ -130,10 +130,12 @@ struct latch_state {
 latch_state read_latch(sdk::txn& txn, const sdk::znode& node) {
   const auto found = txn.find(node);
   if (!found || found->data.size() == 0)
-    sdk::txn::refuse(error_code::no_node, "there is no latch " + node.name() + "; create it");
+    sdk::txn::refuse(error_code::no_node,
+                     "there is no latch " + node.name() + "; create it with `troupe latch create`");
   const auto count = decode(found->data.view(), encoding::ascii);
   if (!count || *count < 0)
-    sdk::txn::refuse(error_code::bad_arguments, node.path() + " holds no count; delete it");
+    sdk::txn::refuse(error_code::bad_arguments,
+                     node.path() + " holds no valid count; delete the latch and create it again");
   return {*count, found->stat.czxid.value};
 }
 

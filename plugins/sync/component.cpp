@@ -17,11 +17,12 @@ constexpr std::array kinds{barriers_znode, double_barriers_znode, latches_znode,
 
 std::vector<sdk::option_spec> option_specs() {
   using sdk::option_spec;
-  return {option_spec::integer("max_objects", "Maximum objects of each kind, such as counters.")
+  return {option_spec::integer("max_objects",
+                               "Maximum number of objects of each kind, such as counters.")
               .must_agree()
               .by_default(10'000)
               .between(1, 1'000'000),
-          option_spec::integer("max_parties", "Maximum members of one double barrier.")
+          option_spec::integer("max_parties", "Maximum number of members of one double barrier.")
               .must_agree()
               .by_default(500)
               .between(1, std::int64_t{double_barrier::max_members / 2})};
@@ -49,7 +50,8 @@ void define_gauges(sdk::recipe& recipe) {
   std::vector<sdk::gauge> gauges;
   gauges.reserve(kinds.size());
   for (const auto kind : kinds)
-    gauges.push_back(recipe.metrics().gauge("sync_objects", "The objects of each kind.",
+    gauges.push_back(recipe.metrics().gauge("sync_objects",
+                                            "Barriers, latches, counters and rate limits, by kind.",
                                             {{"kind", std::string{kind}}}));
   recipe.measure(std::move(gauges),
                  [](sdk::txn& txn, const std::string& child, std::span<double> values) {

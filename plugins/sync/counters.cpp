@@ -68,7 +68,8 @@ public:
     allowed = {std::max(allowed.min, range.min), std::min(allowed.max, range.max)};
     if (allowed.min > allowed.max)
       sdk::txn::refuse(error_code::bad_arguments,
-                       "min and max must enclose a value of the encoding " + name_of(format_));
+                       "no value of the encoding " + name_of(format_) +
+                           " lies between min and max; correct those bounds");
     const auto sum = add_within(value_, delta, allowed, policy);
     if (!sum) refuse_outside(std::to_string(value_) + " + " + std::to_string(delta), allowed);
     set(*sum);
@@ -119,7 +120,8 @@ private:
   [[noreturn]] void refuse_outside(const std::string& result, bounds allowed) const {
     sdk::txn::refuse(error_code::limit_exceeded,
                      node_.path() + ": " + result + " is outside the range from " +
-                         std::to_string(allowed.min) + " to " + std::to_string(allowed.max));
+                         std::to_string(allowed.min) + " to " + std::to_string(allowed.max) +
+                         "; use an amount that keeps the counter in this range");
   }
 
   sdk::txn& txn_;

@@ -98,11 +98,14 @@ std::optional<bool> double_barrier::leave(std::string_view member, std::int64_t 
                                               "; `troupe barrier list` lists them");
   }
   if (generation < 1 || generation > generation_)
-    sdk::txn::refuse(error_code::bad_arguments, "pass the generation that enter has returned");
+    sdk::txn::refuse(error_code::bad_arguments,
+                     "the generation is unknown; pass the one that `enter` returned");
   const auto age = generation_ - generation;
   if (age >= remembered_generations)
-    sdk::txn::refuse(error_code::fenced, "the generation " + std::to_string(generation) +
-                                             " has ended, and its outcome is no longer stored");
+    sdk::txn::refuse(
+        error_code::fenced,
+        "the generation " + std::to_string(generation) +
+            " has ended, and its outcome is no longer stored; enter the barrier again");
   const auto own = own_znode(member);
   if (age == 0 && is_on_roster(own)) {
     txn_.remove(own);

@@ -60,7 +60,8 @@ public:
       sdk::txn::refuse(error_code::marshalling_error,
                        record.path() + " holds no valid record; set or delete the rate limit");
     if (!exists)
-      sdk::txn::refuse(error_code::no_node, "there is no rate limit " + root.name() + "; set it");
+      sdk::txn::refuse(error_code::no_node, "there is no rate limit " + root.name() +
+                                                "; create it with `troupe ratelimit set`");
   }
 
   /// Has the record written again at `at_ms` or earlier, which wakes the oldest waiting call.
@@ -132,7 +133,7 @@ void set_rate_limit(sdk::txn& txn, const settings& options, Sync::SetRateLimitPa
   txn.require(store.root, troupe::permission_admin);
   const auto given = params.getLimit();
   const auto field = [&](const std::string& name, std::int64_t value, std::int64_t limit) {
-    return checked(name, value, "the maximum of " + name, limit, store.root);
+    return checked(name, value, "the maximum allowed " + name, limit, store.root);
   };
   token_bucket next{
       .rate = field("rate", given.getRate(), token_bucket::max_tokens),

@@ -15,34 +15,36 @@ using namespace std::chrono_literals;
 
 std::vector<sdk::option_spec> option_specs() {
   using sdk::option_spec;
-  return {option_spec::integer("max_topics", "Maximum topics of this mount.")
-              .must_agree()
-              .by_default(10'000)
-              .between(1, 1'000'000),
-          option_spec::integer("max_groups", "Maximum consumer groups of one topic.")
-              .must_agree()
-              .by_default(100)
-              .between(1, 500),
-          option_spec::bytes("max_message_bytes", "Maximum size of one message's data.")
-              .must_agree()
-              .by_default(std::int64_t{256} << 10U)
-              .between(1, std::int64_t{max_data_bytes}),
-          option_spec::integer("max_messages", "Maximum messages that each topic keeps.")
-              .must_agree()
-              .by_default(100'000)
-              .between(1, 1'000'000'000),
-          option_spec::bytes("max_bytes", "Maximum data that each topic keeps.")
-              .must_agree()
-              .by_default(std::int64_t{64} << 20U)
-              .between(1, std::int64_t{1} << 40U),
-          option_spec::duration("max_age", "Maximum time for which a topic keeps a message.")
-              .must_agree()
-              .by_default(168h)
-              .between(1s, 87600h),
-          option_spec::duration("dedup_window", "How long a publish's dedup_id is remembered.")
-              .must_agree()
-              .by_default(5min)
-              .between(1s, 168h)};
+  return {
+      option_spec::integer("max_topics", "Maximum number of topics in this mount.")
+          .must_agree()
+          .by_default(10'000)
+          .between(1, 1'000'000),
+      option_spec::integer("max_groups", "Maximum number of consumer groups of one topic.")
+          .must_agree()
+          .by_default(100)
+          .between(1, 500),
+      option_spec::bytes("max_message_bytes", "Maximum size of one message's data.")
+          .must_agree()
+          .by_default(std::int64_t{256} << 10U)
+          .between(1, std::int64_t{max_data_bytes}),
+      option_spec::integer("max_messages", "Maximum number of messages that each topic keeps.")
+          .must_agree()
+          .by_default(100'000)
+          .between(1, 1'000'000'000),
+      option_spec::bytes("max_bytes", "Maximum total size of the messages that each topic keeps.")
+          .must_agree()
+          .by_default(std::int64_t{64} << 20U)
+          .between(1, std::int64_t{1} << 40U),
+      option_spec::duration("max_age", "Maximum time for which a topic keeps a message.")
+          .must_agree()
+          .by_default(168h)
+          .between(1s, 87600h),
+      option_spec::duration("dedup_window",
+                            "How long a repeated dedup_id is recognized as a duplicate.")
+          .must_agree()
+          .by_default(5min)
+          .between(1s, 168h)};
 }
 
 shared_settings settings_of(sdk::recipe& recipe) {
@@ -71,7 +73,8 @@ void define_gauges(sdk::recipe& recipe, const shared_settings& options) {
       {metrics.gauge("topic_messages", "Messages that all topics keep."),
        metrics.gauge("topic_bytes", "Bytes of data that all topics keep."),
        metrics.gauge("topic_max_lag", "The highest lag of a consumer group, in messages."),
-       metrics.gauge("topic_groups_behind_retention", "Groups whose next message was deleted.")},
+       metrics.gauge("topic_groups_behind_retention",
+                     "Consumer groups whose next unread message was deleted by the retention.")},
       [options](sdk::txn& txn, const std::string& name, std::span<double> values) {
         topic_store topic{txn, *options, name};
         values[0] += static_cast<double>(topic.next() - topic.first());

@@ -38,7 +38,8 @@ void check_offset(const topic_store& topic, std::int64_t offset) {
   if (offset >= 0 && offset <= topic.next()) return;
   sdk::txn::refuse(error_code::bad_arguments,
                    "the offset " + std::to_string(offset) + " is outside the topic " +
-                       topic.name() + ", whose next offset is " + std::to_string(topic.next()));
+                       topic.name() + ", whose next offset is " + std::to_string(topic.next()) +
+                       "; use an offset from 0 to that one");
 }
 
 // ---------------------------------------------------------------- messages
@@ -50,13 +51,14 @@ std::vector<api::NewMessage::Reader> messages_of(Topics::PublishParams::Reader p
     sdk::txn::refuse(error_code::bad_arguments,
                      "a publish with the field `messages` takes data and dedup_id only inside each "
                      "message; move them there");
-  sdk::txn::check_limit("the maximum size of a batch", params.getMessages().size(), max_batch,
-                        topic.root());
+  sdk::txn::check_limit("the maximum number of messages in a batch", params.getMessages().size(),
+                        max_batch, topic.root());
   std::vector<api::NewMessage::Reader> all;
   std::size_t bytes = 0;
   for (const auto given : params.getMessages())
     bytes += all.emplace_back(given).getData().size();
-  sdk::txn::check_limit("the maximum bytes of a batch", bytes, max_publish_bytes, topic.root());
+  sdk::txn::check_limit("the maximum size of a batch in bytes", bytes, max_publish_bytes,
+                        topic.root());
   return all;
 }
 
@@ -99,7 +101,7 @@ void publish_from_recipe(sdk::txn& txn, const settings& options,
 void write_page(sdk::txn& txn, topic_store& topic, std::int64_t offset, std::uint32_t max,
                 api::Page::Builder page) {
   if (max == 0) sdk::txn::refuse(error_code::bad_arguments, "max must be at least 1");
-  sdk::txn::check_limit("the maximum size of a batch", max, max_batch, topic.root());
+  sdk::txn::check_limit("the maximum number of messages in a batch", max, max_batch, topic.root());
   check_offset(topic, offset);
   const auto start = std::max(offset, topic.first());
   std::vector<troupe::tree_view::node_facts> found;
@@ -143,10 +145,10 @@ bool is_active(sdk::txn& txn, const topic_store& topic, std::string_view group,
 std::int64_t require_active(sdk::txn& txn, topic_store& topic, std::string_view group,
                             std::uint64_t token) {
   if (is_active(txn, topic, group, token)) return topic.cursor(group).value();
-  sdk::txn::refuse(error_code::fenced, "this consumer is not active in the group " +
-                                           std::string{group} +
-                                           ": its session has ended, another one has taken over, "
-                                           "or the cursor was moved; join again");
+  sdk::txn::refuse(error_code::fenced,
+                   "this consumer is not active in the group " + std::string{group} +
+                       ": its session has ended, another consumer has taken over, "
+                       "or the cursor was moved; join again");
 }
 
 /// Also ends the consumer's waiting `fetch`.
@@ -206,7 +208,7 @@ std::int64_t seek_target(topic_store& topic, std::string_view to, std::int64_t t
   if (to.empty() && time_ms >= 0) return topic.offset_at(time_ms);
   if (time_ms != -1)
     sdk::txn::refuse(error_code::bad_arguments,
-                     "give either to, or a time_ms that is not negative");
+                     "give either `to` or a `time_ms` of 0 or more, not both");
   if (to == "earliest") return topic.first();
   if (to == "latest") return topic.next();
   std::int64_t offset = 0;
@@ -277,7 +279,9 @@ void configure(sdk::txn& txn, const settings& options, Topics::ConfigureParams::
                Topics::ConfigureResults::Builder /*results*/) {
   auto topic = open_topic(txn, options, params.getTopic(), {troupe::permission_admin});
   const auto checked = [&](const char* option, std::int64_t value, std::int64_t limit) {
-    if (value < 0) sdk::txn::refuse(error_code::bad_arguments, "a retention cannot be negative");
+    if (value < 0)
+      sdk::txn::refuse(error_code::bad_arguments,
+                       "a retention limit cannot be negative; use 0 for the mount's limit");
     sdk::txn::check_limit(option, static_cast<std::uint64_t>(value),
                           static_cast<std::uint64_t>(limit), topic.root());
     return value;

@@ -157,9 +157,9 @@ std::optional<troupe::wall_time> topic_store::trim() {
 }
 
 void topic_store::save() {
-  TROUPE_CHECK(!corrupt_, "a corrupt topic is not saved");
+  TROUPE_CHECK(!corrupt_, "a corrupt topic must not be saved");
   const auto due = trim();
-  TROUPE_CHECK(first_ <= next_, "a topic's offsets are in order");
+  TROUPE_CHECK(first_ <= next_, "a topic's first offset must not exceed its next offset");
   // A timer that fires too early only sets the next one, so it need not move at every publish.
   if (due && (timer_at_ms_ <= txn_.now().ms || due->ms < timer_at_ms_)) {
     if (!timer_.empty()) txn_.cancel_timer(timer_);
@@ -202,8 +202,10 @@ std::optional<std::int64_t> topic_store::cursor(std::string_view group) {
   const auto found = txn_.find(groups() / group);
   if (!found) return std::nullopt;
   if (const auto offset = parse_cursor(found->data.view())) return offset;
-  sdk::txn::refuse(troupe::error_code::marshalling_error,
-                   (groups() / group).path() + " holds no offset; seek, or delete the group");
+  sdk::txn::refuse(
+      troupe::error_code::marshalling_error,
+      (groups() / group).path() +
+          " holds no valid offset; use `troupe topic seek` or `troupe topic delete-group`");
 }
 
 std::map<std::string, std::int64_t> topic_store::cursors() {

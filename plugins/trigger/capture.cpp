@@ -65,7 +65,11 @@ public:
     ++affected.gaps;
     txn_.count(options_.gaps);
     txn_.after_commit([name = affected.name, reason] {
-      sdk::log::warning("trigger_gap", {{"rule", name}, {"reason", reason}});
+      sdk::log::warning(
+          "trigger_gap",
+          {{"rule", name},
+           {"reason", reason},
+           {"do", "read the znodes again; see \"Gaps\" in docs/recipes/triggers.md"}});
     });
     if (!is_new) return;
     auto event = begin(affected, "gap");

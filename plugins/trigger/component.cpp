@@ -27,7 +27,7 @@ constexpr std::size_t max_secret_file_bytes = 64 << 10;
 std::vector<sdk::option_spec> option_specs() {
   using sdk::option_spec;
   return {
-      option_spec::text("queues", "The mount of the queues that rules put into.")
+      option_spec::text("queues", "The mount of the queues that rules put events into.")
           .must_agree()
           .by_default("/troupe/queues"),
       option_spec::text("topics", "The mount of the topics that rules publish to.")
@@ -40,25 +40,27 @@ std::vector<sdk::option_spec> option_specs() {
                         "The only hosts that webhooks may name, each as HOST or HOST:PORT.")
           .must_agree()
           .by_default(std::vector<std::string>{}),
-      option_spec::text("webhook_ca_file",
-                        "The CAs to trust for https:// webhooks, instead of the system's.")
+      option_spec::text(
+          "webhook_ca_file",
+          "A file with the CAs to trust for https:// webhooks, instead of the system's.")
           .for_example("/etc/troupe/webhook-ca.pem")
           .not_required(),
-      option_spec::text("webhook_secret_file",
-                        "The secrets that sign webhooks, as in Standard Webhooks.")
+      option_spec::text(
+          "webhook_secret_file",
+          "A file with the secrets that sign webhooks in the Standard Webhooks format.")
           .for_example("/etc/troupe/webhook-secret")
           .not_required(),
       option_spec::duration("webhook_timeout",
-                            "A webhook that has not answered after this time has failed.")
+                            "How long to wait for a webhook's response before the attempt fails.")
           .by_default(10s)
           .between(10ms, 10min),
-      option_spec::duration("retry_delay",
-                            "The pause after a failed action. It doubles up to five minutes.")
+      option_spec::duration(
+          "retry_delay",
+          "The delay before a failed action is retried. It doubles up to five minutes.")
           .by_default(1s)
           .between(1ms, 5min),
-      option_spec::integer(
-          "max_pending",
-          "Maximum pending events of one rule. Further ones are dropped, and reported as a gap.")
+      option_spec::integer("max_pending", "Maximum number of pending events of one rule. Further "
+                                          "events are dropped, and reported as a gap.")
           .must_agree()
           .by_default(100'000)
           .between(1, 100'000'000)};

@@ -59,8 +59,12 @@ void fail(sdk::txn& txn, const settings& options, rule& of, const sdk::znode& ev
                         txn.child_count(dead_letters(txn, of)) < options.max_pending;
   if (of.attempts == 1 || gives_up) {
     txn.after_commit([gives_up, name = of.name, id = event.name(), reason = of.last_error] {
-      sdk::log::warning(gives_up ? "trigger_dead_letter" : "trigger_action_failed",
-                        {{"rule", name}, {"event_id", id}, {"reason", reason}});
+      sdk::log::warning(
+          gives_up ? "trigger_dead_letter" : "trigger_action_failed",
+          {{"rule", name},
+           {"event_id", id},
+           {"reason", reason},
+           {"do", "check the rule's target; `troupe trigger redrive` retries dead letters"}});
     });
   }
   if (!gives_up) return;

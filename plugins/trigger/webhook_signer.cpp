@@ -23,7 +23,7 @@ troupe::result<webhook_signer> webhook_signer::parse(std::string_view text) {
     const auto key = kj::decodeBase64(kj::arrayPtr(encoded.data(), encoded.size()));
     if (key.hadErrors || key.size() < min_key_bytes || key.size() > max_key_bytes) {
       return troupe::failure{"secret " + std::to_string(signer.keys_.size() + 1) +
-                             " is not whsec_ and the base64 of 24 to 64 bytes"};
+                             " is not whsec_ followed by the base64 of 24 to 64 bytes"};
     }
     signer.keys_.emplace_back(key.begin(), key.end());
   }

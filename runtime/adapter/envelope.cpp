@@ -14,7 +14,7 @@ namespace troupe {
 namespace {
 
 [[noreturn]] void refuse_copy(const std::type_info& type) {
-  throw std::logic_error(std::string{"a message between Troupe's actors is not copied: "} +
+  throw std::logic_error(std::string{"a message between Troupe's actors cannot be copied: "} +
                          type.name() + "; this is a bug, so please report it");
 }
 

@@ -53,7 +53,7 @@ caf::type_id_t register_type(const std::type_info& type, caf::detail::meta_objec
   const std::lock_guard guard{registration_mutex};
   // Ids are taken in descending order, so a registered type comes before the first free entry.
   for (caf::type_id_t id = id_limit - 1;; --id) {
-    TROUPE_CHECK(id >= caf::first_custom_type_id, "CAF has a free type id below 4000");
+    TROUPE_CHECK(id >= caf::first_custom_type_id, "CAF must have a free type id below 4000");
     if (const auto* known = registered_type(id); known != nullptr && *known == type) return id;
     if (caf::detail::global_meta_object_or_null(id) == nullptr) {
       store(id, type, operations);

@@ -10,7 +10,7 @@ namespace troupe {
 
 blob::blob(std::string_view bytes) {
   TROUPE_CHECK(bytes.size() <= std::numeric_limits<std::uint32_t>::max(),
-               "a blob holds less than 4 GiB; every source of bytes has a smaller limit");
+               "a blob must be smaller than 4 GiB");
   void* memory = ::operator new(sizeof(block) + bytes.size());
   block_ = ::new (memory) block;
   block_->size = static_cast<std::uint32_t>(bytes.size());

@@ -59,21 +59,22 @@ bool login_policy::admits(const identity_set& caller) const {
 result<identity> parse_super_user(std::string_view text) {
   const auto colon = text.find(':');
   if (colon == std::string_view::npos || colon + 1 == text.size())
-    return failure{"a super user has the form SCHEME:ID"};
+    return failure{"a super user must have the form SCHEME:ID"};
   identity user{std::string{text.substr(0, colon)}, std::string{text.substr(colon + 1)}};
   if (user.id.starts_with(' ') || user.id.ends_with(' '))
-    return failure{"the ID of a super user begins or ends with a space"};
+    return failure{"the ID of a super user begins or ends with a space; remove the space"};
   if (user.scheme == "x509") {
     if (!has_subject_form(user.id))
-      return failure{"an x509 ID is the whole subject of a certificate, such as CN=admin,O=Acme"};
+      return failure{
+          "an x509 ID must be the whole subject of a certificate, such as CN=admin,O=Acme"};
   } else if (user.scheme == "digest") {
     if (!has_digest_form(user.id))
-      return failure{"a digest ID is USER:BASE64(SHA1(\"USER:PASSWORD\")), not the password"};
+      return failure{"a digest ID must be USER:BASE64(SHA1(\"USER:PASSWORD\")), not the password"};
   } else if (user.scheme == "ip") {
     if (!is_canonical_address(user.id))
-      return failure{"an ip ID is one address in its shortest form, such as 10.0.0.7 or ::1"};
+      return failure{"an ip ID must be one address in its shortest form, such as 10.0.0.7 or ::1"};
   } else if (user.scheme != "sasl") {
-    return failure{"the scheme of a super user is sasl, x509, digest or ip"};
+    return failure{"the scheme of a super user must be sasl, x509, digest or ip"};
   }
   return user;
 }

@@ -50,7 +50,8 @@ member_entry take_address(std::string_view& rest) {
   if (in_brackets) {
     rest.remove_prefix(1);
     entry.host = take_field(rest, "]");
-    if (!take_field(rest, ":").empty()) throw invalid_entry{"a colon must follow the bracket"};
+    if (!take_field(rest, ":").empty())
+      throw invalid_entry{"a colon must follow the closing bracket, as in [::1]:2888"};
   } else {
     entry.host = take_field(rest, ":");
   }
@@ -75,7 +76,7 @@ std::string client_address_field(std::string_view text) {
 
 member_entry server_field(std::string_view value) {
   if (value.find('|') != std::string_view::npos)
-    throw invalid_entry{"a member has only one address; remove the others"};
+    throw invalid_entry{"a member can have only one address; remove the others"};
   auto rest = take_field(value, ";");
   auto entry = take_address(rest);
   auto field = take_field(rest, ":");
@@ -97,7 +98,8 @@ member_entry server_field(std::string_view value) {
 member_entry& listed_voter(member_list& list, std::string_view id) {
   const auto found = list.members.find(id_field(id));
   if (found == list.members.end() || found->second.observer)
-    throw invalid_entry{"server " + std::string{id} + " is not a participant in this list"};
+    throw invalid_entry{"server " + std::string{id} +
+                        " is not a participant in this list; add it as one, or correct the id"};
   return found->second;
 }
 
@@ -135,7 +137,8 @@ void read_member_entry(std::string_view value, bool second_pass, member_list& li
 }  // namespace
 
 result<member_list> parse_members(std::string_view text) {
-  if (text.size() > max_member_text_bytes) return failure{"the member list is over 256 KiB"};
+  if (text.size() > max_member_text_bytes)
+    return failure{"the member list is over 256 KiB; shorten it"};
   member_list list;
   for (const bool second_pass : {false, true}) {
     for (auto rest = text; !rest.empty();) {

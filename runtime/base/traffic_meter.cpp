@@ -73,7 +73,8 @@ void traffic_meter::make_room(std::int64_t now) {
   }
   for (auto i = select_busiest(rated, max_sources / 8); i < rated.size(); ++i)
     sources_.erase(rated[i].second);
-  TROUPE_CHECK(sources_.size() < max_sources, "a full meter has made room");
+  TROUPE_CHECK(sources_.size() < max_sources,
+               "a full traffic meter must evict at least one source");
 }
 
 std::vector<traffic_rate> traffic_meter::busiest(monotonic_time now, std::size_t count) {

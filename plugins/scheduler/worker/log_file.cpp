@@ -41,7 +41,7 @@ std::string log_file::finish() {
 void log_file::fail(const std::string& reason) {
   file_ = nullptr;
   warn_("troupe: warning: cannot write " + troupe::cli::harmless(path_) + ": " + reason +
-        "; the task goes on without this file\n");
+        "; the task goes on without this file; check the log directory and its disk\n");
 }
 
 }  // namespace scheduler::worker

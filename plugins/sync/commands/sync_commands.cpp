@@ -65,7 +65,7 @@ int barrier_set(recipe_client& client, const arguments& given) {
 int barrier_remove(recipe_client& client, const arguments& given) {
   const auto results = client.call("remove_barrier", named(given));
   if (results.at("removed") == false)
-    client.at.err << "troupe: the barrier " << cli::harmless(given.name) << " was not closed\n";
+    client.at.err << "troupe: the barrier " << cli::harmless(given.name) << " was already open\n";
   return client.print(results, "");
 }
 
@@ -92,7 +92,7 @@ int barrier_enter(recipe_client& client, const arguments& given) {
   if (results.at("broken") == true)
     return conclude(
         client, results, false,
-        "the generation is broken: a member has failed; all members must enter the barrier again");
+        "a member has failed while inside the barrier; all members must enter the barrier again");
   return print_number(client, results, "generation");
 }
 
@@ -150,7 +150,8 @@ int latch_list(recipe_client& client, const arguments& /*given*/) {
 int latch_wait(recipe_client& client, const arguments& given) {
   const auto results = wait_for_instance(client, "wait_latch", given);
   return conclude(client, results, results.at("count") == 0,
-                  "the latch is still at " + results.at("count").dump());
+                  "the latch is still at " + results.at("count").dump() +
+                      " after --wait; wait again, or raise --wait");
 }
 
 int latch_delete(recipe_client& client, const arguments& given) {
@@ -184,7 +185,8 @@ int counter_set(recipe_client& client, const arguments& given) {
   params["expected"] = *given.expected;
   const auto results = client.call("compare_and_set", params);
   return conclude(client, results, results.at("swapped") == true,
-                  "the counter is " + results.at("previous").dump() + "; nothing was changed");
+                  "the counter is " + results.at("previous").dump() +
+                      ", not the value of --expect; nothing was changed");
 }
 
 int counter_reserve(recipe_client& client, const arguments& given) {
@@ -249,7 +251,7 @@ subcommand with_amount(subcommand made, const char* name, const char* help, bool
 subcommand with_encoding(subcommand made) {
   made.command
       .add_option("--encoding", made.given.encoding,
-                  "The znode's format (default: that of the first change, or ascii)")
+                  "How the value is stored (default: the counter's encoding, or ascii)")
       ->one_of({"ascii", "i32be", "i64be"});
   return made;
 }
@@ -287,20 +289,23 @@ void add_barrier_commands(cli::command_host& host) {
 void add_counter_commands(cli::command_host& host) {
   const cli::recipe_commands counter{host, "counter", "recipe.sync",
                                      "Count atomically, and reserve blocks of ids"};
-  with_encoding(declare(counter, "get", "Print the value", counter_get));
-  const auto add = with_encoding(declare(counter, "add", "Add, and print the sum", counter_add));
+  with_encoding(declare(counter, "get", "Print a counter's value", counter_get));
+  const auto add =
+      with_encoding(declare(counter, "add", "Add to a counter, and print the sum", counter_add));
   with_amount(add, "DELTA", "The number to add (default: 1)", false);
-  add.command.add_option("--min", add.given.min, "The lowest value");
-  add.command.add_option("--max", add.given.max, "The highest value");
+  add.command.add_option("--min", add.given.min, "The lowest allowed sum");
+  add.command.add_option("--max", add.given.max, "The highest allowed sum");
   add.command
       .add_option("--overflow", add.given.overflow,
                   "What to do if the sum would pass --min or --max")
       ->one_of({"error", "saturate", "wrap"})
       ->show_default();
-  const auto set = with_encoding(declare(counter, "set", "Replace the value", counter_set));
+  const auto set = with_encoding(declare(counter, "set", "Set a counter's value", counter_set));
   with_amount(set, "VALUE", "The new value");
-  set.command.add_option("--expect", set.given.expected, "Exit with 3 unless this is the value");
-  with_amount(with_encoding(declare(counter, "reserve", "Print the first and last id of a block",
+  set.command.add_option("--expect", set.given.expected,
+                         "Set the counter only if it has this value; otherwise exit with 3");
+  with_amount(with_encoding(declare(counter, "reserve",
+                                    "Reserve a block of ids, and print the first and the last",
                                     counter_reserve)),
               "COUNT", "The number of ids");
   counter.add("list", "List the counters", counter_list);
@@ -314,10 +319,12 @@ void add_ratelimit_commands(cli::command_host& host) {
   const cli::recipe_commands limit{host, "ratelimit", "recipe.sync",
                                    "Share a rate limit among processes"};
   const auto set = declare(limit, "set", "Create a rate limit, or change it", limit_set);
-  with_amount(set, "RATE", "The tokens per period");
-  cli::add_duration(set.command, "--per", set.given.period_s, "The period (default: 1s)");
-  set.command.add_option("--burst", set.given.burst, "The bucket's capacity (default: RATE)");
-  const auto acquire = declare(limit, "acquire", "Take tokens, or exit with 3", limit_acquire);
+  with_amount(set, "RATE", "The number of tokens added per period");
+  cli::add_duration(set.command, "--per", set.given.period_s, "The period of RATE (default: 1s)");
+  set.command.add_option("--burst", set.given.burst,
+                         "The maximum number of tokens that can accumulate (default: RATE)");
+  const auto acquire = declare(
+      limit, "acquire", "Take tokens, or exit with 3 if too few are available", limit_acquire);
   with_amount(acquire, "TOKENS", "The number of tokens (default: 1)", false);
   with_wait(acquire, "How long to wait for the tokens (default: 0)");
   limit.add("list", "List the rate limits", limit_list);

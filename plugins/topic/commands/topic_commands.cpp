@@ -25,8 +25,8 @@ int publish_message(recipe_client& client, const arguments& given) {
   params.update({{"topic", given.topic}, {"dedup_id", given.dedup_id}});
   const auto results = client.call("publish", params);
   if (results.at("duplicates") != 0)
-    client.at.err << "troupe: a duplicate: the topic has already seen this --dedup-id, so nothing "
-                     "was added\n";
+    client.at.err << "troupe: the message is a duplicate: its --dedup-id was already used, so "
+                     "nothing was added\n";
   return client.print(results, results.at("offsets").at(0).dump() + "\n");
 }
 
@@ -102,8 +102,9 @@ void add_topic_commands(cli::command_host& host) {
   {
     auto [command, given] = add("seek", "Move a group's cursor", seek_group);
     command
-        .add_option("TO", given.to,
-                    "earliest, latest, an offset, or a time such as 2026-11-22T05:04:09Z")
+        .add_option(
+            "TO", given.to,
+            "The new position: earliest, latest, an offset, or a time such as 2026-11-22T05:04:09Z")
         ->required();
     command.add_option("--group", given.group, "The group's name")->required();
   }

@@ -122,8 +122,9 @@ private:
       client_.at.err << "troupe: the topic was deleted; continuing with the first message of a new "
                         "topic with its name\n";
     if (page->at("missed") != 0)
-      client_.at.err << "troupe: the retention has deleted " << page->at("missed")
-                     << " unread messages\n";
+      client_.at.err << "troupe: the retention has deleted " << page->at("missed") << " unread "
+                     << (page->at("missed") == 1 ? "message" : "messages")
+                     << "; consume faster, or raise the retention with `troupe topic configure`\n";
     else if (page->at("messages").empty())
       return cli::exit_ok;
     if (has_group() && options_.command.empty()) return print_and_commit(*page);
@@ -157,7 +158,8 @@ private:
       if (state == pipe_state::abandoned) {
         commit_taken();
         client_.at.err << "troupe: cannot write to stdout, so the offset " << offset
-                       << " is not committed, and the consumer stops\n";
+                       << " is not committed, and the consumer stops; check the pipe or file, and "
+                          "start it again\n";
         return cli::exit_failure;
       }
       uncommitted = offset + 1;
@@ -188,7 +190,8 @@ private:
     if (!code) return cli::exit_ok;
     if (*code == 0) return std::nullopt;
     client_.at.err << "troupe: the command exited with " << *code << " for the offset " << offset
-                   << "; that message is not committed, and the consumer stops\n";
+                   << "; that message is not committed, and the consumer stops; fix the cause, and "
+                      "start it again\n";
     return code;
   }
 
@@ -232,7 +235,8 @@ int consume_messages(recipe_client& client, const consumer_options& given) {
     throw cli::usage_error{"--from takes earliest, latest or an offset"};
   if (given.group.empty() && given.takeover) throw cli::usage_error{"--takeover needs --group"};
   if (!given.group.empty() && given.starts_at_offset())
-    throw cli::usage_error{"move a group to an offset with `troupe topic seek`"};
+    throw cli::usage_error{
+        "--from cannot be an offset with --group; move the group with `troupe topic seek`"};
   return topic_consumer{client, given}.run();
 }
 
@@ -245,19 +249,20 @@ void add_consume_command(const cli::recipe_commands& commands) {
   command.add_program(
       "COMMAND", given.command,
       "The command to run, with a message on stdin; exit code 0 commits the message");
-  command.add_option("--group", given.group, "Continue at this group's cursor, and move it")
+  command.add_option("--group", given.group, "Consume in this group, which stores its position")
       ->check([](const std::string& word) {
         return std::string{word.empty() ? "the name is empty" : ""};
       });
   command
       .add_option("--from", given.from,
-                  "earliest, latest or an offset; with --group, only for a new group")
+                  "Where to start: earliest, latest or an offset; an existing group continues at "
+                  "its cursor")
       ->show_default();
   command.add_option("-n,--count", given.count, "Exit after this many messages");
   cli::add_duration(command, "--wait", given.wait_s,
                     "Exit when no message arrives for this long (default: 3s with -n, else never)");
   command.add_flag("--takeover", given.takeover,
-                   "Fence the group's active consumer instead of waiting");
+                   "Replace the group's active consumer instead of waiting for it to end");
   cli::add_max_outage(command, given.max_outage_s);
   command.example("topic consume orders --group billing -- ./bill.sh");
 }

@@ -90,7 +90,8 @@ void add_trigger_commands(cli::command_host& host) {
   };
   auto [command, given] = add("define", "Create or replace a rule", define_rule);
   command
-      .add_option("PATH", given.path, "A pattern, such as '/config/*' or '/config/**'; quote it")
+      .add_option("PATH", given.path,
+                  "The znodes to watch, as a pattern such as '/config/*' or '/config/**'; quote it")
       ->required();
   command.add_option(
       "--on", given.on,

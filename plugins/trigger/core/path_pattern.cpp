@@ -25,10 +25,11 @@ std::vector<std::string> names_of(std::string_view path) {
 
 troupe::result<path_pattern> path_pattern::parse(std::string_view text) {
   if (text.size() > max_bytes)
-    return troupe::failure{"a path pattern has at most " + std::to_string(max_bytes) + " bytes"};
+    return troupe::failure{"the path pattern is longer than " + std::to_string(max_bytes) +
+                           " bytes; shorten it"};
   if (!troupe::is_valid_path(text)) {
-    return troupe::failure{"a path pattern begins with a slash, and has no empty name and no slash "
-                           "at its end; write one such as /config/* or /config/**"};
+    return troupe::failure{"a path pattern must begin with a slash, and must not have an empty "
+                           "name or end with a slash; write one such as /config/* or /config/**"};
   }
   path_pattern pattern;
   pattern.names_ = names_of(text);

@@ -101,7 +101,7 @@ std::string rejoin_advice(server_id server) {
 }
 
 std::string later_writes_note(const history_info& superseding) {
-  return "Keep the old directory: only the old members have their writes after zxid " +
+  return "Keep the old directory: only the old members have the writes after zxid " +
          to_string(superseding.origin.last) + ", and `troupe tree-export --from` reads them";
 }
 
@@ -111,8 +111,8 @@ history_verdict founder_conflict(const conflict_side& founder, const conflict_si
   if (founder.info.origin.kind == origin_kind::restored) {
     advice += "To repair " + name + ", " + rejoin_advice(founder.server) + ".";
   } else {
-    advice += "If that ensemble still serves, and the own writes of " + name + " are not needed, " +
-              rejoin_advice(founder.server) + ".";
+    advice += "If that ensemble still serves, and the writes that only " + name +
+              " has are not needed, " + rejoin_advice(founder.server) + ".";
   }
   const auto id = member.info.ensemble;
   advice += " Only to replace that ensemble's data with the data of " + name + ", ";
@@ -163,7 +163,8 @@ history_verdict explain_conflict(const conflict_side& a, const conflict_side& b)
                 "it again"};
   }
   return {history_action::wait, "two_ensembles",
-          "These are two histories, and both may accept writes. Change no data directory. Stop "
+          "The servers have two histories, and both may accept writes. Change no data "
+          "directory. Stop "
           "the servers that clients should not use, and correct their members or node.data_dir; "
           "see docs/internals/history-checks.md"};
 }

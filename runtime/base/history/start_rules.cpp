@@ -88,7 +88,7 @@ history_verdict judge(const evidence::migration& found) {
   if (found.is_new && was_imported_before(found)) {
     return {history_action::refuse, "repeated_import",
             "ZooKeeper's data was imported before, and " + found.data_dir +
-                " does not have that import. Another one would bring back old data. Nothing "
+                " does not have that import. Another import would bring back old data. Nothing "
                 "was changed. If dataLogDir or node.data_dir has changed, change it back; if a "
                 "disk is missing, mount it. To rejoin an ensemble that runs Troupe, move " +
                 found.zookeeper_dirs +

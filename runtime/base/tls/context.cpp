@@ -99,7 +99,9 @@ private:
     std::string tls12, tls13;
     for (const auto& name : names_.cipher_suites) {
       const auto found = cipher_suites().find(name);
-      if (found == cipher_suites().end()) return failure{"unknown cipher suite '" + name + "'"};
+      if (found == cipher_suites().end())
+        return failure{"unknown cipher suite '" + name +
+                       "'; use a standard name such as TLS_AES_256_GCM_SHA384"};
       auto& list = found->second.is_tls13 ? tls13 : tls12;
       list += (list.empty() ? "" : ":") + found->second.openssl_name;
     }
@@ -111,7 +113,8 @@ private:
     SSL_CTX_set_dh_auto(ssl(), 1);  // The DHE suites need parameters.
     if (SSL_CTX_set_ciphersuites(ssl(), tls13.c_str()) != 1 ||
         (!tls12.empty() && SSL_CTX_set_cipher_list(ssl(), tls12.c_str()) != 1))
-      return failure{"OpenSSL rejects the cipher suites: " + take_openssl_error()};
+      return failure{"OpenSSL rejects the cipher suites: " + take_openssl_error() +
+                     "; choose others"};
     return std::nullopt;
   }
 
@@ -129,7 +132,7 @@ private:
     if (const auto error = validity_error(own, now_)) return fail(*error);
     expires_at(X509_get0_notAfter(own), "certificate", names_.certificate);
     if (SSL_CTX_use_certificate(ssl(), own) != 1)
-      return fail("is not usable: " + take_openssl_error());
+      return fail("is not usable: " + take_openssl_error() + "; replace it");
     if (auto error = load_key(*bundle)) return error;
     chain_ = std::move(bundle->certificates);
     return std::nullopt;
@@ -167,7 +170,7 @@ private:
       if (validity_error(chain_[i].get(), now_)) continue;
       if (SSL_CTX_add1_chain_cert(ssl(), chain_[i].get()) != 1)
         return file_failure("certificate", names_.certificate,
-                            "is not usable: " + take_openssl_error());
+                            "is not usable: " + take_openssl_error() + "; replace it");
     }
     return std::nullopt;
   }
@@ -182,7 +185,7 @@ private:
     if (bytes > max_list_bytes) return;
     for (const auto& authority : authorities_) {
       const int added = SSL_CTX_add_client_CA(ssl(), authority.get());
-      TROUPE_CHECK(added == 1, "OpenSSL must copy a name");
+      TROUPE_CHECK(added == 1, "OpenSSL must be able to copy a CA's name");
     }
   }
 
@@ -202,7 +205,8 @@ private:
                           "does not match the first certificate in '" + names_.certificate +
                               "'; name that certificate's key");
     if (SSL_CTX_use_PrivateKey(ssl(), bundle.key.get()) != 1)
-      return file_failure("key in", name, "is not usable: " + take_openssl_error());
+      return file_failure("key in", name,
+                          "is not usable: " + take_openssl_error() + "; replace it");
     return std::nullopt;
   }
 
@@ -214,7 +218,8 @@ private:
     if (std::ranges::none_of(bundle->certificates, [](const auto& one) {
           return X509_check_ca(one.get()) != 0 || X509_self_signed(one.get(), 0) == 1;
         }))
-      return file_failure("CA file", names_.ca, "has no CA; name the certificate of the issuer");
+      return file_failure("CA file", names_.ca,
+                          "has no CA certificate; name the certificate of the issuer");
     auto* const store = SSL_CTX_get_cert_store(ssl());
     // An intermediate authority in the file is a trust anchor, as in Java.
     X509_STORE_set_flags(store, X509_V_FLAG_PARTIAL_CHAIN);
@@ -222,7 +227,8 @@ private:
     std::string problem;
     for (const auto& authority : bundle->certificates) {
       if (X509_STORE_add_cert(store, authority.get()) != 1)
-        return file_failure("CA file", names_.ca, "is not usable: " + take_openssl_error());
+        return file_failure("CA file", names_.ca,
+                            "is not usable: " + take_openssl_error() + "; replace it");
       const auto* const expiry = X509_get0_notAfter(authority.get());
       if (const auto error = validity_error(authority.get(), now_))
         problem = *error;
@@ -249,7 +255,7 @@ private:
         return fail(*error);
       if (end) expires_at(end, "CRL file", names_.crl);
       if (X509_STORE_add_crl(store, list.get()) != 1)
-        return fail("is not usable: " + take_openssl_error());
+        return fail("is not usable: " + take_openssl_error() + "; replace it");
     }
     X509_STORE_set_flags(store, X509_V_FLAG_CRL_CHECK | X509_V_FLAG_CRL_CHECK_ALL);
     state_->revoked_ids = revoked_ids_of(*lists);

@@ -39,8 +39,9 @@ int supply_password(char* to, int capacity, int, void* argument) {
 }
 
 failure password_failure(const optional_password& password) {
-  return {password ? "cannot be decrypted with the password in the password file"
-                   : "is encrypted; name a password file"};
+  return {password
+              ? "cannot be decrypted with the password in the password file; correct the password"
+              : "is encrypted; name a password file"};
 }
 
 result<certificate_bundle> decode_pkcs12(std::string_view bytes,
@@ -60,7 +61,8 @@ result<certificate_bundle> decode_pkcs12(std::string_view bytes,
   while (auto* other = sk_X509_shift(others))
     bundle.certificates.emplace_back(other);
   sk_X509_free(others);
-  if (bundle.certificates.empty()) return failure{"contains no certificate"};
+  if (bundle.certificates.empty())
+    return failure{"contains no certificate; name a file that has one"};
   return bundle;
 }
 
@@ -80,8 +82,10 @@ result<certificate_bundle> decode_certificates(std::string_view bytes,
   certificate_bundle bundle;
   while (auto* next = PEM_read_bio_X509_AUX(bio.get(), nullptr, no_password, nullptr))
     bundle.certificates.emplace_back(next);
-  if (!at_end_of_pem()) return failure{"is truncated or corrupt (" + take_openssl_error() + ")"};
-  if (bundle.certificates.empty()) return failure{"contains no certificate"};
+  if (!at_end_of_pem())
+    return failure{"is truncated or corrupt (" + take_openssl_error() + "); replace the file"};
+  if (bundle.certificates.empty())
+    return failure{"contains no certificate; name a file that has one"};
   return bundle;
 }
 
@@ -90,7 +94,7 @@ result<key_ptr> decode_key(std::string_view bytes, const optional_password& pass
   key_ptr key{PEM_read_bio_PrivateKey(bio_over(bytes).get(), nullptr, supply_password, &request)};
   if (key) return key;
   if (request.made) return password_failure(password);
-  return failure{"contains no private key in PEM format"};
+  return failure{"contains no private key in PEM format; name a file that has one"};
 }
 
 result<std::vector<crl_ptr>> decode_crls(std::string_view bytes) {
@@ -100,11 +104,13 @@ result<std::vector<crl_ptr>> decode_crls(std::string_view bytes) {
   if (is_pem(bytes)) {
     while (auto* next = PEM_read_bio_X509_CRL(bio.get(), nullptr, no_password, nullptr))
       lists.emplace_back(next);
-    if (!at_end_of_pem()) return failure{"is truncated or corrupt (" + take_openssl_error() + ")"};
+    if (!at_end_of_pem())
+      return failure{"is truncated or corrupt (" + take_openssl_error() + "); replace the file"};
   } else if (auto* only = d2i_X509_CRL_bio(bio.get(), nullptr)) {
     lists.emplace_back(only);
   }
-  if (lists.empty()) return failure{"contains no revocation list in PEM or DER format"};
+  if (lists.empty())
+    return failure{"contains no revocation list in PEM or DER format; name a file that has one"};
   return lists;
 }
 

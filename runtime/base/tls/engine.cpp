@@ -124,16 +124,18 @@ std::string verification_error(const engine::state& of, long code) {
   switch (code) {
   case X509_V_ERR_HOSTNAME_MISMATCH:
   case X509_V_ERR_IP_ADDRESS_MISMATCH:
-    return certificate + "is not valid for " + of.host;
+    return certificate + "is not valid for " + of.host +
+           "; use a name that the certificate lists, or reissue it";
   case X509_V_ERR_CERT_HAS_EXPIRED:
-    return certificate + "has expired";
+    return certificate + "has expired; renew it";
   case X509_V_ERR_CERT_REVOKED:
     return certificate + "is revoked";
   case X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT:
   case X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT_LOCALLY:
   case X509_V_ERR_DEPTH_ZERO_SELF_SIGNED_CERT:
   case X509_V_ERR_SELF_SIGNED_CERT_IN_CHAIN:
-    return certificate + "is not signed by a trusted CA";
+    return certificate +
+           "is not signed by a trusted CA; add its issuer to the CA file if you trust it";
   default:
     return certificate + "was rejected: " + X509_verify_cert_error_string(code);
   }
@@ -148,8 +150,9 @@ std::string connection_error(const engine::state& of) {
   if (const auto code = SSL_get_verify_result(of.ssl.get()); code != X509_V_OK)
     return verification_error(of, code);
   if (reason == SSL_R_WRONG_VERSION_NUMBER || reason == SSL_R_HTTP_REQUEST)
-    return "the peer does not use TLS";
-  if (reason == SSL_R_PEER_DID_NOT_RETURN_A_CERTIFICATE) return "the peer sent no certificate";
+    return "the peer does not use TLS; check the port, and enable TLS on both sides";
+  if (reason == SSL_R_PEER_DID_NOT_RETURN_A_CERTIFICATE)
+    return "the peer sent no certificate; configure one on the peer";
   if (reason > SSL_AD_REASON_OFFSET && reason < SSL_AD_REASON_OFFSET + 256)
     return "the peer rejected the connection: " + text;
   return text;

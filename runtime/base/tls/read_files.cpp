@@ -52,8 +52,10 @@ result<files> read_files(const settings& names) {
     auto bytes = read_named_file(name);
     if (!bytes && member == &settings::password_file && !looks_like_path(name))
       return failure{"cannot read the password file: " + bytes.error().message +
-                     "; its name is not shown, because it may be the password itself"};
-    if (!bytes) return failure{"cannot read '" + name + "': " + bytes.error().message};
+                     "; check its path, which is not shown because it may be the password itself"};
+    if (!bytes)
+      return failure{"cannot read '" + name + "': " + bytes.error().message +
+                     "; check the path and the file's permissions"};
     read.contents.*member = std::move(*bytes);
   }
   return read;

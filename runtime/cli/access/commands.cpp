@@ -173,17 +173,20 @@ public:
   access_command& permissions_and_path() {
     command_
         .add_option("PERMISSIONS", given_->permissions,
-                    "read, write or admin, or several separated by commas")
+                    "The permissions: read, write or admin, or several separated by commas")
         ->required()
         ->check([](const std::string& text) {
-          return parse_grant_permissions(text) ? ""
-                                               : "write read, write or admin, as in read,write";
+          return parse_grant_permissions(text)
+                     ? ""
+                     : "use read, write or admin, or several separated by commas";
         });
     return path("A znode with its subtree. The last part may end in *");
   }
 
   access_command& permission_and_path() {
-    command_.add_option("PERMISSION", given_->permissions, "read, write or admin")
+    command_
+        .add_option("PERMISSION", given_->permissions,
+                    "The permission to check: read, write or admin")
         ->required()
         ->one_of({"read", "write", "admin"});
     return path("A znode, which need not exist");
@@ -267,12 +270,12 @@ void declare_user(const access_group& group) {
 
 void declare_token(const access_group& group) {
   group
-      .add("create", "Print a new token. It cannot be shown again",
+      .add("create", "Create a token and print it. It cannot be shown again",
            "token create ann --expires 30d", create_token)
       .user()
       .lifetime();
   group
-      .add("list", "List the ids of all tokens, or of one user's", "token list ann",
+      .add("list", "List the ids of all tokens, or of one user's tokens", "token list ann",
            showing(action::list_users, tokens_text, tokens_in))
       .user(false);
   group
@@ -283,7 +286,7 @@ void declare_token(const access_group& group) {
 
 void declare_role(const access_group& group) {
   group
-      .add("grant", "Give permissions to a role, and create it if necessary",
+      .add("grant", "Give permissions to a role, and create the role if necessary",
            "role grant shop read,write /apps/shop", grant_to_role)
       .role()
       .permissions_and_path();

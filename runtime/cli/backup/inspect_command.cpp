@@ -136,11 +136,13 @@ void declare_inspect(command_spec& program, const runners& run) {
   command.add_option("--top", options->top, "Show this many of the largest subtrees")
       ->between(0, 1'000'000)
       ->show_default();
-  command.add_option("--depth", options->depth, "Consider subtrees down to this level")
+  command
+      .add_option("--depth", options->depth, "The maximum depth of the subtrees that --top shows")
       ->between(1, 100)
       ->show_default();
-  command.add_flag("--transactions", options->transactions,
-                   "Print the log instead; --json includes data and ACLs");
+  command.add_flag(
+      "--transactions", options->transactions,
+      "Print the transaction log instead of the summary; --json includes data and ACLs");
   command.add_option("--from", options->from, "Print the log from this transaction on")
       ->type_name("ZXID")
       ->check(zxid_argument_problem);

@@ -87,7 +87,7 @@ void declare_restore(command_spec& parent, const runners& run) {
       ->between(1, 254);
   restore
       .add_option("--min-epoch", options.min_epoch,
-                  "Raise the epoch at least to this; by default it grows by " +
+                  "The minimum epoch of the restored data; by default, the epoch grows by " +
                       std::to_string(offline::restore_epoch_gap))
       ->between(1, offline::max_restore_epoch);
   add_supersede(restore, request->supersede);

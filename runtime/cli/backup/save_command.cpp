@@ -75,7 +75,8 @@ int rebuild_backup(workplace& at, const save_request& request, const std::string
   const auto written = [&](std::uint64_t bytes) { progress.update(bytes); };
   if (auto bad = offline::write_backup(earlier->tree(), source, earlier->keys(), path, written)) {
     progress.clear();
-    throw_failure({"cannot write the backup " + request.file + ": " + bad->message});
+    throw_failure({"cannot write the backup " + request.file + ": " + bad->message +
+                   "; check the free space and the permissions"});
   }
   return exit_ok;
 }
@@ -169,7 +170,8 @@ void declare_save(command_spec& parent, const runners& run) {
   auto& save = *parent.add_subcommand("save", "Write a backup of a running server");
   save.example("backup save monday.backup");
   add_file_name(save, "FILE", request->file,
-                "An older backup is replaced only by a complete one; - is standard output")
+                "The file to write, or - for standard output; an older backup is replaced only by "
+                "a complete one")
       ->required()
       ->check(save_target_problem);
   save.add_option("--at", request->point,

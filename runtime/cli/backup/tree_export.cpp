@@ -54,7 +54,8 @@ public:
   void finish(std::ostream& err, const char* also_lost) {
     flush();
     if (show_.failed()) return;
-    err << "troupe: exported " << znodes_ << " znodes, without " << ephemerals_ << " ephemeral ones"
+    err << "troupe: exported " << znodes_ << (znodes_ == 1 ? " znode" : " znodes") << ", without "
+        << ephemerals_ << (ephemerals_ == 1 ? " ephemeral znode" : " ephemeral znodes")
         << (top_ == "/" ? ", /zookeeper and /troupe" : "")
         << ". Not kept: sequence counters, versions, zxids and times" << also_lost << '\n';
   }
@@ -131,7 +132,8 @@ public:
       std::reverse(parents_.begin() + first_new, parents_.end());
     }
     if (code != exit_ok) {
-      at_.err << "troupe: the export is incomplete\n";
+      at_.err << "troupe: the export is incomplete; discard it, fix the error above, and export "
+                 "again\n";
       return code;
     }
     writer_.finish(at_.err, "; container and TTL znodes become persistent, unless you use --from");
@@ -215,7 +217,8 @@ void declare_tree_export(command_spec& program, const runners& run) {
                                      "Read a backup or a stopped server's data directory")
                            ->type_name("FILE|DIR");
   add_key_file(command, options->key_file)->needs(source);
-  command.footer("Keeps paths, data and ACLs, but no sequence counters: this is not a backup.");
+  command.footer(
+      "The export has paths, data and ACLs, but no sequence counters, so it is not a backup.");
   command.callback([options, run] {
     if (options->source.empty())
       return run.online([&](workplace& at) { return live_export{options->path, at}.run(); });

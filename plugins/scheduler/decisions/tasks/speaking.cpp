@@ -207,7 +207,7 @@ troupe::result<hearing> take_report(book& with, const std::string& worker,
                                     const std::string& entry) {
   const auto name = task_of(entry);
   if (!name || !is_name(worker))
-    return troupe::failure{"\"" + entry + "\" is not the name of a task"};
+    return troupe::failure{"\"" + entry + "\" is not a task name of the form JOB.RUN.TASK"};
   const auto path = with.paths().assignment(worker, *name) + "/report";
   const auto facts = with.tree().node(path);
   if (!facts) return hearing::known;

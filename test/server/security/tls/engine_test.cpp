@@ -63,7 +63,8 @@ TEST_CASE("the server's certificate must be valid for the host") {
     CHECK_FALSE(valid.client.peer_matches(host));
   }
   CHECK(engine_pair{pki.client, pki.server, "c.example"}.client.error() ==
-        "the peer's certificate (CN=host) is not valid for c.example");
+        "the peer's certificate (CN=host) is not valid for c.example; use a name that the "
+        "certificate lists, or reissue it");
 }
 
 TEST_CASE("a rejected client certificate gives its reason and no identity") {
