@@ -33,7 +33,8 @@ std::optional<compose::plan> load(const deployment_request& request, const surro
   if (result.value && result.value->data_dir.starts_with('~'))
     around.err << "troupe: warning: node.data_dir is the existing directory ./"
                << result.value->data_dir
-               << ", not one in the home directory; move it there, or write ./ in front\n";
+               << ", not one in the home directory; move it to the home directory and "
+                  "use its full path, or start the path with ./\n";
   return std::move(result.value);
 }
 

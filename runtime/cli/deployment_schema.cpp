@@ -147,7 +147,7 @@ schema_json node_schema() {
   return section_schema(
       "This server.",
       {// A file for all members may leave the id to --set.
-       option_spec::integer("id", "The server's id, here or as --set node.id=ID.")
+       option_spec::integer("id", "The server's id. Set it here, or with --set node.id=ID.")
            .between(1, 254)
            .not_required(),
        option_spec::text("data_dir", "The data directory, relative to the working directory."),
@@ -156,25 +156,31 @@ schema_json node_schema() {
        option_spec::text("zookeeper_log_dir", "ZooKeeper's dataLogDir, if it has one.")
            .not_required(),
        option_spec::boolean("zookeeper_allow_missing_log",
-                            "Imports without a transaction log, which can lose writes.")
+                            "Allows the import even if ZooKeeper's transaction log is missing. "
+                            "This can lose writes.")
            .by_default(false),
-       option_spec::boolean("zookeeper_has_data", "Never begins with an empty tree.")
+       option_spec::boolean(
+           "zookeeper_has_data",
+           "Declares that ZooKeeper has data, so that the server never starts with an empty tree.")
            .by_default(false)});
 }
 
 schema_json runtime_schema() {
   return section_schema(
       "Threads and event loops.",
-      {option_spec::integer("reactors", "Threads that run components.")
+      {option_spec::integer("reactors", "The number of threads that run components.")
            .between(1, config::max_reactors)
            .by_default(1),
-       option_spec::choice("scheduling", {"auto", "normal", "batch"},
-                           "When reactors use SCHED_BATCH: for many local clients, never, or for "
-                           "many clients anywhere.")
+       option_spec::choice(
+           "scheduling", {"auto", "normal", "batch"},
+           "When reactor threads use Linux's SCHED_BATCH policy: with many local clients (auto), "
+           "never (normal), or with many clients on any host (batch).")
            .by_default("auto"),
-       option_spec::boolean("io_uring", "Batches system calls, where Linux allows it.")
+       option_spec::boolean("io_uring",
+                            "Batches system calls with io_uring, where Linux allows it.")
            .by_default(true),
-       option_spec::duration("busy_poll", "How long reactors wait for a message before they sleep.")
+       option_spec::duration("busy_poll",
+                             "How long reactor threads poll for a message before they sleep.")
            .between(0ms, 1ms)
            .by_default(0ms),
        option_spec::choice("log_level", {"debug", "info", "warning", "error"},
@@ -192,8 +198,10 @@ schema_json plugins_schema(const sdk::catalog& types) {
                             {"examples", names}};
   auto schema = list_schema(
       {{"anyOf",
-        {by_name, section_schema("A plugin outside the search path.",
-                                 {option_spec::text("path", "Relative to this file.")})}}});
+        {by_name, section_schema(
+                      "A plugin outside the search path.",
+                      {option_spec::text(
+                          "path", "The path of the plugin's library, relative to this file.")})}}});
   schema["description"] = "Shared libraries with more component types.";
   schema["maxItems"] = config::max_plugins;
   return schema;
@@ -205,15 +213,17 @@ std::string summary_with_plugin(const sdk::component_type& type) {
 
 schema_json type_schema(const sdk::component_type& type) {
   auto wires = closed_object();
-  wires["description"] = "The components to use, where several give the same role.";
+  wires["description"] = "The components to use, where several provide the same role.";
   for (const auto& need : type.needs) {
     wires["properties"][need.wire] = {
-        {"type", "string"}, {"description", "A component that gives " + need.role.name + '.'}};
+        {"type", "string"},
+        {"description", "A component that provides the role " + need.role.name + '.'}};
   }
   auto schema = closed_object();
   schema["properties"]["type"]["description"] = summary_with_plugin(type);
   schema["properties"]["wires"] = std::move(wires);
-  add_option_schemas(schema, {option_spec::integer("on", "The component's reactor.")
+  add_option_schemas(schema, {option_spec::integer(
+                                  "on", "The index of the reactor thread that runs the component.")
                                   .between(0, config::max_reactors - 1)
                                   .by_default(0)});
   add_option_schemas(schema, type.options);
@@ -252,8 +262,9 @@ std::string deployment_schema(const sdk::catalog& types) {
   schema_json root{{"$schema", "http://json-schema.org/draft-07/schema#"},
                    {"title", "Troupe deployment file"}};
   root.update(closed_object());
-  add_option_schemas(root, {option_spec::integer("troupe", "The version of this format.")
-                                .between(config::deployment_format, config::deployment_format)});
+  add_option_schemas(root,
+                     {option_spec::integer("troupe", "The version of the deployment file format.")
+                          .between(config::deployment_format, config::deployment_format)});
   root["required"].push_back("node");
   root["required"].push_back("components");
   root["patternProperties"]["^x-"]["description"] = "Ignored; a place for YAML anchors.";

@@ -23,7 +23,7 @@ sdk::catalog with_installed_plugins(const plugin_request& request, const surroun
     for (const auto& error : errors.sorted()) {
       around.err << harmless("troupe describe: warning: the schema lacks the plugin " + name +
                              ": " + error.message)
-                 << '\n';
+                 << "; repair or remove that plugin\n";
     }
   }
   return types;

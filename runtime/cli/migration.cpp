@@ -30,7 +30,7 @@ migration::reporter report_to(std::ostream& err) {
 }
 
 std::string empty_path_problem(const std::string& word) {
-  return word.empty() ? "the name is empty" : "";
+  return word.empty() ? "the name is empty; write a path" : "";
 }
 
 const char* digest_status(const migration::import_summary& summary) {
@@ -87,8 +87,10 @@ void declare_import(command_spec& program, const run_command& run) {
   command.add_option("--id", *id, "The server's node.id (default: the file myid, or 1)")
       ->between(1, 254);
   command.add_flag("--standalone", options->standalone,
-                   "Import the data of an ensemble's member for a single server");
-  command.add_option("--encryption-key-file", options->key_file, "Encrypt the new directory")
+                   "Import an ensemble member's data for use by a single server");
+  command
+      .add_option("--encryption-key-file", options->key_file,
+                  "Encrypt the new directory with the key in this file")
       ->type_name("FILE");
   command.add_flag("--ignore-digest", options->ignore_digest,
                    "Only warn if the tree does not match ZooKeeper's digest");
@@ -108,11 +110,15 @@ void declare_export(command_spec& program, const run_command& run) {
   command.add_option("DATA_DIR", options->source, "A Troupe data directory, or a backup file")
       ->required()
       ->check(empty_path_problem);
-  command.add_option("--zookeeper", options->zookeeper_data_dir, "The dataDir of zoo.cfg")
+  command
+      .add_option("--zookeeper", options->zookeeper_data_dir,
+                  "The directory to write to, for use as dataDir in zoo.cfg")
       ->type_name("DIR")
       ->required()
       ->check(empty_path_problem);
-  command.add_option("--encryption-key-file", options->key_file, "The keys of encrypted data")
+  command
+      .add_option("--encryption-key-file", options->key_file,
+                  "The key file, if the data is encrypted")
       ->type_name("FILE");
   command.callback([=] {
     run("export", [&](standalone_workplace& at) { return export_offline(*options, at); });

@@ -24,7 +24,8 @@ namespace fs = std::filesystem;
 constexpr std::string_view template_suffix = ".in";
 
 [[noreturn]] void cannot(const std::string& what, const fs::path& which) {
-  throw std::runtime_error("cannot " + what + " " + which.string() + ": " + std::strerror(errno));
+  throw std::runtime_error("cannot " + what + " " + which.string() + ": " + std::strerror(errno) +
+                           "; check the permissions and the free disk space");
 }
 
 std::string read_file(const fs::path& path) {

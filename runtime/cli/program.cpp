@@ -125,7 +125,7 @@ void add_new_plugin(command_spec& app, new_plugin_request& request, const surrou
       *app.add_subcommand("new-plugin", "Generate the source code and tests of a new recipe");
   command.example("new-plugin work_groups");
   command.add_option("NAME", request.name, "The plugin's name, such as work_groups")->required();
-  command.add_option("--in", request.folder, "Create the directory NAME here")
+  command.add_option("--in", request.folder, "The parent directory in which to create NAME")
       ->type_name("DIR")
       ->show_default();
   command.callback([&] { code = new_plugin(request, around); });

@@ -105,7 +105,8 @@ private:
 /// Log rotation and service managers send SIGHUP to request a reload. It must not end the server.
 kj::Promise<void> ignore_hangups(kj::UnixEventPort& port) {
   return port.onSignal(SIGHUP).then([&port](siginfo_t) {
-    log::warning("reload_not_supported", {{"hint", "`troupe reload` or SIGUSR1 applies the file"}});
+    log::warning("reload_not_supported",
+                 {{"hint", "SIGHUP is ignored; to reload, run `troupe reload` or send SIGUSR1"}});
     return ignore_hangups(port);
   });
 }

@@ -30,7 +30,8 @@ std::vector<tree_line> read_import_file(const std::string& name) {
   if (name != "-") {
     std::error_code ignored;
     if (std::filesystem::is_directory(name, ignored))
-      throw usage_error(harmless(name), "this is a directory; name a file of 'troupe tree-export'");
+      throw usage_error(harmless(name),
+                        "this is a directory; name a file that 'troupe tree-export' wrote");
     file.open(name, std::ios::binary);
     if (!file) throw usage_error(harmless(name), std::strerror(errno));
   }
@@ -75,7 +76,7 @@ public:
       if (answers[i].ok() || code_ != exit_ok) continue;
       auto error = answers[i].why;
       if (error.what == client::fault::unimplemented && error.text.empty())
-        error.text = "a TTL znode needs the option extended_types of tree.znode";
+        error.text = "a TTL znode needs the option extended_types of tree.znode; set it to true";
       code_ = report_problem(at_, paths_[i], error);
     }
     paths_.clear();
@@ -160,7 +161,8 @@ int import_subtree(const std::vector<tree_line>& lines, workplace& at) {
   at.err << "troupe: warning: sequence counters were not imported, so new sequential znodes can "
             "repeat old numbers ("
          << std::ranges::count_if(lines, has_sequence_suffix)
-         << " imported names end in one). 'troupe backup' and 'troupe import' keep the counters\n";
+         << " imported names end in such a number). 'troupe backup' and 'troupe import' keep the "
+            "counters\n";
   print_summary(at.show, {{"path", top}, {"znodes", created}});
   return exit_ok;
 }
@@ -176,7 +178,7 @@ void declare_tree_import(command_spec& program, const runners& run) {
   command.add_option("--to", options->top, "A new path for the top of the subtree")
       ->type_name("PATH")
       ->check(znode_path_problem);
-  command.footer("The subtree must not exist yet. Sequence counters start again.");
+  command.footer("The subtree must not exist yet. Sequence counters are not imported.");
   command.callback([options, run] {
     auto lines = read_import_file(options->file);
     if (!options->top.empty()) move_subtree(lines, options->top);

@@ -52,14 +52,15 @@ std::string bytes_member(const json& object, const std::string& name) {
   if (object.contains(name)) reject_line("use either \"" + name + "\" or \"" + encoded + '"');
   std::string bytes;
   if (!absl::Base64Unescape(string_member(object, encoded), &bytes))
-    reject_line('"' + encoded + "\" is not valid base64");
+    reject_line('"' + encoded + "\" is not valid base64; correct it, or export the subtree again");
   return bytes;
 }
 
 acl acl_member(const json& object) {
   const auto found = object.find("acl");
   if (found == object.end()) return {{permission_all, {"world", "anyone"}}};
-  if (!found->is_array() || found->empty()) reject_line("\"acl\" must be a list of entries");
+  if (!found->is_array() || found->empty())
+    reject_line("\"acl\" must be a list of one or more entries");
   acl entries;
   for (const auto& entry : *found) {
     check_members(entry, {"scheme", "id", "id_base64", "permissions"});
@@ -81,7 +82,7 @@ void read_kind_members(const json& object, create_op& znode) {
   if (kind == "container") znode.kind = node_kind::container;
   const auto ttl = object.find("ttl_ms");
   if ((kind == "ttl") != (ttl != object.end()))
-    reject_line(R"("ttl_ms" and "kind":"ttl" need each other)");
+    reject_line(R"("ttl_ms" and "kind":"ttl" need each other; write both or neither)");
   if (kind != "ttl") return;
   if (!ttl->is_number_unsigned() || ttl->get<std::int64_t>() <= 0)
     reject_line("\"ttl_ms\" must be a positive integer");
@@ -92,7 +93,8 @@ void read_kind_members(const json& object, create_op& znode) {
 create_op parse_tree_line(const std::string& line) {
   std::vector<std::unordered_set<std::string>> keys;  // One set for each open object.
   const auto check_structure = [&keys](int depth, json::parse_event_t event, json& parsed) {
-    if (depth > max_tree_line_depth) reject_line("the JSON is nested too deeply");
+    if (depth > max_tree_line_depth)
+      reject_line("the JSON is nested too deeply; use the format that 'troupe tree-export' writes");
     if (event == json::parse_event_t::object_start) keys.emplace_back();
     if (event == json::parse_event_t::object_end) keys.pop_back();
     if (event == json::parse_event_t::key) {
@@ -124,7 +126,8 @@ bool read_bounded_line(std::istream& input, std::string& line) {
     if (next == '\n') return true;
     if (next == 0) reject_line("it has a zero byte; the input must be JSON lines in UTF-8");
     if (line.size() == max_tree_line_bytes)
-      reject_line("it is longer than " + std::to_string(max_tree_line_bytes) + " bytes");
+      reject_line("it is longer than " + std::to_string(max_tree_line_bytes) +
+                  " bytes; put each znode on its own line");
     line += static_cast<char>(next);
   }
   return !line.empty();
@@ -161,7 +164,7 @@ result<std::vector<tree_line>> parse_tree_lines(std::istream& input) {
     return error("invalid JSON or UTF-8 at column " + std::to_string(problem.byte) +
                  "; each line must hold one whole object");
   } catch (const json::out_of_range&) {
-    return error("a number is too large");
+    return error("a number is too large; correct or remove it");
   }
   if (lines.empty())
     return error("the input has no znode; name a file that 'troupe tree-export' wrote");

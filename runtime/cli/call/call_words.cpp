@@ -59,7 +59,8 @@ std::optional<failure> add_pair(call_json& params, const sdk::json_method& metho
   const auto* const field = field_for(method, key);
   const bool is_element = field != nullptr && field->is_list && !text.starts_with('[');
   const bool is_string = field != nullptr && field->is_string && (is_element || !field->is_list);
-  if (!is_string && nests_too_deep(text)) return failure{key + " is nested too deeply"};
+  if (!is_string && nests_too_deep(text))
+    return failure{key + " is nested too deeply; pass JSON with fewer levels"};
   if (params.contains(key) && !(is_element && params[key].is_array()))
     return failure{key + " is given twice; remove one of the two"};
   if (is_element)
@@ -134,7 +135,7 @@ std::string method_help(const std::string& component, const sdk::json_method& me
   auto text = "Usage: call " + harmless(component + " " + method.name) + " [KEY=VALUE... | JSON]\n";
   if (!method.doc.empty()) text += '\n' + wrapped(method.doc, "");
   if (method.needs_session)
-    text += "\nThis method needs a lasting session: use it in `troupe shell`.\n";
+    text += "\nThis method needs a session that stays open: use it in `troupe shell`.\n";
   if (!method.params.empty()) text += "\nParameters:\n" + field_lines(method.params, "  ");
   if (!method.results.empty()) text += "\nResults:\n" + field_lines(method.results, "  ");
   return text;

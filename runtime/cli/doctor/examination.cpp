@@ -73,7 +73,8 @@ void ask_without_session(client::settings connection, ensemble_state& state) {
   else if (handshake.empty())
     state.members_gap = {gap::cause::failed, last_failure_of(probe)};
   else
-    state.members_gap = {gap::cause::old_release, "this server's release has no members' reports"};
+    state.members_gap = {gap::cause::old_release,
+                         "this server's release does not collect reports from the members"};
 }
 
 void ask_reports(client::blocking_session& session, ensemble_state& state) {

@@ -57,7 +57,8 @@ int list_recipes(standalone_workplace& at) {
   }
   const auto warn = [&](const char* subject, const std::optional<gap>& missing) {
     if (missing)
-      at.err << "troupe: " << subject << " are unknown: " << harmless(missing->reason) << '\n';
+      at.err << "troupe: " << subject << " are unknown: " << harmless(missing->reason)
+             << "; `troupe doctor` says what to do\n";
   };
   warn("the versions, the sizes and other members' mounts", state.members_gap);
   warn(state.quarantines.empty() ? "the quarantines" : "further quarantines",
@@ -94,8 +95,8 @@ int check_quorum_for_resume(const std::string& name, workplace& at) {
   const auto risk = state.members_gap ? state.members_gap->reason : state.quorum_risk;
   if (risk.empty()) return exit_ok;
   at.err << "troupe: " << harmless(name) << " is not resumed: " << harmless(risk)
-         << ". A resumed handler can end another member. Start or replace the missing members "
-            "first, or accept that risk with --force\n";
+         << ". A resumed handler can crash or stall another member. Start or replace the missing "
+            "members first, or accept that risk with --force\n";
   return exit_refused;
 }
 
@@ -138,9 +139,9 @@ void declare_recipe(command_host& host) {
   resume.example("recipe resume presence");
   resume.add_option("NAME", options->name, "The component's name, or its mount")->required();
   resume.add_flag("--force", options->force,
-                  "Resume although a missing voter puts the quorum at risk");
-  resume.footer(
-      "Only for administrators. If the cause remains, the handler can end a member again.");
+                  "Resume even if a missing voter puts the quorum at risk");
+  resume.footer("Only for administrators. If the cause remains, the handler can crash or stall a "
+                "member again.");
   resume.callback([take = host.take, options] {
     take([options](workplace& at) { return resume_recipe(*options, at); });
   });

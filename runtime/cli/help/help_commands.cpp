@@ -42,7 +42,9 @@ std::string example_problem(parser& commands, const command_path& path,
     return "there is no command " + result.detail;
   if (result.what == parse_result::kind::invalid) return result.detail;
   const auto selected = find_command(*path.front(), commands.selected());
-  return std::ranges::count(selected, path.back()) > 0 ? "" : "it runs another command";
+  return std::ranges::count(selected, path.back()) > 0
+             ? ""
+             : "it runs another command; start it with this command's name";
 }
 
 int show_help(parser& commands, const help_options& options, std::ostream& out, std::ostream& err) {

@@ -63,9 +63,10 @@ std::string outcome_text(const history_request& request, const history_manifest&
            ". Choose a later point; another member or a backup may reach further back";
   }
   if (manifest.outcome == history_outcome::in_future)
-    return "transaction " + wanted + " does not exist yet; the newest is " + found;
+    return "transaction " + wanted + " does not exist yet; the newest is " + found +
+           ". Choose that or an earlier point";
   return "transaction " + wanted + " never existed in this history; the last one before it is " +
-         found;
+         found + ". Choose a zxid that `troupe changes` lists";
 }
 
 result<offline::downloaded_history, int> download_history(workplace& at,

@@ -75,7 +75,7 @@ void query_client_port(const compose::plan& deployment, assessment& result) {
   result.findings.push_back(
       {severity::warning, "zxid_not_compared",
        "the files were not compared with a running server: " + answer.error().message,
-       "make sure that ZooKeeper's last zxid is not above that of the data"});
+       "make sure that ZooKeeper's last zxid is not above the last zxid of the files"});
 }
 
 void check_mode(const compose::plan& deployment, assessment& result) {
@@ -121,7 +121,7 @@ void check_first_start(const compose::plan& deployment, assessment& result) {
   if (verdict.action != history_action::refuse) return;
   result.findings.push_back({severity::error, "start_refused",
                              "Troupe would refuse to start: " + verdict.reason,
-                             "move no version-2 directory while ZooKeeper is running"});
+                             "do not move a version-2 directory while ZooKeeper is running"});
 }
 
 /// ZooKeeper frees its own ports at the switch, but these two are new.
@@ -183,7 +183,7 @@ void check_completeness(const compose::plan& deployment, assessment& result) {
     result.findings.push_back(
         {severity::warning, "no_data",
          deployment.zookeeper_data_dir +
-             " holds no ZooKeeper data, so this server needs another member's",
+             " holds no ZooKeeper data, so this server must get the data from another member",
          std::string{"if it should have data, "} + log_dir_advice});
   }
 }
@@ -203,7 +203,8 @@ void check_pause(assessment& result) {
        "the pause of about " + config::format_duration(result.pause) +
            " reaches the shortest session timeout, " + config::format_duration(*shortest) +
            "; Troupe keeps the session, but a client such as Curator abandons it and its locks",
-       "raise the timeout of those clients, or switch when they may lose their locks"});
+       "raise the timeout of those clients, or switch at a time when losing their locks is "
+       "acceptable"});
 }
 
 }  // namespace

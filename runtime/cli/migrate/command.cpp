@@ -25,8 +25,8 @@ struct migrate_request {
 
 /// The name goes into a unit file, which has no way to write some control characters.
 std::string output_name_problem(const std::string& name) {
-  if (name.empty()) return "the name is empty";
-  return harmless(name) == name ? "" : "the name has a control character";
+  if (name.empty()) return "the name is empty; name a directory";
+  return harmless(name) == name ? "" : "the name has a control character; choose another name";
 }
 
 service service_for(const configuration_input& input, const compose::plan& deployment,

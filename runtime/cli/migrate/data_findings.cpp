@@ -39,7 +39,7 @@ void compare_size(const data_statistics& data, const compose::planned_component&
       {severity::error, "znode_too_large",
        "the znode " + data.largest_path + " holds " + std::to_string(data.largest_bytes) +
            " bytes, but a request to " + gateway.name + " may have only " + std::to_string(limit) +
-           ", so a client that writes it again is disconnected",
+           " bytes, so a client that writes it again is disconnected",
        needed > 64
            ? "Troupe accepts at most 64 MiB; make the application store less in one znode"
            : "set jute.maxbuffer=" + std::to_string(needed * bytes_per_mib) + " in zoo.cfg, or " +

@@ -29,7 +29,8 @@ void require_openssl(bool succeeded, const char* step) {
   const char* const reason = ERR_reason_error_string(ERR_peek_last_error());
   ERR_clear_error();
   throw std::runtime_error(std::string{"OpenSSL cannot "} + step + ": " +
-                           (reason != nullptr ? reason : "unknown error"));
+                           (reason != nullptr ? reason : "unknown error") +
+                           "; check the OpenSSL installation and its configuration");
 }
 
 bool is_ip_address(const std::string& host) {
@@ -157,7 +158,8 @@ key_pair issue(const key_pair& authority, const std::string& name,
   const auto certificate = unsigned_certificate(name, *key, certificate_days);
   const auto* const issuer_expiry = X509_get0_notAfter(issuer.get());
   if (ASN1_TIME_compare(issuer_expiry, X509_get0_notAfter(certificate.get())) < 0)
-    require_openssl(X509_set1_notAfter(certificate.get(), issuer_expiry) == 1, "set the expiry");
+    require_openssl(X509_set1_notAfter(certificate.get(), issuer_expiry) == 1,
+                    "set a certificate's expiry date");
   add_extension(*certificate, *issuer, NID_basic_constraints, "critical,CA:FALSE");
   add_extension(*certificate, *issuer, NID_key_usage, "critical,digitalSignature");
   add_extension(*certificate, *issuer, NID_ext_key_usage,

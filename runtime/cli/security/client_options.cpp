@@ -61,12 +61,12 @@ void declare_tls_flags(command_spec& program, tls_flags& flags) {
                    "Connect with TLS. The --tls-... options and $TROUPE_SECURITY_DIR imply it");
   const auto add_file = [&](const char* name, std::string& file, const char* help) {
     program.add_option(name, file, help)->type_name("FILE")->check([](const std::string& word) {
-      return word.empty() ? "the file name is empty" : "";
+      return word.empty() ? "the file name is empty; name a file" : "";
     });
   };
   add_file("--tls-ca", flags.files.ca,
            "The CAs to trust (default: $TROUPE_TLS_CA, $TROUPE_SECURITY_DIR/ca.pem, or the "
-           "system's)");
+           "system's CAs)");
   add_file("--tls-certificate", flags.files.certificate,
            "The client certificate, PEM or PKCS#12 (default: $TROUPE_TLS_CERTIFICATE, or "
            "$TROUPE_SECURITY_DIR/admin.pem)");
@@ -91,10 +91,12 @@ std::optional<tls::settings> resolve_tls(const tls_flags& flags, bool has_token,
 void declare_token_file(command_spec& program, std::string& file) {
   program
       .add_option("--token-file", file,
-                  "A file with a token of `troupe token create` (default: the token in "
+                  "A file with a token from `troupe token create` (default: the token in "
                   "$TROUPE_AUTH_TOKEN, or the file $TROUPE_AUTH_TOKEN_FILE)")
       ->type_name("FILE")
-      ->check([](const std::string& word) { return word.empty() ? "the file name is empty" : ""; });
+      ->check([](const std::string& word) {
+        return word.empty() ? "the file name is empty; name a file" : "";
+      });
 }
 
 token_source resolve_token(const std::string& file_flag, const config::environment& variables) {

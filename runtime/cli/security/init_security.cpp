@@ -46,8 +46,8 @@ std::string subject_problem(const std::string& name) {
   if (!name.empty() && name.size() <= max_name_bytes && !name.starts_with('.') &&
       !name.starts_with('-') && name.find_first_not_of(name_characters) == std::string::npos)
     return {};
-  return config::quoted(name) +
-         " is not a valid name; use 1 to 64 of A-Z a-z 0-9 . _ - @, and start with a letter";
+  return config::quoted(name) + " is not a valid name; use 1 to 64 characters from A-Z a-z 0-9 . _ "
+                                "- @, and start with a letter";
 }
 
 std::string own_host_name() {
@@ -161,9 +161,13 @@ command_spec& declare_init_security(command_spec& program, init_request& request
       "init-security", "Create the certificates and keys for configs/secure.yaml");
   command.example("init-security keys --host db-1.example.com");
   command.example("init-security keys --issue-client ann");
-  command.add_option("DIR", request.directory, "Directory for the files; none is overwritten")
+  command
+      .add_option("DIR", request.directory,
+                  "The directory for the files; no existing file is overwritten")
       ->required()
-      ->check([](const std::string& word) { return word.empty() ? "the name is empty" : ""; });
+      ->check([](const std::string& word) {
+        return word.empty() ? "the name is empty; name a directory" : "";
+      });
   auto* const host =
       command
           .add_option("--host", request.hosts,

@@ -120,7 +120,7 @@ void add_member(workplace& at, const member_arguments& arguments) {
 void promote_member(workplace& at, const member_arguments& arguments) {
   const auto name = "server " + std::to_string(arguments.id);
   if (row_of(at, arguments.id).at(role_column) != "observer")
-    throw member_error{name + " is a voter already"};
+    throw member_error{name + " is a voter already; only an observer can be promoted"};
   const auto is_synced = [](const member_row& row) { return row.at(state_column) == "synced"; };
   const auto row = await_member(at, arguments.id, arguments.wait_s, is_synced);
   if (!is_synced(row)) {
@@ -155,19 +155,23 @@ member_request reconfig_request(const std::vector<std::string>& words) {
   for (auto word = words.begin(); word != words.end(); ++word) {
     const auto& flag = *word;
     if (flag == "-s") continue;
-    if (++word == words.end()) throw usage_error{"reconfig", flag + " needs a value"};
+    if (++word == words.end())
+      throw usage_error{"reconfig", flag + " needs a value; write one after it"};
     if (flag == "-add" || flag == "-members") {
       request.members = *word;
     } else if (flag == "-remove") {
       request.leaving = *word;
     } else if (flag == "-file") {
       std::ifstream file{*word};
-      if (!file) throw usage_error{"reconfig", "cannot read " + *word};
+      if (!file)
+        throw usage_error{"reconfig", "cannot read " + *word + "; check its path and permissions"};
       request.members.assign(std::istreambuf_iterator<char>{file}, {});
     } else if (flag == "-v" && parse_members("version=" + *word)) {
       request.version = static_cast<std::int64_t>(parse_members("version=" + *word)->version.value);
     } else {
-      throw usage_error{"reconfig", "cannot use " + flag + " " + *word};
+      throw usage_error{
+          "reconfig", "cannot use " + flag + " " + *word +
+                          "; use -add, -remove, -members, -file, or -v with a hexadecimal version"};
     }
     if (flag == "-members" || flag == "-file") request.what = member_request::kind::replace;
   }
@@ -212,7 +216,10 @@ void add_member_verbs(command_spec& app, const take_job& take) {
   auto& adding = add("add", "Add a server as an observer", add_member);
   adding.example("member add 4 db-4:2881");
   add_id(adding, "The server's node.id")->required();
-  adding.add_option("ADDRESS", arguments->address, "HOST:PORT of its peer.tcp")->required();
+  adding
+      .add_option("ADDRESS", arguments->address,
+                  "HOST:PORT on which the server's peer.tcp component listens")
+      ->required();
   adding.add_option("--client-address", arguments->client_address,
                     "HOST:PORT of its ZooKeeper port, to publish in /zookeeper/config");
 

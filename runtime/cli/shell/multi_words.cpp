@@ -72,14 +72,14 @@ private:
 
   script_step choice(std::size_t depth) {
     if (depth == script_op::deepest)
-      fail("`if` can be nested at most " + std::to_string(depth) + " deep");
+      fail("`if` can be nested at most " + std::to_string(depth) + " deep; use fewer levels");
     const auto begun = std::to_string(number_);
     choose_op made;
     take("if");
     made.when = conditions();
     if (take("then")) made.then = steps(depth + 1);
     if (take("else")) made.otherwise = steps(depth + 1);
-    if (!take("end")) fail("the `if` of operation " + begun + " needs its `, end` first");
+    if (!take("end")) fail("the `if` of operation " + begun + " is not closed; add `, end`");
     return {std::move(made)};
   }
 
@@ -87,7 +87,7 @@ private:
     const auto words = ahead_.first(
         static_cast<std::size_t>(std::find(ahead_.begin(), ahead_.end(), ",") - ahead_.begin()));
     if (words.empty()) fail("an operation is missing; write one comma between two operations");
-    if (ends_part(next())) fail("an operation is missing before it");
+    if (ends_part(next())) fail("an operation is missing before this word; add one");
     auto made = parsed(words);
     ahead_ = ahead_.subspan(words.size());
     return made;
@@ -109,7 +109,7 @@ private:
   /// False at the end of the words.
   bool comma() {
     if (ahead_.empty()) return false;
-    if (!take(",")) fail("write a comma before it");
+    if (!take(",")) fail("write a comma before this word");
     ++number_;
     return true;
   }

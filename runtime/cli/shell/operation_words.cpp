@@ -93,7 +93,7 @@ std::int64_t amount_of(const std::string& text) {
   const auto [end, error] = std::from_chars(text.data(), last, amount);
   if (error == std::errc{} && end == last) return amount;
   throw usage_error(config::quoted(text) +
-                    " is not an amount; write a whole number of 64 bits, such as 5 or -1");
+                    " is not an amount; write a signed 64-bit integer, such as 5 or -1");
 }
 
 void add_addition(command_spec& app, const take_script_step& take) {

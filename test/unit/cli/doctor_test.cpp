@@ -167,7 +167,7 @@ TEST_CASE("doctor judges the quorum", "[doctor]") {
          p.set(3, "broadcast", "logging", "false");
          p.session_gap = gap{};
        },
-       "critical quorum; critical disk 2 3", "no quorum"},
+       "critical quorum; critical disk 2 3", "not a quorum"},
       {"a member synchronises", 5, [](patient& p) { p.set(2, "broadcast", "serving", "false"); },
        "warning member 2"},
       {"the largest tolerated lag", 3,

@@ -311,11 +311,12 @@ TEST_CASE("shell: a mistake in a multi is said with its place", "[cli][shell]") 
       {"check /a --json", "write --json before `multi`"},
       {"--server=a:1 check /a", "write --server before `multi`"},
       {"if check /a , set /a x , end", R"(operation 2, at "set": only check and guard are)"},
-      {"check /a , if check /a , then set /a x", "at its end: the `if` of operation 2 needs its"},
-      {"if check /a , then end", R"(at "end": an operation is missing before it)"},
-      {"if check /a , then set /a x , end set /a y", R"(at "set": write a comma before it)"},
+      {"check /a , if check /a , then set /a x",
+       "at its end: the `if` of operation 2 is not closed"},
+      {"if check /a , then end", R"(at "end": an operation is missing before this word; add one)"},
+      {"if check /a , then set /a x , end set /a y", R"(at "set": write a comma before this word)"},
       {"check /a , else set /a x", R"(operation 2, at "else": no `if` is open here)"},
-      {too_deep, R"(operation 9, at "if": `if` can be nested at most 8 deep)"}};
+      {too_deep, R"(operation 9, at "if": `if` can be nested at most 8 deep; use fewer levels)"}};
   for (const auto& [words, why] : mistakes)
     CHECK_THAT(run.said("multi " + words),
                Catch::StartsWith("2 troupe: multi, ") && Catch::Contains(why));

@@ -21,8 +21,8 @@ constexpr const char* credentials_advice =
 
 finding unchecked(check source, const std::string& subject, const gap& missing) {
   constexpr std::array advice_by_cause{
-      "ask a member of release 0.3.0 or newer with --server, or read this one's /health",
-      credentials_advice, "run `troupe doctor` again when the server serves",
+      "ask a member of release 0.3.0 or newer with --server, or read this member's /health",
+      credentials_advice, "run `troupe doctor` again when the server serves clients",
       "run `troupe doctor` again, or ask another member with --server"};
   return {severity::unknown,
           source,
@@ -54,7 +54,7 @@ finding missing_report(const member_state& member) {
             check::report,
             {member.id},
             "has sent no current report" + subject,
-            "run `troupe doctor` again. If this stays, read the member's /health and its log"};
+            "run `troupe doctor` again. If this persists, read the member's /health and its log"};
   }
   return {severity::unknown,
           check::report,
@@ -71,8 +71,10 @@ finding quarantine_finding(const quarantine& entry) {
   const auto report = "send the log of " + member + " to the author of " + plugin_text(entry);
   const auto advice =
       entry.expires
-          ? "wait: this ends by itself. If it returns, check that member's load, and " + report
-          : report + ", and get a fixed version. Resuming the same version can end a member again";
+          ? "wait: this ends by itself. If it happens again, check that member's load, and " +
+                report
+          : report + ", and get a fixed version. Resuming the same version can crash or stall a "
+                     "member again";
   return {entry.state == "quarantined" ? severity::critical : severity::warning,
           check::quarantine,
           {},

@@ -40,7 +40,7 @@ public:
     if (!has_leader) return false;
     if (quorum.voters().empty()) {
       add(severity::unknown, check::quorum, {},
-          "the margin of the quorum was not checked: no member has reported the voters",
+          "the quorum's failure tolerance was not checked: no member has reported the voters",
           "ask another member with --server");
       return false;
     }
@@ -96,7 +96,7 @@ private:
       return member.status("broadcast", "logging") != "false";
     const auto awaited = member.status("broadcast", "waiting_for");
     add(severity::warning, check::member, {member.id},
-        "runs, but does not serve" + (awaited.empty() ? "" : ", and waits for " + awaited),
+        "runs, but does not serve clients" + (awaited.empty() ? "" : ", and waits for " + awaited),
         "let it catch up. If this lasts, read its log");
     return false;
   }
@@ -108,7 +108,8 @@ private:
     if (follows_leader) {
       add(severity::warning, check::member, {member.id}, "follows the leader, but " + link,
           "check the network between these two members; an election may need that link");
-      add(severity::unknown, check::report, {member.id}, "was not checked, for lack of that link",
+      add(severity::unknown, check::report, {member.id},
+          "was not checked, because the queried member has no link to it",
           "ask the leader with --server");
       return;
     }
@@ -155,7 +156,7 @@ private:
                        std::to_string(quorum.voters().size()) + " voters can acknowledge writes";
     const auto advice = "bring back " + members_text(missing) + " before you stop any other member";
     if (!quorum.is_quorum(working)) {
-      add(severity::critical, check::quorum, {}, share + ", which is no quorum", advice);
+      add(severity::critical, check::quorum, {}, share + ", which is not a quorum", advice);
     } else if (!indispensable(quorum, working).empty()) {
       add(severity::warning, check::quorum, {},
           share + " (not " + members_text(missing) + "); one more failure can stop the ensemble",
@@ -171,11 +172,12 @@ private:
     const auto count = std::to_string(voters.size());
     if (auto needed = indispensable(quorum, voters); !needed.empty()) {
       add(severity::warning, check::voters, std::move(needed),
-          "the ensemble stops without any one of these, although it has " + count + " voters",
+          "the ensemble stops if any member named here fails, although it has " + count + " voters",
           "add a voter, so that the others are a quorum" + procedure);
     } else if (voters.size() % 2 == 0 && quorum == quorum_system::majority(voters)) {
       add(severity::warning, check::voters, {},
-          count + " voters tolerate no more failures than " + std::to_string(voters.size() - 1),
+          count + " voters tolerate no more failures than " + std::to_string(voters.size() - 1) +
+              " would",
           "add a voter, or make one an observer" + procedure);
     }
   }

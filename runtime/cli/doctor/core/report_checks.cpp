@@ -31,7 +31,7 @@ public:
   void run(bool has_access_control) {
     if (report_.truncated) {
       add(severity::unknown, check::report, "has too many components for one report",
-          "check the remaining ones in its /health and /status");
+          "check the remaining components in its /health and /status");
     }
     check_disk();
     check_memory();
@@ -59,7 +59,8 @@ private:
     }
     if (member_.lacks_disk_measurement()) {
       add(severity::unknown, check::disk, "has no current measurement of its free disk space",
-          "run `troupe doctor` again. If this stays, the disk hangs: read the kernel's log");
+          "run `troupe doctor` again. If this persists, the disk may be hanging: read the kernel's "
+          "log");
       return;
     }
     const auto* const storage = member_.component("storage");
@@ -93,7 +94,7 @@ private:
           "monitor the process's memory in another way, and pass --ignore memory");
       return;
     }
-    check_share(check::memory, "the process takes", resident, limit, "it is killed or stalls",
+    check_share(check::memory, "the process uses", resident, limit, "it is killed or stalls",
                 "raise its memory limit. `troupe top` shows the busiest clients and the largest "
                 "mounts");
   }
@@ -102,8 +103,9 @@ private:
     const auto* const tree = member_.component("tree");
     if (tree == nullptr) return;
     const auto& status = tree->status;
-    const std::string more_room = "plan more memory and a higher `tree.max_bytes` for all members. "
-                                  "See docs/operate/troubleshooting.md#full-tree";
+    const std::string more_room =
+        "provide more memory and a higher `tree.max_bytes` for all members. "
+        "See docs/operate/troubleshooting.md#full-tree";
     check_share(check::budget, "the tree takes", bytes_in(status, "size_bytes"),
                 bytes_in(status, "max_bytes"), "writes that make it grow are refused",
                 "ask the owners of large subtrees to delete unused znodes, or " + more_room);
@@ -168,7 +170,7 @@ private:
     const auto path = text_in(component.status, "open_znode");
     if (path.empty()) return;
     add(severity::warning, check::open_acl,
-        "the ACL of " + path + " lets all clients read it, although its parent is closed",
+        "the ACL of " + path + " lets all clients read it, although its parent's ACL does not",
         "ask its owner to give it and its siblings the parent's ACL with `troupe setacl -R`. If it "
         "is meant to be open, pass --ignore open_acl");
   }
@@ -180,7 +182,7 @@ private:
       add(severity::warning, check::open_port,
           "other hosts can use " + address + " (" + component.name + ") without authentication",
           component.role == "peer"
-              ? "let only the members reach the port, and plan a secret or TLS: see "
+              ? "let only the members reach the port, and set up a shared secret or TLS: see "
                 "docs/operate/peers.md"
               : "give the port's clients credentials, and only then require them: see "
                 "docs/operate/security.md. If a firewall protects the port, pass --ignore "
