@@ -21,14 +21,16 @@ constexpr fault_text fault_texts[] = {
     {fault::bad_arguments, "bad_arguments",
      "the path or another argument is invalid; a path looks like /app/mode, without // or a final "
      "/"},
-    {fault::unimplemented, "unimplemented", "the server lacks this request; upgrade it"},
+    {fault::unimplemented, "unimplemented",
+     "the server does not support this request; upgrade the server"},
     {fault::no_node, "no_node", "the znode or its parent does not exist"},
     {fault::no_auth, "no_auth",
      "the ACL does not permit this request; log in with an identity that it allows"},
-    {fault::bad_version, "bad_version", "the znode has another version; read it again"},
+    {fault::bad_version, "bad_version",
+     "the znode's version is not the expected one; read the znode again"},
     {fault::no_children_for_ephemerals, "no_children_for_ephemerals",
-     "an ephemeral znode cannot have children"},
-    {fault::node_exists, "node_exists", "the znode exists already"},
+     "an ephemeral znode cannot have children; use a persistent parent"},
+    {fault::node_exists, "node_exists", "the znode already exists"},
     {fault::not_empty, "not_empty", "the znode has children; delete them first"},
     {fault::session_expired, "session_expired", "the session has expired; open a new one"},
     {fault::session_moved, "session_moved",
@@ -47,20 +49,25 @@ constexpr fault_text fault_texts[] = {
     {fault::too_many, "too_many", "the request has too many operations; split it"},
     {fault::behind, "behind", "the server has not applied the requested zxid yet; try again"},
     {fault::not_tried, "not_tried", "an earlier step has failed, so this step was not tried"},
-    {fault::limit_exceeded, "limit_exceeded", "the request exceeds a limit"},
-    {fault::fenced, "fenced", "the token is stale; stop acting as the holder"},
+    {fault::limit_exceeded, "limit_exceeded",
+     "the request exceeds a limit of the server or the recipe; ask for less in one request"},
+    {fault::fenced, "fenced",
+     "the fencing token is stale; stop the work that it protects, and acquire a new token"},
     {fault::not_leader, "not_leader", "the server is not the leader; try again"},
     {fault::decision_failed, "decision_failed", "the recipe has failed; see the leader's log"},
     {fault::overrun, "overrun",
      "the requested changes are no longer kept; read the current state again"},
     {fault::quarantined, "quarantined", "the recipe is quarantined; run troupe doctor"},
-    {fault::connection_lost, "connection_lost", "the request may or may not have taken effect"},
+    {fault::connection_lost, "connection_lost",
+     "the request may or may not have taken effect; check the result before you repeat it"},
     {fault::call_again, "call_again", "the call was interrupted; try again"},
     {fault::session_lost, "session_lost", "the session is lost or closed; open a new one"},
     {fault::too_many_waiting, "too_many_waiting",
      "max_waiting requests are unanswered; wait for answers, or raise that setting"},
     {fault::refused, "refused", "the recipe has refused the call"},
-    {fault::no_answer, "no_answer", "the recipe did not answer; the call may have taken effect"},
+    {fault::no_answer, "no_answer",
+     "the recipe did not answer; the call may have taken effect, so check the result before you "
+     "repeat it"},
 };
 
 }  // namespace
@@ -69,9 +76,11 @@ std::string to_string(const call_error& error) { return error.code + ": " + erro
 
 call_error to_call_error(const client::problem& problem) {
   const auto* const known = std::ranges::find(fault_texts, problem.what, &fault_text::kind);
-  const auto text = known != std::end(fault_texts)
-                        ? *known
-                        : fault_text{problem.what, "unknown", "the request has failed"};
+  const auto text =
+      known != std::end(fault_texts)
+          ? *known
+          : fault_text{problem.what, "unknown",
+                       "the request has failed with an unknown error; see the server's log"};
   auto message = problem.text;
   if (message.empty())
     message = (problem.path.empty() ? "" : problem.path + ": ") + std::string{text.message};

@@ -221,7 +221,9 @@ void session::state_machine::give_up(flight& batch) {
     }
     --count_;
     const auto why = over() ? fault::session_lost : fault::connection_lost;
-    batch.to[i]->fulfill(failed({why, {}, 0, 0, "the request may or may not have taken effect"}));
+    batch.to[i]->fulfill(failed(
+        {why, {}, 0, 0,
+         "the request may or may not have taken effect; check before you repeat it"}));
   }
 }
 
@@ -269,7 +271,8 @@ answer failed_feature(const kj::Exception& error, const std::string& feature) {
   const bool is_old_server = error.getType() == kj::Exception::Type::UNIMPLEMENTED;
   failed.why.what = is_old_server ? fault::unimplemented : fault::connection_lost;
   failed.why.text =
-      is_old_server ? "this server's release has no " + feature : error.getDescription().cStr();
+      is_old_server ? "this server's release does not support " + feature
+                    : error.getDescription().cStr();
   return failed;
 }
 

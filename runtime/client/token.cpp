@@ -38,7 +38,7 @@ result<std::string> trimmed_token(std::string_view text) {
   const auto token = text.substr(first, text.find_last_not_of(blanks) + 1 - first);
   const auto is_printable = [](char letter) { return letter > ' ' && letter <= '~'; };
   if (text.size() > max_token_text_bytes || !std::ranges::all_of(token, is_printable))
-    return failure{"a token is one word, as `troupe token create` prints it"};
+    return failure{"a token is one word; copy it exactly as `troupe token create` prints it"};
   return std::string{token};
 }
 

@@ -31,7 +31,7 @@ const char* tls_remedy(const std::string& reason, const client::settings& connec
   if (has("certificate revoked") || has("certificate expired"))
     return "Get a new client certificate";
   if (has("alert internal error"))
-    return "The fault is the server's, such as an expired `tls_crl`; its log has the reason";
+    return "The server has a TLS problem, such as an expired `tls_crl`; see its log";
   if (!has("peer rejected")) return nullptr;
   return connection.tls->certificate.empty()
              ? "Name a client certificate with --tls-certificate and --tls-key"
@@ -70,7 +70,7 @@ std::string rejection_text(const client::settings& connection, const std::string
                              : std::ranges::any_of(connection.credentials, is_token)
                                  ? ". Put a valid token in TROUPE_AUTH_TOKEN, or unset it"
                                  : "";
-  return "the server gives no session: " + harmless(reason) + remedy;
+  return "cannot open a session: " + harmless(reason) + remedy;
 }
 
 bool wait_for_connection(client::blocking_session& session, const client::settings& connection,

@@ -29,8 +29,9 @@ bool is_temporary_refusal(error_code error) {
 }  // namespace
 
 argument_spec* add_max_outage(command_spec& command, double& seconds) {
-  return add_duration(command, "--max-outage", seconds,
-                      "Exit if no server gives a new session within this time (default: no limit)");
+  return add_duration(
+      command, "--max-outage", seconds,
+      "Exit if a lost session cannot be replaced within this time (default: no limit)");
 }
 
 std::optional<nanoseconds> outage_limit(double max_outage_s) {

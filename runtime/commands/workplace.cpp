@@ -26,7 +26,7 @@ const char* meaning(error_code error) noexcept {
   case error_code::auth_failed:
     return "the server does not accept this identity; check the scheme and the secret";
   case error_code::no_children_for_ephemerals:
-    return "an ephemeral znode cannot have children";
+    return "an ephemeral znode cannot have children; use a persistent parent";
   case error_code::invalid_acl:
     return "the ACL is empty or invalid; write one such as world:anyone:r";
   case error_code::bad_arguments:
@@ -52,7 +52,7 @@ const char* meaning(error_code error) noexcept {
     return "the transaction touches too many znodes; split it, or raise `decision_accesses` of "
            "tree.znode";
   default:
-    return "the server refused the request";
+    return "the server refused the request; run `troupe doctor`, and see the server's log";
   }
 }
 

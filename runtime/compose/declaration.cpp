@@ -37,10 +37,10 @@ bool is_collection(sdk::option_kind kind) {
 }
 
 std::string mistake_in(const sdk::option_spec& spec) {
-  if (!is_identifier(spec.name, 1)) return "an option name is lower-case, with at most one dot";
+  if (!is_identifier(spec.name, 1)) return "the name must be lower-case, with at most one dot";
   const auto top = spec.name.substr(0, spec.name.find('.'));
-  if (top == "type" || top == "on" || top == "wires") return "the name is reserved";
-  if (spec.doc.empty()) return "it has no doc";
+  if (top == "type" || top == "on" || top == "wires") return "the name is reserved; rename it";
+  if (spec.doc.empty()) return "the description is empty; write one";
   const bool has_default = !std::holds_alternative<std::monostate>(spec.default_value);
   if (spec.required && spec.example.empty()) return "a required option needs an example";
   if (is_collection(spec.kind)) return {};
@@ -58,13 +58,14 @@ std::string mistake_in(const sdk::option_spec& spec) {
 }  // namespace
 
 std::string find_mistake(const sdk::component_type& type) {
-  if (!is_identifier(type.name, 1)) return "a type name is lower-case, with at most one dot";
-  if (type.gives.name.empty()) return "it gives no role";
-  if (type.summary.empty()) return "it has no summary";
+  if (!is_identifier(type.name, 1)) return "a type name must be lower-case, with at most one dot";
+  if (type.gives.name.empty()) return "it provides no role; set `gives`";
+  if (type.summary.empty()) return "it has no summary; set `summary`";
   std::set<std::string> wires;
   for (const auto& need : type.needs) {
-    if (!is_identifier(need.wire, 0)) return "a wire name is lower-case, without dots";
-    if (!wires.insert(need.wire).second) return "two needs use the wire " + need.wire;
+    if (!is_identifier(need.wire, 0)) return "a wire name must be lower-case, without dots";
+    if (!wires.insert(need.wire).second)
+      return "two wires are called " + need.wire + "; rename one";
   }
   std::set<std::string> options;
   std::set<std::string> groups;
@@ -72,14 +73,15 @@ std::string find_mistake(const sdk::component_type& type) {
   for (const auto& spec : type.options) {
     const auto mistake = mistake_in(spec);
     if (!mistake.empty()) return "option " + spec.name + ": " + mistake;
-    if (!options.insert(spec.name).second) return "two options are called " + spec.name;
+    if (!options.insert(spec.name).second)
+      return "two options are called " + spec.name + "; rename one";
     const auto dot = spec.name.find('.');
     const auto top = spec.name.substr(0, dot);
     if (top != group && !groups.insert(top).second) {
       return "option " + spec.name + " must be declared next to the other options of its group";
     }
     if (top == group && (dot == std::string::npos || options.contains(top))) {
-      return "option " + spec.name + " and the group " + top + " have the same name";
+      return "option " + spec.name + " and the group " + top + " have the same name; rename one";
     }
     group = top;
   }

@@ -160,7 +160,8 @@ load_result load_file(const std::string& path, const std::vector<std::string>& s
   std::string text(config::yaml_limits{}.max_bytes + 4, '\0');
   file.read(text.data(), static_cast<std::streamsize>(text.size()));
   if (file.bad()) {
-    return refuse(path, std::string{"the file cannot be read: "} + std::strerror(errno), {});
+    return refuse(path, std::string{"the file cannot be read: "} + std::strerror(errno),
+                  "check the file and its disk");
   }
   text.resize(static_cast<std::size_t>(file.gcount()));
   return load_text(path, std::move(text), settings, variables, types, plugin_path, files, running);

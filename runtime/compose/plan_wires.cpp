@@ -46,7 +46,7 @@ private:
       const auto meant = sdk::nearest(wire.text, known);
       std::string hint = "did you mean " + quoted(meant) + "?";
       if (known.empty()) {
-        hint = "it needs nothing; remove the wire";
+        hint = "this type has no wires; remove the wire";
       } else if (meant.empty()) {
         hint = "its wires: " + config::all_of(known);
       }
@@ -87,7 +87,7 @@ private:
                     "the wire " + need.wire + " needs " + versioned(need.role) + ", but " +
                         quoted(target.text) + " (" + found->type->name + ") gives version " +
                         std::to_string(gives.version),
-                    "the two come from different releases; use matching ones");
+                    "use a server and plugins that were built for the same release");
       return std::nullopt;
     }
     return static_cast<std::size_t>(found - members_.begin());
@@ -115,14 +115,16 @@ private:
 
   std::string candidates_hint(const sdk::need& need) const {
     const auto names = candidates(need.role, false);
-    if (!names.empty()) return need.role.name + " is given by " + config::all_of(names);
+    if (!names.empty())
+      return "name a component that gives " + need.role.name + ": " + config::one_of(names);
     return giving_types_hint(need.role);
   }
 
   std::string giving_types_hint(const sdk::role_ref& role) const {
     auto givers = types_.givers_of(role.name);
     std::erase_if(givers, [&](const auto& name) { return types_.find(name)->gives != role; });
-    if (givers.empty()) return "no known component type gives " + versioned(role);
+    if (givers.empty())
+      return "no known component type gives " + versioned(role) + "; load a plugin that does";
     return "add a component of type " + config::one_of(givers);
   }
 
@@ -160,8 +162,8 @@ private:
     if (!others.empty()) {
       errors_.error(member.entry->name.where,
                     start + versioned(need.role) + ", but " + quoted(others.front()) +
-                        " gives another version",
-                    "the two come from different releases; use matching ones");
+                        " gives another version of that role",
+                    "use a server and plugins that were built for the same release");
     } else if (!some_unknown_) {
       errors_.error(member.entry->name.where, start + need.role.name + ", which no component gives",
                     giving_types_hint(need.role));

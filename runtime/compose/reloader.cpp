@@ -80,7 +80,7 @@ void reloader::request(reload_request wanted) {
     return refuse(wanted, "the deployment has no file; the application must pass the new text");
   if (waiting_.size() >= max_waiting_reloads) {
     return refuse(wanted, std::to_string(max_waiting_reloads) +
-                              " reloads are waiting, and each of them will read the file");
+                              " reloads are already waiting; try again when they have finished");
   }
   waiting_.push_back(std::move(wanted));
   begin_next();
@@ -193,9 +193,10 @@ void reloader::settle() {
   reload.stage = stage::settling;
   reload.deadline.reset();
   for (const auto& late : std::exchange(reload.awaited, {})) {
-    reload.report.changes.push_back(
-        {reload_change::kind::failed, late,
-         "it has not started within " + std::to_string(reload_stage_deadline.count()) + " s"});
+    reload.report.changes.push_back({reload_change::kind::failed, late,
+                                     "it has not started within " +
+                                         std::to_string(reload_stage_deadline.count()) +
+                                         " s; see the server's log"});
   }
   target_.settle([this, alive = std::weak_ptr{current_}] {
     if (!alive.expired()) finish();

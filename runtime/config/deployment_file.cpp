@@ -38,7 +38,7 @@ private:
         errors_.error(root_.where,
                       std::string{"a deployment must be a mapping, but this is "} +
                           describe(root_.kind),
-                      "it begins with the line `troupe: 1`");
+                      "begin the file with the line `troupe: 1`");
       }
       return false;
     }
@@ -51,7 +51,8 @@ private:
     if (!expect_shape(value, shape::scalar, "troupe", errors_)) return true;
     if (value.text == std::to_string(deployment_format)) return true;
     errors_.error(value.where, "this program does not read deployment format " + quoted(value.text),
-                  "it reads format " + std::to_string(deployment_format));
+                  "write `troupe: " + std::to_string(deployment_format) +
+                      "`, or use a release that reads this format");
     return false;
   }
 
@@ -151,7 +152,7 @@ private:
       errors_.error(window.where, "runtime.busy_poll: " + read.problem.message, read.problem.hint);
     else if (*read.value > std::chrono::milliseconds{1})
       errors_.error(window.where, "runtime.busy_poll is longer than 1ms",
-                    "write 200us, or 0us for none: it saves only the time to wake up");
+                    "write at most 1ms, such as 200us; 0us turns busy polling off");
     else
       file_.busy_poll = *read.value;
   }
@@ -183,7 +184,8 @@ private:
     if (expect_shape(plugins->value, shape::sequence, "plugins", errors_)) {
       if (plugins->value.items.size() > max_plugins) {
         errors_.error(plugins->key.where,
-                      "there are more than " + std::to_string(max_plugins) + " plugins");
+                      "there are more than " + std::to_string(max_plugins) + " plugins",
+                      "remove the plugins that no component uses");
       } else {
         for (const auto& plugin : plugins->value.items)
           read_plugin(plugin);
@@ -232,7 +234,8 @@ private:
     }
     if (components->value.entries.size() > max_components) {
       errors_.error(components->key.where,
-                    "there are more than " + std::to_string(max_components) + " components");
+                    "there are more than " + std::to_string(max_components) + " components",
+                    "remove the components that the server does not need");
       return;
     }
     for (const auto& entry : components->value.entries) {
@@ -295,7 +298,7 @@ private:
     const auto count = file_.reactors;
     if (number.value && *number.value >= 0 && *number.value < count) return *number.value;
     errors_.error(value.where, "there is no reactor " + quoted(value.text),
-                  count == 1 ? "the only reactor is number 0; runtime: { reactors: N } makes more"
+                  count == 1 ? "the only reactor is number 0; write 0, or raise runtime.reactors"
                              : "reactors are numbered from 0 to " + std::to_string(count - 1));
     return 0;
   }

@@ -53,7 +53,8 @@ std::string top_tables(const backup::json& report) {
   text << "Clients of member " << report.value("member", 0) << " only, averaged over "
        << report.value("window_ms", 0) / 1000 << " s\n";
   for (const auto& name : report.at("unresponsive"))
-    text << "Incomplete: the component " << backup::value_text(name) << " did not answer\n";
+    text << "Incomplete: the component " << backup::value_text(name)
+         << " did not answer in time; try again\n";
   text_printer tables{text};
   tables.lines("", {"session", "protocol", "address", "requests/s", "in/s", "out/s", "user"},
                clients);

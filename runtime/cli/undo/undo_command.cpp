@@ -151,7 +151,7 @@ int run_undo(const undo_options& options, workplace& at) {
 void declare_undo(command_spec& program, const take_job& take) {
   if (program.find_subcommand("undo") != nullptr) return;
   const auto options = std::make_shared<undo_options>();
-  auto& command = *program.add_subcommand("undo", "Make a subtree equal to its earlier state");
+  auto& command = *program.add_subcommand("undo", "Restore a subtree to an earlier state");
   command.example("undo /app --to 10m");
   command.example("undo /app --to 0x100000007 --apply");
   // `undo /app/$NAME` must not revert /app when the variable is empty.

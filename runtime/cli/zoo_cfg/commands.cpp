@@ -53,8 +53,8 @@ void warn_without_administrator(const compose::plan& plan, std::ostream& err) {
   if (has_admins) return;
   err << harmless(plan.source)
       << ": warning: no administrator is configured, so while the ACL of / is open, every user of "
-         "this machine can take a backup, which ignores ACLs; `troupe migrate --out` configures "
-         "one, and `troupe auth enable` also ends this\n";
+         "this machine can take a backup, which ignores ACLs; configure an administrator with "
+         "`troupe migrate --out`, or run `troupe auth enable`\n";
 }
 
 /// Creates the files that do not yet exist with the same contents.
@@ -88,13 +88,14 @@ std::optional<compose::load_result> load(const deployment_request& request,
 
 command_spec& declare_convert(command_spec& program, convert_request& request) {
   auto& command =
-      *program.add_subcommand("convert", "Print the deployment file that equals a zoo.cfg");
+      *program.add_subcommand("convert", "Convert a zoo.cfg to a deployment file, and print it");
   command.example("convert /etc/zookeeper/conf/zoo.cfg > troupe.yaml");
   command.add_option("ZOO_CFG", request.deployment.path, "ZooKeeper's configuration file")
       ->required();
   command
       .add_option("--secrets-dir", request.secrets_dir,
-                  "Write the password files that the deployment names here; none is overwritten")
+                  "Write the deployment's password files to this directory; existing files are not "
+                  "overwritten")
       ->type_name("DIR")
       ->check([](const std::string& word) {
         return word.empty() ? "the name is empty; name a directory" : "";

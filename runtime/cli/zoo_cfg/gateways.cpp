@@ -175,7 +175,9 @@ private:
     if (!limit) return;
     constexpr std::int64_t max_packet_bytes = 64 << 20;
     if (limit->value > max_packet_bytes)
-      from_.report().warning(limit->where, "Troupe lowers jute.maxbuffer to its maximum of 64 MiB");
+      from_.report().warning(
+          limit->where,
+          "Troupe lowers jute.maxbuffer to its maximum of 64 MiB; set it to at most 67108864");
     const auto bytes = static_cast<std::uint64_t>(std::min(limit->value, max_packet_bytes));
     put(options, "max_packet_bytes", scalar(config::format_size(bytes), limit->where));
   }
@@ -216,9 +218,10 @@ private:
     if (forced != nullptr) tls = forced;
     if (enabled && !enabled->value) return;
     if (!enabled && !port && address == nullptr && tls == nullptr) {
-      from_.report().warning(from_.whole_file(),
-                             "the AdminServer's default port 8080 stays closed; set "
-                             "admin.enableServer to true to open it, or to false");
+      from_.report().warning(
+          from_.whole_file(),
+          "the AdminServer's default port 8080 stays closed; set "
+          "admin.enableServer to true to open it, or to false to silence this warning");
       return;
     }
     const auto where = port ? port->where : enabled ? enabled->where : from_.whole_file();
@@ -230,7 +233,8 @@ private:
     }
     if (!allows_all_words_) {
       from_.report().warning(where, "a route of /commands that is also a four-letter word, such as "
-                                    "ruok or mntr, answers only if 4lw.commands.whitelist has it");
+                                    "ruok or mntr, answers only if 4lw.commands.whitelist has it; "
+                                    "add the words that you need there");
     }
     put(components_, "admin", std::move(gateway));
   }
@@ -253,9 +257,9 @@ private:
     const auto* provider = from_.find("metricsProvider.className");
     if (provider == nullptr || provider->value.ends_with(".DefaultMetricsProvider")) return;
     if (!provider->value.ends_with(".PrometheusMetricsProvider")) {
-      from_.report().warning(
-          provider->where,
-          "Troupe cannot load this metrics provider; it supports only PrometheusMetricsProvider");
+      from_.report().warning(provider->where,
+                             "Troupe cannot load this metrics provider; it supports only "
+                             "PrometheusMetricsProvider, so name that class or remove this line");
       return;
     }
     const auto port = from_.number("metricsProvider.httpPort", 0, max_port)

@@ -24,7 +24,8 @@ public:
     for (skip_space(); !rest_.empty(); skip_space()) {
       const auto name = word("the name of a section");
       if (sections.contains(name.text))
-        throw jaas_syntax_error{name.where, "an earlier section has the same name"};
+        throw jaas_syntax_error{
+            name.where, "an earlier section has the same name; rename or remove one of the two"};
       auto& modules = sections[name.text];
       expect('{');
       while (!accept('}'))

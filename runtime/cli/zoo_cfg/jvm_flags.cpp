@@ -376,7 +376,8 @@ void jvm_flags::add_option(const shell_value& option, const std::string& variabl
     const auto options = read_options_file(option, prefix_size);
     if (!options) {
       report_.error(where, options.error().message,
-                    "this file of JVM flags may hold security settings, so Troupe must read it");
+                    "Troupe must read this file of JVM flags, which may hold security settings; "
+                    "make it readable, or pass its flags directly");
       return;
     }
     for (const auto& inner : *options)

@@ -72,7 +72,9 @@ std::string local_machine::add_secret_file(const std::string& name, const std::s
   const int descriptor = ::memfd_create(name.c_str(), MFD_CLOEXEC);
   if (descriptor < 0 || ::write(descriptor, contents.data(), contents.size()) !=
                             static_cast<ssize_t>(contents.size()))
-    throw std::system_error(errno, std::generic_category(), "cannot keep " + name + " in memory");
+    throw std::system_error(errno, std::generic_category(),
+                            "cannot keep " + name +
+                                " in memory; check the limits on memory and open files");
   path = "/proc/self/fd/" + std::to_string(descriptor);
   return path;
 }

@@ -49,7 +49,7 @@ password_table users_of(const std::vector<login_module>& modules, diagnostics& r
     if (!login.class_name.ends_with(".DigestLoginModule") &&
         !login.class_name.ends_with(".PlainLoginModule")) {
       report.error(login.where, "Troupe cannot run this login module",
-                   "it supports DigestLoginModule and Krb5LoginModule");
+                   "use DigestLoginModule or Krb5LoginModule");
     }
     for (const auto& [key, password] : login.options) {
       if (!key.starts_with("user_")) continue;
@@ -71,8 +71,8 @@ std::string users_file_text(const password_table& users, diagnostics& report) {
     if (!survives(user) || !survives(password.text) || user.starts_with('#') ||
         user.find(':') != std::string::npos) {
       report.error(password.where, "Troupe cannot store the user " + quoted(user),
-                   "a name has no colon; a password is not empty, and has no control characters "
-                   "and no spaces at its ends");
+                   "use a name without a colon or a leading #; the name and the password must not "
+                   "be empty, contain control characters, or start or end with a space");
     }
     text += user + ':' + password.text + '\n';
   }
@@ -127,8 +127,9 @@ located_value sasl_options(settings& from, const std::optional<jaas_file>& jaas)
   if (!jaas) return options;
   if (modules == nullptr || modules->empty()) {
     if (!from.report().has_errors())
-      from.report().warning(jaas->named_at, "the JAAS file has no section Server, so clients "
-                                            "cannot log in with SASL");
+      from.report().warning(jaas->named_at,
+                            "the JAAS file has no section Server, so clients cannot log in with "
+                            "SASL; add that section if they need to");
     return options;
   }
   auto users = users_of(*modules, from.report());
@@ -204,12 +205,15 @@ std::optional<located<std::set<std::string>>> read_required_schemes(settings& fr
   if (sasl != nullptr) return {{{"sasl"}, sasl->where}};
   if (enforced == nullptr) {
     if (schemes != nullptr)
-      from.report().warning(schemes->where, "enforce.auth.schemes has no effect without "
-                                            "enforce.auth.enabled=true: any client is served");
+      from.report().warning(
+          schemes->where,
+          "enforce.auth.schemes has no effect without "
+          "enforce.auth.enabled=true, so clients need no login; add that setting to require one");
     return std::nullopt;
   }
   if (schemes == nullptr) {
-    from.report().error(enforced->where, "enforce.auth.enabled needs enforce.auth.schemes");
+    from.report().error(enforced->where, "enforce.auth.enabled needs enforce.auth.schemes",
+                        "add enforce.auth.schemes=sasl, or x509, or both");
     return std::nullopt;
   }
   located<std::set<std::string>> required{{}, schemes->where};
@@ -217,7 +221,8 @@ std::optional<located<std::set<std::string>>> read_required_schemes(settings& fr
     required.value.emplace(trim(scheme));
     if (trim(scheme) == "sasl" || trim(scheme) == "x509") continue;
     from.report().error(schemes->where, "Troupe cannot require the scheme " + quoted(trim(scheme)),
-                        "it can require sasl and x509; any client can make up a digest identity");
+                        "list only sasl or x509; digest proves nothing, as any client can make up "
+                        "such an identity");
   }
   return required;
 }
@@ -250,7 +255,7 @@ void check_providers(settings& from, bool has_jaas_file) {
     }
     if (is_built_in) continue;
     from.report().error(provider->where, "Troupe cannot load this authentication provider",
-                        "it has the schemes digest, ip, sasl and x509 built in");
+                        "remove this setting, and use a built-in scheme: digest, ip, sasl or x509");
   }
 }
 

@@ -63,7 +63,7 @@ std::optional<std::int64_t> server_id_of(std::string_view text, place where,
     from.report().error(where, quoted(text) + " is not a server id", "write a decimal number");
   } else if (from.options().migration_dir) {
     from.report().error(where, "server " + std::to_string(*id) + " cannot be renumbered",
-                        "it needs a server line, and an ensemble has at most 254 of them");
+                        "add a server line with this id; an ensemble can have at most 254 servers");
   } else {
     from.report().error(where, "Troupe's server ids go from 1 to 254, and this is " + quoted(text),
                         "run `troupe migrate ZOO_CFG --out DIR` on every member; it renumbers "
@@ -102,7 +102,8 @@ void read_servers(settings& from, membership& members) {
                    "remove one of the two");
     if (line->has_more_addresses) {
       report.warning(setting->where, "Troupe uses only the first address of server " +
-                                         std::to_string(*id) + ", " + sdk::to_string(line->quorum));
+                                         std::to_string(*id) + ", " + sdk::to_string(line->quorum) +
+                                         "; make sure that all members can reach it");
     }
   }
 }
@@ -111,8 +112,9 @@ void read_own_id(settings& from, const located<std::string>& data_dir, membershi
   const auto path = data_dir.value + "/myid";
   if (!from.host().exists(path)) {
     if (members.is_ensemble) {
-      from.report().error(data_dir.where, path + " does not exist",
-                          "write this server's N of server.N into it, or add --set node.id=N");
+      from.report().error(
+          data_dir.where, path + " does not exist",
+          "create it with this server's id (the N of its server.N line), or add --set node.id=N");
     }
     return;
   }
@@ -124,7 +126,7 @@ void read_own_id(settings& from, const located<std::string>& data_dir, membershi
   const place where{file->source, 1, 1, static_cast<std::uint32_t>(text.size())};
   if (!to_integer(text)) {
     from.report().error(where, "myid does not hold a number",
-                        "write only this server's N of server.N into it");
+                        "write only this server's id (the N of its server.N line) into the file");
   } else if (const auto id = server_id_of(text, where, members, from)) {
     members.own_id = {*id, where};
   }
@@ -195,7 +197,8 @@ void check_peer_type(settings& from, const membership& members) {
                         "write participant or observer");
   } else if (role != actual) {
     from.report().warning(setting->where,
-                          "peerType has no effect, because this server's line says " + actual);
+                          "peerType has no effect, because this server's line says " + actual +
+                              "; remove peerType, or change the role in that line");
   }
 }
 

@@ -28,7 +28,8 @@ std::optional<source_file> read_source(const machine& host, const std::string& p
                                        diagnostics& report) {
   const auto bytes = host.read(path);
   if (bytes) return add_file(path, *bytes, report);
-  report.error(named_at, bytes.error().message, "Troupe needs read access to ZooKeeper's files");
+  report.error(named_at, bytes.error().message,
+               "check the path, and give Troupe's user read access to ZooKeeper's files");
   return std::nullopt;
 }
 
@@ -146,7 +147,8 @@ void settings::warn_about_inactive_flags(const std::string& directory) {
     report_.warning(whole_file(),
                     quoted(flag.definition.key) + " in " +
                         of_files.errors().source_at(flag.definition.where.source).name +
-                        " is not applied, because the running ZooKeeper was started without it");
+                        " is not applied, because the running ZooKeeper was started without it; if "
+                        "Troupe needs the setting, add it to zoo.cfg");
   }
 }
 
@@ -159,7 +161,7 @@ void settings::add(property definition) {
     report_.warning(earlier.where, quoted(earlier.key) + " has no effect here, because line " +
                                        std::to_string(definition.where.line) + " of " +
                                        report_.errors().source_at(definition.where.source).name +
-                                       " sets it again");
+                                       " sets it again; remove one of the two");
   }
   found->second = {std::move(definition)};
 }
@@ -251,8 +253,9 @@ std::optional<located<std::string>> settings::path(const std::string& key) {
                                         "; start Troupe in ZooKeeper's working directory");
   }
   if (value.find_first_of("#\"$") != std::string::npos) {
-    report_.warning(setting->where, key + " is taken literally, as in ZooKeeper: a value has no "
-                                          "comments, quotes or variables");
+    report_.warning(setting->where,
+                    key + " is taken literally, as in ZooKeeper: #, quotes and $ are part of the "
+                          "path; remove them unless they belong to it");
   }
   return {{full_path, setting->where}};
 }

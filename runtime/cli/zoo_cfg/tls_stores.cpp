@@ -146,7 +146,8 @@ void add_cipher_suites(settings& from, const std::string& prefix, located_value&
         if (only_tls13 == nullptr || found->second.is_tls13) suites.push_back(name);
       } else if (!name.empty()) {
         from.report().warning(where, "Troupe does not offer the unknown or weak cipher suite " +
-                                         config::quoted(name));
+                                         config::quoted(name) +
+                                         "; correct the name, or remove it from the list");
       }
     }
   }

@@ -65,12 +65,13 @@ void add_skip_acl(settings& from, located_value& tree) {
   if (setting == nullptr) return;
   if (setting->value == "yes") {
     put(tree, "skip_acl", scalar("true", setting->where));
-    from.report().warning(setting->where,
-                          "skipACL is yes, so every client can read and change every znode");
+    from.report().warning(setting->where, "skipACL is yes, so every client can read and change "
+                                          "every znode; remove this setting to enforce ACLs");
   } else if (const auto value = lower_case(setting->value); value != "no" && value != "false") {
     from.report().warning(setting->where,
                           "ACLs are enforced, as in ZooKeeper, because skipACL is " +
-                              config::quoted(setting->value) + " and not yes");
+                              config::quoted(setting->value) +
+                              " and not yes; write yes to skip ACLs, or remove this setting");
   }
 }
 
@@ -90,7 +91,7 @@ located_value tree_component(settings& from) {
 located_number tick_limit(settings& from, const std::string& key, const located_number& tick) {
   if (from.find(key) == nullptr) {
     from.report().error(from.whole_file(), "an ensemble needs " + key,
-                        "ZooKeeper's sample file has initLimit=10 and syncLimit=5");
+                        "add it; ZooKeeper's sample file has initLimit=10 and syncLimit=5");
   }
   const auto ticks = from.number(key, 1, max_setting).value_or(located_number{1, tick.where});
   return {std::min(ticks.value * tick.value, hour_ms), ticks.where};
@@ -134,7 +135,9 @@ located_number session_limit(settings& from, const std::string& key, const locat
   auto limit = from.number(key, -1, max_setting);
   if (!limit || limit->value == -1) limit = {default_ticks * tick.value, tick.where};
   if (limit->value > 24 * hour_ms) {
-    from.report().warning(limit->where, "Troupe lowers " + key + " to its maximum of 24 hours");
+    from.report().warning(limit->where,
+                          "Troupe lowers " + key +
+                              " to its maximum of 24 hours; set it to at most 86400000");
     limit->value = 24 * hour_ms;
   }
   return *limit;

@@ -37,7 +37,8 @@ constexpr ignorable_keys ignorable[] = {
     {client_keys, "it is a setting for clients"},
     {"requireClientAuthScheme",
      "ZooKeeper ignores it too; to require a login, write sessionRequireClientSASLAuth=true"},
-    {"java.security.properties", "Troupe reads neither a JAAS file's name nor TLS limits there"},
+    {"java.security.properties", "Troupe does not read Java's security properties, such as a JAAS "
+                                 "file's name or TLS restrictions"},
     {"initLimit syncLimit quorumListenOnAllIPs sslQuorum portUnification reconfigEnabled "
      "quorum.auth.enableSasl quorum.auth.serverRequireSasl quorum.auth.learnerRequireSasl "
      "group.* weight.*",
@@ -142,8 +143,9 @@ void report_unknown_key(const property& setting, const std::vector<std::string>&
   } else if (is_essential(intended)) {
     report.error(setting.where, "unknown key " + name, suggestion);
   } else {
-    report.warning(setting.where, "the unknown key " + name + " has no effect" +
-                                      (intended.empty() ? "" : "; " + suggestion));
+    report.warning(setting.where,
+                   "the unknown key " + name + " has no effect" +
+                       (intended.empty() ? "; correct or remove it" : "; " + suggestion));
   }
 }
 
@@ -153,7 +155,9 @@ void report_stray_flag(const jvm_flag& flag, diagnostics& report) {
   const auto where = flag.definition.where;
   const auto subject = quoted(key) + " in " + flag.stray_in;
   if (flag.stray_in == "CLIENT_JVMFLAGS" || matches_any(key, client_keys)) {
-    report.warning(where, subject + " has no effect: it is a setting for clients");
+    report.warning(
+        where,
+        subject + " has no effect: it is a setting for clients, so the server does not need it");
   } else if (concerns_security(key) || is_essential(key)) {
     report.error(where, "Troupe cannot tell whether ZooKeeper receives the setting " + subject,
                  "if ZooKeeper does, add the flag to SERVER_JVMFLAGS, without inner quotes; if "
@@ -182,7 +186,8 @@ void report_unused_keys(const settings& from) {
     // Sample files have these two lines even for a standalone server.
     if (setting->key == "initLimit" || setting->key == "syncLimit") continue;
     if (const auto* reason = reason_to_ignore(setting->key)) {
-      from.report().warning(setting->where, quoted(setting->key) + " has no effect: " + reason);
+      from.report().warning(setting->where, quoted(setting->key) + " has no effect: " + reason +
+                                                ". You can remove this setting");
     } else {
       report_unknown_key(*setting, known, from.report());
     }

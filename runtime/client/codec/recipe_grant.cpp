@@ -180,7 +180,7 @@ kj::Promise<Capability::Client> recipe_grant::current(std::size_t which) {
       return self->current(which);
     });
   KJ_IF_MAYBE (one, capabilities_[which]) return *one;
-  return KJ_EXCEPTION(FAILED, "there is no capability");
+  return KJ_EXCEPTION(FAILED, "the lease no longer has this capability");
 }
 
 void recipe_grant::drop(std::size_t which) { capabilities_[which] = nullptr; }

@@ -129,7 +129,7 @@ call_result<encoded_call> encode(const method_info& method, const std::string& m
                                  milliseconds wait, layout size,
                                  kj::FunctionParam<void(builder)> write) {
   if (mount.empty() && method.default_mount.empty())
-    return bad_request(method, "the recipe has no default mount; set the member mount");
+    return bad_request(method, "the recipe has no default mount; set the request's field `mount`");
   try {
     capnp::MallocMessageBuilder message{first_segment_words};
     auto params =

@@ -58,7 +58,8 @@ member_board::member_board(server_id self, sdk::ports& ports, sdk::metrics& metr
       known_{{self, {}}}, exchanges_{{self, {}}} {
   for (const auto kind : difference_kinds) {
     gauges_[kind] = metrics.gauge("troupe_member_differences",
-                                  "Versions, mounts and options in which the members differ.",
+                                  "Number of differences between the members, by kind: version, "
+                                  "plugin, mount, schema or option.",
                                   {{"kind", std::string{name_of(kind)}}});
   }
 }

@@ -63,7 +63,7 @@ TEST_CASE("a migration renumbers a server in every setting, and equally on every
           std::map<std::int64_t, std::int64_t>{{0, 1}, {1001, 3}});
   }
   host.files["/z/myid"] = "1";  // ZooKeeper has no such server.
-  CHECK_THAT(host.translate(text), Contains("it needs a server line"));
+  CHECK_THAT(host.translate(text), Contains("add a server line with this id"));
 }
 
 TEST_CASE("a migration lists the Java stores, with one password for the converted files") {
