@@ -55,13 +55,15 @@ public:
       if (end == std::string_view::npos) {
         value.broken = true;
         errors_.error(value.where, "`${` without a closing `}`",
-                      "write ${NAME} for a variable, or $${ for the plain characters");
+                      "write ${NAME} for a variable, or $${ for a literal ${");
         return;
       }
       if (++references > max_references) {
         value.broken = true;
-        errors_.error(value.where, "the value names more than " + std::to_string(max_references) +
-                                       " environment variables");
+        errors_.error(value.where,
+                      "the value names more than " + std::to_string(max_references) +
+                          " environment variables",
+                      "use fewer variables");
         return;
       }
       replace(value, rest.substr(0, end), out);
@@ -71,8 +73,10 @@ public:
     if (value.broken) return;
     if (out.size() > max_expanded) {
       value.broken = true;
-      errors_.error(value.where, "the value is longer than " + std::to_string(max_expanded) +
-                                     " bytes after its variables are replaced");
+      errors_.error(value.where,
+                    "the value is longer than " + std::to_string(max_expanded) +
+                        " bytes after its variables are replaced",
+                    "shorten the value or its variables");
     }
     value.text = std::move(out);
   }

@@ -55,7 +55,7 @@ std::int64_t read_integer(const located_value& value, const std::string& key, st
   }
   if (*number.value < low || *number.value > high) {
     errors.error(value.where, key + " is out of range: " + value.text,
-                 "it goes from " + std::to_string(low) + " to " + std::to_string(high));
+                 "it must be from " + std::to_string(low) + " to " + std::to_string(high));
     return fallback;
   }
   return *number.value;

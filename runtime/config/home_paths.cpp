@@ -40,7 +40,7 @@ void expand_path(located_entry* entry, const environment& variables, report& err
     entry->value.broken = true;
   };
   if (has_line_end)
-    return refuse(" contains a line end", "remove it from the value, or from its variable");
+    return refuse(" contains a line break", "remove it from the value, or from its variable");
   if (!variable.empty())
     return refuse(" names a variable without braces", "write ${" + variable + "}");
   if (path != "~" && !path.starts_with("~/"))

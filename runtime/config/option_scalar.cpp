@@ -28,7 +28,7 @@ std::string range_hint(const option_spec& spec) {
   if (!spec.minimum && !spec.maximum) return {};
   if (!spec.maximum) return "it must be at least " + format_bound(spec, *spec.minimum);
   if (!spec.minimum) return "it must be at most " + format_bound(spec, *spec.maximum);
-  return "it goes from " + format_bound(spec, *spec.minimum) + " to " +
+  return "it must be from " + format_bound(spec, *spec.minimum) + " to " +
          format_bound(spec, *spec.maximum);
 }
 
@@ -64,7 +64,7 @@ std::optional<option_value> read_choice(const option_spec& spec, const located_v
   const auto meant = sdk::nearest(value.text, spec.choices);
   errors.error(value.where, quoted(value.text) + " is not a value of " + spec.name,
                (meant.empty() ? "" : "did you mean " + quoted(meant) + "? ") +
-                   std::string{"it is "} + one_of(spec.choices));
+                   std::string{"it must be "} + one_of(spec.choices));
   return std::nullopt;
 }
 

@@ -80,20 +80,22 @@ option_spec option_spec::choice(std::string name, std::vector<std::string> choic
 }
 
 option_spec option_spec::by_default(bool value) && {
-  if (kind != option_kind::boolean) mistake(*this, "the default is a boolean, the kind is not");
+  if (kind != option_kind::boolean)
+    mistake(*this, "the default is a boolean, but the option is not");
   return with_default(std::move(*this), value);
 }
 
 option_spec option_spec::by_default(std::int64_t value) && {
   if (kind == option_kind::integer) return with_default(std::move(*this), value);
   if (kind != option_kind::size_bytes || value < 0) {
-    mistake(*this, "the default is a number that does not suit the kind");
+    mistake(*this, "the default is a number that does not suit the option's kind");
   }
   return with_default(std::move(*this), static_cast<std::uint64_t>(value));
 }
 
 option_spec option_spec::by_default(std::chrono::nanoseconds value) && {
-  if (kind != option_kind::duration) mistake(*this, "the default is a duration, the kind is not");
+  if (kind != option_kind::duration)
+    mistake(*this, "the default is a duration, but the option is not");
   return with_default(std::move(*this), value);
 }
 
@@ -101,14 +103,15 @@ option_spec option_spec::by_default(const char* value) && {
   if (kind == option_kind::text || kind == option_kind::choice) {
     return with_default(std::move(*this), std::string(value));
   }
-  if (kind != option_kind::address) mistake(*this, "the default is text, the kind is not");
+  if (kind != option_kind::address) mistake(*this, "the default is text, but the option is not");
   auto parsed = config::parse_address(value);
   if (!parsed.value) mistake(*this, parsed.problem.message);
   return with_default(std::move(*this), std::move(*parsed.value));
 }
 
 option_spec option_spec::by_default(std::vector<std::string> value) && {
-  if (kind != option_kind::list_of_text) mistake(*this, "the default is a list, the kind is not");
+  if (kind != option_kind::list_of_text)
+    mistake(*this, "the default is a list, but the option is not");
   return with_default(std::move(*this), std::move(value));
 }
 
@@ -120,7 +123,7 @@ option_spec option_spec::not_required() && {
 option_spec option_spec::between(std::int64_t low, std::int64_t high) && {
   if (kind != option_kind::integer && kind != option_kind::size_bytes &&
       kind != option_kind::numbers_by_id) {
-    mistake(*this, "only integers and sizes have plain bounds");
+    mistake(*this, "only integers and sizes take integer bounds");
   }
   minimum = low;
   maximum = high;

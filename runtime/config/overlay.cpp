@@ -57,7 +57,7 @@ located_value* find_component(located_value& root, const located_text& name, rep
   names.insert(names.end(), {"node", "runtime"});
   const auto meant = sdk::nearest(name.text, names);
   errors.error(name.where, "there is no component " + quoted(name.text),
-               meant.empty() ? "names to set are " + all_of(names)
+               meant.empty() ? "the known names are " + all_of(names)
                              : "did you mean " + quoted(meant) + "?");
   return nullptr;
 }

@@ -12,7 +12,7 @@ void tls_options::declare(std::vector<option_spec>& specs) {
   };
   specs.push_back(option_spec::choice("tls", {"off", "optional", "required"},
                                       "Whether connections use TLS; optional accepts both plain "
-                                      "and TLS connections on the one port. If left out: off, and "
+                                      "and TLS connections on the same port. If left out: off, and "
                                       "no TLS file may be named.")
                       .not_required()
                       .for_example("required"));

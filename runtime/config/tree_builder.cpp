@@ -26,8 +26,8 @@ void tree_builder::OnNull(const YAML::Mark& mark, YAML::anchor_t anchor) {
 void tree_builder::OnAlias(const YAML::Mark& mark, YAML::anchor_t anchor) {
   const auto* const anchored = anchors_.find(anchor);
   if (anchored == nullptr) {
-    errors_.error(lines_.at(mark), "the alias is inside of the value that it names",
-                  "write the value out");
+    errors_.error(lines_.at(mark), "the alias is inside the value that it refers to",
+                  "replace the alias with a value");
     throw gave_up{};
   }
   count_expansion(mark, anchored->size);
@@ -152,7 +152,7 @@ bool tree_builder::is_duplicate(const frame& top) {
   if (earlier == nullptr) return false;
   if (top.key.text.empty()) return true;
   errors_.error(top.key.where, "duplicate key " + quoted(top.key.text),
-                "it is already given in line " + std::to_string(earlier->key.where.line) +
+                "remove one; the first is in line " + std::to_string(earlier->key.where.line) +
                     ", column " + std::to_string(earlier->key.where.column));
   return true;
 }

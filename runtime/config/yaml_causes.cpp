@@ -101,7 +101,7 @@ std::optional<diagnostic> find_pasted_character(std::string_view scalar, place w
       (scalar.starts_with("‘") && scalar.ends_with("’")))
     return diagnostic{
         where, quoted(mask_keys(scalar)) + " is in typographic quotes, which YAML takes as text",
-        "replace them by straight quotes, or put straight quotes around them"};
+        "replace them with straight quotes, or put straight quotes around them"};
   return std::nullopt;
 }
 

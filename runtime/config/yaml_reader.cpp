@@ -46,7 +46,7 @@ void report_syntax(const YAML::Exception& problem, const tree_builder& builder,
   if (open_map || said == YAML::ErrorMsg::END_OF_SEQ_FLOW) {
     if (lines.ends_dollar_bracket(problem.mark)) {
       errors.error(lines.at(problem.mark.line, problem.mark.column - 1, 2),
-                   "this is not valid YAML: a value with ${ needs quotes inside of { } and [ ]",
+                   "this is not valid YAML: a value with ${ needs quotes inside { } and [ ]",
                    "write \"${NAME}\"");
       return;
     }
@@ -63,7 +63,7 @@ void report_syntax(const YAML::Exception& problem, const tree_builder& builder,
   } else if (said == YAML::ErrorMsg::MAP_VALUE) {
     hint = "there is an extra colon; text with a colon and a space needs quotes";
   } else if (said == YAML::ErrorMsg::END_OF_MAP || said == YAML::ErrorMsg::END_OF_SEQ) {
-    hint = "the line is indented differently from the other entries of its block";
+    hint = "indent the line like the other entries of its block";
   }
   errors.error(where, "this is not valid YAML: " + problem.msg, hint);
 }
@@ -77,7 +77,7 @@ std::optional<located_value> read_yaml(std::uint32_t source, report& errors,
   if (text.size() > limits.max_bytes) {
     errors.error({source, 0, 0, 0},
                  "the file is larger than " + std::to_string(limits.max_bytes) + " bytes",
-                 "a deployment file is a page or two; is this the right file?");
+                 "check that this is a deployment file");
     return std::nullopt;
   }
   if (!is_text(text, lines, errors)) return std::nullopt;

@@ -291,7 +291,7 @@ std::string engine::coordinator_named(const std::string& name) const {
   throw std::invalid_argument{plan_.source +
                               (name.empty()
                                    ? ": several components have the role coordinator; name one of "
-                                   : ": no coordinator is called '" + name + "'; there is ") +
+                                   : ": no coordinator is called '" + name + "'; use one of: ") +
                               known};
 }
 
@@ -315,7 +315,7 @@ result<role::recipe::local_host> engine::host_of(const std::string& component) {
     known += (known.empty() ? "" : ", ") + recipe.name;
   }
   return failure{plan_.source + " has no recipe of that name" +
-                 (known.empty() ? "" : "; it has " + known)};
+                 (known.empty() ? "" : "; its recipes are: " + known)};
 }
 
 result<role::recipe::local_host> engine::host_at(const std::string& mount) {

@@ -117,7 +117,7 @@ void supervisor::after(milliseconds delay, std::function<void()> action) {
 
 caf::actor supervisor::spawn_child(const std::function<caf::actor()>& spawn) {
   caf::actor child;
-  std::string reason = "has returned a null handle";
+  std::string reason = "has returned a null handle; it must return a running actor";
   try {
     child = spawn();
   } catch (const std::exception& error) {

@@ -41,7 +41,8 @@ plugin_model translate_files(std::span<const std::string> paths, const std::stri
     return translate(schemas, name_space);
   } catch (const kj::Exception& error) {
     return {.name_space = name_space,
-            .notes = {"no method gets a struct: " + std::string{error.getDescription().cStr()}}};
+            .notes = {"no request structs are generated: " +
+                      std::string{error.getDescription().cStr()}}};
   }
 }
 

@@ -105,7 +105,8 @@ public:
     for (const auto method : schemas_.mounted_methods()) {
       auto name = public_name(method.getProto());
       if (const auto reason = unsupported_part(method)) {
-        plugin_.notes.push_back("the method " + identifier(name) + " gets no struct: " + *reason);
+        plugin_.notes.push_back("no request struct is generated for the method " +
+                                identifier(name) + ": " + *reason);
         continue;
       }
       if (types_.has(identifier(name)))

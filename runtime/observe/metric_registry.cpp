@@ -98,7 +98,7 @@ public:
 
   sdk::counter counter(const std::string& name, const std::string& help,
                        const sdk::metric_labels& labels) override {
-    if (!name.ends_with("_total")) mistake(name, "a counter's name ends in _total");
+    if (!name.ends_with("_total")) mistake(name, "a counter's name must end in _total");
     return all_->get(name, help, with(labels), sdk::counter{});
   }
   sdk::gauge gauge(const std::string& name, const std::string& help,
@@ -107,7 +107,7 @@ public:
   }
   sdk::histogram histogram(const std::string& name, const std::string& help,
                            std::vector<double> bounds, const sdk::metric_labels& labels) override {
-    if (!std::is_sorted(bounds.begin(), bounds.end())) mistake(name, "its bounds do not ascend");
+    if (!std::is_sorted(bounds.begin(), bounds.end())) mistake(name, "its bounds must ascend");
     return all_->get(name, help, with(labels), sdk::histogram{std::move(bounds)});
   }
 

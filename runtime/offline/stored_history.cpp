@@ -71,7 +71,7 @@ std::optional<failure> check_key(sdk::disk& disk, const std::string& file,
                            "with --encryption-key-file"};
   }
   return failure{needs + ", but the key file has only " + keys->list_ids() +
-                 "; add the missing key as a further line"};
+                 "; add the missing key to it, on a new line"};
 }
 
 result<stored_history> stored_history::open(const std::string& directory,

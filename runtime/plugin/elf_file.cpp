@@ -28,7 +28,9 @@ std::optional<Elf64_Ehdr> read_elf_header(std::istream& file) {
 }
 
 void require_sha256(bool succeeded) {
-  if (!succeeded) throw std::runtime_error{"OpenSSL cannot compute the SHA-256 of a plugin"};
+  if (!succeeded)
+    throw std::runtime_error{
+        "OpenSSL cannot compute the SHA-256 of a plugin; check OpenSSL's configuration"};
 }
 
 }  // namespace

@@ -215,7 +215,7 @@ bool code_differs(const std::string& path, const std::string& digest) {
 }
 
 refusal replaced_after_load(const std::string& shown) {
-  return {shown + " has replaced a library that this process has loaded and refused",
+  return {shown + " has changed since this process loaded and rejected it",
           "only a restart loads the new file; test it with `troupe check` first"};
 }
 

@@ -38,7 +38,7 @@ public:
     const auto path = fs::canonical(file, failed).string();
     if (failed) {
       refuse({"there is no plugin " + shown_ + ": " + failed.message(),
-              "a path is relative to the deployment file, or to the working directory"});
+              "check the path; it is relative to the deployment file or the working directory"});
     } else if (is_new(path)) {
       open(path);
     }
@@ -56,8 +56,8 @@ private:
     refusal why;
     why.message = "there is no plugin " + config::quoted(name) + ": no ";
     why.message += printable(file_name_of(name)) + " in " + printable(where_.text());
-    why.hint = "--plugin-path DIR and TROUPE_PLUGIN_PATH name more directories, "
-               "{ path: FILE } names a file";
+    why.hint = "add its directory with --plugin-path DIR or TROUPE_PLUGIN_PATH, "
+               "or write { path: FILE }";
     if (!meant.empty()) why.hint = "did you mean " + config::quoted(meant) + "?";
     refuse(why);
     return {};
@@ -150,7 +150,8 @@ private:
 
   void refuse_types(const loaded_plugin& plugin, const std::string& why) {
     refuse({shown_ + " could not add its component types: " + printable(why),
-            "this is a bug in the plugin " + config::quoted(plugin.name) + " " + plugin.version});
+            "report this bug to the author of the plugin " + config::quoted(plugin.name) + " " +
+                plugin.version});
   }
 
   void check_free(const loaded_plugin& plugin, const std::string& type) {

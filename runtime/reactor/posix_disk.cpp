@@ -35,12 +35,12 @@ const char* advice(int code) {
   case EPERM:
     return "; give the server's user read and write access";
   case EFBIG:
-    return "; raise the limit of file sizes";
+    return "; raise the limit of file sizes (ulimit -f)";
   case EROFS:
-    return "; mount this file system writable";
+    return "; remount this file system read-write";
   case EMFILE:
   case ENFILE:
-    return "; raise the limit of open files";
+    return "; raise the limit of open files (ulimit -n)";
   case ENOENT:
   case ENOTDIR:
     return "; check the path";

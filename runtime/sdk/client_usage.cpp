@@ -9,11 +9,11 @@ client_usage::client_usage(const component_context& context, std::string protoco
                            bool hides_addresses)
     : board_(context.overview.pointer()),
       empty_sample_{context.number, std::move(protocol), hides_addresses},
-      clock_(context.ports.clock),
-      max_requests_(context.metrics->gauge("troupe_busiest_client_requests_per_second",
-                                           "The highest request rate of one client of this port.")),
+      clock_(context.ports.clock), max_requests_(context.metrics->gauge(
+                                       "troupe_busiest_client_requests_per_second",
+                                       "Requests per second of the busiest client of this port.")),
       max_bytes_(context.metrics->gauge("troupe_busiest_client_bytes_per_second",
-                                        "The highest byte rate of one client of this port.")) {}
+                                        "Bytes per second of the busiest client of this port.")) {}
 
 void client_usage::publish(traffic_meter* mounts) {
   constexpr std::size_t max_clients = 50;

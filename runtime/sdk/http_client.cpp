@@ -24,7 +24,9 @@ namespace {
 constexpr std::array http_date_formats{"%a, %d %b %Y %H:%M:%S GMT", "%A, %d-%b-%y %H:%M:%S GMT",
                                        "%a %b %d %H:%M:%S %Y"};
 
-[[noreturn]] void only_outgoing() { throw std::logic_error("HTTP clients only dial host names"); }
+[[noreturn]] void only_outgoing() {
+  throw std::logic_error("an HTTP client supports only outgoing connections to host names");
+}
 
 class outgoing_address final : public kj::NetworkAddress {
 public:

@@ -70,7 +70,7 @@ void recipe_actor::guarded(handler_kind kind, std::string_view what,
     body();
   } catch (...) {
     fail("the recipe at " + mount_ + " threw in " + std::string{what} + ": " +
-         text_of(std::current_exception()));
+         text_of(std::current_exception()) + "; report this to the plugin's author");
   }
 }
 

@@ -21,7 +21,8 @@ std::vector<option_spec> recipe_options() {
                                  "address the recipe by this path.")
           .for_example("/my-recipe"),
       option_spec::integer("max_calls",
-                           "Maximum unanswered calls. Further ones fail with `throttled`.")
+                           "Maximum number of unanswered calls. "
+                           "Further ones fail with `throttled`.")
           .by_default(100'000)
           .between(1, 10'000'000)
           .counted_in("calls")
@@ -33,23 +34,25 @@ std::vector<option_spec> recipe_options() {
           .counted_in("calls")
           .reloadable(),
       option_spec::integer("max_decisions",
-                           "Maximum decisions in progress. Further ones fail with `throttled`.")
+                           "Maximum number of decisions (recipe transactions) in progress. "
+                           "Further ones fail with `throttled`.")
           .by_default(50'000)
           .between(1, 10'000'000)
           .counted_in("decisions")
           .reloadable(),
       option_spec::duration("watchdog",
-                            "A handler of the recipe that runs longer is logged, and the process "
-                            "exits so that another server can lead; 0s turns the watchdog off.")
+                            "Time limit for one handler of the recipe. If a handler exceeds it, "
+                            "the process logs the handler and exits, so that another server "
+                            "can lead; 0s turns the watchdog off.")
           .by_default(10s)
           .between(0s, 1h),
       option_spec::boolean("inherit_acl",
                            "New znodes below the mount get the ACL of their parent instead "
-                           "of the open ACL, so that a closed mount stays closed.")
+                           "of the open ACL, so that a restricted mount stays restricted.")
           .must_agree()
           .by_default(false),
       option_spec::bytes("max_mount_bytes",
-                         "Memory that the znodes of the mount may take. Beyond it, new work is "
+                         "Maximum memory for the znodes of the mount. Beyond it, new work is "
                          "refused. 0 for no limit.")
           .must_agree()
           .by_default(std::int64_t{0})

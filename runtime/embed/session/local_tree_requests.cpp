@@ -62,7 +62,8 @@ void local_tree_requests::submit(std::uint64_t id, tree_call&& call) {
   if (std::holds_alternative<client::list_op>(call.operation)) {
     client::answer refusal;
     refusal.why = {.what = client::fault::unimplemented,
-                   .text = "an embedded session lists no pages; use znodes::children"};
+                   .text =
+                       "an embedded session does not support paged listing; use znodes::children"};
     return listener_.on_tree_answer(id, std::move(refusal));
   }
   const auto entry = requests_.emplace_hint(requests_.end(), id, request{std::move(call)});

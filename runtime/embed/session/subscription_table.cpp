@@ -24,7 +24,8 @@ auto catching(Function function) -> decltype(function()) {
   try {
     return function();
   } catch (const std::exception& exception) {
-    return call_error{.message = std::string{"the subscription has thrown: "} + exception.what()};
+    return call_error{.message =
+                          std::string{"the subscription threw an exception: "} + exception.what()};
   }
 }
 
@@ -122,7 +123,7 @@ void subscription_table::deliver(std::uint64_t id, subscription::step&& step) {
   };
   const auto on_error = [this, id](const caf::error& error) {
     if (!entries_.contains(id)) return;
-    fail(id, {.message = "the subscriber needs a handler that returns nothing; it has answered " +
+    fail(id, {.message = "the subscriber needs a handler that returns void, but it answered with " +
                          caf::to_string(error)});
   };
   for (auto& message : step.messages)

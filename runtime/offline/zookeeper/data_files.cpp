@@ -38,7 +38,8 @@ std::vector<data_file> files_named(const fs::path& directory, std::string_view p
       files.push_back({at, path.string()});
   }
   if (error && error != std::errc::no_such_file_or_directory)
-    throw read_error{directory.string() + " cannot be read: " + error.message()};
+    throw read_error{directory.string() + " cannot be read: " + error.message() +
+                     "; check the path and its permissions"};
   std::ranges::sort(files, [](const data_file& a, const data_file& b) {
     return std::tie(a.at, a.path) < std::tie(b.at, b.path);
   });
@@ -64,14 +65,16 @@ std::optional<std::uint32_t> read_number_file(const std::string& path) {
   try {
     text = buffered_input{file_source(path)}.peek(64);
   } catch (const read_error& problem) {
-    throw read_error{path + " cannot be read: " + problem.what()};
+    throw read_error{path + " cannot be read: " + problem.what() +
+                     "; check the file and its permissions"};
   }
   std::erase_if(text, [](char c) { return c == ' ' || c == '\t' || c == '\r' || c == '\n'; });
   if (text.starts_with("\xef\xbb\xbf")) text.erase(0, 3);
   std::uint32_t number = 0;
   const auto parsed = std::from_chars(text.data(), text.data() + text.size(), number);
   if (parsed.ec != std::errc{} || parsed.ptr != text.data() + text.size())
-    throw read_error{path + ", offset 0: the file must hold one decimal number"};
+    throw read_error{path +
+                     ", offset 0: the file must hold one decimal number; correct or restore it"};
   return number;
 }
 

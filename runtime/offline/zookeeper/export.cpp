@@ -168,8 +168,10 @@ void warn_about_losses(const stored_tree& tree, const reporter& report) {
     report.warning("the tree has TTL znodes; start ZooKeeper with "
                    "-Dzookeeper.extendedTypesEnabled=true, or it deletes them");
   if (tree.last() == zxid{})
-    report.warning("the source holds no transaction, so the export is an empty tree");
-  if (tree.encrypted()) report.warning("the exported snapshot is not encrypted");
+    report.warning("the source holds no transaction, so the export is an empty tree; check that "
+                   "you named the right source");
+  if (tree.encrypted())
+    report.warning("the exported snapshot is not encrypted; restrict access to it");
 }
 
 /// No member's directory can prove that it is the newest: even a leader may have been replaced.

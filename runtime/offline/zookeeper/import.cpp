@@ -23,7 +23,8 @@ server_id server_of(const import_options& options, const data_files& files) {
   const auto myid = std::filesystem::path{files.snapshot_dir} / ".." / "myid";
   const auto number = read_number_file(myid.string()).value_or(1);
   if (number < 1 || number > 254)
-    throw read_error{myid.string() + " is not between 1 and 254; choose an id with --id"};
+    throw read_error{myid.string() +
+                     " holds an id that is not between 1 and 254; choose an id with --id"};
   return {number};
 }
 

@@ -173,7 +173,8 @@ private:
       if (!snapshot.reached && !is_vouched_for)
         throw read_error{snapshot.error + ". The older files cannot replace this snapshot: the " +
                          "log does not lead up to " + to_string(snapshot.at)};
-      report_.warning(snapshot.error + "; the older files hold the same data");
+      report_.warning(snapshot.error +
+                      "; this snapshot is skipped, because the older files hold the same data");
     }
   }
 

@@ -37,7 +37,8 @@ void read_in_place(const blob& message, Read read) {
     read(reader.getRoot<capnp::AnyStruct>());
   } catch (const kj::Exception& error) {
     txn::refuse(error_code::bad_arguments,
-                "the call cannot be read: " + std::string{error.getDescription().cStr()});
+                "the call cannot be read: " + std::string{error.getDescription().cStr()} +
+                    "; check how the client encodes it");
   }
 }
 

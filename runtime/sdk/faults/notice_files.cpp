@@ -70,7 +70,8 @@ std::vector<fault_notice> load_notices(disk& directory) {
       continue;
     }
     log_file_failure(directory.remove(name).value_or(
-        io_error{0, directory.full_path(name) + " held no complete notice, and was deleted"}));
+        io_error{0, directory.full_path(name) +
+                        " held an incomplete fault notice and was deleted; no action is needed"}));
   }
   std::ranges::stable_sort(notices, {}, &fault_notice::time);
   while (notices.size() > fault_board::max_pending) {

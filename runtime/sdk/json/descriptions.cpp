@@ -87,7 +87,10 @@ public:
     auto headers = document::array();
     headers.push_back(
         header_parameter("Troupe-Session", "The token of a session.", method.needs_session));
-    headers.push_back(header_parameter("Idempotency-Key", "Makes a retry safe.", false));
+    headers.push_back(header_parameter("Idempotency-Key",
+                                       "A unique text of your choice. A retry with the same key "
+                                       "does not repeat the call's effect.",
+                                       false));
 
     document operation;
     operation["operationId"] = component_ + "_" + method.name;
@@ -120,7 +123,8 @@ private:
       properties[one.name] = std::move(schema);
       if (!one.is_data) continue;
       schema = value_schema(one.type(), one, true);
-      schema["description"] = "Replaces `" + one.name + "` for bytes that are not UTF-8.";
+      schema["description"] =
+          "Replaces `" + one.name + "`, in Base64, for bytes that are not UTF-8.";
       properties[one.name + std::string{base64_suffix}] = std::move(schema);
     }
     document schema{{"type", "object"}, {"properties", std::move(properties)}};

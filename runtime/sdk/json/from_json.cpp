@@ -216,7 +216,7 @@ private:
   void allocate(std::size_t bytes) {
     allocated_ += bytes;
     if (allocated_ > max_json_message_bytes)
-      exceed_limit("bytes as a message", max_json_message_bytes, allocated_);
+      exceed_limit("bytes after encoding", max_json_message_bytes, allocated_);
   }
 
   void put(target into, capnp::Type type, const property& what, json_value value, bool is_base64) {
@@ -350,7 +350,7 @@ std::string quoted_excerpt(std::string_view text) {
 }
 
 std::string suggestion(std::string_view wrong, const std::vector<std::string>& known) {
-  if (known.empty()) return "none is expected here";
+  if (known.empty()) return "none is expected here, so remove it";
   if (const auto meant = nearest(wrong, known); !meant.empty())
     return "did you mean \"" + meant + "\"?";
   std::string all;
@@ -374,7 +374,7 @@ result<encoded_params, json_error> encode_params(const method_shape& method, std
     const auto words = capnp::messageToFlatArray(message);
     const auto bytes = words.asChars();
     if (bytes.size() > max_json_message_bytes)
-      exceed_limit("bytes as a message", max_json_message_bytes, bytes.size());
+      exceed_limit("bytes after encoding", max_json_message_bytes, bytes.size());
     return encoded_params{blob{std::string_view{bytes.begin(), bytes.size()}}, wait_ms};
   } catch (const json_error& error) {
     return error;

@@ -42,7 +42,8 @@ std::string normalised(std::string_view text) {
     throw json_error{"invalid_json",
                      "the parameters are not valid JSON at byte " + std::to_string(error.byte)};
   } catch (const nlohmann::json::out_of_range&) {
-    throw json_error{"invalid_json", "the parameters contain a number that is too large"};
+    throw json_error{"invalid_json",
+                     "the parameters contain a number that is too large; use a smaller one"};
   }
 }
 
@@ -50,7 +51,8 @@ std::string normalised(std::string_view text) {
 
 void exceed_limit(const std::string& what, std::size_t limit, std::size_t size) {
   throw json_error{"limit_exceeded",
-                   "the parameters exceed the limit of " + std::to_string(limit) + " " + what,
+                   "the parameters exceed the limit of " + std::to_string(limit) + " " + what +
+                       "; send smaller parameters",
                    {},
                    limit,
                    size};

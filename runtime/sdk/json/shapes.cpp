@@ -173,7 +173,7 @@ const object_shape& schema_shapes::shape_of(capnp::StructSchema schema) {
   }
   if (objects_.size() >= max_structs)
     throw unusable_schema("the interface uses more than " + std::to_string(max_structs) +
-                          " structs");
+                          " structs; use fewer");
   if (name_is_taken) name += "_" + std::to_string(objects_.size());
   auto& shape = objects_.emplace_back();
   shape.schema = schema;
@@ -189,7 +189,7 @@ void schema_shapes::add_properties(object_shape& into, capnp::StructSchema schem
                                    const std::vector<schema_field>& parents) {
   if (parents.size() > max_inline_depth)
     throw unusable_schema(into.name + " nests $Recipe.jsonInline more than " +
-                          std::to_string(max_inline_depth) + " levels deep");
+                          std::to_string(max_inline_depth) + " levels deep; inline fewer levels");
   for (const auto field : schema.getFields()) {
     const auto element = innermost(field.getType());
     if (element.isInterface() || element.isAnyPointer() || is_call_options(element) ||

@@ -47,7 +47,8 @@ void tls_acceptor::add(accepted_connection connection) {
       ports_.kj_timer.afterDelay(settings_.timeout.count() * kj::NANOSECONDS).then([this] {
         const auto limit = std::chrono::duration_cast<milliseconds>(settings_.timeout).count();
         return kj::Promise<void>{
-            handshake_error("the handshake took longer than " + std::to_string(limit) + " ms")};
+            handshake_error("the handshake took longer than " + std::to_string(limit) +
+                            " ms; check the network, and the load of the client and this server")};
       });
   entry.task = classify(entry)
                    .exclusiveJoin(kj::mv(deadline))
@@ -111,9 +112,9 @@ void tls_acceptor::evict() {
   const auto oldest = std::find_if(pending_.begin(), pending_.end(), [&](const auto& entry) {
     return busiest->second == 1 || entry.second.connection.peer.address == busiest->first;
   });
-  report(oldest->second.connection.peer,
-         std::to_string(pending_.size()) + " handshakes are pending, and this one was dropped; "
-                                           "check for a flood of connections from this peer");
+  report(oldest->second.connection.peer, std::to_string(pending_.size()) +
+                                             " handshakes are pending, and this one was dropped; "
+                                             "check for a flood of connections from this peer");
   remove(oldest->first);
 }
 

@@ -20,7 +20,9 @@ result<std::string> read_tls_file(disk& from, const std::string& name) {
   if (!opened) return failure{opened.error().message};
   const auto size = (*opened)->size();
   if (!size) return failure{size.error().message};
-  if (*size > tls::max_file_size) return failure{from.full_path(name) + " is larger than 16 MiB"};
+  if (*size > tls::max_file_size)
+    return failure{from.full_path(name) +
+                   " is larger than 16 MiB; check that it is the right file"};
   std::string bytes(*size, '\0');
   const auto read = (*opened)->read_at(0, std::as_writable_bytes(std::span{bytes}));
   if (!read) return failure{read.error().message};

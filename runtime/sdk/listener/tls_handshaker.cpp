@@ -77,7 +77,9 @@ private:
         (size == 0 || (input_[0] != alert_record && input_[0] != handshake_record)))
       return reject("the peer does not use TLS", kj::Exception::Type::UNIMPLEMENTED);
     awaits_first_record_ = false;
-    if (size == 0) return reject("the peer closed the connection; it may distrust this server");
+    if (size == 0)
+      return reject(
+          "the peer closed the connection; check that it trusts this server's certificate");
     shared_->session.receive({input_.data(), size});
     return advance();
   }

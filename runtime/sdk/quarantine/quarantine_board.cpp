@@ -41,7 +41,8 @@ void quarantine_board::set_replicated(std::string_view data, std::optional<std::
       log::error("quarantine_unreadable",
                  {{"path", std::string{quarantine_path}},
                   {"reason", decoded.error()},
-                  {"effect", "earlier faults are forgotten; the next one replaces the data"}});
+                  {"effect", "earlier faults are forgotten; the next fault overwrites this znode"},
+                  {"do", "find out which super user wrote this znode"}});
     }
   }
   std::unique_lock lock{mutex_};

@@ -115,7 +115,8 @@ std::optional<served_schemas::problem> served_schemas::check(const role::recipe:
     return problem{error_code::unimplemented, method.name + ": " + description_of(*unknown)};
   } catch (const kj::Exception& corrupt) {
     return problem{error_code::bad_arguments, method.name + ": the parameters cannot be read: " +
-                                                  corrupt.getDescription().cStr()};
+                                                  corrupt.getDescription().cStr() +
+                                                  "; check how the client encodes them"};
   }
 }
 

@@ -228,7 +228,8 @@ void tree_follower::advance(step kind, std::function<position(txn&)> body) {
       hook_name,
       [body = std::move(body), expected = stored_, version = subscription_, kind, result](txn& in) {
         if (read_cursor(in) != expected || read_subscription(in) != version)
-          txn::refuse(error_code::bad_version, "the cursor has moved");
+          txn::refuse(error_code::bad_version,
+                      "the stored position in the tree's changes has moved");
         auto& [reached, stored] = *result;
         reached = body(in);
         stored = kind != step::changes || in.has_changes();

@@ -48,7 +48,8 @@ znode znode::operator/(std::string_view name) const {
   }
   if (name.size() > max_name_bytes) {
     throw limit_refusal{"a name below " + path_ + " has " + std::to_string(name.size()) +
-                            " bytes; the limit is " + std::to_string(max_name_bytes),
+                            " bytes; the limit is " + std::to_string(max_name_bytes) +
+                            ", so use a shorter name",
                         path_, max_name_bytes, name.size()};
   }
   auto child = path_below(path_, name);

@@ -175,12 +175,12 @@ component_type recipe_type(recipe_description description, blob schema, blob con
   type.options = recipe_options();
   std::ranges::find(type.options, "inherit_acl", &option_spec::name)->doc =
       "Has no effect here: the znodes of this recipe always get the ACL of their parent.";
-  type.options.push_back(
-      option_spec::bytes("remembered_bytes",
-                         "The results of recent calls that are kept for members of release 0.2.0. "
-                         "Has no effect once all members are upgraded.")
-          .by_default(std::int64_t{8} << 20)
-          .between(1024, std::int64_t{1} << 30));
+  type.options.push_back(option_spec::bytes("remembered_bytes",
+                                            "Maximum total size of the recent call results that "
+                                            "are kept for members of release 0.2.0. "
+                                            "Has no effect once all members are upgraded.")
+                             .by_default(std::int64_t{8} << 20)
+                             .between(1024, std::int64_t{1} << 30));
   type.options.insert(type.options.end(), description.options.begin(), description.options.end());
   type.on_failure = failure_policy::dispensable;
   type.check = check_recipe_options;

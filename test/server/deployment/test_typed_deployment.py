@@ -65,7 +65,7 @@ class TypedDeployment(unittest.TestCase):
         self.environment["FROM_WINDOWS"] = "./data\r"
         for data_dir, cause in (("~/troupe", "HOME is not set"), ("~ann/troupe", "absolute path"),
                                 ("$HOME/troupe", "write ${HOME}"), ("/srv/$USER", "write ${USER}"),
-                                ("${FROM_WINDOWS}", "line end"),
+                                ("${FROM_WINDOWS}", "line break"),
                                 ("${A:-${B}}", "another variable")):
             self.assertIn(cause, self.check(DEPLOYMENT.replace("./data", data_dir), code=2))
 

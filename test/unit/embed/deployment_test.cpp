@@ -172,7 +172,7 @@ TEST_CASE("embed: a coordinator that is not there is named") {
   const scratch directory;
   embed::deployment other{app.system, server(directory.path)};
   CHECK_THROWS_WITH(other.coordinator("locl"),
-                    "test.yaml: no coordinator is called 'locl'; there is local");
+                    "test.yaml: no coordinator is called 'locl'; use one of: local");
 }
 
 TEST_CASE("embed: components of the application's own are part of a deployment") {

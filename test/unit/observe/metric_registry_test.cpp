@@ -81,7 +81,7 @@ TEST_CASE("metrics: mistakes of a component are named") {
   const auto mine = all.with_labels({{"component", "c"}});
   mine->counter("n_total", "Counts.");
   mine->histogram("h", "Times.", {1, 2});
-  CHECK_THROWS_WITH(mine->counter("n", "Counts."), Contains("ends in _total"));
+  CHECK_THROWS_WITH(mine->counter("n", "Counts."), Contains("must end in _total"));
   CHECK_THROWS_WITH(mine->gauge("1x", "No name."), Contains("metric 1x"));
   CHECK_THROWS_WITH(mine->gauge("x", "No label.", {{"a-b", "1"}}), Contains("a-b"));
   CHECK_THROWS_WITH(mine->gauge("x", "Twice.", {{"component", "1"}}), Contains("given twice"));

@@ -51,7 +51,7 @@ TEST_CASE("peer options: what is wrong is said with its place and what to do") {
         "give it a port");
   wrong("    members: { 1: \"a:1\", 2: \"a:1\" }\n", "6:14",
         "servers 1 and 2 have the same address a:1", "its own host or port");
-  wrong("    members: { 1: \"a:1\", 1: \"b:1\" }\n", "6:26", "duplicate key", "already given");
+  wrong("    members: { 1: \"a:1\", 1: \"b:1\" }\n", "6:26", "duplicate key", "the first is in");
   wrong("    members: { 1: \"a:1\", 3: \"c:1\" }\n", "6:14",
         "node.id is 2, which is not among the members 1, 3", "--set node.id=ID");
   wrong(three + "    observers: [ 4 ]\n", "7:16", "server 4 is not a member", "1, 2, 3");
