@@ -88,7 +88,9 @@ kj::Promise<bool> alert_sender::insist(std::string text) {
         const bool taken = status / 100 == 2;
         if (!taken)
           troupe::sdk::log::warning("scheduler_alerts_refused",
-                                    {{"mount", mount_}, {"status", status}});
+                                    {{"mount", mount_},
+                                     {"status", status},
+                                     {"do", "check the receiver's URL and log"}});
         return taken;
       },
       [this, text = std::move(text)](kj::Exception&& why) mutable -> kj::Promise<bool> {

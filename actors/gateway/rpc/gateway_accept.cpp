@@ -60,7 +60,8 @@ void gateway_actor::accepted(sdk::accepted_connection incoming) {
                                           {"peer", name},
                                           {"limit", *over},
                                           {"left_out", *left_out},
-                                          {"refused_total", counters_.refused}});
+                                          {"refused_total", counters_.refused},
+                                          {"do", "close unused clients, or raise the limit"}});
     }
     return;
   }

@@ -87,7 +87,8 @@ void gateway_actor::refuse(const std::string& peer, const refusal& over) {
                                       {"peer", peer},
                                       {"limit", over.limit},
                                       {"left_out", *left_out},
-                                      {"refused_total", board_.totals().connections_refused}});
+                                      {"refused_total", board_.totals().connections_refused},
+                                      {"do", "close unused clients, or raise the limit"}});
 }
 
 /// Tells the ends of floods, of which only the beginnings were logged.

@@ -45,7 +45,9 @@ std::optional<failure> check_directory(sdk::disk& disk) {
   if (!judged.allows()) return failure{judged.reason};
   if (judged.action == history_action::warn) {
     sdk::log::warning("zookeeper_files_ignored",
-                      {{"path", found.path}, {"files", found.zookeeper_files}});
+                      {{"path", found.path},
+                       {"files", found.zookeeper_files},
+                       {"do", "to take over their data, see docs/start/migration.md"}});
   }
   return {};
 }
