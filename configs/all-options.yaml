@@ -31,16 +31,17 @@ components:
   # Gives audit; needs nothing.
   audit:
     type: audit.file
-    # The log file. A relative path starts at node.data_dir. (text)
+    # Path of the audit log. A relative path starts at node.data_dir. (text)
     path: audit.log
     # Also record every write and every recipe call. (true or false)
     writes: false
-    # Size at which the file is rotated; 0B leaves that to logrotate. (size, from 0B to 1TiB)
+    # Size at which the file is rotated; 0B turns rotation off, for use with logrotate. (size,
+    # from 0B to 1TiB)
     max_file_bytes: 64MiB
     # Number of rotated files to keep. (number of files, from 1 to 1000)
     max_old_files: 9
-    # Size of the queue of events that wait for the disk. Events that do not fit are lost and
-    # counted. (size, from 4KiB to 1GiB)
+    # Maximum size of the queue of events that wait for the disk. Events that do not fit are lost
+    # and counted. (size, from 4KiB to 1GiB)
     max_queued_bytes: 16MiB
 
 #  # Stores nothing on disk: for tests and for data that may be lost.
@@ -72,14 +73,14 @@ components:
     # How long history is kept for troupe undo, changes and backup save --at. With 0s, only
     # snapshots_kept applies. (duration, from 0s to 87600h)
     retain: 24h
-    # Maximum disk space that retain adds. It also takes at most half of the free space. (size,
-    # from 0B to 1TiB)
+    # Maximum disk space for the extra history that the option retain keeps. That history also
+    # never takes more than half of the free space. (size, from 0B to 1TiB)
     retain_bytes: 1GiB
-    # A log write that takes longer is logged as a warning. (duration, from 1ms to 1h)
+    # A log write that takes longer than this is logged as a warning. (duration, from 1ms to 1h)
     slow_sync: 1s
-    # While syncs are faster than this, and all active clients write or only one is active, the
-    # serving thread syncs small batches itself instead of waking a worker; 0s: never. (duration,
-    # from 0s to 10ms)
+    # While disk syncs take less than this time, the serving thread syncs small batches itself
+    # instead of waking a worker. This applies only if all active clients write, or only one is
+    # active. 0s disables it. (duration, from 0s to 10ms)
     reactor_sync: 2ms
     # Bypass the page cache (O_DIRECT) for log writes where the file system allows it. Every batch
     # is synced either way. (true or false)
@@ -94,19 +95,20 @@ components:
     # How batches of the log are compressed. Snapshots are always compressed. (one of none or
     # zstd)
     compression: none
-    # Encrypts the log and snapshots. The file has one key of 64 hexadecimal digits per line; the
-    # first encrypts, and the others only decrypt. (text)
+    # File with the keys that encrypt the log and snapshots. It has one key of 64 hexadecimal
+    # digits per line; the first encrypts, and the others only decrypt. (text)
     # encryption_key_file: /etc/troupe/storage.key
 
   # The tree of znodes, with sessions, watches, access control and quotas.
   # Gives tree; needs storage.
   tree:
     type: tree.znode
-    # Allow TTL znodes. ZooKeeper's extendedTypesEnabled. (true or false; members must agree)
+    # Allow TTL znodes, as ZooKeeper's extendedTypesEnabled does. (true or false; members must
+    # agree)
     extended_types: false
-    # Memory that znodes and ACLs may take. Beyond it, writes that make the tree grow are refused.
-    # If left out, a little under half of the memory that the process may use; 0 for no limit.
-    # (size, from 0B to 16TiB; reloadable)
+    # Maximum memory for znodes and ACLs. At this limit, writes that make the tree grow are
+    # refused. If left out, a little under half of the memory that the process may use; 0 for no
+    # limit. (size, from 0B to 16TiB; reloadable)
     # max_bytes: 4GiB
     # Refuse writes that would exceed the hard limits of a quota. (true or false; reloadable;
     # members must agree)
@@ -123,32 +125,32 @@ components:
     # Maximum number of containers and TTL znodes that are deleted per minute. (number of nodes,
     # from 1 to 100000000)
     reap_max_per_minute: 10000
-    # After this time a container that never had a child is removed too; 0s: never. (duration,
+    # Age at which a container znode that never had a child is deleted; 0s means never. (duration,
     # from 0s to 8760h; members must agree)
     container_never_used: 0s
-    # Maximum tree reads and writes of one recipe decision or one native script. (number of
+    # Maximum number of tree reads and writes in one recipe call or one native script. (number of
     # accesses, from 1 to 100000000; reloadable; members must agree)
     decision_accesses: 20000
-    # Memory for recent changes, which lets a watch or a rule fall behind or reconnect. Each mount
-    # and each watched subtree has its own. (size, from 0B to 1GiB)
+    # Maximum memory for the recent changes from which a watch or a rule catches up. The limit
+    # applies to each mount and watched subtree. (size, from 0B to 1GiB)
     change_window: 3MiB
-    # For at least this long, a request that is repeated with the same idempotency key takes no
-    # second effect. (duration, from 1s to 168h; members must agree)
+    # Minimum time for which a request that is repeated with the same idempotency key is not
+    # executed again. (duration, from 1s to 168h; members must agree)
     retry_window: 2m
-    # Memory for the records of those requests. Beyond it, the callers that hold the most are
-    # throttled. If left out, an eighth of max_bytes, and at least 8MiB. (size, from 64KiB to
-    # 1TiB; reloadable)
+    # Maximum memory for the records that detect repeated requests. At this limit, the callers
+    # with the most records are throttled. If left out, an eighth of max_bytes, and at least 8MiB.
+    # (size, from 64KiB to 1TiB; reloadable)
     # max_retry_bytes: 256MiB
-    # A decision that takes longer is logged, and the process exits so that another server can
-    # lead; 0s turns the watchdog off. (duration, from 0s to 1h)
+    # Time limit for one recipe decision. If it is exceeded, the server logs the decision and
+    # exits, so that another server can lead; 0s turns the watchdog off. (duration, from 0s to 1h)
     decision_watchdog: 10s
 
   # Orders the writes of a single server, and commits each one when it is durable.
   # Gives broadcast; needs storage, tree.
   broadcast:
     type: broadcast.local
-    # Transactions after which a new epoch begins, so that the counter in a zxid never overflows.
-    # (number of transactions, from 16 to 4293918720)
+    # Maximum number of transactions in an epoch. A new epoch then begins, so that the counter in
+    # a zxid never overflows. (number of transactions, from 16 to 4293918720)
     epoch_transactions: 4293918720
     # Lets the data directory of an ensemble member run alone. It can then found a new ensemble,
     # but never rejoin the old one. Set it for one start only. (true or false)
@@ -161,10 +163,10 @@ components:
     # used before, so that zxids and fencing tokens of locks keep growing. (number, from 1 to
     # 2000000000)
     min_epoch: 1
-    # Prepares the way back to release 0.2.0: the leader stores retry results as that release
-    # does, and each server logs downgrade_allowed when its data is ready. Meanwhile a write to
-    # the tree takes only a session's growing numbers as its Idempotency-Key. Setting it on one
-    # member is enough. (true or false; members must agree)
+    # Prepares a downgrade to release 0.2.0: the leader stores retry results as that release does,
+    # and each server logs downgrade_allowed when its data is ready. Meanwhile, a write to the
+    # tree with an Idempotency-Key needs a session, and the keys must be increasing numbers. Set
+    # it on at least one member. (true or false; members must agree)
     allow_downgrade: false
 
   # Authenticated, ordered TCP links to the other members.
@@ -180,14 +182,14 @@ components:
     # The weight of each member's vote; 1 for a member that is not listed. (mapping from server id
     # to number, from 1 to 1000)
     # weights: { 1: 2 }
-    # Hierarchical quorum: more than half of the groups, each with more than half of its votes.
-    # Each voter is in one group. (list of lists of server ids)
+    # Groups of voters for a hierarchical quorum, which needs a majority of the votes in a
+    # majority of the groups. Each voter is in one group. (list of lists of server ids)
     # groups: [ [ 1, 2, 3 ], [ 4, 5, 6 ], [ 7, 8, 9 ] ]
     # The members' ZooKeeper ports, to publish in /zookeeper/config. Curator replaces its connect
     # string with them. (mapping from server id to host:port)
     # client_addresses: { 1: "localhost:2181" }
-    # Ports to publish in /zookeeper/config, whose syntax demands them. Troupe does not use them.
-    # (mapping from server id to number, from 1 to 65535)
+    # Election ports to publish in /zookeeper/config, whose syntax requires them. Troupe does not
+    # use them. (mapping from server id to number, from 1 to 65535)
     # election_ports: { 1: 3888 }
     # Address and port for the other members. If left out, the port of this server's entry in
     # members: on its loopback address if all members have one, otherwise on all addresses.
@@ -199,7 +201,7 @@ components:
     # A file whose content, without the final line break, is the secret. A relative path starts at
     # node.data_dir. (text)
     # secret_file: /etc/troupe/secret
-    # Whether connections use TLS; optional accepts both plain and TLS connections on the one
+    # Whether connections use TLS; optional accepts both plain and TLS connections on the same
     # port. If left out: off, and no TLS file may be named. (one of off, optional or required)
     # tls: required
     # The server's certificate: a PEM chain or a PKCS#12 file. The TLS files are reloaded when
@@ -223,7 +225,8 @@ components:
     # The only cipher suites to offer, by their IANA names. If empty: those of TLS 1.3, and those
     # of TLS 1.2 with ECDHE and AES-GCM or ChaCha20. (list of texts)
     tls_cipher_suites: []
-    # A link that has sent nothing for this time sends a heartbeat. (duration, from 1ms to 1m)
+    # Idle time after which the server sends a heartbeat on a link to another member. (duration,
+    # from 1ms to 1m)
     keep_alive: 200ms
     # A link that has received nothing for this time is closed. Also the timeout for connecting
     # and for the handshake. (duration, from 2ms to 10m)
@@ -231,11 +234,11 @@ components:
     # Maximum pause between two attempts to connect to a server. The pause starts at 10 ms and
     # doubles. (duration, from 10ms to 10m)
     dial_retry: 500ms
-    # A link is closed when its unsent data, not counting the largest message, reaches this size.
-    # (size, from 64MiB to 16GiB)
+    # Size limit for a link's unsent data, not counting the largest message. Above it, the link is
+    # closed. (size, from 64MiB to 16GiB)
     max_unsent_bytes: 128MiB
-    # The server stops reading from a link when its unprocessed messages reach this size, and
-    # resumes at half of it. (size, from 1KiB to 1GiB)
+    # Size limit for a link's received but unprocessed messages. At this limit, the server stops
+    # reading from the link; it resumes at half of it. (size, from 1KiB to 1GiB)
     max_untaken_bytes: 16MiB
 
   # Fast leader election: a quorum elects the member with the newest history.
@@ -272,15 +275,16 @@ components:
 #    # Timeout for a leader to synchronise a quorum, and for each step of a learner's
 #    # synchronisation. A new election follows. (duration, from 10ms to 1h)
 #    init_limit: 10s
-#    # Timeout between a leader and a learner. A leader without a quorum for this long steps down.
-#    # (duration, from 10ms to 1h; members must agree)
+#    # How long a leader and a learner wait for each other's messages before they disconnect. A
+#    # leader without a quorum for this long steps down. (duration, from 10ms to 1h; members must
+#    # agree)
 #    sync_limit: 2s
 #    # How often the leader pings its followers and observers. (duration, from 1ms to 1m)
 #    ping_interval: 200ms
-#    # If not 0s, a leader answers syncs and rejected writes for almost this long after a quorum
-#    # has confirmed it, without another round trip. A new leader waits until the lease has
-#    # expired. Set it equally on all members; see docs/operate/ensembles.md. (duration, from 0s to
-#    # 1h; members must agree)
+#    # Duration of the leader's lease; 0s for none. For almost this long after a quorum has
+#    # confirmed the leader, it answers syncs and rejected writes without another round trip. A new
+#    # leader waits until the lease has expired. Use the same value on all members; see
+#    # docs/operate/ensembles.md. (duration, from 0s to 1h; members must agree)
 #    lease: 0s
 #    # Maximum time that a leader delays writes to form a larger batch. It adapts the wait to the
 #    # load and to the time that commits take; one or two writers never wait. 0s turns the wait
@@ -289,35 +293,36 @@ components:
 #    # Allows `troupe member` and ZooKeeper's reconfig to change the members while they run, and
 #    # publishes the members in /zookeeper/config. (true or false; members must agree)
 #    reconfig: false
-#    # Memory for the newest transactions, which a returning member needs to catch up. Older ones
+#    # Memory limit for recent transactions, which a returning member needs to catch up. Older ones
 #    # are read from the log. (size, from 0B to 4GiB)
 #    keep_bytes: 256KiB
-#    # Memory for transactions that cannot be logged because the disk is full or hangs. Meanwhile
-#    # the member serves, but does not count towards the quorum. Above this limit it stops. (size,
-#    # from 1KiB to 64GiB)
+#    # Memory limit for transactions that cannot be logged because the disk is full or hangs.
+#    # Meanwhile the member serves, but does not count towards the quorum. Above this limit the
+#    # member stops. (size, from 1KiB to 64GiB)
 #    max_unlogged_bytes: 256MiB
-#    # Prepares the way back to release 0.2.0: the leader stores retry results as that release
-#    # does, and each server logs downgrade_allowed when its data is ready. Meanwhile a write to
-#    # the tree takes only a session's growing numbers as its Idempotency-Key. Setting it on one
-#    # member is enough. (true or false; members must agree)
+#    # Prepares a downgrade to release 0.2.0: the leader stores retry results as that release does,
+#    # and each server logs downgrade_allowed when its data is ready. Meanwhile, a write to the
+#    # tree with an Idempotency-Key needs a session, and the keys must be increasing numbers. Set
+#    # it on at least one member. (true or false; members must agree)
 #    allow_downgrade: false
 
-  # SRV, A and AAAA records of the services that recipe.discovery knows.
+  # Answers DNS queries (SRV, A and AAAA) for the services of recipe.discovery.
   # Gives resolver; needs tree, broadcast.
   gateway_dns:
     type: gateway.dns
-    # Address and port, for UDP and TCP. (host:port)
+    # Address and port on which to answer DNS queries over UDP and TCP. (host:port)
     listen: "127.0.0.1:2153"
-    # A service has the name NAME.service.DOMAIN. (text)
+    # The DNS domain. Each service resolves as NAME.service.DOMAIN. (text)
     domain: troupe
-    # The mount of recipe.discovery. (text)
+    # Mount path of the recipe.discovery component whose services are published. (text)
     services: /troupe/services
     # How long resolvers may keep a record, in whole seconds. (duration, from 0s to 24h)
     ttl: 0s
-    # SRV weights are multiplied by this. HAProxy divides them by 256. (number, from 1 to 65535)
+    # Factor by which instance weights are multiplied in SRV records. Use 256 for HAProxy, which
+    # divides them by 256. (number, from 1 to 65535)
     weight_scale: 1
 
-  # Client sessions that survive the loss of a server: opening, resuming, expiry.
+  # Opens, resumes and expires client sessions, which survive the loss of a server.
   # Gives session; needs broadcast, tree.
   session:
     type: session.replicated
@@ -329,7 +334,8 @@ components:
       # members must agree)
       max: 40s
     # Precision of session expiry. A session never expires early, and at most one tick late, or
-    # three ticks if its client uses another member than the leader. (duration, from 1ms to 1m)
+    # three ticks if its client is connected to a member other than the leader. (duration, from
+    # 1ms to 1m)
     tick: 500ms
 
   # ZooKeeper's client protocol, for every existing ZooKeeper client.
@@ -338,7 +344,7 @@ components:
     type: gateway.zookeeper
     # Address and port for clients; port 0 takes any free port. (host:port)
     listen: "0.0.0.0:2181"
-    # Whether connections use TLS; optional accepts both plain and TLS connections on the one
+    # Whether connections use TLS; optional accepts both plain and TLS connections on the same
     # port. If left out: off, and no TLS file may be named. (one of off, optional or required)
     # tls: required
     # The server's certificate: a PEM chain or a PKCS#12 file. The TLS files are reloaded when
@@ -365,28 +371,28 @@ components:
     # Largest packet that a client may send; a larger one ends the connection. ZooKeeper's
     # jute.maxbuffer. (size, from 1KiB to 64MiB; members must agree)
     max_packet_bytes: 1048575B
-    # Maximum number of connections; 0 leaves only the limit of open files. (number of
+    # Maximum number of connections; with 0, only the limit of open files applies. (number of
     # connections, from 0 to 1000000; reloadable)
     max_connections: 0
     # Maximum connections from one address; 0 for no limit. ZooKeeper's maxClientCnxns, whose
     # default of 60 often locks out clients that share an address. (number of connections, from 0
     # to 1000000; reloadable)
     max_connections_per_address: 0
-    # The server stops reading from a connection with this many unanswered requests, and resumes
-    # at half of them. (number of requests, from 2 to 1000000; reloadable)
+    # Maximum unanswered requests per connection. At this limit, the server stops reading from the
+    # connection; it resumes at half of it. (number of requests, from 2 to 1000000; reloadable)
     max_outstanding_requests: 1000
-    # The server stops reading from a connection whose unanswered requests have this size. (size,
-    # from 1KiB to 1GiB; reloadable)
+    # Maximum total size of a connection's unanswered requests. At this limit, the server stops
+    # reading from the connection. (size, from 1KiB to 1GiB; reloadable)
     max_outstanding_bytes: 16MiB
-    # The server stops reading from a connection that has this much unsent output. (size, from
-    # 1KiB to 1GiB; reloadable)
+    # Size of a connection's unsent output at which the server stops reading from the connection.
+    # (size, from 1KiB to 1GiB; reloadable)
     max_unsent_bytes: 4MiB
-    # A connection that has this much unsent output is closed at its next watch event. (size, from
-    # 1KiB to 4GiB; reloadable)
+    # Size limit for a connection's unsent output. Above it, the next watch event closes the
+    # connection. (size, from 1KiB to 4GiB; reloadable)
     max_unsent_event_bytes: 32MiB
-    # Memory for all connections together: unanswered requests, unsent replies and events, and
-    # incomplete packets. Above half of it, each connection's limits drop to a sixteenth. Above
-    # all of it, the connection that holds the most is closed. If left out, a quarter of the
+    # Memory limit for all connections together: unanswered requests, unsent replies and events,
+    # and incomplete packets. Above half of it, each connection's limits drop to a sixteenth.
+    # Above the limit, the connection that holds the most is closed. If left out, a quarter of the
     # available memory, from 32MiB to 512MiB. (size, from 1MiB to 1TiB; reloadable)
     # max_held_bytes: 512MiB
     # A connection without a session, or with an unanswered four-letter word, is closed after this
@@ -414,7 +420,8 @@ components:
     # sasl_users_file: /etc/troupe/sasl-users
     # Enables SASL logins with Kerberos, using the keys in this file. (text)
     # sasl_keytab: /etc/troupe/zookeeper.keytab
-    # The server's Kerberos principal. If left out, every principal in the keytab. (text)
+    # The server's Kerberos principal. If left out, the server accepts logins for every principal
+    # in the keytab. (text)
     # sasl_principal: zookeeper/zk1.example.com@EXAMPLE.COM
     # Rules that shorten a client's Kerberos principal. ZooKeeper's
     # zookeeper.security.auth_to_local. (text)
@@ -437,7 +444,7 @@ components:
     type: gateway.rpc
     # Address and port for clients; port 0 takes any free port. (host:port)
     listen: "0.0.0.0:2190"
-    # Whether connections use TLS; optional accepts both plain and TLS connections on the one
+    # Whether connections use TLS; optional accepts both plain and TLS connections on the same
     # port. If left out: off, and no TLS file may be named. (one of off, optional or required)
     # tls: required
     # The server's certificate: a PEM chain or a PKCS#12 file. The TLS files are reloaded when
@@ -467,17 +474,18 @@ components:
     # Maximum operations in one submit, multi or page. (number of operations, from 1 to 1000000;
     # reloadable)
     max_batch_operations: 4096
-    # Largest data of one znode that this gateway accepts. ZooKeeper clients cannot read more than
-    # their own limit, usually 1 MiB. (size, from 1KiB to 32MiB; reloadable; members must agree)
+    # Maximum size of a znode's data that this gateway accepts. ZooKeeper clients cannot read more
+    # than their own limit, usually 1 MiB. (size, from 1KiB to 32MiB; reloadable; members must
+    # agree)
     max_data_bytes: 1048575B
-    # Largest reply, and largest initial contents of a stream. A reply never exceeds 60MiB, so
-    # that Cap'n Proto clients can read it. (size, from 64KiB to 256MiB)
+    # Maximum size of a reply, and of the initial contents of a stream. A reply never exceeds
+    # 60MiB, so that Cap'n Proto clients can read it. (size, from 64KiB to 256MiB)
     max_reply_bytes: 16MiB
     # Maximum sessions of one connection. (number of sessions, from 1 to 100000; reloadable)
     max_sessions_per_connection: 64
     # Maximum change streams of one connection. (number of streams, from 1 to 100000; reloadable)
     max_streams_per_connection: 64
-    # Maximum number of connections; 0 leaves only the limit of open files. (number of
+    # Maximum number of connections. With 0, only the limit on open files applies. (number of
     # connections, from 0 to 1000000; reloadable)
     max_connections: 0
     # Maximum connections from one address; 0 for no limit. (number of connections, from 0 to
@@ -501,8 +509,8 @@ components:
     # A stream pauses when its unacknowledged changes reach this size. The tree keeps later
     # changes within its change_window. (size, from 1KiB to 1GiB)
     max_untaken_stream_bytes: 1MiB
-    # Memory for all connections together. Above half of it, each connection's limits drop to a
-    # sixteenth. Above all of it, the connection that holds the most is closed. If left out, a
+    # Memory limit for all connections together. Above half of it, each connection's limits drop
+    # to a sixteenth. At the limit, the connection that holds the most is closed. If left out, a
     # quarter of the available memory, from 32MiB to 512MiB. (size, from 1MiB to 1TiB; reloadable)
     # max_held_bytes: 512MiB
     # A connection without a session is closed after this time. (duration, from 10ms to 1h)
@@ -522,7 +530,7 @@ components:
     require_authentication: false
     # Enable TCP keepalive probes on idle connections. (true or false)
     tcp_keepalive: true
-    # Open the port. Without it, the gateway only hosts recipes for an embedding application.
+    # Listen for clients. If false, the gateway only hosts recipes for an embedding application.
     # (true or false)
     accept_connections: true
 
@@ -535,16 +543,16 @@ components:
     # statistics. (host:port)
     listen: "127.0.0.1:2180"
     # Maximum number of connections. At the limit, a new one replaces the one that has been idle
-    # the longest. Watches and waiting calls may use three quarters. (number of connections, from
-    # 1 to 10000; reloadable)
+    # the longest. Watches and waiting calls may use three quarters of the limit. (number of
+    # connections, from 1 to 10000; reloadable)
     max_connections: 1024
     # A client that takes longer to send a request's headers or body, or to read a response, is
     # disconnected. (duration, from 10ms to 1h)
     request_timeout: 5s
     # An idle connection is closed after this time. (duration, from 10ms to 24h)
     idle_timeout: 30s
-    # Maximum entries in a list of /commands. A response with a longer list has "truncated".
-    # (number of entries, from 1 to 100000; reloadable)
+    # Maximum entries in a list of /commands. A longer list is cut and marked "truncated". (number
+    # of entries, from 1 to 100000; reloadable)
     max_list_entries: 1000
     # Serve the JSON API below /v1, through which callers read and write znodes and call recipes.
     # It needs a gateway.rpc. (true or false)
@@ -555,13 +563,13 @@ components:
     # The URL at which a proxy serves this port. Pages of its origin may use the API, and no
     # client of the port counts as a loopback client. (text)
     # public_url: https://example.com/troupe
-    # Largest body of a request to the API. (size, from 1KiB to 64MiB; reloadable)
+    # Maximum size of the body of a request to the API. (size, from 1KiB to 64MiB; reloadable)
     max_body_bytes: 2MiB
-    # Memory of the API: half for request bodies, which wait until memory is free, and half for
-    # unsent output, whose slowest readers are disconnected. If left out, an eighth of the
+    # Memory limit of the API: half for request bodies, which wait until memory is free, and half
+    # for unsent output, whose slowest readers are disconnected. If left out, an eighth of the
     # available memory, from 16MiB to 512MiB. (size, from 1MiB to 1TiB)
     # max_held_bytes: 64MiB
-    # Largest data of one znode that the API writes. (size, from 1KiB to 32MiB; reloadable;
+    # Maximum size of znode data that the API writes. (size, from 1KiB to 32MiB; reloadable;
     # members must agree)
     max_data_bytes: 1048575B
     # File of bearer tokens. Each line has a token, or sha256: and its hash, and then the
@@ -572,10 +580,10 @@ components:
     # sessions on the native port. If the list is empty, every client may. (list of texts;
     # reloadable)
     admins: []
-    # Serve /status, /commands and the pages of recipes. Health, metrics and the API do not depend
-    # on it. (true or false)
+    # Serve /status, /commands and the pages of recipes. This option does not affect /health,
+    # /metrics or the API. (true or false)
     admin_routes: true
-    # Whether connections use TLS; optional accepts both plain and TLS connections on the one
+    # Whether connections use TLS; optional accepts both plain and TLS connections on the same
     # port. If left out: off, and no TLS file may be named. (one of off, optional or required)
     # tls: required
     # The server's certificate: a PEM chain or a PKCS#12 file. The TLS files are reloaded when
@@ -618,35 +626,37 @@ components:
     # The znode below which the recipe stores its data. Clients address the recipe by this path.
     # (text)
     mount: /troupe/config
-    # Maximum unanswered calls. Further ones fail with `throttled`. (number of calls, from 1 to
-    # 10000000; reloadable)
+    # Maximum number of unanswered calls. Further ones fail with `throttled`. (number of calls,
+    # from 1 to 10000000; reloadable)
     max_calls: 100000
     # Maximum unanswered calls of one session, so that one client cannot crowd out the others.
     # (number of calls, from 1 to 10000000; reloadable)
     max_calls_per_session: 10000
-    # Maximum decisions in progress. Further ones fail with `throttled`. (number of decisions,
-    # from 1 to 10000000; reloadable)
+    # Maximum number of decisions (recipe transactions) in progress. Further ones fail with
+    # `throttled`. (number of decisions, from 1 to 10000000; reloadable)
     max_decisions: 50000
-    # A handler of the recipe that runs longer is logged, and the process exits so that another
-    # server can lead; 0s turns the watchdog off. (duration, from 0s to 1h)
+    # Time limit for one handler of the recipe. If a handler exceeds it, the process logs the
+    # handler and exits, so that another server can lead; 0s turns the watchdog off. (duration,
+    # from 0s to 1h)
     watchdog: 10s
     # Has no effect here: the znodes of this recipe always get the ACL of their parent. (true or
     # false; members must agree)
     inherit_acl: false
-    # Memory that the znodes of the mount may take. Beyond it, new work is refused. 0 for no
-    # limit. (size, from 0B to 16TiB; reloadable; members must agree)
+    # Maximum memory for the znodes of the mount. Beyond it, new work is refused. 0 for no limit.
+    # (size, from 0B to 16TiB; reloadable; members must agree)
     max_mount_bytes: 0B
-    # The results of recent calls that are kept for members of release 0.2.0. Has no effect once
-    # all members are upgraded. (size, from 1KiB to 1GiB)
+    # Maximum total size of the recent call results that are kept for members of release 0.2.0.
+    # Has no effect once all members are upgraded. (size, from 1KiB to 1GiB)
     remembered_bytes: 8MiB
-    # Maximum keys of this mount, including deleted ones. (number, from 1 to 1000000; members must
-    # agree)
+    # Maximum number of keys in this mount, including deleted ones. (number, from 1 to 1000000;
+    # members must agree)
     max_keys: 10000
     # Maximum size of one value. (size, from 1B to 512KiB; members must agree)
     max_value_bytes: 256KiB
-    # Maximum revisions that each key keeps. (number, from 2 to 1000; members must agree)
+    # Maximum number of revisions that each key keeps. (number, from 2 to 1000; members must
+    # agree)
     max_revisions: 100
-    # Maximum subscribers of one key. (number, from 1 to 5000; members must agree)
+    # Maximum number of subscribers of one key. (number, from 1 to 5000; members must agree)
     max_subscribers: 1000
 
   # Service instances, health checks and load balancing.
@@ -656,35 +666,36 @@ components:
     # The znode below which the recipe stores its data. Clients address the recipe by this path.
     # (text)
     mount: /troupe/services
-    # Maximum unanswered calls. Further ones fail with `throttled`. (number of calls, from 1 to
-    # 10000000; reloadable)
+    # Maximum number of unanswered calls. Further ones fail with `throttled`. (number of calls,
+    # from 1 to 10000000; reloadable)
     max_calls: 100000
     # Maximum unanswered calls of one session, so that one client cannot crowd out the others.
     # (number of calls, from 1 to 10000000; reloadable)
     max_calls_per_session: 10000
-    # Maximum decisions in progress. Further ones fail with `throttled`. (number of decisions,
-    # from 1 to 10000000; reloadable)
+    # Maximum number of decisions (recipe transactions) in progress. Further ones fail with
+    # `throttled`. (number of decisions, from 1 to 10000000; reloadable)
     max_decisions: 50000
-    # A handler of the recipe that runs longer is logged, and the process exits so that another
-    # server can lead; 0s turns the watchdog off. (duration, from 0s to 1h)
+    # Time limit for one handler of the recipe. If a handler exceeds it, the process logs the
+    # handler and exits, so that another server can lead; 0s turns the watchdog off. (duration,
+    # from 0s to 1h)
     watchdog: 10s
     # Has no effect here: the znodes of this recipe always get the ACL of their parent. (true or
     # false; members must agree)
     inherit_acl: false
-    # Memory that the znodes of the mount may take. Beyond it, new work is refused. 0 for no
-    # limit. (size, from 0B to 16TiB; reloadable; members must agree)
+    # Maximum memory for the znodes of the mount. Beyond it, new work is refused. 0 for no limit.
+    # (size, from 0B to 16TiB; reloadable; members must agree)
     max_mount_bytes: 0B
-    # The results of recent calls that are kept for members of release 0.2.0. Has no effect once
-    # all members are upgraded. (size, from 1KiB to 1GiB)
+    # Maximum total size of the recent call results that are kept for members of release 0.2.0.
+    # Has no effect once all members are upgraded. (size, from 1KiB to 1GiB)
     remembered_bytes: 8MiB
-    # Maximum services of this mount. (number, from 1 to 1000; members must agree)
+    # Maximum number of services in this mount. (number, from 1 to 1000; members must agree)
     max_services: 1000
-    # Maximum instances of one service. (number, from 1 to 10000; members must agree)
+    # Maximum number of instances of one service. (number, from 1 to 10000; members must agree)
     max_instances: 10000
-    # The only addresses that TCP and HTTP checks reach, each as ADDRESS/BITS. (list of texts;
-    # members must agree)
+    # Address ranges that TCP and HTTP health checks may connect to, each as ADDRESS/BITS. (list
+    # of texts; members must agree)
     check_ranges: [ "127.0.0.0/8", "::1/128" ]
-    # A check without an answer fails after this time. (duration, from 10ms to 1m)
+    # A health check without an answer fails after this time. (duration, from 10ms to 1m)
     check_timeout: 2s
     # Consecutive failed checks after which an instance gets no traffic. (number, from 1 to 100;
     # members must agree)
@@ -692,10 +703,11 @@ components:
     # Consecutive passed checks after which an instance gets traffic again. (number, from 1 to
     # 100; members must agree)
     check_rise: 2
-    # Failure reports within eject_time that eject an instance. (number, from 1 to 1000; members
-    # must agree)
+    # Number of failure reports within eject_time after which an instance is ejected and gets no
+    # traffic. (number, from 1 to 1000; members must agree)
     eject_after: 3
-    # Duration of an instance's first ejection. (duration, from 100ms to 1h; members must agree)
+    # How long an ejected instance gets no traffic; repeated ejections last longer. (duration,
+    # from 100ms to 1h; members must agree)
     eject_time: 30s
 
   # Group membership with views and fenced partitions.
@@ -705,32 +717,33 @@ components:
     # The znode below which the recipe stores its data. Clients address the recipe by this path.
     # (text)
     mount: /troupe/groups
-    # Maximum unanswered calls. Further ones fail with `throttled`. (number of calls, from 1 to
-    # 10000000; reloadable)
+    # Maximum number of unanswered calls. Further ones fail with `throttled`. (number of calls,
+    # from 1 to 10000000; reloadable)
     max_calls: 100000
     # Maximum unanswered calls of one session, so that one client cannot crowd out the others.
     # (number of calls, from 1 to 10000000; reloadable)
     max_calls_per_session: 10000
-    # Maximum decisions in progress. Further ones fail with `throttled`. (number of decisions,
-    # from 1 to 10000000; reloadable)
+    # Maximum number of decisions (recipe transactions) in progress. Further ones fail with
+    # `throttled`. (number of decisions, from 1 to 10000000; reloadable)
     max_decisions: 50000
-    # A handler of the recipe that runs longer is logged, and the process exits so that another
-    # server can lead; 0s turns the watchdog off. (duration, from 0s to 1h)
+    # Time limit for one handler of the recipe. If a handler exceeds it, the process logs the
+    # handler and exits, so that another server can lead; 0s turns the watchdog off. (duration,
+    # from 0s to 1h)
     watchdog: 10s
     # Has no effect here: the znodes of this recipe always get the ACL of their parent. (true or
     # false; members must agree)
     inherit_acl: false
-    # Memory that the znodes of the mount may take. Beyond it, new work is refused. 0 for no
-    # limit. (size, from 0B to 16TiB; reloadable; members must agree)
+    # Maximum memory for the znodes of the mount. Beyond it, new work is refused. 0 for no limit.
+    # (size, from 0B to 16TiB; reloadable; members must agree)
     max_mount_bytes: 0B
-    # The results of recent calls that are kept for members of release 0.2.0. Has no effect once
-    # all members are upgraded. (size, from 1KiB to 1GiB)
+    # Maximum total size of the recent call results that are kept for members of release 0.2.0.
+    # Has no effect once all members are upgraded. (size, from 1KiB to 1GiB)
     remembered_bytes: 8MiB
-    # Maximum groups of this mount. (number, from 1 to 10000; members must agree)
+    # Maximum number of groups in this mount. (number, from 1 to 10000; members must agree)
     max_groups: 1000
-    # Maximum members of one group. (number, from 1 to 500; members must agree)
+    # Maximum number of members of one group. (number, from 1 to 500; members must agree)
     max_members: 500
-    # Maximum partitions of one group. (number, from 1 to 4096; members must agree)
+    # Maximum number of partitions of one group. (number, from 1 to 4096; members must agree)
     max_partitions: 1024
     # Number of recent views that each group keeps. (number, from 1 to 1000; members must agree)
     max_views: 100
@@ -742,27 +755,28 @@ components:
     # The znode below which the recipe stores its data. Clients address the recipe by this path.
     # (text)
     mount: /troupe/locks
-    # Maximum unanswered calls. Further ones fail with `throttled`. (number of calls, from 1 to
-    # 10000000; reloadable)
+    # Maximum number of unanswered calls. Further ones fail with `throttled`. (number of calls,
+    # from 1 to 10000000; reloadable)
     max_calls: 100000
     # Maximum unanswered calls of one session, so that one client cannot crowd out the others.
     # (number of calls, from 1 to 10000000; reloadable)
     max_calls_per_session: 10000
-    # Maximum decisions in progress. Further ones fail with `throttled`. (number of decisions,
-    # from 1 to 10000000; reloadable)
+    # Maximum number of decisions (recipe transactions) in progress. Further ones fail with
+    # `throttled`. (number of decisions, from 1 to 10000000; reloadable)
     max_decisions: 50000
-    # A handler of the recipe that runs longer is logged, and the process exits so that another
-    # server can lead; 0s turns the watchdog off. (duration, from 0s to 1h)
+    # Time limit for one handler of the recipe. If a handler exceeds it, the process logs the
+    # handler and exits, so that another server can lead; 0s turns the watchdog off. (duration,
+    # from 0s to 1h)
     watchdog: 10s
     # New znodes below the mount get the ACL of their parent instead of the open ACL, so that a
-    # closed mount stays closed. (true or false; members must agree)
+    # restricted mount stays restricted. (true or false; members must agree)
     inherit_acl: false
-    # Memory that the znodes of the mount may take. Beyond it, new work is refused. 0 for no
-    # limit. (size, from 0B to 16TiB; reloadable; members must agree)
+    # Maximum memory for the znodes of the mount. Beyond it, new work is refused. 0 for no limit.
+    # (size, from 0B to 16TiB; reloadable; members must agree)
     max_mount_bytes: 0B
-    # The naming scheme of lock znodes. ZooKeeper clients of this library can share the locks;
-    # lock znodes of other libraries are rejected. `native`: only callers of the recipe. (one of
-    # curator, kazoo or native; members must agree)
+    # The naming scheme of lock znodes. Clients of the chosen library can share the locks; lock
+    # znodes of other libraries are rejected. `native`: only callers of the recipe can share them.
+    # (one of curator, kazoo or native; members must agree)
     dialect: curator
     # Maximum holders and waiters of one lock. Further calls are refused. (number of claims, from
     # 1 to 5000; reloadable; members must agree)
@@ -787,31 +801,32 @@ components:
     # The znode below which the recipe stores its data. Clients address the recipe by this path.
     # (text)
     mount: /troupe/queues
-    # Maximum unanswered calls. Further ones fail with `throttled`. (number of calls, from 1 to
-    # 10000000; reloadable)
+    # Maximum number of unanswered calls. Further ones fail with `throttled`. (number of calls,
+    # from 1 to 10000000; reloadable)
     max_calls: 100000
     # Maximum unanswered calls of one session, so that one client cannot crowd out the others.
     # (number of calls, from 1 to 10000000; reloadable)
     max_calls_per_session: 10000
-    # Maximum decisions in progress. Further ones fail with `throttled`. (number of decisions,
-    # from 1 to 10000000; reloadable)
+    # Maximum number of decisions (recipe transactions) in progress. Further ones fail with
+    # `throttled`. (number of decisions, from 1 to 10000000; reloadable)
     max_decisions: 50000
-    # A handler of the recipe that runs longer is logged, and the process exits so that another
-    # server can lead; 0s turns the watchdog off. (duration, from 0s to 1h)
+    # Time limit for one handler of the recipe. If a handler exceeds it, the process logs the
+    # handler and exits, so that another server can lead; 0s turns the watchdog off. (duration,
+    # from 0s to 1h)
     watchdog: 10s
     # Has no effect here: the znodes of this recipe always get the ACL of their parent. (true or
     # false; members must agree)
     inherit_acl: false
-    # Memory that the znodes of the mount may take. Beyond it, new work is refused. 0 for no
-    # limit. (size, from 0B to 16TiB; reloadable; members must agree)
+    # Maximum memory for the znodes of the mount. Beyond it, new work is refused. 0 for no limit.
+    # (size, from 0B to 16TiB; reloadable; members must agree)
     max_mount_bytes: 0B
-    # The results of recent calls that are kept for members of release 0.2.0. Has no effect once
-    # all members are upgraded. (size, from 1KiB to 1GiB)
+    # Maximum total size of the recent call results that are kept for members of release 0.2.0.
+    # Has no effect once all members are upgraded. (size, from 1KiB to 1GiB)
     remembered_bytes: 8MiB
-    # The clients that share the queues: kazoo's LockingQueue, or Curator's DistributedQueue. (one
-    # of kazoo or curator; members must agree)
+    # The znode format of the queues: that of kazoo's LockingQueue, or of Curator's
+    # DistributedQueue. (one of kazoo or curator; members must agree)
     format: kazoo
-    # Maximum queues of this mount. (number, from 1 to 1000000; members must agree)
+    # Maximum number of queues in this mount. (number, from 1 to 1000000; members must agree)
     max_queues: 10000
     # Maximum messages in one queue, including dead letters. (number, from 1 to 1000000000;
     # members must agree)
@@ -821,10 +836,11 @@ components:
     # Failed deliveries after which a message becomes a dead letter; 0: no limit. (number, from 0
     # to 1000000; members must agree)
     max_deliveries: 10
-    # The visibility timeout of a take that names none. (duration, from 1ms to 24h; members must
-    # agree)
+    # How long a taken message stays hidden from other consumers, unless the take sets its own
+    # timeout. (duration, from 1ms to 24h; members must agree)
     visibility: 30s
-    # How long a put's dedup_id is remembered. (duration, from 1s to 168h; members must agree)
+    # How long a put's dedup_id is remembered, so that a repeated put adds nothing. (duration,
+    # from 1s to 168h; members must agree)
     dedup_window: 5m
 
   # Starts jobs, and assigns their tasks to workers.
@@ -834,25 +850,26 @@ components:
     # The znode below which the recipe stores its data. Clients address the recipe by this path.
     # (text)
     mount: /troupe/tasks
-    # Maximum unanswered calls. Further ones fail with `throttled`. (number of calls, from 1 to
-    # 10000000; reloadable)
+    # Maximum number of unanswered calls. Further ones fail with `throttled`. (number of calls,
+    # from 1 to 10000000; reloadable)
     max_calls: 100000
     # Maximum unanswered calls of one session, so that one client cannot crowd out the others.
     # (number of calls, from 1 to 10000000; reloadable)
     max_calls_per_session: 10000
-    # Maximum decisions in progress. Further ones fail with `throttled`. (number of decisions,
-    # from 1 to 10000000; reloadable)
+    # Maximum number of decisions (recipe transactions) in progress. Further ones fail with
+    # `throttled`. (number of decisions, from 1 to 10000000; reloadable)
     max_decisions: 50000
-    # A handler of the recipe that runs longer is logged, and the process exits so that another
-    # server can lead; 0s turns the watchdog off. (duration, from 0s to 1h)
+    # Time limit for one handler of the recipe. If a handler exceeds it, the process logs the
+    # handler and exits, so that another server can lead; 0s turns the watchdog off. (duration,
+    # from 0s to 1h)
     watchdog: 10s
     # New znodes below the mount get the ACL of their parent instead of the open ACL, so that a
-    # closed mount stays closed. (true or false; members must agree)
+    # restricted mount stays restricted. (true or false; members must agree)
     inherit_acl: false
-    # Memory that the znodes of the mount may take. Beyond it, new work is refused. 0 for no
-    # limit. (size, from 0B to 16TiB; reloadable; members must agree)
+    # Maximum memory for the znodes of the mount. Beyond it, new work is refused. 0 for no limit.
+    # (size, from 0B to 16TiB; reloadable; members must agree)
     max_mount_bytes: 0B
-    # The most tasks that one transaction assigns. (number of tasks, from 1 to 256)
+    # Maximum tasks assigned in one transaction. (number of tasks, from 1 to 256)
     batch: 64
     # A waiting task gains one priority level after each such interval. 0 turns ageing off.
     # (duration, from 0s to 24h; members must agree)
@@ -860,7 +877,7 @@ components:
     # How long a finished run keeps its tasks and results before it moves to the history.
     # (duration, from 0s to 720h; members must agree)
     keep_runs: 1h
-    # The size of all task logs together. The oldest output is deleted first. 0 stores no logs.
+    # Maximum total size of all task logs. The oldest output is deleted first. 0 stores no logs.
     # (size, from 0B to 1GiB; members must agree)
     max_log_bytes: 32MiB
     # An assigned task that has not started after this time may move to a less loaded worker. 0
@@ -872,8 +889,8 @@ components:
     # Below the mount, clients may write only their own worker records and reports, and events.
     # (true or false; members must agree)
     protect: true
-    # The URL of an Alertmanager, or a compatible receiver, for runs and tasks that miss their
-    # SLA. (text)
+    # The URL of an Alertmanager, or a compatible receiver, for alerts about runs and tasks that
+    # miss their SLA. (text)
     # alerts: http://alertmanager:9093/api/v2/alerts
     # The CAs to trust for an https:// URL in `alerts`, instead of the system's. (text)
     # alerts_ca_file: /etc/troupe/alerts-ca.pem
@@ -885,31 +902,33 @@ components:
     # The znode below which the recipe stores its data. Clients address the recipe by this path.
     # (text)
     mount: /troupe/sync
-    # Maximum unanswered calls. Further ones fail with `throttled`. (number of calls, from 1 to
-    # 10000000; reloadable)
+    # Maximum number of unanswered calls. Further ones fail with `throttled`. (number of calls,
+    # from 1 to 10000000; reloadable)
     max_calls: 100000
     # Maximum unanswered calls of one session, so that one client cannot crowd out the others.
     # (number of calls, from 1 to 10000000; reloadable)
     max_calls_per_session: 10000
-    # Maximum decisions in progress. Further ones fail with `throttled`. (number of decisions,
-    # from 1 to 10000000; reloadable)
+    # Maximum number of decisions (recipe transactions) in progress. Further ones fail with
+    # `throttled`. (number of decisions, from 1 to 10000000; reloadable)
     max_decisions: 50000
-    # A handler of the recipe that runs longer is logged, and the process exits so that another
-    # server can lead; 0s turns the watchdog off. (duration, from 0s to 1h)
+    # Time limit for one handler of the recipe. If a handler exceeds it, the process logs the
+    # handler and exits, so that another server can lead; 0s turns the watchdog off. (duration,
+    # from 0s to 1h)
     watchdog: 10s
     # Has no effect here: the znodes of this recipe always get the ACL of their parent. (true or
     # false; members must agree)
     inherit_acl: false
-    # Memory that the znodes of the mount may take. Beyond it, new work is refused. 0 for no
-    # limit. (size, from 0B to 16TiB; reloadable; members must agree)
+    # Maximum memory for the znodes of the mount. Beyond it, new work is refused. 0 for no limit.
+    # (size, from 0B to 16TiB; reloadable; members must agree)
     max_mount_bytes: 0B
-    # The results of recent calls that are kept for members of release 0.2.0. Has no effect once
-    # all members are upgraded. (size, from 1KiB to 1GiB)
+    # Maximum total size of the recent call results that are kept for members of release 0.2.0.
+    # Has no effect once all members are upgraded. (size, from 1KiB to 1GiB)
     remembered_bytes: 8MiB
-    # Maximum objects of each kind, such as counters. (number, from 1 to 1000000; members must
-    # agree)
+    # Maximum number of objects of each kind, such as counters. (number, from 1 to 1000000;
+    # members must agree)
     max_objects: 10000
-    # Maximum members of one double barrier. (number, from 1 to 1000; members must agree)
+    # Maximum number of members of one double barrier. (number, from 1 to 1000; members must
+    # agree)
     max_parties: 500
 
   # Ordered logs of messages with consumer groups.
@@ -919,41 +938,45 @@ components:
     # The znode below which the recipe stores its data. Clients address the recipe by this path.
     # (text)
     mount: /troupe/topics
-    # Maximum unanswered calls. Further ones fail with `throttled`. (number of calls, from 1 to
-    # 10000000; reloadable)
+    # Maximum number of unanswered calls. Further ones fail with `throttled`. (number of calls,
+    # from 1 to 10000000; reloadable)
     max_calls: 100000
     # Maximum unanswered calls of one session, so that one client cannot crowd out the others.
     # (number of calls, from 1 to 10000000; reloadable)
     max_calls_per_session: 10000
-    # Maximum decisions in progress. Further ones fail with `throttled`. (number of decisions,
-    # from 1 to 10000000; reloadable)
+    # Maximum number of decisions (recipe transactions) in progress. Further ones fail with
+    # `throttled`. (number of decisions, from 1 to 10000000; reloadable)
     max_decisions: 50000
-    # A handler of the recipe that runs longer is logged, and the process exits so that another
-    # server can lead; 0s turns the watchdog off. (duration, from 0s to 1h)
+    # Time limit for one handler of the recipe. If a handler exceeds it, the process logs the
+    # handler and exits, so that another server can lead; 0s turns the watchdog off. (duration,
+    # from 0s to 1h)
     watchdog: 10s
     # Has no effect here: the znodes of this recipe always get the ACL of their parent. (true or
     # false; members must agree)
     inherit_acl: false
-    # Memory that the znodes of the mount may take. Beyond it, new work is refused. 0 for no
-    # limit. (size, from 0B to 16TiB; reloadable; members must agree)
+    # Maximum memory for the znodes of the mount. Beyond it, new work is refused. 0 for no limit.
+    # (size, from 0B to 16TiB; reloadable; members must agree)
     max_mount_bytes: 0B
-    # The results of recent calls that are kept for members of release 0.2.0. Has no effect once
-    # all members are upgraded. (size, from 1KiB to 1GiB)
+    # Maximum total size of the recent call results that are kept for members of release 0.2.0.
+    # Has no effect once all members are upgraded. (size, from 1KiB to 1GiB)
     remembered_bytes: 8MiB
-    # Maximum topics of this mount. (number, from 1 to 1000000; members must agree)
+    # Maximum number of topics in this mount. (number, from 1 to 1000000; members must agree)
     max_topics: 10000
-    # Maximum consumer groups of one topic. (number, from 1 to 500; members must agree)
+    # Maximum number of consumer groups of one topic. (number, from 1 to 500; members must agree)
     max_groups: 100
     # Maximum size of one message's data. (size, from 1B to 1000KiB; members must agree)
     max_message_bytes: 256KiB
-    # Maximum messages that each topic keeps. (number, from 1 to 1000000000; members must agree)
+    # Maximum number of messages that each topic keeps. (number, from 1 to 1000000000; members
+    # must agree)
     max_messages: 100000
-    # Maximum data that each topic keeps. (size, from 1B to 1TiB; members must agree)
+    # Maximum total size of the messages that each topic keeps. (size, from 1B to 1TiB; members
+    # must agree)
     max_bytes: 64MiB
     # Maximum time for which a topic keeps a message. (duration, from 1s to 87600h; members must
     # agree)
     max_age: 168h
-    # How long a publish's dedup_id is remembered. (duration, from 1s to 168h; members must agree)
+    # How long a repeated dedup_id is recognized as a duplicate. (duration, from 1s to 168h;
+    # members must agree)
     dedup_window: 5m
 
   # Rules that turn changes of znodes into messages, runs and webhooks.
@@ -963,28 +986,29 @@ components:
     # The znode below which the recipe stores its data. Clients address the recipe by this path.
     # (text)
     mount: /troupe/triggers
-    # Maximum unanswered calls. Further ones fail with `throttled`. (number of calls, from 1 to
-    # 10000000; reloadable)
+    # Maximum number of unanswered calls. Further ones fail with `throttled`. (number of calls,
+    # from 1 to 10000000; reloadable)
     max_calls: 100000
     # Maximum unanswered calls of one session, so that one client cannot crowd out the others.
     # (number of calls, from 1 to 10000000; reloadable)
     max_calls_per_session: 10000
-    # Maximum decisions in progress. Further ones fail with `throttled`. (number of decisions,
-    # from 1 to 10000000; reloadable)
+    # Maximum number of decisions (recipe transactions) in progress. Further ones fail with
+    # `throttled`. (number of decisions, from 1 to 10000000; reloadable)
     max_decisions: 50000
-    # A handler of the recipe that runs longer is logged, and the process exits so that another
-    # server can lead; 0s turns the watchdog off. (duration, from 0s to 1h)
+    # Time limit for one handler of the recipe. If a handler exceeds it, the process logs the
+    # handler and exits, so that another server can lead; 0s turns the watchdog off. (duration,
+    # from 0s to 1h)
     watchdog: 10s
     # Has no effect here: the znodes of this recipe always get the ACL of their parent. (true or
     # false; members must agree)
     inherit_acl: false
-    # Memory that the znodes of the mount may take. Beyond it, new work is refused. 0 for no
-    # limit. (size, from 0B to 16TiB; reloadable; members must agree)
+    # Maximum memory for the znodes of the mount. Beyond it, new work is refused. 0 for no limit.
+    # (size, from 0B to 16TiB; reloadable; members must agree)
     max_mount_bytes: 0B
-    # The results of recent calls that are kept for members of release 0.2.0. Has no effect once
-    # all members are upgraded. (size, from 1KiB to 1GiB)
+    # Maximum total size of the recent call results that are kept for members of release 0.2.0.
+    # Has no effect once all members are upgraded. (size, from 1KiB to 1GiB)
     remembered_bytes: 8MiB
-    # The mount of the queues that rules put into. (text; members must agree)
+    # The mount of the queues that rules put events into. (text; members must agree)
     queues: /troupe/queues
     # The mount of the topics that rules publish to. (text; members must agree)
     topics: /troupe/topics
@@ -993,14 +1017,16 @@ components:
     # The only hosts that webhooks may name, each as HOST or HOST:PORT. (list of texts; members
     # must agree)
     webhook_hosts: []
-    # The CAs to trust for https:// webhooks, instead of the system's. (text)
+    # A file with the CAs to trust for https:// webhooks, instead of the system's. (text)
     # webhook_ca_file: /etc/troupe/webhook-ca.pem
-    # The secrets that sign webhooks, as in Standard Webhooks. (text)
+    # A file with the secrets that sign webhooks in the Standard Webhooks format. (text)
     # webhook_secret_file: /etc/troupe/webhook-secret
-    # A webhook that has not answered after this time has failed. (duration, from 10ms to 10m)
+    # How long to wait for a webhook's response before the attempt fails. (duration, from 10ms to
+    # 10m)
     webhook_timeout: 10s
-    # The pause after a failed action. It doubles up to five minutes. (duration, from 1ms to 5m)
+    # The delay before a failed action is retried. It doubles up to five minutes. (duration, from
+    # 1ms to 5m)
     retry_delay: 1s
-    # Maximum pending events of one rule. Further ones are dropped, and reported as a gap.
-    # (number, from 1 to 100000000; members must agree)
+    # Maximum number of pending events of one rule. Further events are dropped, and reported as a
+    # gap. (number, from 1 to 100000000; members must agree)
     max_pending: 100000

@@ -22,8 +22,8 @@ func (c Queues) Ack(ctx context.Context, p QueuesAckParams) (QueuesAckResult, er
 }
 
 // Activity: Returns a queue's traffic in the complete intervals of the last five minutes, oldest
-// first, and up to 100 consumers that have called in that time. A new leader starts with none of
-// either.
+// first, and up to 100 consumers that have called in that time. A change of leader resets both
+// lists.
 func (c Queues) Activity(ctx context.Context, p QueuesActivityParams) (QueuesActivityResult, error) {
 	return Send[QueuesActivityResult](ctx, c.Caller, Recipe(c.Component, "activity", false), p)
 }
@@ -40,8 +40,8 @@ func (c Queues) Extend(ctx context.Context, p QueuesExtendParams) error {
 	return Do(ctx, c.Caller, Recipe(c.Component, "extend", false), p)
 }
 
-// InFlight: Returns messages that were taken and not yet acknowledged, behind the id `after`,
-// without their receipts. `next` is the `after` of the next page, and empty on the last one.
+// InFlight: Returns messages that were taken and not yet acknowledged, following the id `after`,
+// without their receipts. Unless `next` is empty, pass it as `after` to continue.
 func (c Queues) InFlight(ctx context.Context, p QueuesInFlightParams) (QueuesInFlightResult, error) {
 	return Send[QueuesInFlightResult](ctx, c.Caller, Recipe(c.Component, "in_flight", false), p)
 }

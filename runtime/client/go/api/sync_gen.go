@@ -73,8 +73,8 @@ func (c Sync) GetCounter(ctx context.Context, p SyncGetCounterParams) (SyncGetCo
 	return Send[SyncGetCounterResult](ctx, c.Caller, Recipe(c.Component, "get_counter", false), p)
 }
 
-// GetDoubleBarrier: Describes the latest generation. `members` have entered and not left, or wait
-// to enter.
+// GetDoubleBarrier: Describes the latest generation. `members` counts the members that have entered
+// and not left, or that wait to enter.
 func (c Sync) GetDoubleBarrier(ctx context.Context, p SyncGetDoubleBarrierParams) (SyncGetDoubleBarrierResult, error) {
 	return Send[SyncGetDoubleBarrierResult](ctx, c.Caller, Recipe(c.Component, "get_double_barrier", false), p)
 }
@@ -126,7 +126,8 @@ func (c Sync) RemoveBarrier(ctx context.Context, p SyncRemoveBarrierParams) (Syn
 	return Send[SyncRemoveBarrierResult](ctx, c.Caller, Recipe(c.Component, "remove_barrier", false), p)
 }
 
-// Reserve: Adds `count` to a counter, and returns the block of ids that the counter has passed.
+// Reserve: Adds `count` to a counter, and returns the reserved block of ids, from `first` to
+// `last`.
 func (c Sync) Reserve(ctx context.Context, p SyncReserveParams) (SyncReserveResult, error) {
 	return Send[SyncReserveResult](ctx, c.Caller, Recipe(c.Component, "reserve", false), p)
 }

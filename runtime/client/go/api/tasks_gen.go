@@ -28,16 +28,16 @@ func (c Tasks) Backfill(ctx context.Context, p TasksBackfillParams) error {
 	return Do(ctx, c.Caller, Recipe(c.Component, "backfill", false), p)
 }
 
-// Control: Pauses, resumes, cancels, reruns or deletes. `run` and `task` stay empty where the
-// action does not need them. Returns the number of affected tasks, after the last batch of a large
-// run.
+// Control: Applies `action` to a job, a run, a task or all jobs. Leave `run` and `task` empty if
+// the action does not need them. Returns the number of affected tasks, after the last batch of a
+// large run.
 func (c Tasks) Control(ctx context.Context, p TasksControlParams) (TasksControlResult, error) {
 	return Send[TasksControlResult](ctx, c.Caller, Recipe(c.Component, "control", false), p)
 }
 
-// DefineJob: Creates a job, or replaces its definition for later runs. The same definition changes
-// nothing. A leader of release 0.1.0 drops each task's `command`, and says so in the second result.
-// A leader of release 0.2.0 drops each task's `result`.
+// DefineJob: Creates a job, or replaces its definition for later runs. An identical one changes
+// nothing. A leader of release 0.1.0 drops each task's `command`, and returns `keeps_commands` as
+// false. A leader of release 0.2.0 drops each task's `result`.
 func (c Tasks) DefineJob(ctx context.Context, p TasksDefineJobParams) (TasksDefineJobResult, error) {
 	return Send[TasksDefineJobResult](ctx, c.Caller, Recipe(c.Component, "define_job", false), p)
 }
@@ -74,20 +74,20 @@ func (c Tasks) ListJobs(ctx context.Context, p TasksListJobsParams) (TasksListJo
 }
 
 // ListRuns: Lists the runs whose fire time is in a range: first the recent ones, then the history
-// from the newest day. Without `job` or `state`, it lists all. Pass `next` as `after` for the next
-// page; `next` is empty on the last one.
+// from the newest day. `job` and `state` are optional filters. Unless `next` is empty, pass it as
+// `after` to continue.
 func (c Tasks) ListRuns(ctx context.Context, p TasksListRunsParams) (TasksListRunsResult, error) {
 	return Send[TasksListRunsResult](ctx, c.Caller, Recipe(c.Component, "list_runs", false), p)
 }
 
-// ListWorkers: Lists up to 100 registered workers that the caller may read. Pages as in
-// `list_jobs`.
+// ListWorkers: Lists up to 100 workers that the caller may read. Pass a non-empty `next` as `after`
+// for more.
 func (c Tasks) ListWorkers(ctx context.Context, p TasksListWorkersParams) (TasksListWorkersResult, error) {
 	return Send[TasksListWorkersResult](ctx, c.Caller, Recipe(c.Component, "list_workers", false), p)
 }
 
 // Poll: Returns all assignments of the worker, as soon as their names differ from `known` or the
-// wait is over.
+// wait times out.
 func (c Tasks) Poll(ctx context.Context, p TasksPollParams) (TasksPollResult, error) {
 	return Send[TasksPollResult](ctx, c.Caller, Recipe(c.Component, "poll", true), p)
 }
@@ -122,9 +122,9 @@ func (c Tasks) SetPool(ctx context.Context, p TasksSetPoolParams) error {
 	return Do(ctx, c.Caller, Recipe(c.Component, "set_pool", false), p)
 }
 
-// StartRun: Starts a run. A key starts no second run until its run is deleted or moves to the
-// history: after `keep_runs`, or earlier if the job has over 4,000 runs. Then the key starts a new
-// run.
+// StartRun: Starts a run. `key` is required: 1 to 64 of the characters a-z, A-Z, 0-9, _ and -. The
+// same key starts no second run until its run is deleted or moves to the history, which happens
+// after `keep_runs`, or earlier if the job has over 4,000 runs.
 func (c Tasks) StartRun(ctx context.Context, p TasksStartRunParams) (TasksStartRunResult, error) {
 	return Send[TasksStartRunResult](ctx, c.Caller, Recipe(c.Component, "start_run", false), p)
 }
@@ -137,12 +137,12 @@ type TasksAppendLogsParams struct {
 }
 
 type TasksLogChunk struct {
-	// From the assignment.
+	// The assignment's attempt number.
 	Attempt *int64 `json:"attempt,omitempty"`
 	Data    []byte `json:"data,omitempty"`
-	// From the assignment.
+	// The assignment's fencing token.
 	Fence *uint64 `json:"fence,omitempty"`
-	// Of the assignment.
+	// The name of the assignment.
 	Name string `json:"name,omitempty"`
 	// How many bytes the attempt printed before `data`.
 	Offset *uint64 `json:"offset,omitempty"`
@@ -224,7 +224,7 @@ type TasksTask struct {
 	BackoffMs *int64 `json:"backoff_ms,omitempty"`
 	// What `troupe worker --shell` runs.
 	Command string `json:"command,omitempty"`
-	// From 0 to 10,000, by a worker's label or name.
+	// Placement costs from 0 to 10,000, by a worker's label or name.
 	Costs []TasksAmount `json:"costs,omitempty"`
 	// The wait after the rule is met.
 	DelayMs   *int64           `json:"delay_ms,omitempty"`
@@ -234,7 +234,7 @@ type TasksTask struct {
 	ForEach string `json:"for_each,omitempty"`
 	// Each further retry multiplies the bound by this. Default: 200.
 	GrowthPercent *int64 `json:"growth_percent,omitempty"`
-	// Between two reports.
+	// Limits a gap in reports.
 	HeartbeatTimeoutMs *int64 `json:"heartbeat_timeout_ms,omitempty"`
 	// The worker must have all of them.
 	Labels []string `json:"labels,omitempty"`
@@ -244,7 +244,7 @@ type TasksTask struct {
 	MaxBackoffMs *int64 `json:"max_backoff_ms,omitempty"`
 	// Default: 100.
 	MaxItems *int64 `json:"max_items,omitempty"`
-	// Workers that the task may lose. Default: 8.
+	// The limit on lost workers. Default: 8.
 	MaxLosses *int64 `json:"max_losses,omitempty"`
 	Name      string `json:"name,omitempty"`
 	// An upstream task whose worker is preferred.
@@ -258,7 +258,7 @@ type TasksTask struct {
 	// What the worker must have free.
 	Resources []TasksAmount   `json:"resources,omitempty"`
 	Result    TasksTaskResult `json:"result,omitempty"`
-	// What the upstream tasks must reach.
+	// The required upstream outcome.
 	Rule TasksTaskRule `json:"rule,omitempty"`
 	// Fan out over the items 0, 1, and so on.
 	Shards *int64 `json:"shards,omitempty"`
@@ -266,11 +266,11 @@ type TasksTask struct {
 	SlaMs *int64 `json:"sla_ms,omitempty"`
 	// `zone` spreads the tasks over the labels zone-a, zone-b, and so on.
 	Spread string `json:"spread,omitempty"`
-	// From ready to running.
+	// Limits the wait to start.
 	StartTimeoutMs *int64 `json:"start_timeout_ms,omitempty"`
-	// For one attempt.
+	// Limits one attempt.
 	TimeoutMs *int64 `json:"timeout_ms,omitempty"`
-	// For all attempts.
+	// Limits all attempts.
 	TotalTimeoutMs *int64 `json:"total_timeout_ms,omitempty"`
 	// The load that the task puts on a worker. Default: 1.
 	Weight *int64 `json:"weight,omitempty"`
@@ -320,7 +320,7 @@ type TasksJobFacts struct {
 	Quarantined bool `json:"quarantined"`
 	// The revision of the current definition.
 	Revision int64 `json:"revision"`
-	// The newest first.
+	// The job's runs, newest first.
 	Runs     []TasksRunFacts `json:"runs"`
 	Schedule string          `json:"schedule"`
 	Tasks    int64           `json:"tasks"`
@@ -331,7 +331,7 @@ type TasksRunFacts struct {
 	// The fire time.
 	DueMs   int64 `json:"due_ms"`
 	EndedMs int64 `json:"ended_ms"`
-	// Set only in a list of runs.
+	// The job's name. It is set only in a list of runs.
 	Job string `json:"job"`
 	// The run has missed its SLA.
 	Overdue bool `json:"overdue"`
@@ -355,14 +355,14 @@ type TasksDescribeRunResult struct {
 }
 
 type TasksTaskFacts struct {
-	// The last ten, oldest first.
+	// The last ten attempts, oldest first.
 	Attempts []TasksAttemptFacts `json:"attempts"`
 	// The task has missed its SLA.
 	Overdue bool  `json:"overdue"`
 	ReadyMs int64 `json:"ready_ms"`
 	// Why the task is in that state.
 	Reason string `json:"reason"`
-	// In lower case, such as ready, running, succeeded or dead.
+	// The task's state, such as ready, running, succeeded or dead.
 	State string `json:"state"`
 	Task  string `json:"task"`
 }
@@ -371,7 +371,7 @@ type TasksAttemptFacts struct {
 	AssignedMs int64 `json:"assigned_ms"`
 	Attempt    int64 `json:"attempt"`
 	EndedMs    int64 `json:"ended_ms"`
-	// The first 200 bytes.
+	// The first 200 bytes of the error message.
 	Error string `json:"error"`
 	Fence uint64 `json:"fence"`
 	// Where the worker keeps its log.
@@ -389,24 +389,24 @@ type TasksDescribeTaskParams struct {
 }
 
 type TasksDescribeTaskResult struct {
-	// 0 before the first.
+	// The attempt's number; 0 before the first attempt.
 	Attempt   int64    `json:"attempt"`
 	Command   string   `json:"command"`
 	DependsOn []string `json:"depends_on"`
-	// Of the last attempt.
+	// The error message of the last attempt.
 	Error string `json:"error"`
-	// Of one task of a fan-out.
+	// The input item, if the task is part of a fan-out.
 	Item []byte `json:"item"`
-	// Of a fanned-out task. Its tasks are TASK~0, TASK~1, and so on.
+	// The number of tasks in the fan-out: TASK~0, TASK~1, and so on.
 	Items int64 `json:"items"`
-	// Of the run.
+	// The parameters of the run.
 	Parameters []byte `json:"parameters"`
 	Payload    []byte `json:"payload"`
 	Progress   []byte `json:"progress"`
 	// Why the task is in that state.
 	Reason string `json:"reason"`
 	Result []byte `json:"result"`
-	// In lower case, such as ready, running, succeeded or dead.
+	// The task's state, such as ready, running, succeeded or dead.
 	State string `json:"state"`
 	// How long a worker keeps the task after the loss of its session.
 	WorkerGraceMs int64 `json:"worker_grace_ms"`
@@ -449,14 +449,14 @@ type TasksListWorkersResult struct {
 }
 
 type TasksWorkerFacts struct {
-	// The first 20 of them, as JOB.RUN.TASK.
+	// The first 20 assigned tasks, as JOB.RUN.TASK.
 	Assignments []string `json:"assignments"`
 	// The worker takes no new tasks.
 	Draining bool `json:"draining"`
-	// It takes only these jobs. A name may end in `*`. Empty: all.
+	// The only jobs to take; empty means all. A name may end in `*`.
 	Jobs   []string `json:"jobs"`
 	Labels []string `json:"labels"`
-	// Its load apart from the scheduler's tasks.
+	// The worker's load apart from the scheduler's tasks.
 	Load      int64         `json:"load"`
 	Resources []TasksAmount `json:"resources"`
 	Session   uint64        `json:"session"`
@@ -464,7 +464,7 @@ type TasksWorkerFacts struct {
 	SinceMs int64 `json:"since_ms"`
 	// How many tasks the worker runs at once. Default: 1.
 	Slots int64 `json:"slots"`
-	// The assigned tasks.
+	// The number of assigned tasks.
 	Tasks  int64  `json:"tasks"`
 	Worker string `json:"worker"`
 }
@@ -488,7 +488,7 @@ type TasksAssignment struct {
 	Fence uint64 `json:"fence"`
 	// The worker must report `running` at least this often.
 	HeartbeatTimeoutMs int64 `json:"heartbeat_timeout_ms"`
-	// Of one task of a fan-out.
+	// The input item, if the task is part of a fan-out.
 	Item []byte `json:"item"`
 	Job  string `json:"job"`
 	// JOB.RUN.TASK. A report names its assignment by it.
@@ -498,7 +498,7 @@ type TasksAssignment struct {
 	Task    string `json:"task"`
 	// The following fields, as ZooKeeper clients find them in the inbox.
 	Text []byte `json:"text"`
-	// For this attempt.
+	// The time limit of this attempt.
 	TimeoutMs int64 `json:"timeout_ms"`
 }
 
@@ -526,10 +526,10 @@ type TasksReadLogResult struct {
 type TasksRegisterParams struct {
 	// The worker takes no new tasks.
 	Draining *bool `json:"draining,omitempty"`
-	// It takes only these jobs. A name may end in `*`. Empty: all.
+	// The only jobs to take; empty means all. A name may end in `*`.
 	Jobs   []string `json:"jobs,omitempty"`
 	Labels []string `json:"labels,omitempty"`
-	// Its load apart from the scheduler's tasks.
+	// The worker's load apart from the scheduler's tasks.
 	Load      *int64        `json:"load,omitempty"`
 	Record    string        `json:"record,omitempty"`
 	Resources []TasksAmount `json:"resources,omitempty"`
@@ -548,17 +548,17 @@ type TasksReportParams struct {
 }
 
 type TasksReport struct {
-	// From the assignment.
+	// The assignment's attempt number.
 	Attempt *int64 `json:"attempt,omitempty"`
-	// Of a failure, for the task's error rules.
+	// The class of a failure, which the task's error rules match.
 	ErrorClass string `json:"error_class,omitempty"`
-	// From the assignment.
+	// The assignment's fencing token.
 	Fence *uint64 `json:"fence,omitempty"`
-	// Of a success, for a task that fans out over this one.
+	// On success, the items for a task that fans out over this one.
 	Items [][]byte `json:"items,omitempty"`
 	// Where the worker keeps its log.
 	Log string `json:"log,omitempty"`
-	// Of the assignment.
+	// The name of the assignment.
 	Name string `json:"name,omitempty"`
 	// The progress, the result or the error message.
 	Output []byte `json:"output,omitempty"`

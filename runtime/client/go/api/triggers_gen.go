@@ -57,8 +57,8 @@ func (c Triggers) Redrive(ctx context.Context, p TriggersRedriveParams) (Trigger
 	return Send[TriggersRedriveResult](ctx, c.Caller, Recipe(c.Component, "redrive", false), p)
 }
 
-// Resume: Continues a rule's actions at once, also after a loop or a failure. If its owner calls,
-// the rule takes that caller's credentials, such as a new token.
+// Resume: Continues a rule's actions at once, also after a loop or a failure. If the caller owns
+// the rule, the rule takes the caller's current credentials, such as a new token.
 func (c Triggers) Resume(ctx context.Context, p TriggersResumeParams) error {
 	return Do(ctx, c.Caller, Recipe(c.Component, "resume", false), p)
 }

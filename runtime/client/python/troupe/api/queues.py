@@ -28,8 +28,8 @@ class Queues(_api.Calls[_api.CallerT]):
     @_api.method
     def activity(self, *, queue: str) -> _api.Request[ActivityResult]:
         """Returns a queue's traffic in the complete intervals of the last five minutes, oldest
-        first, and up to 100 consumers that have called in that time. A new leader starts with none
-        of either.
+        first, and up to 100 consumers that have called in that time. A change of leader resets both
+        lists.
         """
         return _api.recipe(self, "activity", ActivityResult, {"queue": queue})
 
@@ -56,8 +56,8 @@ class Queues(_api.Calls[_api.CallerT]):
     @_api.method
     def in_flight(self, *, after: str | None = None, max: int | None = None,
                   queue: str) -> _api.Request[InFlightResult]:
-        """Returns messages that were taken and not yet acknowledged, behind the id `after`, without
-        their receipts. `next` is the `after` of the next page, and empty on the last one.
+        """Returns messages that were taken and not yet acknowledged, following the id `after`,
+        without their receipts. Unless `next` is empty, pass it as `after` to continue.
 
         max: Default: 10.
         """

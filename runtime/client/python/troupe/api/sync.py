@@ -127,7 +127,8 @@ class Sync(_api.Calls[_api.CallerT]):
 
     @_api.method
     def get_double_barrier(self, *, name: str) -> _api.Request[GetDoubleBarrierResult]:
-        """Describes the latest generation. `members` have entered and not left, or wait to enter.
+        """Describes the latest generation. `members` counts the members that have entered and not
+        left, or that wait to enter.
         """
         return _api.recipe(self, "get_double_barrier", GetDoubleBarrierResult, {"name": name})
 
@@ -198,7 +199,7 @@ class Sync(_api.Calls[_api.CallerT]):
     @_api.method
     def reserve(self, *, count: int | None = None, encoding: ReserveParamsEncoding | None = None,
                 name: str, wait_ms: int | None = None) -> _api.Request[ReserveResult]:
-        """Adds `count` to a counter, and returns the block of ids that the counter has passed.
+        """Adds `count` to a counter, and returns the reserved block of ids, from `first` to `last`.
 
         count: Default: 1.
         wait_ms: How long the call may wait, in milliseconds. Default: 0.

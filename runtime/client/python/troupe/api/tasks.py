@@ -43,9 +43,9 @@ class Tasks(_api.Calls[_api.CallerT]):
     def control(self, *, action: ControlParamsAction | None = None, job: str | None = None,
                 priority: int | None = None, run: str | None = None, task: str | None = None,
                 wait_ms: int | None = None) -> _api.Request[ControlResult]:
-        """Pauses, resumes, cancels, reruns or deletes. `run` and `task` stay empty where the action
-        does not need them. Returns the number of affected tasks, after the last batch of a large
-        run.
+        """Applies `action` to a job, a run, a task or all jobs. Leave `run` and `task` empty if the
+        action does not need them. Returns the number of affected tasks, after the last batch of a
+        large run.
 
         wait_ms: How long the call may wait, in milliseconds. Default: 0.
         """
@@ -55,9 +55,9 @@ class Tasks(_api.Calls[_api.CallerT]):
 
     @_api.method
     def define_job(self, *, job: Job, wait_ms: int | None = None) -> _api.Request[DefineJobResult]:
-        """Creates a job, or replaces its definition for later runs. The same definition changes
-        nothing. A leader of release 0.1.0 drops each task's `command`, and says so in the second
-        result. A leader of release 0.2.0 drops each task's `result`.
+        """Creates a job, or replaces its definition for later runs. An identical one changes
+        nothing. A leader of release 0.1.0 drops each task's `command`, and returns `keeps_commands`
+        as false. A leader of release 0.2.0 drops each task's `result`.
 
         wait_ms: How long the call may wait, in milliseconds. Default: 0.
         """
@@ -109,8 +109,8 @@ class Tasks(_api.Calls[_api.CallerT]):
                   state: ListRunsParamsState | None = None,
                   until_ms: int | None = None) -> _api.Request[ListRunsResult]:
         """Lists the runs whose fire time is in a range: first the recent ones, then the history
-        from the newest day. Without `job` or `state`, it lists all. Pass `next` as `after` for the
-        next page; `next` is empty on the last one.
+        from the newest day. `job` and `state` are optional filters. Unless `next` is empty, pass it
+        as `after` to continue.
 
         limit: Default: 100.
         until_ms: Default: 9223372036854775807.
@@ -121,14 +121,16 @@ class Tasks(_api.Calls[_api.CallerT]):
 
     @_api.method
     def list_workers(self, *, after: str | None = None) -> _api.Request[ListWorkersResult]:
-        """Lists up to 100 registered workers that the caller may read. Pages as in `list_jobs`."""
+        """Lists up to 100 workers that the caller may read. Pass a non-empty `next` as `after` for
+        more.
+        """
         return _api.recipe(self, "list_workers", ListWorkersResult, {"after": after})
 
     @_api.method
     def poll(self, *, known: Sequence[str] | None = None, wait_ms: int | None = None,
              worker: str) -> _api.Request[PollResult]:
         """Returns all assignments of the worker, as soon as their names differ from `known` or the
-        wait is over.
+        wait times out.
 
         wait_ms: How long the call may wait, in milliseconds. Default: 0.
         """
@@ -155,8 +157,8 @@ class Tasks(_api.Calls[_api.CallerT]):
         settings. `record` is the text form of the settings; give one of the two.
 
         draining: The worker takes no new tasks.
-        jobs: It takes only these jobs. A name may end in `*`. Empty: all.
-        load: Its load apart from the scheduler's tasks.
+        jobs: The only jobs to take; empty means all. A name may end in `*`.
+        load: The worker's load apart from the scheduler's tasks.
         slots: How many tasks the worker runs at once. Default: 1.
         wait_ms: How long the call may wait, in milliseconds. Default: 0.
         """
@@ -200,9 +202,9 @@ class Tasks(_api.Calls[_api.CallerT]):
     @_api.method
     def start_run(self, *, job: str, key: str | None = None, parameters: bytes | None = None,
                   wait_ms: int | None = None) -> _api.Request[StartRunResult]:
-        """Starts a run. A key starts no second run until its run is deleted or moves to the
-        history: after `keep_runs`, or earlier if the job has over 4,000 runs. Then the key starts a
-        new run.
+        """Starts a run. `key` is required: 1 to 64 of the characters a-z, A-Z, 0-9, _ and -. The
+        same key starts no second run until its run is deleted or moves to the history, which
+        happens after `keep_runs`, or earlier if the job has over 4,000 runs.
 
         wait_ms: How long the call may wait, in milliseconds. Default: 0.
         """
@@ -228,9 +230,9 @@ ReportResultReplies = Literal["accepted", "cancel", "stale", "duplicate", "inval
 @dataclass(frozen=True, kw_only=True)
 class LogChunk:
     """
-    attempt: From the assignment.
-    fence: From the assignment.
-    name: Of the assignment.
+    attempt: The assignment's attempt number.
+    fence: The assignment's fencing token.
+    name: The name of the assignment.
     offset: How many bytes the attempt printed before `data`.
     """
     attempt: int | None = None
@@ -294,28 +296,28 @@ class Task:
     anti_affinity: Tasks with the same name here never share a worker.
     backoff_ms: The bound of the random wait before the first retry. Default: 1000.
     command: What `troupe worker --shell` runs.
-    costs: From 0 to 10,000, by a worker's label or name.
+    costs: Placement costs from 0 to 10,000, by a worker's label or name.
     delay_ms: The wait after the rule is met.
     for_each: Fan out over the items of this upstream task.
     growth_percent: Each further retry multiplies the bound by this. Default: 200.
-    heartbeat_timeout_ms: Between two reports.
+    heartbeat_timeout_ms: Limits a gap in reports.
     labels: The worker must have all of them.
     max_attempts: Default: 3.
     max_backoff_ms: Default: 60000.
     max_items: Default: 100.
-    max_losses: Workers that the task may lose. Default: 8.
+    max_losses: The limit on lost workers. Default: 8.
     near: An upstream task whose worker is preferred.
     payload: Input for the worker.
     pool: The pool that limits concurrency.
     priority: 0 to 9, highest first.
     resources: What the worker must have free.
-    rule: What the upstream tasks must reach.
+    rule: The required upstream outcome.
     shards: Fan out over the items 0, 1, and so on.
     sla_ms: The task is overdue this long after ready.
     spread: `zone` spreads the tasks over the labels zone-a, zone-b, and so on.
-    start_timeout_ms: From ready to running.
-    timeout_ms: For one attempt.
-    total_timeout_ms: For all attempts.
+    start_timeout_ms: Limits the wait to start.
+    timeout_ms: Limits one attempt.
+    total_timeout_ms: Limits all attempts.
     weight: The load that the task puts on a worker. Default: 1.
     """
     anti_affinity: str | None = None
@@ -385,7 +387,7 @@ class JobFacts:
     next_ms: The next fire time.
     quarantined: A znode of the job is corrupt. Only the name is set.
     revision: The revision of the current definition.
-    runs: The newest first.
+    runs: The job's runs, newest first.
     """
     active_runs: int
     job: str
@@ -403,7 +405,7 @@ class JobFacts:
 class RunFacts:
     """
     due_ms: The fire time.
-    job: Set only in a list of runs.
+    job: The job's name. It is set only in a list of runs.
     overdue: The run has missed its SLA.
     revision: The revision of the job's definition that the run uses.
     """
@@ -428,10 +430,10 @@ class DescribeRunResult:
 @dataclass(frozen=True, kw_only=True)
 class TaskFacts:
     """
-    attempts: The last ten, oldest first.
+    attempts: The last ten attempts, oldest first.
     overdue: The task has missed its SLA.
     reason: Why the task is in that state.
-    state: In lower case, such as ready, running, succeeded or dead.
+    state: The task's state, such as ready, running, succeeded or dead.
     """
     attempts: list[AttemptFacts]
     overdue: bool
@@ -444,7 +446,7 @@ class TaskFacts:
 @dataclass(frozen=True, kw_only=True)
 class AttemptFacts:
     """
-    error: The first 200 bytes.
+    error: The first 200 bytes of the error message.
     log: Where the worker keeps its log.
     reason: How the attempt ended.
     """
@@ -462,13 +464,13 @@ class AttemptFacts:
 @dataclass(frozen=True, kw_only=True)
 class DescribeTaskResult:
     """
-    attempt: 0 before the first.
-    error: Of the last attempt.
-    item: Of one task of a fan-out.
-    items: Of a fanned-out task. Its tasks are TASK~0, TASK~1, and so on.
-    parameters: Of the run.
+    attempt: The attempt's number; 0 before the first attempt.
+    error: The error message of the last attempt.
+    item: The input item, if the task is part of a fan-out.
+    items: The number of tasks in the fan-out: TASK~0, TASK~1, and so on.
+    parameters: The parameters of the run.
     reason: Why the task is in that state.
-    state: In lower case, such as ready, running, succeeded or dead.
+    state: The task's state, such as ready, running, succeeded or dead.
     worker_grace_ms: How long a worker keeps the task after the loss of its session.
     """
     attempt: int
@@ -508,13 +510,13 @@ class ListWorkersResult:
 @dataclass(frozen=True, kw_only=True)
 class WorkerFacts:
     """
-    assignments: The first 20 of them, as JOB.RUN.TASK.
+    assignments: The first 20 assigned tasks, as JOB.RUN.TASK.
     draining: The worker takes no new tasks.
-    jobs: It takes only these jobs. A name may end in `*`. Empty: all.
-    load: Its load apart from the scheduler's tasks.
+    jobs: The only jobs to take; empty means all. A name may end in `*`.
+    load: The worker's load apart from the scheduler's tasks.
     since_ms: The time of the registration.
     slots: How many tasks the worker runs at once. Default: 1.
-    tasks: The assigned tasks.
+    tasks: The number of assigned tasks.
     """
     assignments: list[str]
     draining: bool
@@ -540,10 +542,10 @@ class Assignment:
     cancelled: The worker should stop, and report the state `cancelled`.
     fence: The fencing token of this attempt.
     heartbeat_timeout_ms: The worker must report `running` at least this often.
-    item: Of one task of a fan-out.
+    item: The input item, if the task is part of a fan-out.
     name: JOB.RUN.TASK. A report names its assignment by it.
     text: The following fields, as ZooKeeper clients find them in the inbox.
-    timeout_ms: For this attempt.
+    timeout_ms: The time limit of this attempt.
     """
     attempt: int
     cancelled: bool
@@ -578,12 +580,12 @@ class ReadLogResult:
 @dataclass(frozen=True, kw_only=True)
 class Report:
     """
-    attempt: From the assignment.
-    error_class: Of a failure, for the task's error rules.
-    fence: From the assignment.
-    items: Of a success, for a task that fans out over this one.
+    attempt: The assignment's attempt number.
+    error_class: The class of a failure, which the task's error rules match.
+    fence: The assignment's fencing token.
+    items: On success, the items for a task that fans out over this one.
     log: Where the worker keeps its log.
-    name: Of the assignment.
+    name: The name of the assignment.
     output: The progress, the result or the error message.
     retry: False makes a failure permanent. Default: true.
     state: Default: running.

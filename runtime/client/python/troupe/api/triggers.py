@@ -94,8 +94,8 @@ class Triggers(_api.Calls[_api.CallerT]):
 
     @_api.method
     def resume(self, *, name: str) -> _api.Request[None]:
-        """Continues a rule's actions at once, also after a loop or a failure. If its owner calls,
-        the rule takes that caller's credentials, such as a new token.
+        """Continues a rule's actions at once, also after a loop or a failure. If the caller owns
+        the rule, the rule takes the caller's current credentials, such as a new token.
         """
         return _api.recipe(self, "resume", None, {"name": name})
 

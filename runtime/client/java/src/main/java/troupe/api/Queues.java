@@ -26,7 +26,7 @@ public final class Queues {
 
   /**
    * Returns a queue's traffic in the complete intervals of the last five minutes, oldest first, and
-   * up to 100 consumers that have called in that time. A new leader starts with none of either.
+   * up to 100 consumers that have called in that time. A change of leader resets both lists.
    */
   public ActivityResult activity(ActivityParams params) {
     return Route.recipe(component, "activity", false).send(caller, params, ActivityResult.class);
@@ -47,8 +47,8 @@ public final class Queues {
   }
 
   /**
-   * Returns messages that were taken and not yet acknowledged, behind the id `after`, without their
-   * receipts. `next` is the `after` of the next page, and empty on the last one.
+   * Returns messages that were taken and not yet acknowledged, following the id `after`, without
+   * their receipts. Unless `next` is empty, pass it as `after` to continue.
    */
   public InFlightResult inFlight(InFlightParams params) {
     return Route.recipe(component, "in_flight", false).send(caller, params, InFlightResult.class);

@@ -81,7 +81,10 @@ public final class Sync {
         GetCounterResult.class);
   }
 
-  /** Describes the latest generation. `members` have entered and not left, or wait to enter. */
+  /**
+   * Describes the latest generation. `members` counts the members that have entered and not left,
+   * or that wait to enter.
+   */
   public GetDoubleBarrierResult getDoubleBarrier(GetDoubleBarrierParams params) {
     return Route.recipe(component, "get_double_barrier", false).send(caller, params,
         GetDoubleBarrierResult.class);
@@ -153,7 +156,7 @@ public final class Sync {
         RemoveBarrierResult.class);
   }
 
-  /** Adds `count` to a counter, and returns the block of ids that the counter has passed. */
+  /** Adds `count` to a counter, and returns the reserved block of ids, from `first` to `last`. */
   public ReserveResult reserve(ReserveParams params) {
     return Route.recipe(component, "reserve", false).send(caller, params, ReserveResult.class);
   }

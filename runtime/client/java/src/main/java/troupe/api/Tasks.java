@@ -33,16 +33,17 @@ public final class Tasks {
   }
 
   /**
-   * Pauses, resumes, cancels, reruns or deletes. `run` and `task` stay empty where the action does
-   * not need them. Returns the number of affected tasks, after the last batch of a large run.
+   * Applies `action` to a job, a run, a task or all jobs. Leave `run` and `task` empty if the
+   * action does not need them. Returns the number of affected tasks, after the last batch of a
+   * large run.
    */
   public ControlResult control(ControlParams params) {
     return Route.recipe(component, "control", false).send(caller, params, ControlResult.class);
   }
 
   /**
-   * Creates a job, or replaces its definition for later runs. The same definition changes nothing.
-   * A leader of release 0.1.0 drops each task's `command`, and says so in the second result. A
+   * Creates a job, or replaces its definition for later runs. An identical one changes nothing. A
+   * leader of release 0.1.0 drops each task's `command`, and returns `keeps_commands` as false. A
    * leader of release 0.2.0 drops each task's `result`.
    */
   public DefineJobResult defineJob(DefineJobParams params) {
@@ -89,14 +90,16 @@ public final class Tasks {
 
   /**
    * Lists the runs whose fire time is in a range: first the recent ones, then the history from the
-   * newest day. Without `job` or `state`, it lists all. Pass `next` as `after` for the next page;
-   * `next` is empty on the last one.
+   * newest day. `job` and `state` are optional filters. Unless `next` is empty, pass it as `after`
+   * to continue.
    */
   public ListRunsResult listRuns(ListRunsParams params) {
     return Route.recipe(component, "list_runs", false).send(caller, params, ListRunsResult.class);
   }
 
-  /** Lists up to 100 registered workers that the caller may read. Pages as in `list_jobs`. */
+  /**
+   * Lists up to 100 workers that the caller may read. Pass a non-empty `next` as `after` for more.
+   */
   public ListWorkersResult listWorkers(ListWorkersParams params) {
     return Route.recipe(component, "list_workers", false).send(caller, params,
         ListWorkersResult.class);
@@ -104,7 +107,7 @@ public final class Tasks {
 
   /**
    * Returns all assignments of the worker, as soon as their names differ from `known` or the wait
-   * is over.
+   * times out.
    */
   public PollResult poll(PollParams params) {
     return Route.recipe(component, "poll", true).send(caller, params, PollResult.class);
@@ -148,8 +151,9 @@ public final class Tasks {
   }
 
   /**
-   * Starts a run. A key starts no second run until its run is deleted or moves to the history:
-   * after `keep_runs`, or earlier if the job has over 4,000 runs. Then the key starts a new run.
+   * Starts a run. `key` is required: 1 to 64 of the characters a-z, A-Z, 0-9, _ and -. The same key
+   * starts no second run until its run is deleted or moves to the history, which happens after
+   * `keep_runs`, or earlier if the job has over 4,000 runs.
    */
   public StartRunResult startRun(StartRunParams params) {
     return Route.recipe(component, "start_run", false).send(caller, params, StartRunResult.class);
@@ -172,15 +176,15 @@ public final class Tasks {
     @Json(unsigned = true) private Long fence;
     private String name;
     @Json(unsigned = true) private Long offset;
-    /** From the assignment. */
+    /** The assignment's attempt number. */
     public LogChunk attempt(long value) { attempt = value; return this; }
     public Long attempt() { return attempt; }
     public LogChunk data(byte[] value) { data = value; return this; }
     public byte[] data() { return data; }
-    /** From the assignment. */
+    /** The assignment's fencing token. */
     public LogChunk fence(long value) { fence = value; return this; }
     public Long fence() { return fence; }
-    /** Of the assignment. */
+    /** The name of the assignment. */
     public LogChunk name(String value) { name = value; return this; }
     public String name() { return name; }
     /** How many bytes the attempt printed before `data`. */
@@ -349,7 +353,7 @@ public final class Tasks {
     /** What `troupe worker --shell` runs. */
     public Task command(String value) { command = value; return this; }
     public String command() { return command; }
-    /** From 0 to 10,000, by a worker's label or name. */
+    /** Placement costs from 0 to 10,000, by a worker's label or name. */
     public Task costs(List<Amount> value) { costs = value; return this; }
     public List<Amount> costs() { return costs; }
     /** The wait after the rule is met. */
@@ -365,7 +369,7 @@ public final class Tasks {
     /** Each further retry multiplies the bound by this. Default: 200. */
     public Task growthPercent(long value) { growthPercent = value; return this; }
     public Long growthPercent() { return growthPercent; }
-    /** Between two reports. */
+    /** Limits a gap in reports. */
     public Task heartbeatTimeoutMs(long value) { heartbeatTimeoutMs = value; return this; }
     public Long heartbeatTimeoutMs() { return heartbeatTimeoutMs; }
     /** The worker must have all of them. */
@@ -380,7 +384,7 @@ public final class Tasks {
     /** Default: 100. */
     public Task maxItems(long value) { maxItems = value; return this; }
     public Long maxItems() { return maxItems; }
-    /** Workers that the task may lose. Default: 8. */
+    /** The limit on lost workers. Default: 8. */
     public Task maxLosses(long value) { maxLosses = value; return this; }
     public Long maxLosses() { return maxLosses; }
     public Task name(String value) { name = value; return this; }
@@ -402,7 +406,7 @@ public final class Tasks {
     public List<Amount> resources() { return resources; }
     public Task result(TaskResult value) { result = value; return this; }
     public TaskResult result() { return result; }
-    /** What the upstream tasks must reach. */
+    /** The required upstream outcome. */
     public Task rule(TaskRule value) { rule = value; return this; }
     public TaskRule rule() { return rule; }
     /** Fan out over the items 0, 1, and so on. */
@@ -414,13 +418,13 @@ public final class Tasks {
     /** `zone` spreads the tasks over the labels zone-a, zone-b, and so on. */
     public Task spread(String value) { spread = value; return this; }
     public String spread() { return spread; }
-    /** From ready to running. */
+    /** Limits the wait to start. */
     public Task startTimeoutMs(long value) { startTimeoutMs = value; return this; }
     public Long startTimeoutMs() { return startTimeoutMs; }
-    /** For one attempt. */
+    /** Limits one attempt. */
     public Task timeoutMs(long value) { timeoutMs = value; return this; }
     public Long timeoutMs() { return timeoutMs; }
-    /** For all attempts. */
+    /** Limits all attempts. */
     public Task totalTimeoutMs(long value) { totalTimeoutMs = value; return this; }
     public Long totalTimeoutMs() { return totalTimeoutMs; }
     /** The load that the task puts on a worker. Default: 1. */
@@ -475,7 +479,7 @@ public final class Tasks {
    * @param nextMs The next fire time.
    * @param quarantined A znode of the job is corrupt. Only the name is set.
    * @param revision The revision of the current definition.
-   * @param runs The newest first.
+   * @param runs The job's runs, newest first.
    */
   public record JobFacts(long activeRuns, String job, long nextMs, boolean paused,
       boolean quarantined, long revision, List<RunFacts> runs, String schedule, long tasks,
@@ -483,7 +487,7 @@ public final class Tasks {
 
   /**
    * @param dueMs The fire time.
-   * @param job Set only in a list of runs.
+   * @param job The job's name. It is set only in a list of runs.
    * @param overdue The run has missed its SLA.
    * @param revision The revision of the job's definition that the run uses.
    */
@@ -501,16 +505,16 @@ public final class Tasks {
   public record DescribeRunResult(RunFacts summary, List<TaskFacts> tasks, String text) {}
 
   /**
-   * @param attempts The last ten, oldest first.
+   * @param attempts The last ten attempts, oldest first.
    * @param overdue The task has missed its SLA.
    * @param reason Why the task is in that state.
-   * @param state In lower case, such as ready, running, succeeded or dead.
+   * @param state The task's state, such as ready, running, succeeded or dead.
    */
   public record TaskFacts(List<AttemptFacts> attempts, boolean overdue, long readyMs, String reason,
       String state, String task) {}
 
   /**
-   * @param error The first 200 bytes.
+   * @param error The first 200 bytes of the error message.
    * @param log Where the worker keeps its log.
    * @param reason How the attempt ended.
    */
@@ -531,13 +535,13 @@ public final class Tasks {
   }
 
   /**
-   * @param attempt 0 before the first.
-   * @param error Of the last attempt.
-   * @param item Of one task of a fan-out.
-   * @param items Of a fanned-out task. Its tasks are TASK~0, TASK~1, and so on.
-   * @param parameters Of the run.
+   * @param attempt The attempt's number; 0 before the first attempt.
+   * @param error The error message of the last attempt.
+   * @param item The input item, if the task is part of a fan-out.
+   * @param items The number of tasks in the fan-out: TASK~0, TASK~1, and so on.
+   * @param parameters The parameters of the run.
    * @param reason Why the task is in that state.
-   * @param state In lower case, such as ready, running, succeeded or dead.
+   * @param state The task's state, such as ready, running, succeeded or dead.
    * @param workerGraceMs How long a worker keeps the task after the loss of its session.
    */
   public record DescribeTaskResult(long attempt, String command, List<String> dependsOn,
@@ -580,13 +584,13 @@ public final class Tasks {
   public record ListWorkersResult(String next, List<WorkerFacts> workers) {}
 
   /**
-   * @param assignments The first 20 of them, as JOB.RUN.TASK.
+   * @param assignments The first 20 assigned tasks, as JOB.RUN.TASK.
    * @param draining The worker takes no new tasks.
-   * @param jobs It takes only these jobs. A name may end in `*`. Empty: all.
-   * @param load Its load apart from the scheduler's tasks.
+   * @param jobs The only jobs to take; empty means all. A name may end in `*`.
+   * @param load The worker's load apart from the scheduler's tasks.
    * @param sinceMs The time of the registration.
    * @param slots How many tasks the worker runs at once. Default: 1.
-   * @param tasks The assigned tasks.
+   * @param tasks The number of assigned tasks.
    */
   public record WorkerFacts(List<String> assignments, boolean draining, List<String> jobs,
       List<String> labels, long load, List<Amount> resources, @Json(unsigned = true) long session,
@@ -609,10 +613,10 @@ public final class Tasks {
    * @param cancelled The worker should stop, and report the state `cancelled`.
    * @param fence The fencing token of this attempt.
    * @param heartbeatTimeoutMs The worker must report `running` at least this often.
-   * @param item Of one task of a fan-out.
+   * @param item The input item, if the task is part of a fan-out.
    * @param name JOB.RUN.TASK. A report names its assignment by it.
    * @param text The following fields, as ZooKeeper clients find them in the inbox.
-   * @param timeoutMs For this attempt.
+   * @param timeoutMs The time limit of this attempt.
    */
   public record Assignment(long attempt, boolean cancelled, @Json(unsigned = true) long fence,
       long heartbeatTimeoutMs, byte[] item, String job, String name, byte[] payload, String run,
@@ -656,10 +660,10 @@ public final class Tasks {
     private String worker;
     /** The worker takes no new tasks. */
     public RegisterParams draining(boolean value) { draining = value; return this; }
-    /** It takes only these jobs. A name may end in `*`. Empty: all. */
+    /** The only jobs to take; empty means all. A name may end in `*`. */
     public RegisterParams jobs(List<String> value) { jobs = value; return this; }
     public RegisterParams labels(List<String> value) { labels = value; return this; }
-    /** Its load apart from the scheduler's tasks. */
+    /** The worker's load apart from the scheduler's tasks. */
     public RegisterParams load(long value) { load = value; return this; }
     public RegisterParams record(String value) { record = value; return this; }
     public RegisterParams resources(List<Amount> value) { resources = value; return this; }
@@ -693,22 +697,22 @@ public final class Tasks {
     private Boolean retry;
     private ReportState state;
     private byte[] text;
-    /** From the assignment. */
+    /** The assignment's attempt number. */
     public Report attempt(long value) { attempt = value; return this; }
     public Long attempt() { return attempt; }
-    /** Of a failure, for the task's error rules. */
+    /** The class of a failure, which the task's error rules match. */
     public Report errorClass(String value) { errorClass = value; return this; }
     public String errorClass() { return errorClass; }
-    /** From the assignment. */
+    /** The assignment's fencing token. */
     public Report fence(long value) { fence = value; return this; }
     public Long fence() { return fence; }
-    /** Of a success, for a task that fans out over this one. */
+    /** On success, the items for a task that fans out over this one. */
     public Report items(List<byte[]> value) { items = value; return this; }
     public List<byte[]> items() { return items; }
     /** Where the worker keeps its log. */
     public Report log(String value) { log = value; return this; }
     public String log() { return log; }
-    /** Of the assignment. */
+    /** The name of the assignment. */
     public Report name(String value) { name = value; return this; }
     public String name() { return name; }
     /** The progress, the result or the error message. */

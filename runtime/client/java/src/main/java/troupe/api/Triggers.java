@@ -64,8 +64,8 @@ public final class Triggers {
   }
 
   /**
-   * Continues a rule's actions at once, also after a loop or a failure. If its owner calls, the
-   * rule takes that caller's credentials, such as a new token.
+   * Continues a rule's actions at once, also after a loop or a failure. If the caller owns the
+   * rule, the rule takes the caller's current credentials, such as a new token.
    */
   public void resume(ResumeParams params) {
     Route.recipe(component, "resume", false).send(caller, params, Empty.class);
