@@ -1,8 +1,10 @@
 // Adapts mimalloc, which replaces the C library's allocator in the program. Troupe's libraries use
 // the allocator of the application that links them.
 #include <malloc.h>
+#include <sys/mman.h>
 
 #include <cstddef>
+#include <cstdint>
 #include <new>
 
 #include <mimalloc.h>
@@ -34,17 +36,46 @@ void* checked(void* memory) {
   return memory;
 }
 
+/// A block of this size goes back to the system when it is deleted, such as the output that a slow
+/// client has left. mimalloc would keep it until later allocations come near it.
+constexpr std::size_t large_block_bytes = 1 << 20;
+/// Large blocks have this alignment, so that `delete` needs the size of only a few blocks.
+constexpr std::size_t page_bytes = 4096;
+
+[[gnu::noinline]] void* allocate_large(std::size_t size) {
+  return checked(mi_malloc_aligned(size, page_bytes));
+}
+
+void* allocate(std::size_t size) {
+  return size < large_block_bytes ? checked(mi_malloc(size)) : allocate_large(size);
+}
+
+[[gnu::noinline]] void release_aligned(void* memory) noexcept {
+  const auto size = mi_usable_size(memory);
+  if (size >= large_block_bytes) ::madvise(memory, size - size % page_bytes, MADV_DONTNEED);
+  mi_free(memory);
+}
+
+void release(void* memory) noexcept {
+  if (reinterpret_cast<std::uintptr_t>(memory) % page_bytes == 0) return release_aligned(memory);
+  mi_free(memory);
+}
+
 }  // namespace
 
-// Debian compiles mimalloc as C, so its own `new` aborts where it must throw. Its `delete` is used.
-void* operator new(std::size_t size) { return checked(mi_malloc(size)); }
-void* operator new[](std::size_t size) { return checked(mi_malloc(size)); }
+// Debian compiles mimalloc as C, so its own `new` aborts where it must throw.
+void* operator new(std::size_t size) { return allocate(size); }
+void* operator new[](std::size_t size) { return allocate(size); }
 void* operator new(std::size_t size, std::align_val_t alignment) {
   return checked(mi_malloc_aligned(size, static_cast<std::size_t>(alignment)));
 }
 void* operator new[](std::size_t size, std::align_val_t alignment) {
   return operator new(size, alignment);
 }
+void operator delete(void* memory) noexcept { release(memory); }
+void operator delete[](void* memory) noexcept { release(memory); }
+void operator delete(void* memory, std::size_t) noexcept { release(memory); }
+void operator delete[](void* memory, std::size_t) noexcept { release(memory); }
 
 /// Returns free memory to the system. mimalloc does not replace this function of the C library.
 extern "C" int malloc_trim(std::size_t) noexcept {
