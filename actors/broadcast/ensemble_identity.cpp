@@ -86,8 +86,7 @@ bool ensemble_identity::store(const zab::ensemble_tag& next) {
     if (bad->may_pass()) return false;
     // With storage.memory the data directory may be missing or read-only.
     if (bad->code != ENOENT && bad->code != EROFS && bad->code != EACCES) {
-      error_ = "the ensemble id cannot be stored: " + bad->message +
-               "; check the disk of the data directory and its free space, then restart";
+      error_ = "the ensemble id cannot be stored: " + bad->message;
       return false;
     }
   }

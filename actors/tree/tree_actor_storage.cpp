@@ -52,8 +52,8 @@ void tree_actor::load(role::tree::load& message) {
   auto failure = std::visit([this](const auto& piece) { return load_piece(piece); }, message.piece);
   if (!failure.empty())
     failure += ". If a newer release wrote this data, run that release. Otherwise report a bug, "
-               "and start a member of an ensemble with an empty data directory, or restore a "
-               "single server from a backup";
+               "and keep a copy of the data directory. Then, if the other members have a leader, "
+               "start this one with an empty data directory; restore a single server from a backup";
   sequencer_.send(role::tree::loaded{std::move(failure), lineage_of(tree_.committed().secret()),
                                      members_in(tree_.committed())});
 }

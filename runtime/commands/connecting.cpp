@@ -97,6 +97,8 @@ bool wait_for_connection(client::blocking_session& session, const client::settin
   for (const auto& server : connection.servers)
     servers += (servers.empty() ? "" : ", ") + server;
   const char* const remedy = tls_remedy(reason, connection);
+  // The remedy names this program's options, and replaces the reason's general advice.
+  if (remedy != nullptr) reason = reason.substr(0, reason.rfind("; "));
   throw not_connected("no session at " + servers + ": " + harmless(reason) +
                       (remedy != nullptr ? std::string{". "} + remedy : ""));
 }

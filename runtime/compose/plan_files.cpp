@@ -67,8 +67,7 @@ std::optional<sdk::option_problem> check_tls_files(const planned_component& comp
     first_position = position;
     problem.option = option;
   }
-  if (!files)
-    problem.hint = "check the path and the permissions; a relative path starts at node.data_dir";
+  if (!files) problem.hint = "a relative path starts at node.data_dir";
   return problem;
 }
 

@@ -41,7 +41,7 @@ void snapshot_taker::on_step(const sdk::io_status& error) {
   if (!file_) return;
   if (!error) return context_.snapshot_client.send(messages::snapshot_progress{});
   if (error->no_space()) directory_.yield_history(context_);
-  if (error->may_pass()) return abort(error->message + "; free disk space or file descriptors");
+  if (error->may_pass()) return abort(error->message);
   context_.fail_on_disk_error("a snapshot cannot be written", *error);
 }
 

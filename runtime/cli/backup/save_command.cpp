@@ -75,8 +75,7 @@ int rebuild_backup(workplace& at, const save_request& request, const std::string
   const auto written = [&](std::uint64_t bytes) { progress.update(bytes); };
   if (auto bad = offline::write_backup(earlier->tree(), source, earlier->keys(), path, written)) {
     progress.clear();
-    throw_failure({"cannot write the backup " + request.file + ": " + bad->message +
-                   "; check the free space and the permissions"});
+    throw_failure({"cannot write the backup " + request.file + ": " + bad->message});
   }
   return exit_ok;
 }

@@ -59,8 +59,8 @@ constexpr error_mapping error_mappings[] = {
     {error_code::session_moved, 503, "session_moved",
      "other members kept taking the session; send its concurrent writes to one member"},
     {error_code::operation_timeout, 504, "outcome_unknown",
-     "the request may or may not have taken effect; repeat it with the same Idempotency-Key, or "
-     "read the state first"},
+     "the request may or may not have taken effect; if it had an Idempotency-Key, repeat it with "
+     "that key; otherwise read the state first"},
     {error_code::quota_exceeded, 507, "quota_exceeded",
      "the write exceeds a quota; delete znodes, or raise the quota with `troupe quota-set`"}};
 

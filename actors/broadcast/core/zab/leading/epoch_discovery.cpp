@@ -72,12 +72,11 @@ step_down epoch_discovery::choose_epoch() {
 
 std::string epoch_discovery::time_out() {
   outdone_by_ = founder();
-  std::string reason =
-      "no quorum joined within sync_limit; check the other members and the network";
+  std::string reason = "no quorum joined within sync_limit";
   if (shared_.members.is_dynamic() && shared_.members.has_pending())
     reason += "; an unfinished change of the members needs a quorum of the old voters and one of "
               "the new voters";
-  return reason;
+  return reason + "; check the other members and the network";
 }
 
 /// Returns the voter that has run alone, if the ensemble has no history yet. Only that voter can
