@@ -27,7 +27,8 @@ key_store open_key(sdk::txn& txn, const settings& options, capnp::Text::Reader n
   txn.require(key.node(), creates ? troupe::permission_create : wanted);
   if (key.is_corrupt())
     sdk::txn::refuse(error_code::marshalling_error,
-                     key.record().path() + " holds no valid record; delete the key with purge");
+                     key.record().path() + " holds no valid record; delete the key with the " +
+                         "option `purge`, which also deletes its history and schema");
   key.reconcile();
   return key;
 }

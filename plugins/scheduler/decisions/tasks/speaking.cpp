@@ -206,8 +206,14 @@ hearing hear_report(book& with, const task_name& name, const std::string& worker
 troupe::result<hearing> take_report(book& with, const std::string& worker,
                                     const std::string& entry) {
   const auto name = task_of(entry);
-  if (!name || !is_name(worker))
-    return troupe::failure{"\"" + entry + "\" is not a task name of the form JOB.RUN.TASK"};
+  if (!name) {
+    return troupe::failure{"\"" + entry + "\" is not a task name of the form JOB.RUN.TASK; " +
+                           "make the worker \"" + worker + "\" use its assignment's name"};
+  }
+  if (!is_name(worker)) {
+    return troupe::failure{"\"" + worker + "\" is not a valid worker name; use 1 to 64 letters, " +
+                           "digits, underscores or hyphens"};
+  }
   const auto path = with.paths().assignment(worker, *name) + "/report";
   const auto facts = with.tree().node(path);
   if (!facts) return hearing::known;
