@@ -23,7 +23,7 @@ struct wal_metrics {
         snapshots(all.counter("troupe_storage_snapshots_total", "Snapshots completed.")),
         snapshots_failed(
             all.counter("troupe_storage_snapshots_given_up_total",
-                        "Snapshots aborted because the disk was full or the server was stopping.")),
+                        "Aborted snapshots. The log event snapshot_given_up has the reason.")),
         snapshot_bytes(all.counter("troupe_storage_snapshot_bytes_total",
                                    "Bytes written for completed snapshots.")),
         snapshot_seconds(all.histogram("troupe_storage_snapshot_seconds",

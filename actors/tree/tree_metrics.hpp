@@ -10,9 +10,9 @@ namespace troupe::tree {
 /// Set whenever somebody is about to look.
 struct tree_metrics {
   explicit tree_metrics(sdk::metrics& all)
-      : znodes(all.gauge("troupe_tree_znodes", "Znodes.")),
+      : znodes(all.gauge("troupe_tree_znodes", "Number of znodes.")),
         ephemerals(all.gauge("troupe_tree_ephemerals", "Ephemeral znodes.")),
-        watches(all.gauge("troupe_tree_watches", "Watches.")),
+        watches(all.gauge("troupe_tree_watches", "Watches set on this server.")),
         data_bytes(all.gauge("troupe_tree_data_bytes", "Bytes of paths and data of all znodes.")),
         sessions(all.gauge("troupe_tree_sessions", "Open sessions in the ensemble.")),
         applied_zxid(all.gauge("troupe_tree_applied_zxid", "Newest transaction in the tree.")),
