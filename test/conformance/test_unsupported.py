@@ -21,7 +21,8 @@ class Unsupported(HttpCase):
         with self.assertRaises((wire.Closed, ConnectionError)):
             session.call(wire.exists("/"))
         servers.wait_until(lambda: "SASL" in self.server.log_tail(1000), "the warning", 10)
-        self.assertEqual(self.server.log_tail(1000).count("SASL"), 1)
+        lines = self.server.log_tail(1000).splitlines()
+        self.assertEqual(sum("SASL" in line for line in lines), 1)
 
     def test_a_restore_script_gets_a_failing_status(self):
         for name in ("restore", "rest"):

@@ -223,7 +223,8 @@ TEST_CASE("a queue in another format than its mount is refused", "[simulation]")
   world test{curator ? ", format: curator" : ""};
   test.put("a");
   test.zookeeper_client().create(curator ? "/queues/q/entries" : "/queues/q/queue-0000000001");
-  CHECK_THAT(test.on_queue(&methods::statsRequest).why, Catch::Contains("another format"));
+  CHECK_THAT(test.on_queue(&methods::statsRequest).why,
+             Catch::Contains("does not have the format of its mount"));
 }
 
 TEST_CASE("a message that kazoo has claimed is skipped until the claim ends", "[simulation]") {

@@ -51,5 +51,5 @@ TEST_CASE("aliases count towards every limit", "[config]") {
   CHECK_THAT(error_of("[&a [1, 2], *a]", {.max_values = 6}), EndsWith("more than 6 values"));
   CHECK_THAT(error_of("[&a 0123456789,*a,*a,*a]", {.max_bytes = 29}), EndsWith("than 29 bytes"));
   CHECK_THAT(error_of("[&a [1], [*a]]", {.max_depth = 2}), EndsWith("more than 2 levels"));
-  CHECK_THAT(error_of("&a [*a]", {}), EndsWith("the value that it names"));
+  CHECK_THAT(error_of("&a [*a]", {}), EndsWith("the value that it refers to"));
 }

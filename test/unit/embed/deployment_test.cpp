@@ -230,7 +230,7 @@ TEST_CASE("embed: a component that fails ends the deployment, never the process"
     const auto problem = troupe.wait_ready();
     REQUIRE(problem);
     CHECK(problem->message == "test.yaml: component 'mine' (app.own): unexpected exception in a "
-                              "handler: no battery");
+                              "handler: no battery; report this to the component's author");
     REQUIRE(ended.wait());
     CHECK("test.yaml: " + how.reason == problem->message);
   }

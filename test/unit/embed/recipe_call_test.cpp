@@ -43,7 +43,8 @@ TEST_CASE("an embedding application calls a recipe in JSON without a listener") 
   CHECK(busy.error().reason == "busy");
   CHECK(waiter->call("locks", "claims", R"({"paht":""})").error().reason == "unknown_field");
   CHECK(waiter->call("locks", "claim").error().reason == "unknown_method");
-  CHECK_THAT(waiter->call("tree", "claims").error().message, Catch::Contains("it has locks"));
+  CHECK_THAT(waiter->call("tree", "claims").error().message,
+             Catch::Contains("its recipes are: locks"));
 
   auto turn = std::async([&] { return waiter->call("locks", "acquire", wait_for_lock); });
   REQUIRE(holder->close().ok());
