@@ -6,6 +6,8 @@ passed=0
 failed=0
 skipped=0
 failures=() # The lines of the closing report.
+# Each of these takes minutes, so `./dev long-test` runs them instead of CI.
+long_tests='^(cmake:subproject|install:headers|package:install)$|^simulation:.*planted in ensembles'
 
 # record_failure NAME LOG: counts a failed step, and keeps its last lines for the closing report.
 record_failure() {
@@ -94,9 +96,18 @@ test_everything() {
   # A background job ignores Ctrl-C.
   # shellcheck disable=SC2064
   trap "pkill -TERM -P $linter; exit 130" INT TERM
-  run_ctest release 200
+  run_ctest release 100 -E "$long_tests"
   must lint "$lint_log" await "$linter" "$lint_log" && passed=$((passed + 1))
   trap - INT TERM
+}
+
+command_long_test() {
+  (($# == 0)) || die "./dev long-test takes no arguments"
+  command_setup
+  if must "the release build" "$root/build/release.log" build_tests release all; then
+    run_ctest release 100 -R "$long_tests"
+  fi
+  report_results
 }
 
 # Prints the closing report, and fails unless tests ran and none failed.
