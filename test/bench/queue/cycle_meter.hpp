@@ -36,6 +36,15 @@ public:
     return messages_.backlog() < backlog_ + (running() ? window_ : 0);
   }
 
+  /// Whether a consumer may take. A topic's consumer reads pages, and would outrun the producers.
+  [[nodiscard]] bool wants_take() const noexcept {
+    return running() && messages_.backlog() >= backlog_;
+  }
+  /// Whether the rate includes more of the initial backlog than the calls in flight explain.
+  [[nodiscard]] bool has_drained() const noexcept {
+    return messages_.backlog() + window_ < backlog_;
+  }
+
   /// Call this after each acknowledgement.
   void update() {
     if (end_) return;

@@ -134,9 +134,9 @@ public:
       if (idle_producers_.size() < producer_count)
         idle_producers_.push_back(&link);
       else
-        start_take(link);
+        idle_consumers_.push_back(&link);
     }
-    for (start_puts(); calls_ > 0; start_puts())
+    for (start_calls(); calls_ > 0; start_calls())
       poll();
   }
 
@@ -159,20 +159,20 @@ private:
     if (link.state == connection::role::producer) return idle_producers_.push_back(&link);
     if (link.state == connection::role::taking) return start_ack(link);
     record_acks(*link.client, messages_);
+    if (meter_.has_drained()) throw bench_error("verify: the consumers have outrun the producers");
     meter_.update();
-    if (meter_.running()) start_take(link);
+    idle_consumers_.push_back(&link);
   }
 
-  void start_puts() {
+  void start_calls() {
     for (; !idle_producers_.empty() && meter_.wants_put(); idle_producers_.pop_front()) {
       idle_producers_.front()->client->put(next_batch(messages_, shape_.put_batch));
       send(*idle_producers_.front(), connection::role::producer);
     }
-  }
-
-  void start_take(connection& link) {
-    link.client->take(shape_.take_batch);
-    send(link, connection::role::taking);
+    for (; !idle_consumers_.empty() && meter_.wants_take(); idle_consumers_.pop_front()) {
+      idle_consumers_.front()->client->take(shape_.take_batch);
+      send(*idle_consumers_.front(), connection::role::taking);
+    }
   }
 
   void start_ack(connection& link) {
@@ -192,7 +192,7 @@ private:
   cycle_meter& meter_;
   load_shape shape_;
   descriptor epoll_;
-  std::deque<connection*> idle_producers_;
+  std::deque<connection*> idle_producers_, idle_consumers_;
   std::size_t calls_ = 0;  ///< The number of calls in flight.
 };
 
