@@ -37,8 +37,9 @@ void* checked(void* memory) {
 }
 
 /// A block of this size goes back to the system when it is deleted, such as the output that a slow
-/// client has left. mimalloc would keep it until later allocations come near it.
-constexpr std::size_t large_block_bytes = 1 << 20;
+/// client has left. mimalloc would keep it until later allocations come near it. The buffer for one
+/// largest znode stays below this size, because page faults would slow down a fan-out.
+constexpr std::size_t large_block_bytes = 1280 << 10;
 /// Large blocks have this alignment, so that `delete` needs the size of only a few blocks.
 constexpr std::size_t page_bytes = 4096;
 
