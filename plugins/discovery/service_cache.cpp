@@ -108,7 +108,9 @@ bool service_view::reread(sdk::txn& txn, const sdk::znode& service, const std::s
 }
 
 service_view* service_cache::load(sdk::txn& txn, const sdk::znode& service, std::size_t& budget) {
-  if (txn.has_changes()) throw std::logic_error{"the cache must not see uncommitted changes"};
+  if (txn.has_changes())
+    throw std::logic_error{"the service cache was loaded in a transaction with uncommitted "
+                           "changes; this is a bug in Troupe, please report it"};
   if (std::exchange(epoch_, txn.id().epoch()) != txn.id().epoch()) views_.clear();
   const auto found = txn.find(service);
   if (const auto* known = peek(service); known && (!found || found->stat.czxid != known->created()))

@@ -32,7 +32,8 @@ const T& option_values::get(std::string_view name, const char* kind) const {
   }
   const auto* value = std::get_if<T>(&found->second);
   if (value == nullptr) {
-    throw std::logic_error("option " + std::string(name) + " is not " + kind);
+    throw std::logic_error("option " + std::string(name) + " is not " + kind +
+                           "; the component must read it as the kind that it declares");
   }
   return *value;
 }

@@ -75,7 +75,9 @@ reactor::reactor(caf::actor_system& system, sdk::disk& disk, const reactor_setti
                                                  io_.provider->getTimer(),
                                                  &sockets_},
       wake_watch_(watch_wake_ups().eagerlyEvaluate(
-          [](kj::Exception&& error) { KJ_LOG(FATAL, "the reactor's wake-up failed", error); })) {
+          [](kj::Exception&& error) {
+            KJ_LOG(FATAL, "the event loop cannot receive wake-ups; restart the server", error);
+          })) {
   io_.waitScope.setBusyPollInterval(events_between_polls);
   if (sharing_ != processor_sharing::none) let_others_finish(sharing_, false);
 }
