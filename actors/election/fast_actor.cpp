@@ -187,7 +187,8 @@ void fast_actor::complain() {
   const auto waited = clock_.now() - looking_since_.value_or(clock_.now());
   log::warning("no_leader", {{"for_ms", std::chrono::duration_cast<milliseconds>(waited).count()},
                              {"reason", core_.obstacle()},
-                             {"missing", text_of(core_.missing())}});
+                             {"missing", text_of(core_.missing())},
+                             {"do", "follow docs/operate/troubleshooting.md, \"No leader\""}});
   complain_after(2 * complaint_pause_);
 }
 
@@ -195,7 +196,7 @@ void fast_actor::report_obstacle() {
   if (!looking_since_ || !on_obstacle_) return;
   auto reason = core_.obstacle();
   if (const auto missing = core_.missing(); !missing.empty())
-    reason += " (unreachable voters: " + text_of(missing) + ")";
+    reason += " (voters not connected: " + text_of(missing) + ")";
   if (std::exchange(reported_obstacle_, reason) != reason)
     on_obstacle_.send(role::election::obstacle{std::move(reason)});
 }

@@ -15,5 +15,5 @@ sections:
         `election.fixed` names this member, but it may not lead.
       action: Name another leader; read the preceding lines.
     no_leader:
-      meaning: There has been no leader for `for_ms`; `missing` lists the unreachable voters.
+      meaning: There has been no leader for `for_ms`; `missing` lists the voters that are not connected.
       action: See [no leader](../operate/troubleshooting.md#no-leader).

@@ -141,7 +141,11 @@ bool fast_election::lose_license() {
 vote fast_election::initial_vote() const {
   if (abstains()) return {};
   const bool stands = own_.stands && (!own_.blank || license_ == license::all_empty);
-  return {own_.epoch, own_.last, stands ? self_ : server_id{}};
+  // After an interrupted founding, some followers have the founder's claim and history. Only the
+  // founder can lead empty servers, so it wins that tie: it counts the start of its epoch.
+  const auto last =
+      own_.founder && stands ? std::max(own_.last, zxid::of(own_.epoch, 0)) : own_.last;
+  return {own_.epoch, last, stands ? self_ : server_id{}};
 }
 
 // ----------------------------------------------------------------- decision
@@ -176,9 +180,12 @@ std::vector<server_id> fast_election::support() const {
   return agreeing;
 }
 
-/// To one that has an identity, servers without one have no vote, unless all are empty.
+/// To one that has an identity, servers without one have no vote, unless all are empty, or the vote
+/// is for a founder that was heard in this round.
 bool fast_election::has_vote(const ballot& cast) const {
-  return !cast.blank || own_.blank || own_.founder || license_ == license::all_empty;
+  if (!cast.blank || own_.blank || own_.founder || license_ == license::all_empty) return true;
+  const auto candidate = ballots_.find(cast.choice.leader);
+  return candidate != ballots_.end() && candidate->second.founder;
 }
 
 /// Of a server without identity, saying that it is there is not yet its vote: that it casts once it

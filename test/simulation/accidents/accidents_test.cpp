@@ -56,7 +56,8 @@ planted_bug peer_bug(std::string name, misinformed_peers::change spoil) {
 }  // namespace
 
 TEST_CASE("simulation: accidents of operators serve no old or empty tree") {
-  for_each_seed(36, [](std::uint64_t seed) { return play_seed(seed); });
+  constexpr std::uint64_t interrupted_founding[] = {5023};
+  for_each_seed(36, [](std::uint64_t seed) { return play_seed(seed); }, interrupted_founding);
 }
 
 TEST_CASE("simulation: bugs planted in the history checks are found") {

@@ -8,6 +8,25 @@
 #include <troupe/base/check.hpp>
 
 namespace troupe::broadcast::zab {
+namespace {
+
+/// A server's claim, and the end of its history.
+struct position {
+  std::uint32_t current_epoch = 0;
+  zxid last;
+};
+
+position position_of(const join& report) { return {report.current_epoch, report.last}; }
+
+/// Whether a server with the `shared` flag proves that an ensemble has begun without the founder.
+/// It does not if it has only accepted the founder's history, in an attempt that was interrupted.
+bool shows_ensemble(position server, position founder) {
+  if (server.current_epoch == 0) return false;  // The flag is stored before the claim.
+  return server.last != founder.last || server.current_epoch > founder.current_epoch ||
+         server.current_epoch <= founder.last.epoch();
+}
+
+}  // namespace
 
 epoch_discovery::epoch_discovery(const common& shared, leader_term& term, learner_table& learners,
                                  ping_rounds& pings)
@@ -20,7 +39,8 @@ step_down epoch_discovery::begin() {
 
 step_down epoch_discovery::joined(const learner& from) {
   // The voter's ensemble began without this server, or this server has not heard that it began.
-  if (from.votes && from.joined.current_epoch > 0 && from.joined.shared && term_.founding) {
+  if (term_.founding && from.votes && from.joined.shared &&
+      shows_ensemble(position_of(from.joined), {shared_.epochs.current, shared_.log.last()})) {
     term_.founding = false;
     // Promises of empty servers no longer count, and some may have been counted.
     if (term_.phase != leader_phase::discovery && !term_.established())
@@ -79,17 +99,21 @@ std::string epoch_discovery::time_out() {
   return reason + "; check the other members and the network";
 }
 
-/// Returns the voter that has run alone, if the ensemble has no history yet. Only that voter can
-/// form a quorum with empty servers such as this one.
+/// Returns the voter that has run alone, if no ensemble has begun yet. Only that voter can form a
+/// quorum with empty servers.
 server_id epoch_discovery::founder() const {
-  if (shared_.epochs.member) return {};
-  server_id found;
-  for (const auto& each : learners_.all()) {
-    if (!each.votes) continue;
-    if (each.joined.shared) return {};
-    if (each.joined.is_a_stranger()) found = each.id;
-  }
-  return found;
+  const learner* found = nullptr;
+  for (const auto& each : learners_.all())
+    if (each.votes && each.joined.is_a_stranger()) found = &each;
+  if (found == nullptr) return {};
+  const auto offered = position_of(found->joined);
+  const auto& own = shared_.epochs;
+  if (own.member && (!own.shared || shows_ensemble({own.current, shared_.log.last()}, offered)))
+    return {};
+  const bool has_begun = std::ranges::any_of(learners_.all(), [&](const learner& each) {
+    return each.votes && each.joined.shared && shows_ensemble(position_of(each.joined), offered);
+  });
+  return has_begun ? server_id{} : found->id;
 }
 
 void epoch_discovery::request_promise(const learner& from) const {
