@@ -35,7 +35,8 @@ std::vector<sdk::option_spec> options() {
 std::vector<sdk::option_problem> check(const sdk::option_values& values) {
   const auto& path = values.text("path");
   if (!path.empty() && !path.ends_with('/')) return {};
-  return {{"path", "the path names no file", "write a path such as /var/log/troupe/audit.log"}};
+  return {{"path", "the path is empty or ends with a slash",
+           "write a path such as /var/log/troupe/audit.log"}};
 }
 
 sdk::declarations declare_audit(const sdk::option_values& values, server_id /*self*/) {

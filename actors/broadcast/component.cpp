@@ -48,8 +48,8 @@ sdk::declarations declare_local(const sdk::option_values& options, server_id /*s
   return {.traits = {sdk::trait::unreplicated},
           .conflicts = {{sdk::trait::ensemble,
                          {{},
-                          "it replicates nothing, so each member would lead alone, and two "
-                          "clients could hold one lock",
+                          "broadcast.local replicates nothing, so each member would lead alone, "
+                          "and two clients could hold one lock",
                           "for one server, remove the peer component; for an ensemble, use "
                           "broadcast.zab with election.fast, as configs/ensemble-3.yaml does, and "
                           "read docs/operate/ensembles.md first if the members have data"},

@@ -13,7 +13,7 @@ namespace troupe::broadcast {
 namespace recovery = role::storage::recovery;
 
 std::optional<role::tree::load> history_recovery::add(role::storage::recovered& part) {
-  TROUPE_CHECK(!complete_, "storage recovers nothing after the end");
+  TROUPE_CHECK(!complete_, "storage sends no data after the end of the recovery");
   if (const auto* begin = std::get_if<recovery::snapshot_begin>(&part.piece)) {
     history_.emplace(begin->zxid, keep_bytes_);
     return role::tree::load{*begin};

@@ -51,7 +51,7 @@ storage::truncate log_feed::truncate(zxid after) {
   sdk::log::warning("history_cut",
                     {{"after", to_string(after)},
                      {"reason", "the leader does not have the later transactions, so they were "
-                                "never committed"}});
+                                "never committed; no action is needed"}});
   return {after};
 }
 

@@ -17,7 +17,8 @@ void serving_state::begin(bool leads, monotonic_time now) {
 }
 
 bool serving_state::barrier_passed() {
-  TROUPE_CHECK(barriers_ > 0 && !announced_, "the announcement follows the last barrier");
+  TROUPE_CHECK(barriers_ > 0 && !announced_,
+               "a member announces that it serves only after the tree has caught up");
   announced_ = --barriers_ == 0 && serves_;
   return announced_;
 }

@@ -11,7 +11,7 @@ namespace storage = role::storage;
 namespace recovery = role::storage::recovery;
 
 storage::read_snapshot snapshot_transfers::begin_read(const zab::effect::read_snapshot& effect) {
-  TROUPE_CHECK(effect.token < reload_tokens, "the core's tokens differ from those of reloads");
+  TROUPE_CHECK(effect.token < reload_tokens, "snapshot transfers and reloads use different tokens");
   reads_[effect.token] = effect.at_least;
   return {effect.token, effect.at_least};
 }

@@ -177,7 +177,7 @@ void put(wire::WriteOp::Builder into, const sync_op& op) { into.setSync(bytes_of
 
 create_op get(wire::CreateOp::Reader from) {
   return {text_of(from.getPath()), get_data(from),
-          get_acl(from),           enumerant(from.getKind(), node_kind::ttl, "kind of node"),
+          get_acl(from),           enumerant(from.getKind(), node_kind::ttl, "kind of znode"),
           from.getSequential(),    from.getTtlMs()};
 }
 set_data_op get(wire::SetDataOp::Reader from) {
@@ -282,7 +282,7 @@ write_op get(wire::WriteOp::Reader from) {
     return create_session_op{milliseconds{from.getCreateSession()}};
   case wire::WriteOp::CLOSE_SESSION:
     return close_session_op{
-        enumerant(from.getCloseSession(), close_cause::administrator, "cause of a session's end")};
+        enumerant(from.getCloseSession(), close_cause::administrator, "session close reason")};
   case wire::WriteOp::SYNC:
     return sync_op{text_of(from.getSync())};
   case wire::WriteOp::SCRIPT:

@@ -14,8 +14,9 @@ ensemble_agreement::ensemble_agreement(server_id self, std::vector<server_id> vo
 
 void ensemble_agreement::stored(const tag& next) {
   TROUPE_CHECK(own_.id == 0 || next.id == own_.id, "an ensemble id never changes");
-  TROUPE_CHECK(next.strict || !own_.strict, "a strict server stays strict");
-  TROUPE_CHECK(next.id != 0 || !next.strict, "a strict server has an id");
+  TROUPE_CHECK(next.strict || !own_.strict,
+               "a server that requires an ensemble id keeps requiring it");
+  TROUPE_CHECK(next.id != 0 || !next.strict, "a server that requires an ensemble id has one");
   own_ = next;
 }
 

@@ -33,7 +33,7 @@ bool local_order::may_leave(const waiting& one) const noexcept {
 }
 
 void local_order::persisted(zxid through) {
-  TROUPE_CHECK(through <= last_proposed_, "only what was proposed can be durable");
+  TROUPE_CHECK(through <= last_proposed_, "only proposed transactions can be durable");
   committed_ = std::max(committed_, through);
 }
 

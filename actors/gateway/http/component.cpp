@@ -41,8 +41,8 @@ std::vector<option_spec> options() {
       option_spec::duration("idle_timeout", "An idle connection is closed after this time.")
           .by_default(30s)
           .between(10ms, 24h),
-      option_spec::integer("max_list_entries", "Maximum entries in a list of /commands. A longer "
-                                               "list is cut and marked \"truncated\".")
+      option_spec::integer("max_list_entries", "Maximum number of entries in a list of /commands. "
+                                               "A longer list is cut and marked \"truncated\".")
           .counted_in("entries")
           .by_default(1000)
           .between(1, 100'000)
@@ -114,8 +114,8 @@ sdk::component_type gateway_type() {
     sdk::tls_options::check(values, problems);
     if (!values.has("public_url")) return problems;
     if (const auto url = public_url::parse(values.text("public_url")); !url) {
-      problems.push_back({"public_url", "this is not an http:// or https:// URL",
-                          "write one such as https://example.com/troupe, without a query"});
+      problems.push_back({"public_url", "this is not a valid http:// or https:// base URL",
+                          "write a URL such as https://example.com/troupe, without a query"});
     } else if (url->prefix.ends_with("/ui")) {
       problems.push_back({"public_url", "this URL ends in /ui, which Troupe adds for the console",
                           "write " + url->origin + url->prefix.substr(0, url->prefix.rfind('/'))});

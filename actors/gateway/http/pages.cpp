@@ -181,8 +181,8 @@ page zookeeper_metrics_page(const page& monitor) {
   for (const auto& one : values.items()) {
     if (!one.value().is_number()) continue;
     const auto& name = one.key();
-    text += "# HELP " + name + " zk_" + name + " of mntr\n# TYPE " + name + " gauge\n" + name +
-            " " + one.value().dump() + "\n";
+    text += "# HELP " + name + " The value zk_" + name + " of ZooKeeper's command mntr.\n# TYPE " +
+            name + " gauge\n" + name + " " + one.value().dump() + "\n";
   }
   return metrics_page(std::move(text));
 }

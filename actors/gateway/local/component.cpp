@@ -25,8 +25,8 @@ sdk::component_type gateway_type() {
                             "third of the shortest session timeout.")
           .by_default(1s)
           .between(1ms, 1min),
-      option_spec::integer("max_waiting", "Maximum unanswered requests of all clients together. "
-                                          "Further ones fail with `throttled`.")
+      option_spec::integer("max_waiting", "Maximum number of unanswered requests of all clients "
+                                          "together. Further ones fail with `throttled`.")
           .by_default(100'000)
           .between(1, 100'000'000)
           .counted_in("requests")};

@@ -107,8 +107,11 @@ void local_gateway::ignore_stray_messages() {
 void local_gateway::log_stray(const std::string& description) {
   constexpr std::size_t max_logged_bytes = 200;
   if (const auto left_out = stray_messages_.take(clock_.now())) {
-    sdk::log::warning("stray_message", {{"message", description.substr(0, max_logged_bytes)},
-                                        {"left_out", *left_out}});
+    sdk::log::warning("stray_message",
+                      {{"message", description.substr(0, max_logged_bytes)},
+                       {"left_out", *left_out},
+                       {"do", "this message is ignored; change the sending actor to send the "
+                              "coordinator only the messages of troupe/roles/coordinator.hpp"}});
   }
 }
 

@@ -417,8 +417,12 @@ void api_host::abort_all(const char* reason) {
     const bool may_change = may_change_state(request.request.action);
     // A cancellation could reach the leader after the client's retry on another member.
     if (request.call != 0) recipes_.forget(request.call);
+    const char* const advice = may_change
+                                   ? "; the request may or may not have taken effect, so repeat it "
+                                     "with its Idempotency-Key, or read the state first"
+                                   : "; retry, or use another member";
     finish(key, error_reply(may_change ? error_code::operation_timeout : error_code::not_leader,
-                            std::string{reason} + "; retry, or use another member"));
+                            std::string{reason} + advice));
   }
   desk_.release_link(api_link);
 }

@@ -32,7 +32,8 @@ std::vector<option_spec> refusals() {
               .by_default(4 * mib)
               .between(64 * kib, 64 * mib),
           option_spec::integer("max_batch_operations",
-                               "Maximum operations in one submit, multi or page.")
+                               "Maximum number of operations in one request or multi. It also "
+                               "limits the size of a page of children.")
               .counted_in("operations")
               .by_default(4096)
               .between(1, 1'000'000)
@@ -49,13 +50,14 @@ std::vector<option_spec> refusals() {
                              "reply never exceeds 60MiB, so that Cap'n Proto clients can read it.")
               .by_default(16 * mib)
               .between(64 * kib, 256 * mib),
-          option_spec::integer("max_sessions_per_connection", "Maximum sessions of one connection.")
+          option_spec::integer("max_sessions_per_connection",
+                               "Maximum number of sessions of one connection.")
               .counted_in("sessions")
               .by_default(64)
               .between(1, 100'000)
               .reloadable(),
           option_spec::integer("max_streams_per_connection",
-                               "Maximum change streams of one connection.")
+                               "Maximum number of change streams of one connection.")
               .counted_in("streams")
               .by_default(64)
               .between(1, 100'000)
@@ -73,13 +75,13 @@ std::vector<option_spec> bounds() {
           .between(0, 1'000'000)
           .reloadable(),
       option_spec::integer("max_connections_per_address",
-                           "Maximum connections from one address; 0 for no limit.")
+                           "Maximum number of connections from one address; 0 for no limit.")
           .counted_in("connections")
           .by_default(0)
           .between(0, 1'000'000)
           .reloadable(),
-      option_spec::integer("max_open_calls", "Maximum unanswered or unfinished calls of one "
-                                             "connection. A connection with more is closed.")
+      option_spec::integer("max_open_calls", "Maximum number of unanswered or unfinished calls of "
+                                             "one connection. A connection with more is closed.")
           .counted_in("calls")
           .by_default(4096)
           .between(16, 1'000'000)

@@ -181,7 +181,7 @@ class Undo(BackupCase):
         link.ok(wire.create("/shop", b"newer"))
         errors = process.communicate(timeout=30)[1]
         self.assertEqual(process.returncode, 3, errors)
-        self.assertRegex(errors, "(?s)stopped after 0 of.*/shop.*changed here while undo")
+        self.assertRegex(errors, "(?s)stopped after 0 of.*/shop.*changed at this path while undo")
         self.assertEqual(contents(link, "/shop"), {"/shop": (b"newer", list(wire.OPEN))})
 
     def test_it_skips_what_it_does_not_own_and_can_be_undone(self):

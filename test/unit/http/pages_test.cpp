@@ -84,9 +84,10 @@ TEST_CASE("http metrics: the numbers of mntr have ZooKeeper's names") {
   const auto page = shown(R"({"version": "3.9.4", "quorum_size": 3, "peer_state": "looking",
                               "last_proposal_size": -1, "command": "monitor", "error": null})");
   CHECK(page.status == 200);
-  CHECK(page.body == "# HELP quorum_size zk_quorum_size of mntr\n"
+  CHECK(page.body == "# HELP quorum_size The value zk_quorum_size of ZooKeeper's command mntr.\n"
                      "# TYPE quorum_size gauge\nquorum_size 3\n"
-                     "# HELP last_proposal_size zk_last_proposal_size of mntr\n"
+                     "# HELP last_proposal_size The value zk_last_proposal_size of "
+                     "ZooKeeper's command mntr.\n"
                      "# TYPE last_proposal_size gauge\nlast_proposal_size -1\n");
   const auto none = shown(R"({"command": "monitor", "error": "not serving"})");
   CHECK(none.status == 503);

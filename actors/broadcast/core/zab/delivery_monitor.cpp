@@ -13,7 +13,8 @@ void delivery_monitor::observe(const any_effect& next, const history& log) {
                    "ZAB 6: the tree receives each transaction once, in zxid order");
       applied_ = txn->zxid;
     }
-    TROUPE_CHECK(applied_ <= log.committed(), "ZAB 6: the tree receives only what is committed");
+    TROUPE_CHECK(applied_ <= log.committed(),
+                 "ZAB 6: the tree receives only committed transactions");
   } else if (const auto* truncation = std::get_if<effect::truncate>(&next)) {
     TROUPE_CHECK(truncation->after >= applied_ && truncation->after >= log.committed(),
                  "ZAB 8: a truncation removes no committed transaction");

@@ -116,7 +116,8 @@ outcome follower::epochs_written() {
     promise(false);
     return outcome::goes_on;
   }
-  TROUPE_CHECK(phase_ == phase::claiming, "ZAB 11: a learner hears only of its own writes");
+  TROUPE_CHECK(phase_ == phase::claiming,
+               "ZAB 11: a learner is notified only of its own disk writes");
   TROUPE_CHECK(shared_.epochs.current == epoch_, "ZAB 2: a learner reports only a stored claim");
   TROUPE_CHECK(shared_.epochs.member, "ZAB 9: a learner counts only with the member flag");
   phase_ = phase::accepted;

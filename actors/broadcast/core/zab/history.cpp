@@ -36,7 +36,8 @@ void history::note_end(zxid last) {
 
 void history::recovered(encoded_txn txn, bool committed) {
   TROUPE_CHECK(follows(last_, txn.zxid), "ZAB 3: storage returns a history without gaps");
-  TROUPE_CHECK(!committed || committed_ == last_, "what is committed comes first");
+  TROUPE_CHECK(!committed || committed_ == last_,
+               "committed transactions precede uncommitted ones");
   last_ = durable_ = txn.zxid;
   if (committed) committed_ = last_;
   note_end(last_);
@@ -79,7 +80,7 @@ bool history::append(std::span<const encoded_txn> txns) {
 }
 
 void history::persisted(zxid through) {
-  TROUPE_CHECK(through <= last_, "only what was appended can become durable");
+  TROUPE_CHECK(through <= last_, "only appended transactions can become durable");
   durable_ = std::max(durable_, through);
   forget_old();
 }

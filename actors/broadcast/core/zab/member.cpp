@@ -33,12 +33,12 @@ effects member::take_effects() {
 void member::check_invariants() const {
   TROUPE_CHECK(epochs_.current <= epochs_.accepted, "only promised epochs are claimed");
   TROUPE_CHECK(log_.committed() <= log_.last() && log_.durable() <= log_.last(),
-               "nothing counts that is not in the history");
+               "every committed or durable transaction is in the history");
   if (!serves()) return;
   const auto* const led = std::get_if<leader>(&role_);
   const auto epoch = led != nullptr ? led->epoch() : std::get<follower>(role_).epoch();
   TROUPE_CHECK(epochs_.member && epochs_.current == epoch,
-               "who serves has claimed its epoch durably");
+               "a serving member has stored its current epoch");
 }
 
 template <class Role, class Step>
@@ -277,7 +277,7 @@ void member::persisted(zxid through) {
 }
 
 void member::epochs_written(epochs written) {
-  TROUPE_CHECK(writes_ > 0, "only what was asked for is written");
+  TROUPE_CHECK(writes_ > 0, "storage confirms only a requested write of the epochs");
   TROUPE_CHECK(written.accepted >= epochs_.accepted && written.current >= epochs_.current,
                "ZAB 2: promises and claims never go back");
   --writes_;
@@ -290,7 +290,7 @@ void member::epochs_written(epochs written) {
 }
 
 void member::truncated() {
-  TROUPE_CHECK(writes_ > 0, "only what was asked for is cut");
+  TROUPE_CHECK(writes_ > 0, "storage confirms only a requested truncation");
   --writes_;
   with<follower>([](follower& one) { return one.truncated(); });
 }
@@ -309,13 +309,13 @@ void member::install_progress(bool failed) {
 }
 
 void member::install_end_failed() {
-  TROUPE_CHECK(writes_ > 0, "an installation was being completed");
+  TROUPE_CHECK(writes_ > 0, "only a requested snapshot installation can end");
   --writes_;
   install_progress(true);
 }
 
 void member::installed(zxid base) {
-  TROUPE_CHECK(writes_ > 0, "only what was asked for is installed");
+  TROUPE_CHECK(writes_ > 0, "storage confirms only a requested snapshot installation");
   --writes_;
   log_.restart(base);
   deliveries_ = delivery_monitor{base};

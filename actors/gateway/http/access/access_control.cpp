@@ -260,7 +260,8 @@ std::optional<api_error> access_control::require_admin(const api_request& reques
   if (!error && !is_admin(caller)) {
     error = {caller.has_credentials() ? 403U : 401U, "no_auth",
              policy_.denial("this route", caller.all) +
-                 "; send a bearer token, a user and password, or a client certificate"};
+                 "; send the bearer token, user and password, or client certificate of an "
+                 "administrator"};
   }
   if (audit_) {
     audit_->admin(audit_protocol::http, caller.all, {}, request.method, request.target.path,

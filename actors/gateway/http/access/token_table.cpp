@@ -61,7 +61,8 @@ result<identity> parse_identity(std::string_view text) {
     return failure{"the identity must be sasl:NAME, x509:SUBJECT or digest:USER:HASH"};
   constexpr std::size_t max_id_bytes = 4096;
   if (id.size() > max_id_bytes) return failure{"the identity is longer than 4096 bytes"};
-  if (id != trim_blanks(id)) return failure{"the identity's name begins or ends with a space"};
+  if (id != trim_blanks(id))
+    return failure{"the identity's name must not begin or end with a space"};
   if (scheme == "x509") return parse_super_user(text);
   constexpr std::size_t digest_hash_bytes = 28;
   const auto hash_begin = id.find(':') + 1;
@@ -94,7 +95,7 @@ result<token_table> token_table::parse(std::string_view text) {
     if (subject->id.find(" #") != std::string::npos)
       return at_line("a comment must have a line of its own");
     if (std::ranges::count(table.entries_, *token_hash, &entry::token_hash) != 0)
-      return at_line("an earlier line has the same token");
+      return at_line("an earlier line has the same token, but each token must be unique");
     table.entries_.push_back({*token_hash, *std::move(subject)});
   }
   return table;

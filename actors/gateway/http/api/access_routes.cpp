@@ -98,7 +98,8 @@ api_plan plan_explanation(const api_request& request) {
   const auto word = parameter(request, "permission").value_or("");
   const auto permission = parse_grant_permissions(word);
   if (!user || !path || !permission || word.find(',') != word.npos)
-    throw bad_request("this route needs `user`, `path`, and `permission`: read, write or admin");
+    throw bad_request("this route needs the query parameters `user`, `path` and `permission` "
+                      "(read, write or admin)");
   return plan_access_op(
       {.what = access_action::explain, .user = *user, .path = *path, .permissions = *permission});
 }

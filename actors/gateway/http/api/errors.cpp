@@ -55,9 +55,10 @@ constexpr error_mapping error_mappings[] = {
      "the server does not support this request; check the release of all members, and for a TTL "
      "set extended_types of tree.znode"},
     {error_code::not_leader, 503, "unavailable", "this member has no leader; retry"},
-    {error_code::not_read_only, 503, "not_writable", "the server cannot log writes now; retry"},
+    {error_code::not_read_only, 503, "not_writable",
+     "the server cannot log writes now; check its free disk space, and retry"},
     {error_code::session_moved, 503, "session_moved",
-     "other members kept taking the session; send its concurrent writes to one member"},
+     "the session kept moving between members; send its concurrent writes to one member"},
     {error_code::operation_timeout, 504, "outcome_unknown",
      "the request may or may not have taken effect; if it had an Idempotency-Key, repeat it with "
      "that key; otherwise read the state first"},
@@ -103,7 +104,7 @@ api_error error_of(error_code code, std::string path) {
   if (found == std::end(error_mappings))
     return {500, "internal",
             "the request failed with the unexpected error " + std::string{to_string(code)} +
-                "; check the server's log",
+                "; check the server's log, and report a bug if this recurs",
             std::move(path)};
   return {found->status, found->code, found->detail, std::move(path)};
 }

@@ -16,7 +16,8 @@ input_budget::reservation::reservation(input_budget& budget, const std::string& 
 
 input_budget::reservation::~reservation() noexcept {
   if (budget_.waiting_.remove(this) == 0) {
-    TROUPE_CHECK(client_->second.bytes >= bytes_, "a reservation waits or is granted");
+    TROUPE_CHECK(client_->second.bytes >= bytes_,
+                 "a client's reserved bytes include each of its reservations");
     client_->second.bytes -= bytes_;
     budget_.held_ -= bytes_;
   }

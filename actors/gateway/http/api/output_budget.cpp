@@ -33,7 +33,7 @@ void output_budget::queue::push(batch payloads) {
 
 kj::Promise<void>
 output_budget::queue::send_next(const std::function<kj::Promise<void>(const batch&)>& write) {
-  TROUPE_CHECK(has_next(), "the queue has a batch");
+  TROUPE_CHECK(has_next(), "only queued output is written");
   if (aborted_) return output_aborted();
   return writing_.wrap(write(entries_.front().payloads)).then([this] {
     if (!aborted_) pop();

@@ -330,7 +330,7 @@ private:
       problem why;
       why.error = error_code::unimplemented;
       why.text = "this server does not know operation " +
-                 std::to_string(static_cast<int>(from.which())) + "; upgrade it";
+                 std::to_string(static_cast<int>(from.which())) + "; upgrade the server";
       throw not_possible{std::move(why)};
     }
     }

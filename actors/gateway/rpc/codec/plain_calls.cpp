@@ -15,7 +15,8 @@
 namespace troupe::rpc::codec {
 namespace {
 
-static_assert(std::endian::native == std::endian::little, "numbers are written as they are");
+static_assert(std::endian::native == std::endian::little,
+              "this codec needs a little-endian processor");
 
 using op = api::Operation;
 using kind = plain_operation::kind;

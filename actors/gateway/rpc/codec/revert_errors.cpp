@@ -33,7 +33,8 @@ const char* revert_error_text(const write_result& refused) {
   case error_code::not_empty:
   case error_code::bad_version:
   case error_code::no_children_for_ephemerals:
-    return "the subtree has changed here while undo was running; stop the clients that write to it";
+    return "the subtree has changed at this path while undo was running; stop the clients that "
+           "write to it";
   case error_code::invalid_acl:
     return "the earlier ACL has a scheme that the leader does not accept; enable it again";
   case error_code::bad_arguments:

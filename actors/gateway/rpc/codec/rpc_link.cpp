@@ -405,7 +405,7 @@ void rpc_link::tick(monotonic_time now) {
     end(sdk::leader_wait::reason, false);
   if (sums_.sessions > 0 || context_->open_reloads > 0) idle_since_ = now;
   if (why_.empty() && now - idle_since_ > limits_.handshake_timeout) {
-    end("no session within handshake_timeout (" +
+    end("the client has had no session for handshake_timeout (" +
             std::to_string(limits_.handshake_timeout / milliseconds{1}) +
             " ms); open a session right after connecting, or raise that option",
         true);
