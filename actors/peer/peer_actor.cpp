@@ -168,7 +168,8 @@ void peer_actor::read_secret() {
   const auto give_up = [&](const std::string& why) {
     stopping_ = true;
     fail(component_ + " cannot read its secret from " + ports_.disk.full_path(secret_file_) + ": " +
-         why + ". Create the file, or change the option `secret_file`.");
+         why + ". Put the secret into that file and make it readable, or change the option "
+               "`secret_file`.");
   };
   auto opened = ports_.disk.open(secret_file_, sdk::disk::mode::read);
   if (!opened) return give_up(opened.error().message);

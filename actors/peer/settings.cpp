@@ -48,7 +48,7 @@ void check_voter(const option_values& values, const char* option, std::int64_t i
                   "use the id of a member: " + members_text(values)});
   } else if (!voter_numbers(values).contains(id)) {
     to.push_back({option, "server " + number + " is an observer, and observers do not vote",
-                  "remove it here, or from observers"});
+                  "remove it from this option, or from observers"});
   }
 }
 
@@ -164,8 +164,8 @@ std::vector<option_spec> options() {
           .not_required()
           .for_example("[ [ 1, 2, 3 ], [ 4, 5, 6 ], [ 7, 8, 9 ] ]"),
       option_spec::addresses("client_addresses",
-                             "The members' ZooKeeper ports, to publish in /zookeeper/config. "
-                             "Curator replaces its connect string with them.")
+                             "The members' addresses for ZooKeeper clients, to publish in "
+                             "/zookeeper/config. Curator replaces its connect string with them.")
           .not_required()
           .for_example("{ 1: \"localhost:2181\" }"),
       option_spec::numbers("election_ports",

@@ -104,7 +104,9 @@ struct backup_sender::held_file {
       keeper->release(*at, error.empty());
   }
 
-  void fail(const sdk::io_error& problem) { error = problem.message; }
+  void fail(const sdk::io_error& problem) {
+    error = problem.message + "; check the disk, or use another member";
+  }
 };
 
 void backup_sender::open(role::backup::open& message, std::shared_ptr<housekeeper> keeper) {
@@ -144,7 +146,7 @@ void backup_sender::search() {
 }
 
 void backup_sender::use_search() {
-  TROUPE_CHECK(stage_ == stage::searching, "one search runs at a time");
+  TROUPE_CHECK(stage_ == stage::searching, "one search for backup files runs at a time");
   if (!file_->error.empty()) return abort(file_->error);
   restart_timer();
   const auto& manifest = file_->selected.manifest;
@@ -166,7 +168,9 @@ void backup_sender::snapshot_finished() {
 }
 
 void backup_sender::snapshot_failed(const std::string& reason) {
-  if (stage_ == stage::awaiting_snapshot) abort("the snapshot was not written: " + reason);
+  if (stage_ != stage::awaiting_snapshot) return;
+  abort("the snapshot was not written: " + reason +
+        "; see snapshot_given_up in the server's log, then try again");
 }
 
 void backup_sender::read(role::backup::read& message) {

@@ -45,8 +45,8 @@ std::vector<sdk::option_spec> wal_options() {
           .by_default(3)
           .between(1, 1000)
           .counted_in("snapshots"),
-      spec::duration("retain", "How long history is kept for troupe undo, changes and backup save "
-                               "--at. With 0s, only snapshots_kept applies.")
+      spec::duration("retain", "How long history is kept for `troupe undo`, `troupe changes` and "
+                               "`troupe backup save --at`. With 0s, only snapshots_kept applies.")
           .by_default(24h)
           .between(0s, 10 * 365 * 24h),
       spec::bytes(

@@ -312,7 +312,7 @@ void session_core::spend_credit(session_client& client) {
   for (; client.has_backlog(); client.backlog_.pop()) {
     auto& next = client.backlog_.front();
     if (auto* const request = std::get_if<role::tree::read_request>(&next)) {
-      TROUPE_CHECK(client.read_after_ != 0, "a queued read leaves with the write before it");
+      TROUPE_CHECK(client.read_after_ != 0, "a queued read follows a write of its client");
       request->after = client.read_after_;
       next_read() = std::move(*request);
       continue;

@@ -64,7 +64,7 @@ write_weight weight_of_decision(std::span<const write_result> changes) {
 
 void write_window::release(pool where, write_weight weight, std::uint64_t client,
                            zxid at) noexcept {
-  TROUPE_CHECK(used(where) >= weight, "a write releases only the room that it has occupied");
+  TROUPE_CHECK(used(where) >= weight, "a write releases only the capacity that it has occupied");
   used(where) -= weight;
   const bool alone = client == last_client_ && at <= last_zxid_.next();
   streak_ = alone ? std::min(streak_ + weight, (max_bulk - min_bulk) * growth) : 0;

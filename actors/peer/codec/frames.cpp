@@ -25,7 +25,7 @@ bool is_kind(unsigned char byte) noexcept {
 }  // namespace
 
 void put_frame(std::string& to, frame_kind kind, std::string_view payload) {
-  TROUPE_CHECK(payload.size() <= UINT32_MAX, "a frame's size has 32 bits");
+  TROUPE_CHECK(payload.size() <= UINT32_MAX, "a frame's size fits into 32 bits");
   std::array<char, frame_header_bytes> header{};
   for (std::size_t i = 0; i < 4; ++i)
     header[i] = static_cast<char>(payload.size() >> 8 * i & 0xff);

@@ -34,7 +34,7 @@ std::string proof_of(std::string_view secret, side who, std::string_view dialers
       EVP_Q_mac(nullptr, "HMAC", nullptr, "SHA256", nullptr, secret.data(), secret.size(),
                 reinterpret_cast<const unsigned char*>(message.data()), message.size(), hash.data(),
                 hash.size(), &size);
-  TROUPE_CHECK(made && size == proof_bytes, "HMAC-SHA256 is not available");
+  TROUPE_CHECK(made && size == proof_bytes, "OpenSSL provides HMAC-SHA256");
   return {reinterpret_cast<const char*>(hash.data()), size};
 }
 

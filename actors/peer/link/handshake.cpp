@@ -301,7 +301,7 @@ std::optional<handshake::objection> handshake::last_objection() const {
   if (!gate_.is_superseded(other_.from, other_.instance)) return std::nullopt;
   return objection{refusal_reason::same_id,
                    "two servers have the id " + text_of(other_.from) +
-                       ": this process is still running, although a newer one has connected" +
+                       ": the older one is still running, although a newer one has connected" +
                        twins_advice};
 }
 

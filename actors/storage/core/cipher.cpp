@@ -26,7 +26,7 @@ std::string counter_nonce(std::uint64_t counter) {
 }
 
 std::string random_nonce(std::string random) {
-  TROUPE_CHECK(random.size() == nonce_size, "a nonce has its size");
+  TROUPE_CHECK(random.size() == nonce_size, "a nonce has the required size");
   random.back() = static_cast<char>(static_cast<unsigned char>(random.back()) | 0x80U);
   return random;
 }

@@ -146,7 +146,8 @@ bool journal::pending_continues_log() const {
 }
 
 void journal::abandon_segment(const std::optional<prepared_segment>& unused) {
-  TROUPE_CHECK(was_blocked_ == (starved_bytes_ > 0), "a blocked journal knows what it lacks");
+  TROUPE_CHECK(was_blocked_ == (starved_bytes_ > 0),
+               "a blocked journal records how many bytes it needs");
   no_space_ = true;
   capacity_ = 0;
   next_bytes_ = settings_.first_segment_bytes;
@@ -242,7 +243,7 @@ std::optional<std::uint64_t> journal::snapshot_hash() const {
 
 void journal::snapshot_finished(std::uint64_t bytes) {
   TROUPE_CHECK(snapshot_ && snapshot_hash_known_,
-               "a snapshot is named only after its zxid is durable");
+               "a snapshot is published only after its zxid is durable");
   snapshot_.reset();
   snapshot_bytes_ = bytes;
   snapshot_asked_ = false;
@@ -263,7 +264,7 @@ std::optional<failure> journal::check_cut(zxid after) const {
 }
 
 void journal::cut(history_point last, position end) {
-  TROUPE_CHECK(rests(), "nothing is written while the history is cut");
+  TROUPE_CHECK(rests(), "nothing is written while the history is truncated");
   history_.cut(last, end.segment);
   appended_ = durable_ = last.zxid;
   committed_ = std::min(committed_, last.zxid);

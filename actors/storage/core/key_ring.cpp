@@ -54,7 +54,7 @@ std::uint64_t id_of_digits(std::string_view digits) {
 }  // namespace
 
 std::uint64_t key_id_of(std::string_view envelope) {
-  TROUPE_CHECK(envelope.size() == envelope_size, "an envelope has its size");
+  TROUPE_CHECK(envelope.size() == envelope_size, "a key envelope has the required size");
   return get<std::uint64_t>(envelope, 0);
 }
 

@@ -122,7 +122,8 @@ std::optional<record> record_codec::decode(std::string_view bytes) const {
 }
 
 position synced_through_of(const record& mark) {
-  TROUPE_CHECK(mark.kind == record_kind::mark && mark.body.size() == 16, "this is a batch's mark");
+  TROUPE_CHECK(mark.kind == record_kind::mark && mark.body.size() == 16,
+               "the record is a valid batch mark");
   return {get<std::uint64_t>(mark.body, 0), get<std::uint64_t>(mark.body, 8)};
 }
 

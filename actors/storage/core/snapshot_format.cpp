@@ -38,7 +38,7 @@ decoded_snapshot_header decode_snapshot_header(std::string_view bytes) {
   const auto version = get<std::uint32_t>(bytes, header_checked);
   if ((version != snapshot_version && version != encrypted_snapshot_version) ||
       get<std::uint32_t>(bytes, header_codec) != codec_zstd) {
-    return {{}, "a newer release of Troupe wrote it"};
+    return {{}, "a newer release of Troupe wrote it (use that release)"};
   }
   snapshot_header header;
   header.instance = get<std::uint64_t>(bytes, 16);

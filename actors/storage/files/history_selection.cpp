@@ -119,8 +119,8 @@ private:
       selected_.manifest.files.push_back({snapshot_path(base->at), base->snapshot_bytes});
       return base->at;
     }
-    return sdk::io_error{EBADMSG, "every snapshot up to " + to_text(point) +
-                                      " is corrupt or unreadable; use another member"};
+    return sdk::io_error{EBADMSG,
+                         "every snapshot up to " + to_text(point) + " is corrupt or unreadable"};
   }
 
   sdk::io_status add_segments(zxid after) {
@@ -129,8 +129,7 @@ private:
     if (!end) return end.error();
     const auto& place = end->place;
     if (place.point.zxid != newest_)
-      return sdk::io_error{EBADMSG, "the log lacks transaction " + to_text(newest_) +
-                                        "; check the disk, or use another member"};
+      return sdk::io_error{EBADMSG, "the log lacks transaction " + to_text(newest_)};
     auto& files = selected_.manifest.files;
     const auto first = survey_.segment_after(after);
     for (const auto& header : headers_) {
@@ -164,8 +163,7 @@ sdk::io_result<selected_history> select_history(sdk::disk& disk, housekeeper& ke
                                                 const history_query& query) {
   auto survey = keeper.survey(query.durable_end.segment, query.now);
   if (!survey) return survey.error();
-  if (survey->bases.empty())
-    return sdk::io_error{EBADMSG, "no snapshot and no complete log exist; use another member"};
+  if (survey->bases.empty()) return sdk::io_error{EBADMSG, "no snapshot and no complete log exist"};
   return history_selector{disk, keeper, query, std::move(*survey)}.select();
 }
 

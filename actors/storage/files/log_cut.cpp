@@ -100,7 +100,7 @@ sdk::io_result<log_place> cut_log_after(sdk::disk& disk, std::uint64_t instance,
   const auto begun = read_batch_cut(disk);
   if (!begun) return begun.error();
   if (*begun) {
-    TROUPE_CHECK((*begun)->last.zxid == after, "a cut is finished before the next begins");
+    TROUPE_CHECK((*begun)->last.zxid == after, "a truncation ends before the next one begins");
     if (auto bad = disk.sync_directory("")) return *bad;
     return carry_out(disk, instance, **begun, newest);
   }
@@ -123,7 +123,7 @@ sdk::io_result<log_place> cut_log_after(sdk::disk& disk, std::uint64_t instance,
 
 sdk::io_status cut_log(sdk::disk& disk, std::uint64_t instance, const log_place& place,
                        std::uint64_t newest) {
-  TROUPE_CHECK(place.index == 0, "the log is cut between two records");
+  TROUPE_CHECK(place.index == 0, "the log is truncated between two records");
   if (auto bad = sdk::replace_file(disk, cut_file, encode_facts(title, facts_of(place))))
     return bad;
   return carry_out(disk, instance, place, newest);

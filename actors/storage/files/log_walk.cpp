@@ -21,7 +21,8 @@ log_walk::log_walk(sdk::disk& disk, std::uint64_t instance, log_extent all, cons
     : log_walk(disk, instance, std::move(all), std::move(keys)) {
   while (index_ + 1 < all_.segments.size() && all_.segments[index_].number < from.at.segment)
     ++index_;
-  TROUPE_CHECK(all_.segments[index_].number == from.at.segment, "the place is in the extent");
+  TROUPE_CHECK(all_.segments[index_].number == from.at.segment,
+               "the start position is in one of the given segments");
   place_ = from;
 }
 

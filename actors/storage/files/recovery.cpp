@@ -292,7 +292,7 @@ problem recovery::convert() {
         "the history cannot be rewritten for the options encryption_key_file and compression: " +
         bad->message +
         ". No transaction is lost. Free enough space for a copy of the newest snapshot and the log "
-        "after it, keep all keys in the key file, and start again"};
+        "after it, keep all keys in the key file, check the disk, and start again"};
   }
   auto log = scan_log(disk_, instance, snapshot_point_, format_.keys);
   if (!log) return log.error();

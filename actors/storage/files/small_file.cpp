@@ -49,12 +49,12 @@ std::optional<std::string> decode_facts(std::string_view text, std::string_view 
   const auto first = take_line(rest);
   if (first.starts_with(std::string{title} + " ") && first.substr(title.size() + 1) != version) {
     return "it has format version " + std::string{first.substr(title.size() + 1)} +
-           ", but this program reads version 1";
+           ", which this release cannot read (if a newer release wrote it, run that release)";
   }
   for (auto& one : facts) {
     auto line = take_line(rest);
     if (!line.starts_with(std::string{one.key} + " "))
-      return "the line of " + std::string{one.key} + " is missing";
+      return "the line with the key " + std::string{one.key} + " is missing";
     line.remove_prefix(one.key.size() + 1);
     if (!read_number(line, one.value, one.hexadecimal)) {
       return "the value of " + std::string{one.key} + " is not a number";

@@ -113,7 +113,7 @@ sdk::io_status snapshot_writer::complete(std::uint64_t history_hash) {
 }
 
 sdk::io_status snapshot_writer::publish() {
-  TROUPE_CHECK(complete_, "only what is complete gets its name");
+  TROUPE_CHECK(complete_, "only a complete snapshot is published");
   if (!named_) {
     if (auto bad = disk_.rename(names_.unfinished, names_.finished)) return bad;
     named_ = true;

@@ -90,7 +90,7 @@ sdk::io_status tail_note::begin_segment(std::uint64_t number, std::uint64_t capa
 
 sdk::io_status tail_note::advance(position durable) {
   TROUPE_CHECK(durable.segment == tail_.durable.segment && durable >= tail_.durable,
-               "the log grows within the segment that the note names");
+               "the log grows within the segment that the tail file names");
   tail_.durable = durable;
   if (segment_is_recorded_ && ++unrecorded_batches_ < batches_per_update) return {};
   return raise_bound();
@@ -105,7 +105,7 @@ sdk::io_status tail_note::raise_bound() {
 
 sdk::io_status tail_note::end_segment(position end) {
   TROUPE_CHECK(end.segment == tail_.durable.segment && end >= tail_.durable,
-               "a segment ends behind its durable records");
+               "a segment ends after its durable records");
   tail_.durable = end;
   tail_.segment_bytes = end.offset;
   if (auto bad = overwrite_tail(*file_, tail_)) return bad;

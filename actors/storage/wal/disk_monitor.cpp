@@ -17,7 +17,9 @@ void disk_monitor::refresh_usage() {
         if (found)
           usage_ = *found;
         else if (!found.error().may_pass())
-          context_.fail_on_disk_error("the data directory cannot be read", found.error());
+          context_.fail("the data directory cannot be read: " + found.error().message +
+                        "; the server stops. Check the disk and the directory's permissions, then "
+                        "start again");
       });
 }
 

@@ -51,7 +51,7 @@ bool history_changer::begin_if_at_rest() {
 void history_changer::apply(std::function<sdk::io_result<log_place>()> job,
                             std::function<void(const log_place&)> done) {
   TROUPE_CHECK(stage_ == stage::running && directory_.log.rests(),
-               "the history changes only while the log is at rest");
+               "the history changes only while the log is idle");
   // On this lane, no other job creates or removes a segment meanwhile.
   context_.jobs.run(lane::files, std::move(job),
                     [this, done = std::move(done)](const sdk::io_result<log_place>& new_end) {
@@ -65,7 +65,7 @@ void history_changer::apply(std::function<sdk::io_result<log_place>()> job,
 }
 
 void history_changer::end() {
-  TROUPE_CHECK(stage_ == stage::running, "only a running change ends");
+  TROUPE_CHECK(stage_ == stage::running, "only a running change of the history can end");
   stage_ = stage::idle;
   begin_ = nullptr;
 }

@@ -54,9 +54,7 @@ void snapshot_taker::end() {
 void snapshot_taker::finish() {
   complete_ = false;
   const auto hash = directory_.log.snapshot_hash();
-  if (!hash)
-    return abort("the history hash at the snapshot's zxid is no longer known; the server takes "
-                 "another snapshot later");
+  if (!hash) return abort("the history hash at the snapshot's zxid is no longer known");
   struct outcome {
     sdk::io_status error;
     std::uint64_t oldest_needed_segment = 0;
@@ -94,7 +92,11 @@ void snapshot_taker::on_finished() {
 void snapshot_taker::abort(const std::string& reason) {
   if (!file_) return;
   context_.metrics.snapshots_failed.add();
-  sdk::log::warning("snapshot_given_up", {{"zxid", to_text(file_->at())}, {"reason", reason}});
+  sdk::log::warning("snapshot_given_up",
+                    {{"zxid", to_text(file_->at())},
+                     {"reason", reason},
+                     {"do", "free disk space or file descriptors if the reason names them; the "
+                            "server takes another snapshot by itself"}});
   directory_.log.snapshot_failed();
   backups_.snapshot_failed(reason);
   context_.jobs.run(

@@ -18,7 +18,8 @@ void snapshot_transfers::open(std::uint64_t token, zxid at_least) {
         if (file)
           opened->file = std::move(*file);
         else
-          sdk::log::warning("snapshot_not_readable", {{"reason", file.error().message}});
+          sdk::log::warning("snapshot_not_readable",
+                            {{"reason", file.error().message}, {"do", "check the disk"}});
         on_opened(*opened, at_least);
       });
 }
@@ -45,7 +46,8 @@ void snapshot_transfers::read_chunk(std::uint64_t token) {
   if (found == transfers_.end()) return send(token, messages::reading::none{});
   const auto current = found->second;
   if (std::exchange(current->busy, true))
-    return context_.fail_on_bug("storage received next_snapshot_chunk before it answered the last");
+    return context_.fail_on_bug(
+        "storage received next_snapshot_chunk before it answered the previous request");
   TROUPE_CHECK(current->file, "an open transfer holds its snapshot");
   context_.jobs.run(
       lane::reads, [current] { return current->file->next(); },
@@ -57,7 +59,8 @@ void snapshot_transfers::on_chunk(transfer& current, result<std::optional<blob>>
   if (current.released) return drop_hold(current, !chunk);
   if (current.invalid) return send(current.token, messages::reading::none{});
   if (!chunk) {
-    sdk::log::warning("snapshot_not_readable", {{"reason", chunk.error().message}});
+    sdk::log::warning("snapshot_not_readable",
+                      {{"reason", chunk.error().message}, {"do", "check the disk"}});
     transfers_.erase(current.token);
     drop_hold(current, true);
     context_.request_snapshot();

@@ -115,8 +115,8 @@ TEST_CASE("peer link: who is not who was meant is refused, with both values") {
   SECTION("one that was followed by another process of the same id") {
     pair.acceptor.rules.superseded = {1003};
     pair.begin();
-    at_acceptor = "two servers have the id 3: this process is still running, although a newer one "
-                  "has connected; stop the wrong one, then restart the other";
+    at_acceptor = "two servers have the id 3: the older one is still running, although a newer "
+                  "one has connected; stop the wrong one, then restart the other";
     at_dialer = "another server also has the id 3; stop the wrong one, then restart the other";
   }
   talk(pair.dialer, pair.acceptor);

@@ -57,7 +57,7 @@ const planted_caller planted_callers[] = {
        log.snapshot_begins(log.durable());
        log.snapshot_begins(log.durable());
      }},
-    {"named only after its zxid is durable",
+    {"published only after its zxid is durable",
      [](wal_rig&, journal& log) {
        log.snapshot_begins(zxid::of(1, 2));
        log.snapshot_finished(1);
@@ -100,9 +100,10 @@ const planted_caller planted_callers[] = {
        take_second(log);
        rig.parts.appender.continue_after({});
      }},
-    {"changes only while the log is at rest",
+    {"changes only while the log is idle",
      [](wal_rig& rig, journal&) { rig.parts.changes.apply({}, {}); }},
-    {"only a running change ends", [](wal_rig& rig, journal&) { rig.parts.changes.end(); }},
+    {"only a running change of the history can end",
+     [](wal_rig& rig, journal&) { rig.parts.changes.end(); }},
     {"removed only with the whole history",
      [](wal_rig& rig, journal&) { rig.parts.transfers.invalidate(); }},
 };

@@ -145,8 +145,8 @@ TEST_CASE_METHOD(fixture, "an identity too many is refused as any other, and the
   send(auth_request_bytes(-4, "digest", "another:p") + set_data_request(3, "/a"));
   CHECK(header_of(frames_of(take()).front()) == header{-4, 0, -115});
   CHECK(it.state() == phase::closing);
-  CHECK(it.why() == "authentication failed: a connection has at most 64 identities of 16384 bytes "
-                    "in all; add fewer credentials to one connection");
+  CHECK(it.why() == "authentication failed: a connection has at most 64 identities with 16384 "
+                    "bytes in total; add fewer credentials to one connection");
   CHECK(host.writes.empty());
   CHECK(host.all.auth_failures == 1);
 }

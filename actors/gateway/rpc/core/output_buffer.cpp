@@ -23,7 +23,7 @@ shared_chunk chunk_pool::share(std::string_view bytes) {
 }
 
 void output_buffer::append(shared_chunk chunk) {
-  TROUPE_CHECK(!chunk->empty(), "a chunk has bytes");
+  TROUPE_CHECK(!chunk->empty(), "an appended chunk is not empty");
   chunk_bytes_ += tail_.size() + chunk->size();
   if (!tail_.empty())
     chunks_.push_back(std::make_shared<const std::string>(std::exchange(tail_, {})));

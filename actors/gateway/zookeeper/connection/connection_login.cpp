@@ -10,9 +10,10 @@ namespace {
 
 constexpr std::string_view not_authenticated = "authentication failed";
 constexpr std::string_view too_many_identities =
-    "authentication failed: a connection has at most 64 identities of 16384 bytes in all; add "
+    "authentication failed: a connection has at most 64 identities with 16384 bytes in total; add "
     "fewer credentials to one connection";
-static_assert(identity_set::most == 64 && identity_set::most_bytes == 16384, "the text says so");
+static_assert(identity_set::most == 64 && identity_set::most_bytes == 16384,
+              "update the numbers in too_many_identities");
 
 }  // namespace
 

@@ -155,9 +155,10 @@ struct cyrus_session::state {
                : SASL_OK;
   }
 
-  [[nodiscard]] std::string describe(int status) const {
+  /// `advice` follows the texts of the library, which do not say what to do.
+  [[nodiscard]] std::string describe(int status, const std::string& advice) const {
     if (!context.users) {
-      if (!context.logged_error.empty()) return context.logged_error;
+      if (!context.logged_error.empty()) return context.logged_error + advice;
     } else if (!context.name.empty()) {
       // An unknown name is left out, because it may be a password in the wrong field.
       if (!context.users->contains(context.name))
@@ -167,8 +168,9 @@ struct cyrus_session::state {
         return "wrong password for the user " + context.name +
                "; use the password in sasl_users_file";
     }
-    return connection ? TROUPE_SASL(sasl_errdetail)(connection)
-                      : TROUPE_SASL(sasl_errstring)(status, nullptr, nullptr);
+    const char* const text = connection ? TROUPE_SASL(sasl_errdetail)(connection)
+                                        : TROUPE_SASL(sasl_errstring)(status, nullptr, nullptr);
+    return text + advice;
   }
 
   /// The GSSAPI mechanism removes the default realm from a principal.
@@ -210,7 +212,9 @@ sasl_result cyrus_session::step(std::string_view token) {
                                             &output, &output_length);
   }
   if (status != SASL_OK && status != SASL_CONTINUE)
-    return {.error = std::string{mechanism} + ": " + session.describe(status)};
+    return {.error = std::string{mechanism} + ": " +
+                     session.describe(status,
+                                      "; check the client's SASL configuration and credentials")};
   sasl_result outcome;
   // The Java client recognises the end of a GSSAPI exchange by the null token.
   if (output_length != 0) outcome.token.emplace(output, output_length);
@@ -222,8 +226,8 @@ std::optional<failure> cyrus_session::check_installed(sasl_mechanism mechanism) 
   if (!sasl_library().is_installed()) return failure{missing_sasl_library};
   state probe{sasl_users{}};
   if (const int status = probe.open(); status != SASL_OK)
-    return failure{"cannot start Cyrus SASL: " + probe.describe(status) +
-                   "; check the installation of libsasl2-2"};
+    return failure{"cannot start Cyrus SASL: " +
+                   probe.describe(status, "; check the installation of libsasl2-2")};
   const char* names = nullptr;
   const std::string name = name_of(mechanism);
   if (TROUPE_SASL(sasl_listmech)(probe.connection, nullptr, " ", " ", " ", &names, nullptr,

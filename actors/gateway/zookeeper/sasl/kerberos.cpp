@@ -48,27 +48,30 @@ public:
 
   result<kerberos_acceptor> read(const std::string& path, const std::string& principal) {
     if (const auto code = TROUPE_KERBEROS(krb5_init_context)(&context_))
-      return error("cannot read krb5.conf", code);
+      return error("cannot read krb5.conf", code, "check that file's syntax and permissions");
     if (const auto code = TROUPE_KERBEROS(krb5_get_default_realm)(context_, &realm_))
-      return error("krb5.conf needs a default_realm", code);
+      return error("krb5.conf needs a default_realm", code, "set it under [libdefaults]");
     // A host-based name would be looked up in DNS. A principal, or none, is not.
     const auto* name = principal.c_str();
     if (!principal.empty()) {
       if (const auto code = TROUPE_KERBEROS(krb5_parse_name)(context_, name, &principal_))
-        return error("sasl_principal is invalid", code);
+        return error("sasl_principal is invalid", code, "write it as zookeeper/HOST@REALM");
     }
+    const std::string keytab_advice = "check that the keytab is readable and has the server's key";
     const auto location = "FILE:" + path;
     if (const auto code = TROUPE_KERBEROS(krb5_kt_resolve)(context_, location.c_str(), &keytab_))
-      return error("cannot open " + path, code);
+      return error("cannot open " + path, code, keytab_advice);
     const auto action = "cannot read a key of " +
                         (principal.empty() ? "zookeeper/HOST" : principal) + " from " + path;
-    if (const auto code = principal.empty() ? find_service_key() : 0) return error(action, code);
+    if (const auto code = principal.empty() ? find_service_key() : 0)
+      return error(action, code, keytab_advice);
     OM_uint32 minor_status = 0;
     gss_cred_id_t credential = GSS_C_NO_CREDENTIAL;
     const auto major_status = TROUPE_KERBEROS(gss_krb5_import_cred)(
         &minor_status, nullptr, principal_, keytab_, &credential);
     if (major_status != GSS_S_COMPLETE)
-      return failure{action + ": " + describe_gss_status(major_status, minor_status)};
+      return failure{action + ": " + describe_gss_status(major_status, minor_status) + "; " +
+                     keytab_advice};
     return kerberos_acceptor{{credential, release_credential}, realm_};
   }
 
@@ -92,9 +95,9 @@ private:
     return code;
   }
 
-  failure error(const std::string& action, krb5_error_code code) {
+  failure error(const std::string& action, krb5_error_code code, const std::string& advice) {
     const char* const text = TROUPE_KERBEROS(krb5_get_error_message)(context_, code);
-    failure made{action + ": " + text};
+    failure made{action + ": " + text + "; " + advice};
     TROUPE_KERBEROS(krb5_free_error_message)(context_, text);
     return made;
   }

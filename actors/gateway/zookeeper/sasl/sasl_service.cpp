@@ -28,7 +28,9 @@ result<cyrus_session::secrets> load_secrets(sasl_mechanism mechanism, const sasl
       return failure{"the client uses DIGEST-MD5, but sasl_users_file is not set; set it, or "
                      "change the client's mechanism"};
     auto users = read_sasl_users(disk, settings.users_file);
-    if (!users) return failure{"sasl_users_file: " + users.error().message};
+    if (!users)
+      return failure{"sasl_users_file: " + users.error().message +
+                     "; that file must be readable and have one USER:PASSWORD per line"};
     return cyrus_session::secrets{*std::move(users)};
   }
   if (settings.keytab.empty())
