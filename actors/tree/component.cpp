@@ -37,12 +37,12 @@ std::vector<sdk::option_spec> options() {
           .reloadable(),
       sdk::option_spec::boolean("skip_acl",
                                 "Store ACLs, but do not enforce them, as ZooKeeper's skipACL does: "
-                                "every client can read and change every znode. Set it equally on "
-                                "all members.")
+                                "every client can read and change every znode. Use the same value "
+                                "on all members.")
           .must_agree()
           .by_default(false),
       sdk::option_spec::list("acl_schemes",
-                             "Schemes that access control lists may use beside world and auth: "
+                             "Schemes that access control lists may use besides world and auth: "
                              "digest, ip, x509, sasl.")
           .must_agree()
           .by_default(std::vector<std::string>{"digest", "ip", "x509", "sasl"}),

@@ -13,9 +13,10 @@ void size_monitor::observe(std::uint64_t size) {
   size_ = size;
   if (size_ < limit_ / 10 * 7) logged_ = false;
   if (!is_nearly_full() || std::exchange(logged_, true)) return;
-  sdk::log::warning("tree_nearly_full", {{"size_bytes", size_},
-                                         {"max_bytes", limit_},
-                                         {"do", "delete znodes, or give the servers more memory"}});
+  sdk::log::warning("tree_nearly_full",
+                    {{"size_bytes", size_},
+                     {"max_bytes", limit_},
+                     {"do", "delete znodes, or raise max_bytes if memory allows"}});
 }
 
 void size_monitor::report(const tree& of,

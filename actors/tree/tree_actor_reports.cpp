@@ -84,7 +84,7 @@ void tree_actor::tell_complaints() {
                                     {"size_bytes", tree_.committed().size_bytes()},
                                     {"max_bytes", tree_.options().max_bytes},
                                     {"effect", "writes that make the tree grow are refused"},
-                                    {"do", "delete znodes, or give the servers more memory"},
+                                    {"do", "delete znodes, or raise max_bytes if memory allows"},
                                     {"not_told", *left_out}});
       break;
     case complaint::kind::mount_full:

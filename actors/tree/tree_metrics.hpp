@@ -15,11 +15,12 @@ struct tree_metrics {
         watches(all.gauge("troupe_tree_watches", "Watches set on this server.")),
         data_bytes(all.gauge("troupe_tree_data_bytes", "Bytes of paths and data of all znodes.")),
         sessions(all.gauge("troupe_tree_sessions", "Open sessions in the ensemble.")),
-        applied_zxid(all.gauge("troupe_tree_applied_zxid", "Newest transaction in the tree.")),
+        applied_zxid(all.gauge("troupe_tree_applied_zxid",
+                               "Zxid of the last applied transaction.")),
         parked_reads(all.gauge("troupe_tree_parked_reads",
                                "Reads that wait for an earlier write of their session.")),
         unfinished_lists(all.gauge("troupe_tree_unfinished_lists",
-                                   "Long lists of children that are in progress or queued.")) {}
+                                   "Running or queued requests for long lists of children.")) {}
 
   sdk::gauge znodes, ephemerals, watches, data_bytes, sessions, applied_zxid, parked_reads,
       unfinished_lists;

@@ -184,7 +184,7 @@ troupe::discovery::pick_options options_of(Services::PickParams::Reader params,
   expect(params.getStrategy() <= api::Strategy::HASH,
          "this server does not know the strategy; choose another, or upgrade the server");
   expect(params.getStrategy() != api::Strategy::HASH || params.getKey().size() > 0,
-         "the strategy hash needs a key");
+         "the strategy `hash` needs a key");
   expect(params.getCanaryPercent() <= 100, "canary_percent must be from 0 to 100");
   expect(params.getCanaryPercent() == 0 || params.getCanaryTag().size() > 0,
          "canary_percent needs a canary_tag");

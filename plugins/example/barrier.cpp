@@ -62,7 +62,8 @@ void define(sdk::recipe& recipe) {
     txn.require(group, troupe::permission_read);
     txn.check_limit("max_members", params.getSize(), max_members, group);
     if (txn.find(group).value().data.view() == cancelled)
-      txn.refuse(api::Problem::CANCELLED, "the meeting at " + group.path() + " is cancelled");
+      txn.refuse(api::Problem::CANCELLED,
+                 "the meeting at " + group.path() + " is cancelled; use another group");
     const auto members = meeting(txn, group, params.getSize());
     if (members.empty()) return txn.wait_for(group);
     auto list = results.initMembers(static_cast<unsigned>(members.size()));

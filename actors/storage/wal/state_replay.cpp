@@ -22,7 +22,7 @@ struct to_recovered {
 }  // namespace
 
 void state_replay::begin(std::shared_ptr<recovery> source) {
-  TROUPE_CHECK(!source_ && !ended_, "the state is recovered once");
+  TROUPE_CHECK(!source_ && !ended_, "the recovery of the state begins only once");
   source_ = std::move(source);
   read_ahead();
 }

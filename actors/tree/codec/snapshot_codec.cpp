@@ -9,7 +9,8 @@
 namespace troupe::tree::codec {
 namespace {
 
-static_assert(std::endian::native == std::endian::little, "numbers are copied as they are");
+static_assert(std::endian::native == std::endian::little,
+              "the snapshot format needs a little-endian processor");
 
 constexpr std::uint32_t format = 1;
 /// No record is longer: data is limited by the size of a client's packet.

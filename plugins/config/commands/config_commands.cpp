@@ -59,8 +59,8 @@ int show_history(recipe_client& client, const arguments& given) {
   const json_value params{{"key", given.key}};
   auto revisions = client.call_for_all("history", params, "revisions", "revision");
   if (const auto hidden = client.call("history", params).at("hidden"); hidden != 0)
-    client.at.err << "troupe: " << hidden
-                  << " revisions from before the key's deletion are hidden; to see them, you need "
+    client.at.err << "troupe: " << hidden << (hidden == 1 ? " revision is" : " revisions are")
+                  << " hidden; to see revisions from before the key's deletion, you need "
                      "ADMIN at the mount, and READ in the deleted znode's ACL\n";
   for (auto& revision : revisions)
     revision["time"] = cli::utc_text(revision.at("time_ms").get<std::int64_t>());
@@ -143,7 +143,7 @@ int import_files(recipe_client& client, const arguments& given) {
                   << (skipped == 1 ? " name that starts" : " names that start") << " with a dot\n";
   const auto releases = releases_of(files);
   if (releases.size() > 1)
-    client.at.err << "troupe: " << files.size() << " keys take " << releases.size()
+    client.at.err << "troupe: the import of " << files.size() << " keys needs " << releases.size()
                   << " releases; each release is atomic, but the whole import is not\n";
   auto outcomes = json_value::array();
   try {
@@ -174,7 +174,8 @@ json_value all_keys(recipe_client& client, const std::string& prefix, bool with_
     params["after"] = page.at("next");
     omitted = omitted || page.at("omitted") == true;
     for (const auto& key : page.value("corrupt", json_value::array()))
-      client.at.err << "troupe: the key " << key.dump() << " is corrupt; delete it with --purge\n";
+      client.at.err << "troupe: the key " << key.dump()
+                    << " is corrupt; delete it with `troupe config delete KEY --purge`\n";
   } while (!params.at("after").get<std::string>().empty());
   if (omitted) client.at.err << "troupe: keys that you may not read are left out; pass --auth\n";
   return all;
@@ -286,7 +287,9 @@ std::string config_mount(cli::session& with, const std::string& wanted) {
   std::string choices;
   for (const auto& path : paths)
     choices += " " + path;
-  throw cli::usage_error{"choose a mount with --mount:" + choices};
+  const std::string problem = wanted.empty() ? "the server has several mounts of recipe.config"
+                                             : wanted + " is not a mount of recipe.config";
+  throw cli::usage_error{problem + "; choose a mount with --mount:" + choices};
 }
 
 int run_at_mount(cli::workplace& at, handler run, const arguments& given) {

@@ -71,7 +71,8 @@ std::vector<value_file> find_value_files(const std::string& directory, std::size
                       "there are no files to import; name a directory with one file for each key"};
   return files;
 } catch (const fs::filesystem_error& error) {
-  throw usage_error{directory, error.code().message()};
+  throw usage_error{directory,
+                    error.code().message() + "; check the directory's path and permissions"};
 }
 
 void write_value_files(const std::string& directory, const value_files& files) try {
@@ -94,7 +95,8 @@ void write_value_files(const std::string& directory, const value_files& files) t
           path, "cannot write this file; check the free space and the directory's permissions"};
   }
 } catch (const fs::filesystem_error& error) {
-  throw usage_error{directory, error.code().message()};
+  throw usage_error{directory, error.code().message() +
+                                   "; check the directory's path, permissions and free space"};
 }
 
 }  // namespace configuration

@@ -76,7 +76,8 @@ public:
                << cli::harmless(refusal.what()) << '\n';
       } else if (refusal.error == troupe::error_code::no_node) {
         is_removed_ = true;
-        err_ << "troupe: the instance has been deregistered; the command keeps running\n";
+        err_ << "troupe: the instance has been deregistered, but the command keeps running; to "
+                "register the instance again, restart `troupe service register`\n";
       }
     }
   }
@@ -131,7 +132,7 @@ int run_registered(recipe_client& client, const arguments& given) {
     if (code != cli::exit_ok)
       client.at.err << "troupe: the command " << cli::harmless(given.command.front())
                     << " has ended with exit code " << code << ", so the registration of "
-                    << cli::harmless(instance.id()) << " ends\n";
+                    << cli::harmless(instance.id()) << " ends; see the command's output\n";
     return code;
   }
   command.request_exit();

@@ -55,7 +55,7 @@ std::optional<int> run_with_assignment(cli::lifecycle& life, const arguments& gi
     const auto latest = life.try_call("assignment", member);
     if (!life.sessions().has_session()) {
       err << "troupe: killing the command, because the session is lost and other members may get "
-             "its partitions\n";
+             "its partitions; check the servers with `troupe doctor`\n";
       return std::nullopt;
     }
     if (!latest || latest->at("etag") == assignment.at("etag") || life.is_draining()) continue;
@@ -84,7 +84,7 @@ std::optional<int> serve_group(cli::lifecycle& life, const arguments& given,
   if (code && *code != cli::exit_ok)
     err << "troupe: the command " << cli::harmless(given.command.front())
         << " has ended with exit code " << *code << ", so the member " << given.member
-        << " counts as failed\n";
+        << " counts as failed; see the command's output\n";
   // Without `leave`, the end of the session marks the member as failed.
   if (code == cli::exit_ok && life.sessions().has_session()) life.try_call("leave", member);
   return code;

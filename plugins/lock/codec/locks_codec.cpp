@@ -33,7 +33,7 @@ claim_kind kind_of(api::LockKind kind) {
   case api::LockKind::LEADER:
     return claim_kind::leader;
   }
-  throw bad_call("unknown kind of lock; this server is older than the client");
+  throw bad_call("this server does not know the kind of lock; use another, or upgrade the server");
 }
 
 api::LockKind kind_of(claim_kind kind) {

@@ -57,7 +57,7 @@ auto mount_guards::answer_of(const mount_guard& guard, session_id session, std::
   try {
     answer.emplace(question(static_cast<tree_view&>(view)));
     if (!view.exceeded()) return answer;
-    failed(guard, session, path, "the handler exceeded its budget");
+    failed(guard, session, path, "the handler exceeded its budget of accesses to the tree");
   } catch (const std::exception& e) {
     failed(guard, session, path, e.what());
   } catch (...) {

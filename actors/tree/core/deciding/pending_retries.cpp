@@ -20,7 +20,7 @@ std::optional<retry_record> pending_retries::find(const retry_key& key) {
   if (!committed_.retries().was_evicted(key)) return std::nullopt;
   throw decision_refused{
       error_code::operation_timeout,
-      "a request with this key has taken effect, but the caller's later requests "
+      "a request with this idempotency key has taken effect, but the caller's later requests "
       "have evicted its results; do not repeat it"};
 }
 

@@ -61,7 +61,7 @@ bool reuses_number(const write_request& request, const state& committed, const o
 }  // namespace
 
 void preparer::lead(std::uint32_t epoch, std::string secret, bool ensemble) {
-  TROUPE_CHECK(epoch > committed_.applied().epoch(), "a new leader has an epoch of its own");
+  TROUPE_CHECK(epoch > committed_.applied().epoch(), "a new leader has a higher epoch");
   overlay_.clear();
   budget_.clear();
   retries_.clear();
@@ -102,7 +102,7 @@ void preparer::recycle(txn&& applied) {
 }
 
 std::variant<txn, verdict> preparer::prepare(write_request request, wall_time now) {
-  TROUPE_CHECK(leading(), "only a leader prepares");
+  TROUPE_CHECK(leading(), "only a leader prepares transactions");
   lingers_ = false;
   const auto kind = kind_of(request.op);
   const auto* what = std::get_if<decide_op>(&request.op);
@@ -227,7 +227,7 @@ preparer::outcome preparer::prepare_op(const write_request& request, txn& into, 
           [&](close_session_op& close) {
             return close_session(request.session, close.cause, into);
           },
-          [](sync_op&) { return never_here("a sync is no change"); },
+          [](sync_op&) { return never_here("a sync request is never prepared as a change"); },
           [](script_op&) { return never_here("scripts are prepared by prepare_script"); },
           [](decide_op&) { return never_here("decisions are made by decide"); },
           [](revert_op&) { return never_here("reverts are prepared by prepare_revert"); },
@@ -374,7 +374,7 @@ void preparer::finish(txn& decided) {
 }
 
 std::optional<txn> preparer::complete_import(wall_time now) {
-  TROUPE_CHECK(leading(), "only a leader sets the key");
+  TROUPE_CHECK(leading(), "only a leader sets the key for session passwords");
   if (secret_.empty() || committed_.applied() == zxid{}) return std::nullopt;
   auto decided = begin({}, txn_kind::reap, now);
   finish(decided);
@@ -382,7 +382,7 @@ std::optional<txn> preparer::complete_import(wall_time now) {
 }
 
 std::optional<txn> preparer::reap(const std::string& path, wall_time now) {
-  TROUPE_CHECK(leading(), "only a leader reaps");
+  TROUPE_CHECK(leading(), "only a leader deletes empty containers and expired TTL znodes");
   auto node = overlay_.look(path);
   const bool goes = node.exists && node.num_children == 0 &&
                     (node.kind == node_kind::container || node.kind == node_kind::ttl);

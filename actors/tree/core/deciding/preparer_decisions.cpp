@@ -48,7 +48,8 @@ preparer::outcome preparer::run(const write_request& request, const decision& wh
     auto reply = what.decide(view);
     if (view.exceeded())
       return failed(error_code::limit_exceeded,
-                    "the handler continued after it had exceeded its budget");
+                    "the recipe's handler continued after it had exceeded its budget of accesses "
+                    "or bytes; change the handler so that it does not catch decision_over_budget");
     using enum size_budget::writer;
     if (const auto over = find_excess(request, view.spares_reserve() ? client : recipe))
       throw decision_refused{error_code::not_read_only, over->message(),
@@ -79,7 +80,8 @@ preparer::outcome preparer::run(const write_request& request, const decision& wh
     return failed(error_code::decision_failed, e.what());
   } catch (...) {
     return failed(error_code::decision_failed,
-                  "the handler threw an object that is not a std::exception");
+                  "the recipe's handler threw an object that is not a std::exception; change the "
+                  "handler so that it throws only types derived from std::exception");
   }
 }
 

@@ -98,7 +98,9 @@ std::vector<preparer::remains> preparer::remains_of(session_id session,
     const auto more = bytes_of(node);
     if (bytes + more > decision_tree::most_bytes) {
       guards_.complain({complaint::kind::guard_failed, "the cleanup of an expired session",
-                        "the changes are too large for one transaction", session, path});
+                        "the znodes that replace the session's ephemeral znodes are too large for "
+                        "one transaction, so this znode is deleted without a replacement",
+                        session, path});
       continue;
     }
     bytes += more;

@@ -306,8 +306,9 @@ result<record_change, write_result> plan_change(const access_policy& policy, con
     const bool may_lock_out =
         policy.mode() == access_mode::on && policy.admins().empty() && is_withdrawal(op);
     if (!change || !may_lock_out || keeps_admin(policy, *change, caller)) return change;
-    return invalid_argument("this would lock out the last administrator; first create another "
-                            "token for it, or give another user a login and the grant admin on /");
+    return invalid_argument(
+        "this would lock out the last administrator; first create another "
+        "token for that user, or give another user a login and the grant admin on /");
   }
   if (op.mode == access_mode::on && !policy.is_admin(caller)) {
     return invalid_argument("access control would lock out " + policy.describe(caller) +

@@ -99,7 +99,8 @@ void change_feed::sweep() {
       entry = followed_.erase(entry);
     }
   }
-  TROUPE_CHECK(!followed_.empty() || followed_bytes_ == 0, "only windows count as followed bytes");
+  TROUPE_CHECK(!followed_.empty() || followed_bytes_ == 0,
+               "the change feed counts no bytes for watched subtrees if none is watched");
 }
 
 /// Changes that were read go first, and the largest windows pay first.

@@ -54,7 +54,8 @@ void listing_line::advance(std::vector<effect::any>& effects) {
     const bool full = piece.bytes().size() >= limits_.bytes_per_step;
     if (!piece.empty()) effects.emplace_back(effect::read_piece{here.to, std::move(piece)});
     if (complete) {
-      TROUPE_CHECK(here.bytes_to_come == 0, "a list has what was there when it was asked for");
+      TROUPE_CHECK(here.bytes_to_come == 0,
+                   "a list of children has the size that it had when it was requested");
       end_walk();
       const auto ended = std::move(here);
       line_.pop_front();

@@ -95,7 +95,8 @@ std::uint32_t watch_table::number_of(watcher_id watcher) {
   const auto [known, is_new] = numbers_.try_emplace(watcher, 0);
   if (!is_new) return known->second;
   if (free_numbers_.empty()) {
-    TROUPE_CHECK(watchers_.size() <= most_watchers, "connections are limited to far less");
+    TROUPE_CHECK(watchers_.size() <= most_watchers,
+                 "the number of connections with watches fits into the watch table");
     free_numbers_.push_back(static_cast<std::uint32_t>(watchers_.size()));
     watchers_.emplace_back();
   }

@@ -7,7 +7,8 @@
 namespace troupe::tree {
 namespace {
 
-static_assert(std::endian::native == std::endian::little, "digests are compared between servers");
+static_assert(std::endian::native == std::endian::little,
+              "the tree's digest needs a little-endian processor");
 
 constexpr std::uint64_t session_seed = 0x5e5510, secret_seed = 0x5ec2e7, request_seed = 0x4e9e57;
 

@@ -249,7 +249,7 @@ void node_store::set_data(node& of, const blob& data) {
 // ------------------------------------------------------------------- nodes
 
 node* node_store::allocate(std::string_view name, node_kind kind, std::uint64_t number) {
-  TROUPE_CHECK(name.size() <= node::max_name_size, "prepare and load refuse longer names");
+  TROUPE_CHECK(name.size() <= node::max_name_size, "a znode's name is within the length limit");
   const std::size_t extra = node::has_number(kind) ? sizeof number : 0;
   const bool is_long = name.size() > node::most_inline_name;
   const auto block =

@@ -156,7 +156,8 @@ void retry_store::remove_account(account_id id) {
   bytes_ -= owner.bytes();
   due_.erase({owner.due, id});
   accounts_.erase(found);
-  TROUPE_CHECK(due_.size() == accounts_.size(), "each account is due once");
+  TROUPE_CHECK(due_.size() == accounts_.size(),
+               "each account of the retry store has exactly one expiry time");
   TROUPE_CHECK(!accounts_.empty() || (bytes_ == 0 && evictable_bytes_ == 0 && index_.empty()),
                "an empty retry store holds nothing");
 }

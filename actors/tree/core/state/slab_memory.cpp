@@ -28,7 +28,7 @@ slab_memory::handle slab_memory::first_block(std::uint32_t page_number) noexcept
 }
 
 slab_memory::handle slab_memory::allocate(std::size_t bytes) {
-  TROUPE_CHECK(bytes <= most_bytes, "larger blocks come from the heap");
+  TROUPE_CHECK(bytes <= most_bytes, "a requested block is within the slab allocator's size limit");
   const auto size_class = class_of(bytes);
   auto& list = partial_[size_class];
   const auto number = list != no_page ? list : take_page(size_class);

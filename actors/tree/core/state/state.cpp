@@ -42,8 +42,8 @@ state::state() {
 }
 
 void state::clear() {
-  TROUPE_CHECK(!observer_, "a snapshot in progress ends before its state does");
-  TROUPE_CHECK(!listings_, "lists of children are given up before their state goes");
+  TROUPE_CHECK(!observer_, "no snapshot is in progress when the tree is cleared");
+  TROUPE_CHECK(!listings_, "no list of children is in progress when the tree is cleared");
   snapshot_mark_ = unfinished_snapshots_ = 0;
   order_.clear();
   nodes_.clear();

@@ -70,7 +70,8 @@ void remote_actor::on_exit() {
 }
 
 void remote_actor::taskFailed(kj::Exception&& error) {
-  KJ_LOG(ERROR, "a task of client::remote failed", error);
+  KJ_LOG(ERROR, "a task of client::remote failed; this is a bug in Troupe, please report it",
+         error);
 }
 
 // -------------------------------------------------------------------- clients
@@ -150,7 +151,7 @@ void remote_actor::state_changed(std::uint64_t number, session_state now) {
 /// What was done in the name of a session goes before it, because that may refer to it.
 void remote_actor::forget(std::uint64_t number) {
   const auto id = sessions_.at(number).session->id();
-  const lock_problem why{lock_fault::session_lost, "the session has ended"};
+  const lock_problem why{lock_fault::session_lost, "the session has ended; open a new one"};
   give_up(why, [&](const open_call& one) { return one.session == id; });
   for (const auto& [lease, held] : leases_)
     if (held.session == id) held.holder.send(locks_lost{lease, why});
@@ -305,7 +306,9 @@ void remote_actor::release(const release_locks& message) {
     to.send(locks_released{token, std::move(why)});
   };
   auto held = leases_.extract(message.lease);
-  if (held.empty()) return tell({lock_fault::not_held, "the session holds no such lease"});
+  if (held.empty())
+    return tell({lock_fault::not_held,
+                 "the session holds no such lease; do not use a lease after its release or loss"});
   begin({held.mapped().session, message.from, message.token, tell},
         [&](open_session&) { return held.mapped().what.release().then(kj::cp(tell)); });
 }

@@ -80,7 +80,7 @@ struct lease::state {
       end_ = kj::heap<ending>(kj::newPromiseAndFulfiller<lock_problem>());
       end_->watch = grant->gone()
                         .exclusiveJoin(losses->taken_away(held))
-                        .then([] { KJ_FAIL_ASSERT("leases end by failing"); },
+                        .then([] { KJ_FAIL_ASSERT("a lease's monitor ends only by an error"); },
                               [this](kj::Exception&& why) {
                                 auto made = failure_of(why);
                                 if (made.what == lock_fault::failed)
@@ -92,7 +92,10 @@ struct lease::state {
                                 end_->tell->fulfill(std::move(made));
                               })
                         .eagerlyEvaluate([](kj::Exception&& why) {
-                          KJ_LOG(ERROR, "monitoring a lease failed", why);
+                          KJ_LOG(ERROR,
+                                 "monitoring a lease failed; this is a bug in Troupe, "
+                                 "please report it",
+                                 why);
                         });
     }
     return end_->told.addBranch();
@@ -135,7 +138,9 @@ const std::vector<held_lock>& lease::locks() const {
 zxid lease::token() const { return locks().empty() ? zxid{} : locks().front().token; }
 
 kj::Promise<lock_problem> lease::lost() {
-  if (state_.get() == nullptr) return lock_problem{lock_fault::not_held, "there is no lease"};
+  if (state_.get() == nullptr)
+    return lock_problem{lock_fault::not_held,
+                        "this lease is empty, released or moved from; acquire the lock first"};
   return state_->lost();
 }
 
