@@ -86,7 +86,8 @@ void lock_actor::await_revoke(const recipe_call& call) {
         after(troupe::milliseconds{std::min(read.timeout_ms, longest_wait_ms)},
               [this, number = call.number] {
                 end_listening(number, {refusal_kind::timed_out,
-                                       "no revocation was requested before the wait timed out"});
+                                       "no revocation was requested before the wait timed out; "
+                                       "call again to keep waiting"});
               });
   look_for_revoke(call.number, read.ask, read.timeout_ms != 0);
 }
@@ -105,7 +106,8 @@ void lock_actor::look_for_revoke(std::uint64_t call, const release_ask& ask, boo
         const auto& seen = reply.value->value();
         if (seen.asked) return tell_revoke(call, seen.node);
         if (!waits)
-          return end_listening(call, {refusal_kind::timed_out, "no revocation has been requested"});
+          return end_listening(call, {refusal_kind::timed_out, "no revocation has been requested; "
+                                                               "set a timeout to wait for one"});
         revocations_.listen(call, seen.node, ask);
       });
 }

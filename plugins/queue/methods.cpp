@@ -413,10 +413,11 @@ void erase(sdk::txn& txn, const settings& options, Queues::DeleteParams::Reader 
   for (const auto& id : queue.ready_ids({}, 1))
     sdk::require_no_children(txn, sdk::znode{queue.parent(state::ready).path() + "/" + id});
   if (queue.has_messages()) {
-    sdk::txn::refuse(error_code::not_empty,
-                     "the queue " + queue.name() + " has " + std::to_string(queue.size()) +
-                         (queue.size() == 1 ? " message or dead letter; purge it first"
-                                            : " messages or dead letters; purge them first"));
+    sdk::txn::refuse(
+        error_code::not_empty,
+        "the queue " + queue.name() + " has " + std::to_string(queue.size()) +
+            (queue.size() == 1 ? " message or dead letter" : " messages or dead letters") +
+            "; first acknowledge any in-flight messages, and purge the rest");
   }
   if (!queue.erase()) txn.run_again();
 }

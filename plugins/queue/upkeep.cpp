@@ -246,8 +246,8 @@ void define_upkeep(sdk::recipe& recipe, const shared_settings& options) {
   recipe.guard_children(
       [options](sdk::txn& txn, const std::string& name) -> std::optional<std::string> {
         if (queue_store{txn, *options, name}.size() == 0) return std::nullopt;
-        return "this znode holds the ACL of a queue with messages; use `troupe queue purge` and "
-               "`delete`";
+        return "this znode holds the ACL of a queue with messages; empty the queue, then use "
+               "`troupe queue delete`";
       });
   recipe.guard_descendants(
       [options](sdk::txn& txn, const sdk::znode& node) -> std::optional<std::string> {
@@ -255,7 +255,7 @@ void define_upkeep(sdk::recipe& recipe, const shared_settings& options) {
         if (!is_queue_name(name) || !queue_store{txn, *options, name}.must_keep(node))
           return std::nullopt;
         return "the queue has in-flight, delayed or dead messages, which a recursive deletion "
-               "would leave behind; use `troupe queue purge` and `delete`";
+               "would leave behind; empty the queue, then use `troupe queue delete`";
       });
   define_gauges(recipe, options);
 }

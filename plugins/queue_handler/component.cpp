@@ -19,7 +19,7 @@ std::vector<std::string> handler_names() {
 std::vector<troupe::sdk::option_problem> check(const troupe::sdk::option_values& options) {
   const auto& path = options.text("path");
   if (troupe::is_valid_path(path) && path != "/") return {};
-  return {{"path", "this is not a valid znode path", "write one such as /orders"}};
+  return {{"path", "this is not a valid znode path below /", "write one such as /orders"}};
 }
 
 }  // namespace

@@ -163,8 +163,10 @@ void make_folder(troupe::decision_tree& tree, std::string_view path, troupe::nod
   op.kind = kind;
   const auto made = tree.create(std::move(op), {});
   if (made.error != troupe::error_code::ok)
-    throw troupe::decision_refused(made.error, "cannot create the znode " + std::string{path} +
-                                                   ": " + std::string{to_string(made.error)});
+    throw troupe::decision_refused(
+        made.error, "cannot create the znode " + std::string{path} + ": " +
+                        std::string{to_string(made.error)} +
+                        "; check the quotas on this path, and that its parent is not ephemeral");
 }
 
 std::optional<refusal> check_size(std::string_view path) {
@@ -334,8 +336,10 @@ std::string make_claim(troupe::decision_tree& tree, std::string path, bool seque
   op.sequential = sequential;
   auto made = tree.create(std::move(op), owner);
   if (made.error != troupe::error_code::ok)
-    throw troupe::decision_refused(made.error, "cannot create " + path + ": " +
-                                                   std::string{to_string(made.error)});
+    throw troupe::decision_refused(
+        made.error, "cannot create " + path + ": " + std::string{to_string(made.error)} +
+                        "; check the quotas on this path, that its parent is not ephemeral, and "
+                        "that the session does not own too many ephemeral znodes");
   // Clients sort the numbers as texts, or as numbers: they disagree once these are negative.
   if (sequential && made.path.size() > path.size() && made.path[path.size()] == '-')
     throw troupe::decision_refused(

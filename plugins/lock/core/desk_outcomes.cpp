@@ -390,7 +390,8 @@ void desk::break_ring(const std::string& path, call_number newcomer) {
   if (!ring) return;
   auto& victim = calls_.at(ring->youngest);
   if (victim.stage != stage::waiting) return;  // it is being broken
-  refusal why{refusal_kind::deadlock, "deadlock: " + ring->text};
+  refusal why{refusal_kind::deadlock,
+              "deadlock: " + ring->text + "; release what the caller holds, and retry"};
   victim.ring = std::move(ring->edges);
   victim.why = std::move(why);
   begin_ending(ring->youngest);

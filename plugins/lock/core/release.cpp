@@ -14,8 +14,9 @@ namespace {
 void remove(troupe::decision_tree& tree, const std::string& path) {
   const auto error = tree.remove(path, troupe::any_version);
   if (error != troupe::error_code::ok)
-    throw troupe::decision_refused(error,
-                                   path + " cannot be deleted: " + std::string{to_string(error)});
+    throw troupe::decision_refused(
+        error, path + " cannot be deleted: " + std::string{to_string(error)} +
+                   "; delete its child znodes, or report a bug if it has none");
 }
 
 refusal not_held(const std::string& path, troupe::zxid token) {
@@ -311,7 +312,9 @@ answer_or_refusal<holder> proclaim(troupe::decision_tree& tree, const mount_rule
   const auto error =
       tree.set_data(below(by.path, now->name), troupe::blob{value}, troupe::any_version);
   if (error != troupe::error_code::ok)
-    throw troupe::decision_refused(error, below(by.path, now->name) + " cannot be written");
+    throw troupe::decision_refused(
+        error, below(by.path, now->name) + " cannot be written: " + std::string{to_string(error)} +
+                   "; send a smaller value, or check the quotas on this path");
   return now;
 }
 

@@ -43,7 +43,9 @@ void set_permits(troupe::decision_tree& tree, const std::string& path, std::int3
   const auto error =
       tree.set_data(path, troupe::blob{std::to_string(permits)}, troupe::any_version);
   if (error != troupe::error_code::ok)
-    throw troupe::decision_refused(error, path + " cannot be written");
+    throw troupe::decision_refused(
+        error, path + " cannot be written: " + std::string{to_string(error)} +
+                   "; check the quotas on this path");
 }
 
 /// The permits that count for this call.
@@ -106,7 +108,9 @@ bool is_empty(troupe::tree_view& tree, const std::string& line) {
 void remove(troupe::decision_tree& tree, const std::string& path) {
   const auto error = tree.remove(path, troupe::any_version);
   if (error != troupe::error_code::ok)
-    throw troupe::decision_refused(error, path + " cannot be deleted");
+    throw troupe::decision_refused(
+        error, path + " cannot be deleted: " + std::string{to_string(error)} +
+                   "; delete its child znodes, or report a bug if it has none");
 }
 
 permits_taken take(troupe::decision_tree& tree, const mount_rules& rules, const permits_ask& ask,

@@ -43,7 +43,9 @@ void make_anew(troupe::decision_tree& tree, const std::string& node) {
                "a recreated claim does not get a higher fencing token");
   const auto error = tree.remove(node, troupe::any_version);
   if (error != troupe::error_code::ok)
-    throw troupe::decision_refused(error, node + " cannot be recreated");
+    throw troupe::decision_refused(
+        error, node + " cannot be recreated: " + std::string{to_string(error)} +
+                   "; delete its child znodes, or report a bug if it has none");
   make_claim(tree, node, false, before->stat.ephemeral_owner, before->data.view());
 }
 
@@ -88,7 +90,9 @@ std::optional<token_floor> floor_of(troupe::tree_view& tree, const std::string& 
 void set_content(troupe::decision_tree& tree, const std::string& path, std::string_view text) {
   const auto error = tree.set_data(path, troupe::blob{text}, troupe::any_version);
   if (error != troupe::error_code::ok)
-    throw troupe::decision_refused(error, path + " cannot be written");
+    throw troupe::decision_refused(
+        error, path + " cannot be written: " + std::string{to_string(error)} +
+                   "; check the quotas on this path");
 }
 
 std::optional<std::int32_t> first_stale(troupe::tree_view& tree, const std::string& path,

@@ -100,7 +100,8 @@ private:
                   settled);
     const auto reason = held.is_overdue
                             ? "the worker has not answered within the answer_timeout of " +
-                                  std::to_string(pool_.answer_timeout->count()) + " ms"
+                                  std::to_string(pool_.answer_timeout->count()) +
+                                  " ms; raise that timeout, or make the worker faster"
                             : outcome.error().message;
     sdk::log::warning("queue_worker_failed",
                       {{"queue", pool_.queue}, {"message", held.message_id}, {"reason", reason}});

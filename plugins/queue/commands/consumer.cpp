@@ -45,7 +45,10 @@ public:
       const auto reason = "the command exited with " + std::to_string(*code);
       const auto results = report_outcome(
           "nack", {{"reason", reason}, {"delay_ms", cli::to_milliseconds(options_.retry_delay_s)}});
-      complain(reason + (results.value("dead", false) ? "; the message is now a dead letter" : ""));
+      complain(reason + (results.value("dead", false)
+                             ? "; the message is now a dead letter, which `troupe queue redrive` "
+                               "returns to the queue"
+                             : "; check the command's output"));
     }
     return code;
   }
@@ -89,7 +92,8 @@ private:
       if (refusal.error != troupe::error_code::fenced) throw;
       is_stale_ = true;
       complain("the visibility timeout has passed or the session has ended, so the message may be "
-               "delivered again");
+               "delivered again; if this recurs, raise --visibility, or check the servers with "
+               "`troupe doctor`");
       return json_value::object();
     }
   }

@@ -70,8 +70,8 @@ int take_messages(recipe_client& client, const arguments& given) {
     } else if (print_to_reader(client, message)) {
       client.call("ack", {{"queue", given.queue}, {"receipt", receipt}});
     } else {
-      client.at.err << "troupe: cannot write to stdout; the unread messages return to the queue "
-                       "after their visibility timeout\n";
+      client.at.err << "troupe: cannot write to stdout; check for a full disk or a closed pipe. "
+                       "The unread messages return to the queue after their visibility timeout\n";
       return cli::exit_failure;
     }
   }

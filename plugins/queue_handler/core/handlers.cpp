@@ -25,10 +25,11 @@ outcome sum(std::string_view item) {
     std::int64_t number = 0;
     const auto [rest, error] = std::from_chars(word.data(), word.data() + word.size(), number);
     if (error != std::errc{} || rest != word.data() + word.size()) {
-      return troupe::failure{"\"" + std::string{word} + "\" is not a whole number"};
+      return troupe::failure{"\"" + std::string{word} +
+                             "\" is not a whole number; write integers separated by single spaces"};
     }
     if (__builtin_add_overflow(total, number, &total)) {
-      return troupe::failure{"the sum does not fit in 64 bits"};
+      return troupe::failure{"the sum does not fit in 64 bits; use smaller numbers"};
     }
     begin = end + 1;
   }

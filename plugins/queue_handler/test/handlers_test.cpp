@@ -17,9 +17,12 @@ TEST_CASE("upper_case changes letters only", "[handlers]") {
 TEST_CASE("sum adds whole numbers and refuses everything else", "[handlers]") {
   CHECK(said("sum", "1 2 -4") == "-1");
   CHECK(said("sum", "") == "0");
-  CHECK(said("sum", "1 two") == "failed: \"two\" is not a whole number");
-  CHECK(said("sum", "1  2") == "failed: \"\" is not a whole number");
-  CHECK(said("sum", "9223372036854775807 1") == "failed: the sum does not fit in 64 bits");
+  CHECK(said("sum", "1 two") ==
+        "failed: \"two\" is not a whole number; write integers separated by single spaces");
+  CHECK(said("sum", "1  2") ==
+        "failed: \"\" is not a whole number; write integers separated by single spaces");
+  CHECK(said("sum", "9223372036854775807 1") ==
+        "failed: the sum does not fit in 64 bits; use smaller numbers");
 }
 
 }  // namespace

@@ -37,7 +37,8 @@ int define(const task_wish& wish, task_door& door, workplace& at) {
   std::string text(job_file_limits.max_bytes + 4, '\0');
   input.read(text.data(), static_cast<std::streamsize>(text.size()));
   if (input.bad() || (!from_stdin && !file.is_open()))
-    return wrong(at, wish.file + " cannot be read: " + std::strerror(errno));
+    return wrong(at, wish.file + " cannot be read: " + std::strerror(errno) +
+                         "; check the path and its permissions");
   text.resize(static_cast<std::size_t>(input.gcount()));
   if (text.empty())
     return wrong(at,

@@ -128,7 +128,8 @@ void require_resources(std::uint32_t slots) {
     throw usage_error("--slots", std::to_string(slots) +
                                      (slots == 1 ? " slot needs " : " slots need ") +
                                      std::to_string(needed) + " open files, and the limit is " +
-                                     std::to_string(limit.rlim_max) + "; raise `ulimit -n`");
+                                     std::to_string(limit.rlim_max) +
+                                     "; lower --slots, or raise the hard limit (`ulimit -Hn`)");
   limit.rlim_cur = std::max(limit.rlim_cur, needed);
   or_throw(::setrlimit(RLIMIT_NOFILE, &limit), "setrlimit");
   try {
@@ -221,8 +222,8 @@ int run_worker(const worker_options& options, workers::worker_settings settings,
   try {
     const auto unreported = worker.run().wait(io.waitScope);
     if (const auto& reason = worker.rejection()) {
-      log.error("troupe: the worker has stopped, because " +
-                rejection_text(settings.connection, *reason) + "\n");
+      log.error("troupe: the worker has stopped: " + rejection_text(settings.connection, *reason) +
+                "\n");
       return exit_refused;
     }
     if (const auto& message = worker.expiry()) {
@@ -231,8 +232,9 @@ int run_worker(const worker_options& options, workers::worker_settings settings,
     }
     if (unreported == 0) return code;
     log.error("troupe: no server was reachable, so the outcome of " + std::to_string(unreported) +
-              (unreported == 1 ? " task is unreported; the scheduler will run it again\n"
-                               : " tasks is unreported; the scheduler will run them again\n"));
+              (unreported == 1 ? " task is unreported; the scheduler will run it again"
+                               : " tasks is unreported; the scheduler will run them again") +
+              ". Check the servers with `troupe doctor`\n");
     return exit_unreachable;
   } catch (const kj::Exception& error) {
     log.error("troupe: the scheduler at " + settings.mount +

@@ -111,7 +111,8 @@ std::optional<troupe::failure> move_zone_prefix(std::string& text, std::string& 
   const std::string named{words.front().substr(equals + 1)};
   if (named.empty() || words.size() == 1) {
     return troupe::failure{"\"" + text +
-                           "\" is incomplete; write one such as CRON_TZ=Europe/Berlin 0 5 * * *"};
+                           "\" is incomplete; write a time zone and a schedule, such as "
+                           "CRON_TZ=Europe/Berlin 0 5 * * *"};
   }
   if (!zone.empty() && zone != named) {
     return troupe::failure{"the schedule names the time zone " + named + ", but the job names " +

@@ -39,6 +39,8 @@ void check_step(std::string_view element, const step_scope& scope, warning_list&
   if (step > scope.size) text += "; it matches one " + unit + " per " + container;
   if (scope.is_clock || scope.unit == "day")
     text += "; for an even interval write @every " + number + unit.front();
+  else
+    text += "; list the " + unit + "s that you mean";
   warnings.push_back(std::move(text));
 }
 
@@ -65,8 +67,9 @@ void check_cron(std::vector<std::string_view> fields, warning_list& warnings) {
                        "\", 1 is Monday, but in Quartz and AWS 1 is Sunday; write names such as "
                        "MON-FRI");
   if (day.find_first_of("*?") != 0 && weekday.find_first_of("*?") != 0)
-    warnings.emplace_back("both day and weekday are restricted, so the job fires when either "
-                          "matches; for the first Monday of a month write ? as the day and MON#1");
+    warnings.emplace_back(
+        "both day and weekday are restricted, so the job fires when either "
+        "matches; for the first Monday of a month write ? as the day and MON#1 as the weekday");
   for (std::size_t i = 0; i < fields.size(); ++i)
     for (const auto element : cron_elements(fields[i]))
       check_step(element, step_scopes[i], warnings);

@@ -20,7 +20,8 @@ using scheduler::wire::Scheduler;
   if (text.find("the session is lost") != std::string::npos) throw not_connected(text);
   if (why.getType() == kj::Exception::Type::OVERLOADED ||
       why.getType() == kj::Exception::Type::DISCONNECTED)
-    throw not_connected("the scheduler at " + mount + " did not answer: " + text);
+    throw not_connected("the scheduler at " + mount + " did not answer: " + text +
+                        "; if this recurs, check the servers with `troupe doctor`");
   if (why.getType() == kj::Exception::Type::UNIMPLEMENTED)
     text += "; name the scheduler's mount with --mount";
   throw call_refused(text);

@@ -87,7 +87,7 @@ void delete_pool(book& with, const std::string& pool) {
   const auto name = name_of_pool(pool);
   const auto* present = with.pool(name);
   if (present == nullptr) {
-    refuse(error_code::no_node, pool.empty() ? "the pool of all tasks has no limit"
+    refuse(error_code::no_node, pool.empty() ? "the pool of all tasks has no limit to remove"
                                              : "there is no pool \"" + pool +
                                                    "\" with a limit; see `troupe tasks pools`");
   }

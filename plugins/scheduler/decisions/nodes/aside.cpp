@@ -11,7 +11,7 @@ namespace scheduler {
 namespace {
 
 std::string blaming(const std::string& path, const std::exception& error) {
-  return path + ": the work for this znode failed: " + error.what();
+  return path + ": processing this znode failed: " + error.what();
 }
 
 std::vector<std::string_view> parts_of(std::string_view path) {

@@ -71,7 +71,9 @@ void note_dropped(book& with, const std::string& job, dropped_range what) {
   const auto why = why_dropped(what);
   const auto run = run_of(what.last);
   if (remember(record, std::move(what))) {
-    with.seen.notices.push_back({"scheduler_instant_dropped", job, run, "", why});
+    with.seen.notices.push_back({"scheduler_instant_dropped", job, run, "",
+                                 "the fire time started no run: " + why +
+                                     "; to avoid this, change these settings of the job"});
   }
 }
 

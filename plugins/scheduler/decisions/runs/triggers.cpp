@@ -188,9 +188,10 @@ void begin_following(book& with, const std::string& job, const job_definition& d
 
 /// Why an event can be no run, for people; empty: it can.
 std::string problem_of_event(const std::string& run, const troupe::blob& parameters) {
-  if (!is_run(run)) return "its name is invalid; use 1 to 64 of the characters a-z A-Z 0-9 _ -";
+  if (!is_run(run))
+    return "the event's name is invalid; use 1 to 64 of the characters a-z A-Z 0-9 _ -";
   if (parameters.view().size() <= most_parameters) return {};
-  return "it has " + std::to_string(parameters.view().size()) + " bytes; at most " +
+  return "the event has " + std::to_string(parameters.view().size()) + " bytes; at most " +
          std::to_string(most_parameters) + " are allowed as parameters, so send less data";
 }
 
@@ -280,7 +281,7 @@ std::optional<schedule> schedule_of(book& with, const job_definition& job) {
     refuse(error_code::bad_arguments,
            "job \"" + job.name + "\": \"" + job.zone +
                "\" is not in the time zone database of "
-               "this server; write one such as Europe/Berlin, and install tzdata");
+               "this server; write a zone such as Europe/Berlin, or install tzdata there");
   }
   auto when = parse_schedule(job.schedule, *zone, job.repeat_dst);
   if (!when) {
@@ -363,7 +364,8 @@ void backfill(book& with, const std::string& job, instant from, instant until,
 void stop_backfill(book& with, const std::string& job) {
   auto& trigger = trigger_of(with, job);
   if (trigger.backfill_from == 0) {
-    refuse(error_code::no_node, "no backfill of job \"" + job + "\" is in progress");
+    refuse(error_code::no_node,
+           "no backfill of job \"" + job + "\" is in progress, so there is nothing to stop");
   }
   trigger.backfill_from = trigger.backfill_until = 0;
 }

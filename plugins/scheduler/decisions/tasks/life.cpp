@@ -112,12 +112,11 @@ void move(book& with, const task_name& name, task_record& task, task_state to, r
   if (!is_legal(from, to, why)) {
     refuse(troupe::error_code::bad_arguments,
            "the task " + entry_of(name) + " is " + std::string{to_string(from)} +
-               "; the action " +
-               std::string{to_string(why)} + " cannot change its state to " +
-               std::string{to_string(to)} +
+               " and cannot become " + std::string{to_string(to)} + " (" +
+               std::string{to_string(why)} + ")" +
                (is_held(from)   ? ". It is assigned to a worker; wait for its end, or cancel it"
                 : is_over(from) ? ". It has ended; `rerun` repeats the tasks that did not succeed"
-                                : ""));
+                                : ". Check the task with `troupe tasks explain`"));
   }
   if (is_over(to)) check_promise(with, name, task);
   if (from == task_state::ready) remove_ready(with, task);

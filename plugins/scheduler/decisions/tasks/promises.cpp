@@ -31,7 +31,7 @@ void check_promise(book& with, const std::string& job, const std::string& run, r
   ++with.seen.runs_overdue;
   const auto why = "the run has missed its SLA at " + run_of(*at) + "; " +
                    std::to_string(record.over) + " of " + std::to_string(record.tasks) +
-                   " tasks have ended";
+                   " tasks have ended; see `troupe tasks explain " + job + " " + run + "`";
   with.seen.notices.push_back({"scheduler_overdue", job, run, "", why});
 }
 
@@ -43,6 +43,7 @@ void check_promise(book& with, const task_name& name, task_record& task) {
   auto why = "the task has missed its SLA at " + run_of(*at) + "; it is " +
              std::string{to_string(task.state)};
   if (is_held(task.state)) why += " on " + task.attempts.back().worker;
+  why += "; see `troupe tasks explain " + name.job + " " + name.run + "`";
   with.seen.notices.push_back({"scheduler_overdue", name.job, name.run, name.task, why});
 }
 
