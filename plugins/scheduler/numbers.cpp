@@ -54,10 +54,11 @@ numbers::numbers(troupe::sdk::component_context& context)
       waited_(context.metrics->histogram("scheduler_task_wait_seconds",
                                          "Time that a READY task waits for a worker.", seconds())),
       classes_(
-          context.metrics->gauge("scheduler_waiting_kinds",
-                                 "Kinds of waiting tasks, by job, labels, resources and pool.")),
+          context.metrics->gauge(
+              "scheduler_waiting_kinds",
+              "Groups of waiting tasks that have the same job, labels, resources and pool.")),
       stuck_(context.metrics->gauge("scheduler_unschedulable_kinds",
-                                    "Kinds of waiting tasks that no worker can run.")),
+                                    "Groups of similar waiting tasks that no worker can run.")),
       slots_(context.metrics->gauge("scheduler_slots", "Task slots of all workers.")),
       free_slots_(context.metrics->gauge("scheduler_free_slots", "Unused slots of all workers.")),
       idle_(workers(context, "idle")), busy_(workers(context, "busy")),

@@ -41,7 +41,9 @@ public:
     if (txn_.child_count(pending_events(txn_, fired)) >= options_.max_pending)
       return drop(fired, change, "max_pending was reached");
     if (!txn_.has_room(event_overhead_bytes + std::min(change.data.size(), max_event_bytes)))
-      return drop(fired, change, "the mount or the tree's share for messages was full");
+      return drop(
+          fired, change,
+          "the mount was full, or messages had reached their share of the tree's max_bytes");
     auto event = begin(fired, change.what == change_kind::created   ? "created"
                               : change.what == change_kind::deleted ? "deleted"
                                                                     : "changed");
@@ -232,7 +234,7 @@ void define_capture(sdk::recipe& recipe, const shared_settings& options) {
         for (auto& affected : all_rules(txn)) {
           const auto loss = std::ranges::find(lost, subtree_of(affected), &lost_changes::prefix);
           if (loss == lost.end() || affected.since >= loss->through.value) continue;
-          events.add_gap(affected, "the tree's change_window has lost changes", after);
+          events.add_gap(affected, "the changes were no longer in the tree's change_window", after);
           save_rule(txn, affected);
         }
       });

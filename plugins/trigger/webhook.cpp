@@ -28,7 +28,7 @@ std::string canonical_host(std::string host) {
 std::optional<std::string> webhook_objection(const settings& options, const std::string& url) {
   const auto is_invisible = [](unsigned char character) { return character <= ' '; };
   if (url.size() > max_url_bytes || std::ranges::any_of(url, is_invisible))
-    return "a webhook's URL has at most 2,048 bytes, and no spaces or control characters";
+    return "a webhook's URL must have at most 2,048 bytes, and no spaces or control characters";
   const auto parsed = kj::Url::tryParse(url.c_str(), kj::Url::HTTP_PROXY_REQUEST,
                                         {.percentDecode = false, .allowEmpty = true});
   KJ_IF_MAYBE (parts, parsed) {

@@ -43,7 +43,8 @@ std::string webhook_signer::sign(const std::string& id, const std::string& times
     if (HMAC(EVP_sha256(), key.data(), static_cast<int>(key.size()),
              reinterpret_cast<const unsigned char*>(content.data()), content.size(), mac.data(),
              &size) == nullptr)
-      throw std::runtime_error{"OpenSSL cannot compute HMAC-SHA256"};
+      throw std::runtime_error{
+          "OpenSSL cannot compute HMAC-SHA256; check the providers in its configuration"};
     header.append(header.empty() ? "v1," : " v1,")
         .append(kj::encodeBase64(kj::arrayPtr(mac.data(), size)).cStr());
   }

@@ -32,7 +32,7 @@ caf::error error_with_text(const std::exception_ptr& thrown) {
   } catch (const std::exception& exception) {
     text += std::string{": "} + exception.what();
   } catch (...) {
-    text += " of a type that is not derived from std::exception";
+    text += " of a type that is not derived from std::exception; catch it in the actor";
   }
   return caf::make_error(caf::sec::runtime_error, std::move(text));
 }

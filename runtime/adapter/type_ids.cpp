@@ -67,8 +67,11 @@ const std::type_info* registered_type(caf::type_id_t id) {
 }
 
 void throw_unsupported(const std::type_info& type, const char* operation) {
+  const auto* const advice = std::string{operation} == "copying"
+                                 ? "; send each receiver a message of its own"
+                                 : "; give it a default constructor";
   throw std::logic_error(std::string{"the message type "} + type.name() + " does not support " +
-                         operation + "; send each receiver a message of its own");
+                         operation + advice);
 }
 
 }  // namespace troupe::adapter

@@ -146,7 +146,7 @@ std::string quantity_error::message(std::string_view text) const {
   std::string shown{text.substr(0, max_quantity_bytes)};
   std::ranges::replace_if(shown, [](char c) { return c < ' ' || c > '~'; }, '?');
   return '"' + shown + (shown.size() < text.size() ? "...\" " : "\" ") + reason +
-         (hint.empty() ? "" : "; " + hint);
+         (hint.empty() ? "; write a smaller value" : "; " + hint);
 }
 
 result<nanoseconds, quantity_error> read_duration(std::string_view text, bare_number bare) {

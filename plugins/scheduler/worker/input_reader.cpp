@@ -21,7 +21,8 @@ using troupe::client::fault;
 template <class Record>
 Record record_from(const std::string& path, std::string_view bytes) {
   Record record;
-  if (!decode(bytes, record)) cannot_read(path, "it is missing or corrupt");
+  if (!decode(bytes, record))
+    cannot_read(path, "it is missing or corrupt; start a new run of the job");
   return record;
 }
 
@@ -63,7 +64,8 @@ private:
     return session_->submit(troupe::read_op{troupe::get_data_op{path}})
         .then([path](troupe::client::answer&& got) {
           if (!got.ok() && got.why.what != fault::no_node)
-            cannot_read(path, to_string(troupe::client::to_error_code(got.why.what)));
+            cannot_read(path, std::string{to_string(troupe::client::to_error_code(got.why.what))} +
+                                  "; check the worker's permissions and its connection");
           return std::string{got.read.data.view()};
         });
   }
@@ -75,7 +77,9 @@ private:
       const auto name = task_.task.substr(0, task_.task.find('~'));
       const auto task = std::find_if(job.tasks.begin(), job.tasks.end(),
                                      [&](const auto& each) { return each.name == name; });
-      if (task == job.tasks.end()) cannot_read(path, "it is missing or corrupt");
+      if (task == job.tasks.end())
+        cannot_read(path, "it is missing or corrupt; if this worker is older than the servers, "
+                          "upgrade it; otherwise, delete the job and define it again");
       inputs_.command = task->command;
       inputs_.grace = job.grace;
       inputs_.result = result_use_of(*task, job);

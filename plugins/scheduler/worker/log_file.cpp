@@ -34,7 +34,7 @@ std::string log_file::finish() {
   if (const auto reason = file_ ? writer_->error(file_) : std::nullopt) fail(*reason);
   if (file_ && writer_->has_unwritten(file_))
     warn_("troupe: warning: the disk has stalled, so " + troupe::cli::harmless(path_) +
-          " is incomplete; this worker writes the rest if the disk recovers\n");
+          " is incomplete; this worker writes the rest if the disk recovers; check the disk\n");
   return file_ ? path_ : std::string{};
 }
 

@@ -184,8 +184,10 @@ kj::Promise<report_text> process_launcher::run(const assignment_text& task,
     return report.attach(kj::mv(running));
   } catch (const std::system_error& error) {
     settings_.on_fault(error.what());
-    return failure_report("cannot-start", "the worker " + settings_.worker +
-                                              " cannot start the command: " + error.what());
+    return failure_report("cannot-start",
+                          "the worker " + settings_.worker +
+                              " cannot start the command: " + error.what() +
+                              "; check its TMPDIR and its limits on processes and open files");
   }
 }
 

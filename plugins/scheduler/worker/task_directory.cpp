@@ -48,8 +48,7 @@ task_directory::task_directory(const assignment_text& task, const task_inputs& i
     : path_(fs::absolute(temporary_directory() / "troupe-task-XXXXXX").string()) {
   if (::mkdtemp(path_.data()) == nullptr)
     throw std::system_error(errno, std::generic_category(),
-                            "cannot create a directory in TMPDIR, " +
-                                temporary_directory().string());
+                            "cannot create a directory in " + temporary_directory().string());
   try {
     write_inputs(task, inputs);
   } catch (const std::system_error&) {

@@ -257,7 +257,8 @@ void worker::prepare(attempt_id id) {
   auto read = job_filter{settings_.record.jobs}.admits(task.job)
                   ? read_inputs(session_, layout{settings_.mount}, task)
                   : kj::Exception{kj::Exception::Type::FAILED, __FILE__, __LINE__,
-                                  kj::str("the worker's --job excludes this job")};
+                                  kj::str("the worker's --job excludes this job; if a server runs "
+                                          "release 0.2.0, which ignores that option, upgrade it")};
   tasks_.add(read.then([this, id](task_inputs&& inputs) { table_.prepared(id, std::move(inputs)); },
                        kj::cp(failed))
                  .then([this] { advance(); }));

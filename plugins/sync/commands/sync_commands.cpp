@@ -184,9 +184,10 @@ int counter_set(recipe_client& client, const arguments& given) {
   if (!given.expected) return client.print(client.call("set_counter", params), "");
   params["expected"] = *given.expected;
   const auto results = client.call("compare_and_set", params);
-  return conclude(client, results, results.at("swapped") == true,
-                  "the counter is " + results.at("previous").dump() +
-                      ", not the value of --expect; nothing was changed");
+  return conclude(
+      client, results, results.at("swapped") == true,
+      "the counter is " + results.at("previous").dump() +
+          ", not the value of --expect, so nothing was changed; retry with the current value");
 }
 
 int counter_reserve(recipe_client& client, const arguments& given) {

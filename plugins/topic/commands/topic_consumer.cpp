@@ -251,7 +251,7 @@ void add_consume_command(const cli::recipe_commands& commands) {
       "The command to run, with a message on stdin; exit code 0 commits the message");
   command.add_option("--group", given.group, "Consume in this group, which stores its position")
       ->check([](const std::string& word) {
-        return std::string{word.empty() ? "the name is empty" : ""};
+        return std::string{word.empty() ? "the name is empty; name a group" : ""};
       });
   command
       .add_option("--from", given.from,

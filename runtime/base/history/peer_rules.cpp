@@ -326,10 +326,12 @@ history_verdict judge(const evidence::ensemble& found) {
 history_verdict judge(const evidence::election& found) {
   if (!found.has_data && !found.all_reachable) {
     return {history_action::wait, "first_start",
-            "no reachable member has data, and a new ensemble begins with all its members"};
+            "no reachable member has data, and a new ensemble begins with all its members; start "
+            "the missing members, or check the network"};
   }
   if (!found.quorum_reachable)
-    return {history_action::wait, "no_quorum", "no majority of the voters is reachable"};
+    return {history_action::wait, "no_quorum",
+            "no majority of the voters is reachable; start the other voters, or check the network"};
   if (found.quorum_can_vote) return {};
   std::string servers;
   for (const auto server : found.empty_voters)

@@ -33,7 +33,8 @@ history_verdict lost_directory(const evidence::migration& found) {
                 found.marker_path};
   }
   return {history_action::wait, "must_join",
-          finding + ". The server starts empty, and serves only with data from another member"};
+          finding + ". The server starts empty, and serves only with data from another member. If "
+                    "you did not expect this, check its disk and its data directory"};
 }
 
 /// The marker is lost too if ZooKeeper's `dataDir` is on the missing disk.
@@ -44,7 +45,8 @@ history_verdict missing_data(const evidence::migration& found) {
                                                            found.data_dir + " holds data");
   if (!found.standalone) {
     return {history_action::wait, "must_join",
-            finding + ". The server starts empty, and serves only with data from another member"};
+            finding + ". The server starts empty, and serves only with data from another member. "
+                      "If you did not expect this, check its disk and its data directory"};
   }
   return {history_action::refuse, "missing_data",
           finding + ", so the server would serve an empty tree. Nothing was changed. Mount the "
@@ -150,8 +152,7 @@ history_verdict judge(const evidence::single_server& found) {
   if (found.quarantined) {
     return {history_action::refuse, "quarantined_alone",
             "this server's history was corrupt and was quarantined while it was a member of an "
-            "ensemble, so it has no data to run alone: start it as a member again, or restore a "
-            "backup"};
+            "ensemble, so it cannot run alone; start it as a member again, or restore a backup"};
   }
   if (found.supersede != 0 && !found.has_history) {
     return {history_action::refuse, "supersede_without_data",

@@ -154,7 +154,8 @@ std::string connection_error(const engine::state& of) {
   if (reason == SSL_R_PEER_DID_NOT_RETURN_A_CERTIFICATE)
     return "the peer sent no certificate; configure one on the peer";
   if (reason > SSL_AD_REASON_OFFSET && reason < SSL_AD_REASON_OFFSET + 256)
-    return "the peer rejected the connection: " + text;
+    return "the peer rejected the connection: " + text +
+           "; check this side's certificate, and the peer's log";
   return text;
 }
 
@@ -218,7 +219,8 @@ engine engine::client(const context& with, const std::string& host, std::optiona
     checked = X509_VERIFY_PARAM_set1_host(checks, name.data(), name.size()) == 1 &&
               SSL_ctrl(ssl, SSL_CTRL_SET_TLSEXT_HOSTNAME, TLSEXT_NAMETYPE_host_name, name.data());
   }
-  if (!checked) fail(*made.state_, "'" + host + "' is not a host name or an IP address");
+  if (!checked)
+    fail(*made.state_, "'" + host + "' is not a host name or an IP address; correct the address");
   return made;
 }
 
@@ -242,7 +244,9 @@ engine::status engine::handshake() {
   const int result = SSL_do_handshake(state_->ssl.get());
   if (result == 1) return status::done;
   const auto now = status_after(*state_, result);
-  return now == status::end ? fail(*state_, "the peer cancelled the handshake") : now;
+  return now == status::end
+             ? fail(*state_, "the peer cancelled the handshake; check the peer's log")
+             : now;
 }
 
 engine::outcome engine::read(std::span<char> to) {

@@ -215,7 +215,9 @@ private:
                        bool is_required = true) {
     command_.add_option(name, into, help)
         ->required(is_required)
-        ->check([](const std::string& text) { return text.empty() ? "the name is empty" : ""; });
+        ->check([](const std::string& text) {
+          return text.empty() ? "the argument is empty; write a name or an id" : "";
+        });
     return *this;
   }
 

@@ -98,7 +98,7 @@ std::string explanation_text(const json& answer) {
               backup::value_text(answer.at("reason")) + '\n';
   if (answer.at("mode") != "on") {
     text += "Access control is " + backup::value_text(answer.at("mode")) +
-            ", so only the ACL applies until `troupe auth enable`.\n";
+            ", so only the ACL applies until you run `troupe auth enable`.\n";
   }
   return text;
 }

@@ -98,8 +98,8 @@ int print_directory(const offline::stored_history& history, const inspect_option
   for (const auto& message : check.corruption)
     at.err << "troupe: " << harmless(message) << "\n";
   if (!check.corruption.empty()) {
-    at.err << "troupe: the server can start without a corrupt snapshot, and without the log before "
-              "its newest valid snapshot; check the disk\n";
+    at.err << "troupe: the server needs only its newest valid snapshot and the log after it, so it "
+              "can still start; check the disk\n";
   }
   return check.corruption.empty() ? exit_ok : exit_failure;
 }

@@ -61,7 +61,8 @@ int run_restore(restore_request request, const runners& run, standalone_workplac
 void check_restore_request(const restore_request& request) {
   const auto& deployment = request.deployment;
   if (deployment.path.empty() && request.options.directory.empty())
-    throw usage_error("name the server's deployment file with --config, or else its --data-dir");
+    throw usage_error(
+        "name the server's deployment file with --config, or its data directory with --data-dir");
   if (!deployment.path.empty() && !request.options.directory.empty())
     throw usage_error("--config names the data directory; leave out --data-dir");
   if (deployment.path.empty() && !(deployment.settings.empty() && deployment.plugin_path.empty()))

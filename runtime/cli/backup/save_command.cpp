@@ -7,6 +7,7 @@
 #include <fstream>
 #include <memory>
 #include <ostream>
+#include <system_error>
 
 #include <troupe/commands/times.hpp>
 
@@ -138,7 +139,12 @@ int save_to_stdout(const save_request& request, workplace& at) {
   const auto write = [&](std::string_view bytes) {
     header.append(bytes.substr(0, storage::snapshot_header_size - header.size()));
     size += bytes.size();
-    write_fully(STDOUT_FILENO, bytes, "the backup to standard output");
+    try {
+      write_fully(STDOUT_FILENO, bytes, "the backup to standard output");
+    } catch (const std::system_error& error) {
+      throw_failure(
+          {std::string{error.what()} + "; check the pipe or the file's disk, and save again"});
+    }
   };
   if (request.point.empty()) {
     if (const int code = download_backup(at, write); code != exit_ok) return code;

@@ -57,7 +57,7 @@ public:
     err << "troupe: exported " << znodes_ << (znodes_ == 1 ? " znode" : " znodes") << ", without "
         << ephemerals_ << (ephemerals_ == 1 ? " ephemeral znode" : " ephemeral znodes")
         << (top_ == "/" ? ", /zookeeper and /troupe" : "")
-        << ". Not kept: sequence counters, versions, zxids and times" << also_lost << '\n';
+        << ". The export has no sequence counters, versions, zxids or times" << also_lost << '\n';
   }
 
   [[nodiscard]] bool failed() const { return show_.failed(); }

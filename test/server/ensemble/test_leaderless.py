@@ -55,7 +55,8 @@ class Leaderless(AccidentCase):
         zxid = int(ensemble.facts(1, "broadcast")["committed_zxid"], 16)
         ensemble.end(2)
         ensemble.end(3)
-        awaited = "an election: no majority of the voters is reachable (voters not connected: 2, 3)"
+        awaited = ("an election: no majority of the voters is reachable; start the other voters, "
+                   "or check the network (voters not connected: 2, 3)")
         servers.wait_until(lambda: ensemble.facts(1, "broadcast").get("waiting_for") == awaited,
                            "the reason in /status")
         status = subprocess.run(self.command(ensemble, 1, "--timeout", "1", "--json", "status"),

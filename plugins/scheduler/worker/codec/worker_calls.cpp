@@ -37,7 +37,10 @@ worker_calls::poll(const std::vector<assignment_text>& known, duration timeout) 
     for (const auto each : response.getAssignments()) {
       auto assignment = read_assignment(string_of(each.getText()));
       if (!assignment)
-        kj::throwFatalException(KJ_EXCEPTION(FAILED, "an assignment is corrupt", each.getName()));
+        kj::throwFatalException(
+            kj::Exception{kj::Exception::Type::FAILED, __FILE__, __LINE__,
+                          kj::str("the worker cannot parse the assignment ", each.getName().cStr(),
+                                  "; upgrade the worker, or report this as a bug")});
       inbox.push_back(std::move(*assignment));
     }
     return inbox;

@@ -85,7 +85,11 @@ void attempt_table::prepared(attempt_id id, task_inputs inputs) {
     // After the grace period the scheduler counts the loss, and issues a new fence.
     one.state = phase::done;
   } else {
-    finish(one, failure_report("worker-restarted", "the worker restarted during this attempt"));
+    finish(
+        one,
+        failure_report(
+            "worker-restarted",
+            "the worker restarted during this attempt; look for the cause in the worker's output"));
   }
 }
 
@@ -122,7 +126,8 @@ void attempt_table::ended(attempt_id id, report_text outcome) {
     outcome = report_in_state(report_text::what::failed);
     outcome.error_class = "timeout";
     outcome.body = "the command exceeded the task's timeout of " +
-                   std::to_string(one.assignment.limits.start_to_close) + " ms";
+                   std::to_string(one.assignment.limits.start_to_close) +
+                   " ms; make it faster, or raise `timeout` in the job file";
     return finish(one, std::move(outcome));
   case stop_reason::withdrawn:
     attempts_.erase(id);

@@ -66,7 +66,8 @@ report_text command_output::report(int code, std::string_view items,
     const auto limit = std::to_string(most_result);
     const auto reason = result_file ? "$TROUPE_RESULT_FILE exceeds the limit of " + limit + " bytes"
                                     : "the command wrote " + std::to_string(stdout_bytes_) +
-                                          " bytes to stdout, and a result is limited to " + limit;
+                                          " bytes to stdout, and a result is limited to " + limit +
+                                          " bytes";
     if (use_ == result_use::whole)
       return permanent_failure("result-too-large",
                                reason +
