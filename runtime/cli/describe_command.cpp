@@ -78,7 +78,8 @@ int describe_of(const describe_request& request, const sdk::catalog& types,
     const auto meant = types.suggest(request.type);
     around.err << "troupe describe: there is no component type \"" << request.type << "\"; "
                << (meant.empty()
-                       ? "`troupe describe` lists the types, --plugin NAME adds those of a plugin"
+                       ? "`troupe describe` lists the types, and --plugin NAME adds those of a "
+                         "plugin"
                        : "did you mean \"" + meant + "\"?")
                << '\n';
     return exit_usage;

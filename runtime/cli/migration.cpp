@@ -93,9 +93,10 @@ void declare_import(command_spec& program, const run_command& run) {
                   "Encrypt the new directory with the key in this file")
       ->type_name("FILE");
   command.add_flag("--ignore-digest", options->ignore_digest,
-                   "Only warn if the tree does not match ZooKeeper's digest");
-  command.add_flag("--allow-missing-log", options->allow_missing_log,
-                   "Only warn if the transaction log seems to be missing; this can lose writes");
+                   "Warn instead of failing if the tree does not match ZooKeeper's digest");
+  command.add_flag(
+      "--allow-missing-log", options->allow_missing_log,
+      "Warn instead of failing if the transaction log seems to be missing; this can lose writes");
   command.callback([=] {
     if (id->has_value()) options->server = server_id{static_cast<std::uint32_t>(id->value_or(0))};
     run("import", [&](standalone_workplace& at) { return import_offline(*options, at); });

@@ -119,7 +119,7 @@ int new_plugin(const new_plugin_request& request, const surroundings& around) {
   const auto templates = around.skeleton.empty() ? skeleton_of_program() : around.skeleton;
   if (!fs::is_directory(templates, unknown))
     return refuse("the templates are missing in " + templates +
-                  "; they are installed with the headers (package libtroupe-dev)");
+                  "; install the package libtroupe-dev, which has them and the headers");
   try {
     new_folder made{target};
     const auto files = write_files(templates, request.name, made.path());

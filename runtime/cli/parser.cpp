@@ -274,7 +274,8 @@ public:
     if (selected.program_ == nullptr) return;
     if (mark + 1 == words.end())
       throw usage_error("troupe: " + selected.app_.get_name(),
-                        "a " + selected.program_->get_name() + " is missing after `--`");
+                        "a " + selected.program_->get_name() +
+                            " is missing after `--`; write it there");
     selected.program_->add_result(std::vector<std::string>(mark + 1, words.end()));
     words.erase(mark, words.end());
   }

@@ -85,7 +85,10 @@ std::optional<failure> check_port_conflict(const compose::plan& deployment) {
         return failure{in_use + ". Nothing was imported; stop ZooKeeper, then start Troupe again"};
       const auto bad = record_conflict(deployment.data_dir, address.port);
       return failure{in_use + conflict_advice(record) +
-                     (bad ? ", which could not be written: " + bad->message : "")};
+                     (bad ? ". That file could not be written, so the next start does not remember "
+                            "this conflict: " +
+                                bad->message
+                          : "")};
     }
     if (!imports && address.port == recorded_port)
       return failure{problem + "the port belonged to another server" + conflict_advice(record)};

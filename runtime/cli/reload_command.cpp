@@ -61,7 +61,8 @@ reload_answer request_reload(const client::settings& settings, bool dry_run) {
     }
   }
   throw not_connected{"no server accepts a connection" + harmless(failures) +
-                      "; on the server's machine, `systemctl reload` or SIGUSR1 also reloads"};
+                      "; check --server, or reload on the server's machine with `systemctl reload "
+                      "troupe` or SIGUSR1"};
 }
 
 backup::json reload_json(const std::string& address, const reload_report& report) {

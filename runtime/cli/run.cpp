@@ -127,7 +127,8 @@ void raise_file_limit() {
   if (getrlimit(RLIMIT_NOFILE, &limit) != 0 || limit.rlim_cur == limit.rlim_max) return;
   limit.rlim_cur = limit.rlim_max;
   if (setrlimit(RLIMIT_NOFILE, &limit) != 0)
-    log::warning("file_limit_not_raised", {{"do", "raise it with LimitNOFILE or `ulimit -n`"}});
+    log::warning("file_limit_not_raised",
+                 {{"do", "raise the limit on open files with LimitNOFILE or `ulimit -n`"}});
 }
 
 void report(const compose::plan& plan, const compose::outcome& outcome) {

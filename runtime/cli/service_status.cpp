@@ -27,9 +27,11 @@ std::string describe_broadcast(const compose::component_status& broadcast) {
     return "Not serving: waiting for a quorum and a leader; start the other members, or see "
            "no_leader in the log";
   }
-  if (reported(broadcast, "space_available") == "false") return "Read-only: the disk is full";
+  if (reported(broadcast, "space_available") == "false")
+    return "Read-only: the disk is full; free up space";
   auto line = mode.empty() ? std::string{"Serving"} : "Serving (" + mode + ")";
-  if (reported(broadcast, "logging") == "false") line += "; this member cannot write its log";
+  if (reported(broadcast, "logging") == "false")
+    line += "; this member cannot write its log, so check its disk";
   return line;
 }
 
@@ -47,6 +49,11 @@ std::string describe_service(std::span<const compose::component_status> componen
       line += "; component " + component.name + " does not answer";
     }
   }
+  const auto is_faulty = [](const auto& component) {
+    return !component.ready || !component.answered;
+  };
+  if (std::any_of(components.begin(), components.end(), is_faulty))
+    line += "; run `troupe doctor` for details";
   return line;
 }
 

@@ -33,7 +33,9 @@ std::vector<tree_line> read_import_file(const std::string& name) {
       throw usage_error(harmless(name),
                         "this is a directory; name a file that 'troupe tree-export' wrote");
     file.open(name, std::ios::binary);
-    if (!file) throw usage_error(harmless(name), std::strerror(errno));
+    if (!file)
+      throw usage_error(harmless(name), std::string{std::strerror(errno)} +
+                                            "; check the path and the file's permissions");
   }
   auto lines = parse_tree_lines(name == "-" ? std::cin : file);
   if (lines) return std::move(*lines);

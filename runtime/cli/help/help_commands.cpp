@@ -39,8 +39,8 @@ std::string example_problem(parser& commands, const command_path& path,
   words.erase(std::ranges::find_if(words, is_redirection), words.end());
   const auto result = commands.validate(std::move(words));
   if (result.what == parse_result::kind::unknown_command)
-    return "there is no command " + result.detail;
-  if (result.what == parse_result::kind::invalid) return result.detail;
+    return "there is no command " + result.detail + "; correct the example";
+  if (result.what == parse_result::kind::invalid) return result.detail + "; correct the example";
   const auto selected = find_command(*path.front(), commands.selected());
   return std::ranges::count(selected, path.back()) > 0
              ? ""

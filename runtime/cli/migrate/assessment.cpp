@@ -149,7 +149,8 @@ bool rehearse(const compose::plan& deployment, assessment& result) {
       [](const std::string&) {},
       [&](const std::string& text) {
         warnings.push_back({severity::warning, "import_warning", text,
-                            "the import goes on; check that this matches ZooKeeper's history"});
+                            "this does not stop the import; check that the data's zxid in this "
+                            "report is ZooKeeper's last one"});
       }};
   const auto options = import_options_of(deployment);
   // A follower can apply a transaction just before it logs it, so the files get a second chance.

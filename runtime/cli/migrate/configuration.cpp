@@ -5,6 +5,7 @@
 #include <cstdlib>
 #include <filesystem>
 #include <ostream>
+#include <stdexcept>
 #include <system_error>
 #include <utility>
 
@@ -24,9 +25,13 @@ constexpr std::string_view id_assignment = "node.id=";
 /// A temporary directory that only this user can enter.
 class scratch_directory {
 public:
-  scratch_directory() : path_(std::filesystem::temp_directory_path() / "troupe-migrate-XXXXXX") {
-    if (::mkdtemp(path_.data()) == nullptr)
-      throw std::system_error(errno, std::generic_category(), "cannot create " + path_);
+  scratch_directory() {
+    std::error_code error;
+    path_ = (std::filesystem::temp_directory_path(error) / "troupe-migrate-XXXXXX").string();
+    if (!error && ::mkdtemp(path_.data()) == nullptr) error.assign(errno, std::generic_category());
+    if (error)
+      throw std::runtime_error("cannot create a temporary directory: " + error.message() +
+                               "; set TMPDIR to a writable directory with free space");
   }
   scratch_directory(const scratch_directory&) = delete;
   scratch_directory& operator=(const scratch_directory&) = delete;

@@ -3,7 +3,9 @@
 #include <unistd.h>
 
 #include <cerrno>
+#include <cstring>
 #include <filesystem>
+#include <stdexcept>
 #include <system_error>
 #include <utility>
 
@@ -29,10 +31,15 @@ result<std::string> read_output_file(const std::string& path) {
 /// The service's user must be able to enter the directory, whatever the umask is. It must not own
 /// the directory, or it could replace the unit that root installs.
 void create_open_directory(const std::filesystem::path& directory) {
-  if (std::filesystem::exists(directory)) return;
-  create_open_directory(directory.parent_path());
-  if (std::filesystem::create_directory(directory))
-    std::filesystem::permissions(directory, std::filesystem::perms{0755});
+  std::error_code error;
+  if (std::filesystem::exists(directory, error)) return;
+  if (!error) create_open_directory(directory.parent_path());
+  if (!error && std::filesystem::create_directory(directory, error))
+    std::filesystem::permissions(directory, std::filesystem::perms{0755}, error);
+  if (error)
+    throw std::runtime_error("cannot create the directory " + directory.string() + ": " +
+                             error.message() +
+                             "; check the permissions, or name another directory with --out");
 }
 
 std::vector<security::new_file> wanted_files(const configuration& config, const std::string& login,
@@ -69,7 +76,7 @@ result<std::string> login_for(const std::string& directory) {
   const auto path = directory + '/' + login_file;
   if (!is_name_taken(path)) return new_login();
   const auto contents = read_output_file(path);
-  if (!contents) return failure{contents.error().message + "; run this command as its owner"};
+  if (!contents) return failure{contents.error().message + ", or run this command as its owner"};
   auto login = parse_login(*contents);
   if (login) return login;
   return failure{path + " is invalid: " + login.error().message +
@@ -98,8 +105,12 @@ result<std::vector<output_file>> write_output(const configuration& config, const
   if (::geteuid() != 0) return all;
   for (const auto& file : all) {
     const auto path = unit.directory + '/' + file.name;
-    if (file.is_for_service && ::lchown(path.c_str(), unit.user, unit.group) != 0)
-      throw std::system_error(errno, std::generic_category(), "cannot change the owner of " + path);
+    if (file.is_for_service && ::lchown(path.c_str(), unit.user, unit.group) != 0) {
+      const char* const reason = std::strerror(errno);
+      throw std::runtime_error(
+          "cannot change the owner of " + path + ": " + reason +
+          "; use --out with a directory on a file system where root can run chown");
+    }
   }
   return all;
 }

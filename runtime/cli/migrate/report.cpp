@@ -21,8 +21,9 @@ std::string summary_text(const migration_report& report) {
   const auto& checks = report.checks;
   std::string text;
   if (const auto& jvm = checks.jvm) {
-    text += report_row("process", std::to_string(jvm->pid) + "; read its flags" +
-                                      (jvm->process.environment ? " and environment" : ""));
+    text += report_row("process", std::to_string(jvm->pid) + "; its flags" +
+                                      (jvm->process.environment ? " and environment" : "") +
+                                      " were read");
   }
   if (checks.live)
     text += report_row("server", checks.live->mode + " at zxid " + to_string(checks.live->last));

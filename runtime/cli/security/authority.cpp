@@ -122,7 +122,9 @@ const char* authority_problem(X509* certificate, EVP_PKEY* key) {
 std::string alternative_names(const std::vector<std::string>& hosts) {
   std::string names;
   for (const auto& host : hosts) {
-    if (!is_certificate_host(host)) throw std::logic_error("unchecked host name " + host);
+    if (!is_certificate_host(host))
+      throw std::logic_error("internal error: the invalid host name " + host +
+                             " was not rejected earlier; report this as a bug");
     names += std::string{names.empty() ? "" : ","} + (is_ip_address(host) ? "IP:" : "DNS:") + host;
   }
   return names;

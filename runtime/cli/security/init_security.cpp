@@ -47,7 +47,7 @@ std::string subject_problem(const std::string& name) {
       !name.starts_with('-') && name.find_first_not_of(name_characters) == std::string::npos)
     return {};
   return config::quoted(name) + " is not a valid name; use 1 to 64 characters from A-Z a-z 0-9 . _ "
-                                "- @, and start with a letter";
+                                "- @, and do not start with . or -";
 }
 
 std::string own_host_name() {

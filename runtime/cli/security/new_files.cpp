@@ -5,6 +5,7 @@
 #include <unistd.h>
 
 #include <cerrno>
+#include <cstring>
 #include <stdexcept>
 #include <string_view>
 #include <system_error>
@@ -18,9 +19,9 @@ using std::filesystem::path;
 
 void require_system_call(bool succeeded, const char* action, const path& file) {
   if (succeeded) return;
-  const int error = errno;
-  throw std::system_error(error, std::generic_category(),
-                          std::string{"cannot "} + action + " " + file.string());
+  const char* const reason = std::strerror(errno);
+  throw std::runtime_error(std::string{"cannot "} + action + " " + file.string() + ": " + reason +
+                           "; check the path, its permissions and the free disk space");
 }
 
 void sync_directory(const path& directory) {
@@ -66,7 +67,7 @@ void create_files(const path& directory, const std::vector<new_file>& files) {
       write_durably(handle.get(), file.contents, target);
     }
     sync_directory(directory);
-  } catch (const std::system_error&) {
+  } catch (const std::runtime_error&) {
     for (const auto& file : created)
       std::filesystem::remove(file, ignored);  // The first error is the one to report.
     throw;

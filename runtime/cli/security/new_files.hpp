@@ -17,7 +17,7 @@ struct new_file {
 /// Creates the files durably, and the directory with mode 0700 if it is missing. After an error,
 /// none of the new files remains.
 /// @throws std::invalid_argument if one of the names is taken, also by a symbolic link.
-/// @throws std::system_error
+/// @throws std::runtime_error if a system call fails.
 void create_files(const std::filesystem::path& directory, const std::vector<new_file>& files);
 
 }  // namespace troupe::cli::security

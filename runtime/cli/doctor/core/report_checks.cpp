@@ -15,8 +15,8 @@ constexpr double disk_margin_bytes = 1e9;
 constexpr std::int64_t critical_expiry_seconds = 86'400, warning_expiry_seconds = 7 * 86'400;
 
 constexpr const char* free_space_advice =
-    "free space on the file system of its data directory, or enlarge it. Remove nothing from that "
-    "directory. See docs/operate/troubleshooting.md#full-disk";
+    "free up space on the file system of its data directory, or enlarge it. Remove nothing from "
+    "that directory. See docs/operate/troubleshooting.md#full-disk";
 
 /// Returns 0 for a missing value.
 double bytes_in(const member_report::values& values, std::string_view name) {
