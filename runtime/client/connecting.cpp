@@ -237,7 +237,9 @@ void session::state_machine::look() {
   case liveness::advice::reconnect:
     return disconnect();
   case liveness::advice::lost:
-    return lose({fault::session_lost, {}, 0, 0, "no server answered within the session timeout"});
+    return lose({fault::session_lost, {}, 0, 0,
+                 "no server answered within the session timeout; check the servers and the "
+                 "network"});
   }
 }
 
@@ -261,7 +263,8 @@ void session::state_machine::ended(bool moved) {
     if (moved)
       disconnect();
     else if (!closing_)
-      lose({fault::session_lost, {}, 0, 0, "the server reports that the session has ended"});
+      lose({fault::session_lost, {}, 0, 0,
+            "the server reports that the session has ended; a new session is needed"});
   }));
 }
 

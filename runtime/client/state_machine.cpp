@@ -48,14 +48,16 @@ session::state_machine::state_machine(environment around, settings how, listener
 }
 
 session::state_machine::~state_machine() noexcept {
-  const problem gone{fault::session_lost, {}, 0, 0, "the session object was destroyed"};
+  const problem gone{fault::session_lost, {}, 0, 0,
+                     "the session object was destroyed; keep it alive while it is in use"};
   recipes_->end(gone.text);
   for (auto* const one : users_)
     one->over(gone);
 }
 
 void session::state_machine::taskFailed(kj::Exception&& error) {
-  KJ_LOG(ERROR, "a client's task failed", error);
+  KJ_LOG(ERROR, "a client task failed; unless your callback threw this error, report it as a bug",
+         error);
 }
 
 monotonic_time session::state_machine::now() const {
@@ -249,7 +251,8 @@ kj::Promise<problem> session::state_machine::authenticate(credential who) {
 
 kj::Promise<std::vector<identity>> session::state_machine::identities() {
   return when_connected().then([this]() -> kj::Promise<std::vector<identity>> {
-    if (connection_.get() == nullptr) return KJ_EXCEPTION(DISCONNECTED, "the connection is lost");
+    if (connection_.get() == nullptr)
+      return KJ_EXCEPTION(DISCONNECTED, "the connection is lost; try again");
     return connection_->identities();
   });
 }

@@ -13,7 +13,8 @@ namespace {
 constexpr std::size_t max_token_text_bytes = 4096;
 
 failure unreadable_token_file() {
-  return {"the token file cannot be read (" + std::generic_category().message(errno) + ")"};
+  return {"the token file cannot be read (" + std::generic_category().message(errno) +
+          "); check its path and permissions"};
 }
 
 }  // namespace

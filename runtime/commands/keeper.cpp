@@ -29,8 +29,10 @@ constexpr int kill_again_ms = 50;
 
 /// Says why, and exits as a shell does for a command that it cannot run.
 [[noreturn]] void cannot_run(const std::string& what, int error) {
-  ::dprintf(STDERR_FILENO, "troupe: the command could not be run: %s: %s\n", what.c_str(),
-            std::strerror(error));
+  ::dprintf(STDERR_FILENO,
+            "troupe: the command could not be run: %s: %s; check its path and permissions, and the "
+            "process limits\n",
+            what.c_str(), std::strerror(error));
   ::_exit(error == ENOENT ? 127 : 126);
 }
 

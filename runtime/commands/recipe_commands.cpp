@@ -45,8 +45,8 @@ std::string choose_mount(session& with, const std::string& type, const std::stri
     paths.push_back(mount.path);
   }
   if (paths.empty()) {
-    throw recipe_refusal{error_code::unimplemented,
-                         "the server has no " + type + "; add one to its deployment file"};
+    throw recipe_refusal{error_code::unimplemented, "the server has no component of type " + type +
+                                                        "; add one to its deployment file"};
   }
   if (wanted.empty() && paths.size() == 1) return paths.front();
   std::string choices;
@@ -172,7 +172,9 @@ json_value data_field(const std::optional<std::string>& argument, const workplac
     bytes.resize(max_stdin_bytes + 1);
     // std::cin would report a read error as the end of the input.
     bytes.resize(std::fread(bytes.data(), 1, bytes.size(), stdin));
-    if (std::ferror(stdin) != 0) throw usage_error{"stdin cannot be read", std::strerror(errno)};
+    if (std::ferror(stdin) != 0)
+      throw usage_error{"stdin cannot be read",
+                        std::string{std::strerror(errno)} + "; check what is redirected to it"};
     if (bytes.size() > max_stdin_bytes)
       throw usage_error{
           "stdin has more than 2 MiB; store large data elsewhere, and send a reference to it"};

@@ -14,9 +14,9 @@ namespace {
 const char* meaning(error_code error) noexcept {
   switch (error) {
   case error_code::no_node:
-    return "there is no such node";
+    return "there is no such znode; check the path";
   case error_code::node_exists:
-    return "the znode already exists";
+    return "the znode already exists; use another path";
   case error_code::bad_version:
     return "the znode has another version; `stat` shows the current one";
   case error_code::not_empty:
@@ -38,7 +38,7 @@ const char* meaning(error_code error) noexcept {
     return "the server has no space for writes: its disk is full, or the tree is at `max_bytes`; "
            "run `troupe doctor`";
   case error_code::no_watcher:
-    return "this session has no such watch";
+    return "this session has no such watch; check the path and the kind of watch";
   case error_code::session_expired:
     return "the session has expired; connect again";
   case error_code::throttled:

@@ -57,7 +57,7 @@ void catalog::add(component_type type) {
   }
   const auto name = type.name;
   if (!types_.try_emplace(name, std::move(type)).second) {
-    throw std::invalid_argument("component type " + name + ": the name is taken");
+    throw std::invalid_argument("component type " + name + ": the name is taken; rename the type");
   }
 }
 

@@ -37,7 +37,7 @@ bool is_collection(sdk::option_kind kind) {
 }
 
 std::string mistake_in(const sdk::option_spec& spec) {
-  if (!is_identifier(spec.name, 1)) return "the name must be lower-case, with at most one dot";
+  if (!is_identifier(spec.name, 1)) return "the name may have only a-z, 0-9, _ and one inner dot";
   const auto top = spec.name.substr(0, spec.name.find('.'));
   if (top == "type" || top == "on" || top == "wires") return "the name is reserved; rename it";
   if (spec.doc.empty()) return "the description is empty; write one";
@@ -58,12 +58,12 @@ std::string mistake_in(const sdk::option_spec& spec) {
 }  // namespace
 
 std::string find_mistake(const sdk::component_type& type) {
-  if (!is_identifier(type.name, 1)) return "a type name must be lower-case, with at most one dot";
+  if (!is_identifier(type.name, 1)) return "the name may have only a-z, 0-9, _ and one inner dot";
   if (type.gives.name.empty()) return "it provides no role; set `gives`";
   if (type.summary.empty()) return "it has no summary; set `summary`";
   std::set<std::string> wires;
   for (const auto& need : type.needs) {
-    if (!is_identifier(need.wire, 0)) return "a wire name must be lower-case, without dots";
+    if (!is_identifier(need.wire, 0)) return "a wire name may have only a-z, 0-9 and _";
     if (!wires.insert(need.wire).second)
       return "two wires are called " + need.wire + "; rename one";
   }

@@ -186,9 +186,9 @@ private:
     }
     const auto mount = mount_of(component);
     if (edited != nullptr && !mount.empty() && mount_of(*edited) != mount) {
-      return "the data and its holders would stay at " + mount +
-             ". Correct a mistake before a restart. To move the recipe without its data, remove "
-             "it, reload, and add it again";
+      return "the recipe's existing data would stay at " + mount +
+             ". If the new mount is a mistake, correct it before a restart. To move the recipe "
+             "without its data, remove it, reload, and add it again";
     }
     return std::nullopt;
   }
@@ -296,7 +296,7 @@ private:
       plugins.push_back(loaded);
       if (listed != nullptr && listed->digest != loaded.digest) {
         note(change_kind::needs_restart, subject,
-             listed->path + " has other code than the loaded version " + loaded.version);
+             listed->path + " differs from the loaded version " + loaded.version);
       }
     }
     for (const auto& listed : edited_.plugins) {

@@ -24,7 +24,8 @@ load_result read_edited_plan(const plan_source& source,
   try {
     return source(loaded);
   } catch (const std::exception& problem) {
-    return {std::nullopt, std::string{"the file cannot be checked: "} + problem.what() + '\n'};
+    return {std::nullopt, std::string{"the file cannot be checked: "} + problem.what() +
+                              "; run `troupe check` on it, and reload again\n"};
   }
 }
 
@@ -58,9 +59,11 @@ void log_reload(const reload_report& report, const std::string& trigger) {
   }
   for (const auto& change : report.changes) {
     const bool works = change.what < reload_change::kind::needs_restart;
-    log::write(
-        works ? log::level::info : log::level::warning, "reload_change",
-        {{"change", name_of(change.what)}, {"subject", change.subject}, {"detail", change.detail}});
+    auto detail = change.detail;
+    if (change.what == reload_change::kind::needs_restart)
+      detail += ". If you intend this change, restart the server to apply it";
+    log::write(works ? log::level::info : log::level::warning, "reload_change",
+               {{"change", name_of(change.what)}, {"subject", change.subject}, {"detail", detail}});
   }
   log::info("reloaded", {{"file", report.file},
                          {"trigger", trigger},

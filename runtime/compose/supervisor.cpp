@@ -292,7 +292,9 @@ bool supervisor::retire(const std::string& component) {
 void supervisor::dismiss(member& retired, bool unmounts) {
   const auto& planned = *retired.planned;
   if (!std::exchange(retired.stopped, true)) {
-    log::error("component_stuck", {{"component", planned.name}, {"type", planned.type->name}});
+    log::error("component_stuck", {{"component", planned.name},
+                                   {"type", planned.type->name},
+                                   {"do", "report this as a bug"}});
     caf::anon_send_exit(retired.actor.pointer(), caf::exit_reason::kill);
   }
   expect_no_status(retired.number);
@@ -380,11 +382,15 @@ void supervisor::stop_next() {
   }
   deadline_ = places_.front().ports->timers.after(stop_deadline, [this, index] {
     const auto& stuck = *members_[index].planned;
-    log::error("component_stuck", {{"component", stuck.name}, {"type", stuck.type->name}});
+    log::error("component_stuck", {{"component", stuck.name},
+                                   {"type", stuck.type->name},
+                                   {"do", "report this as a bug"}});
     outcome_.stuck = true;
     // One that only waits ends by this; one whose thread is blocked never hears it.
     caf::anon_send_exit(members_[index].actor.pointer(), caf::exit_reason::kill);
-    not_clean("component '" + stuck.name + "' did not stop in time");
+    not_clean("component '" + stuck.name +
+              "' did not stop in time; unless the disk or the machine was stalled, report this as "
+              "a bug");
     component_stopped(members_[index].number);
   });
 }

@@ -252,7 +252,7 @@ private:
     if (!fits) {
       errors_.error(name.where, quoted(name.text) + " is not a component name",
                     "a name is a lower-case letter and then at most " +
-                        std::to_string(max_name - 1) + " of a-z, 0-9, _ and -");
+                        std::to_string(max_name - 1) + " characters from a-z, 0-9, _ and -");
     } else if (name.text == "node" || name.text == "runtime") {
       errors_.error(name.where, "a component cannot be called " + quoted(name.text),
                     "--set would confuse it with the section of that name; choose another name");

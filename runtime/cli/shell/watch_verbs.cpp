@@ -25,7 +25,8 @@ struct watching {
 /// Prints the changes that one session delivers. If that is lost, `request` continues behind them.
 void print_feed(feed_wish& request, std::size_t count, std::size_t& printed, workplace& at) {
   const auto feed = at.with.follow(request);
-  if (!feed) throw not_connected("watching a subtree needs the native protocol");
+  if (!feed)
+    throw not_connected("watching a subtree needs the native protocol; connect to a native port");
   try {
     while ((count == 0 || printed < count) && !at.show.failed()) {
       const auto change = feed->next();

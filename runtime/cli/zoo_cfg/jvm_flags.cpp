@@ -396,7 +396,7 @@ void jvm_flags::add_stray_flags(const shell_value& text, const std::string& vari
 
 result<std::vector<shell_value>> jvm_flags::read_options_file(const shell_value& option,
                                                               std::size_t prefix_size) {
-  if (files_read_ == max_options_files) return failure{"the JVM flags name more than 16 files"};
+  if (files_read_ == max_options_files) return failure{"the JVM flags may name at most 16 files"};
   const auto path = text_of(option).substr(prefix_size);
   const auto bytes = read_file_(path);
   if (!bytes) return bytes.error();

@@ -143,7 +143,7 @@ std::set<std::int64_t> add_weights(settings& from, const membership& members,
     if (!id || !weight) continue;
     const auto server = members.servers.find(*id);
     if (server == members.servers.end()) {
-      from.report().error(setting->where, "there is no server." + std::to_string(*id),
+      from.report().error(setting->where, "there is no line for server." + std::to_string(*id),
                           "remove this weight, or add the server line");
     } else if (weight->value == 0) {
       weightless.insert(*id);
@@ -261,7 +261,7 @@ membership read_membership(settings& from, const located<std::string>& data_dir,
       from.report().errors().size() == errors_before) {
     const auto number = std::to_string(id.value_or(members.own_id.value));
     from.report().error(members.own_id.where,
-                        "this is server " + number + ", but there is no server." + number,
+                        "this is server " + number + ", but there is no line for server." + number,
                         "correct the id, or add the server line");
   }
   check_peer_type(from, members);

@@ -28,7 +28,8 @@ std::optional<source_file> read_source(const machine& host, const std::string& p
                                        diagnostics& report) {
   const auto bytes = host.read(path);
   if (bytes) return add_file(path, *bytes, report);
-  report.error(named_at, bytes.error().message, "Troupe needs read access to ZooKeeper's files");
+  report.error(named_at, bytes.error().message,
+               "check the path, and give Troupe read access to ZooKeeper's files");
   return std::nullopt;
 }
 

@@ -91,7 +91,7 @@ std::string trust_store_path(settings& from, const std::string& prefix, const st
   const auto bundle = tls::decode_certificates(trusted.bytes, password_of(trusted));
   if (bundle) return from.host().add_secret_file(prefix + "ca.pem", to_pem(*bundle));
   from.report().error(trusted.path.where, "the trust store " + bundle.error().message,
-                      "check " + prefix + "trustStore.password");
+                      "check the file and " + prefix + "trustStore.password");
   return trusted.path.value;
 }
 
@@ -211,8 +211,9 @@ located_value tls_file_options(settings& from, const std::string& prefix, place 
     put(options, "tls_ca",
         scalar(trust_store_path(from, prefix, *keys, *trusted), trusted->path.where));
   } else if (policy.value != "none" || prefix != "ssl.") {
-    from.report().error(needed_by, "verifying certificates needs " + prefix + "trustStore.location",
-                        "Troupe never trusts the system's authorities; name a trust store");
+    from.report().error(
+        needed_by, "verifying certificates needs " + prefix + "trustStore.location",
+        "Troupe never trusts the system's certificate authorities; name a trust store");
   }
   put(options, "tls_client_certificates", scalar(policy.value, policy.where));
   return options;

@@ -49,7 +49,8 @@ capnp::Capability::Client recipe_calls::mounted(std::string mount,
 }
 
 void recipe_calls::taskFailed(kj::Exception&& error) {
-  KJ_LOG(ERROR, "a client's task failed", error);
+  KJ_LOG(ERROR, "a client task failed; unless your callback threw this error, report it as a bug",
+         error);
 }
 
 monotonic_time recipe_calls::now() const {

@@ -70,8 +70,9 @@ public:
   }
   /// How `whenResolved` tells that the lease is gone.
   kj::Maybe<kj::Promise<Capability::Client>> shortenPath() override {
-    return of_->gone().then(
-        []() -> Capability::Client { KJ_FAIL_ASSERT("leases end by failing"); });
+    return of_->gone().then([]() -> Capability::Client {
+      KJ_FAIL_ASSERT("a lease has ended without a reason; please report this bug");
+    });
   }
 
 private:
@@ -145,8 +146,9 @@ bool recipe_grant::take_again(capnp::AnyPointer::Reader answer, std::uint64_t se
   client_list now;
   const auto bytes = take_apart(answer, now);
   if (!are_same(bytes, first_)) {
-    lose(KJ_EXCEPTION(FAILED,
-                      "the lease is lost: the recipe did not confirm it after the reconnect"));
+    lose(KJ_EXCEPTION(
+        FAILED,
+        "the lease is lost: the recipe did not confirm it after the reconnect; acquire a new one"));
     return false;
   }
   if (why_gone_ != nullptr) return false;
@@ -180,7 +182,7 @@ kj::Promise<Capability::Client> recipe_grant::current(std::size_t which) {
       return self->current(which);
     });
   KJ_IF_MAYBE (one, capabilities_[which]) return *one;
-  return KJ_EXCEPTION(FAILED, "the lease no longer has this capability");
+  return KJ_EXCEPTION(FAILED, "the lease no longer has this capability; acquire a new lease");
 }
 
 void recipe_grant::drop(std::size_t which) { capabilities_[which] = nullptr; }

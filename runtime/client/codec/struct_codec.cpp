@@ -110,12 +110,12 @@ void list<data>::read(capnp::AnyPointer::Reader from, std::vector<std::string>& 
 }
 
 void require_member(bool is_set, std::string_view member) {
-  if (!is_set) throw std::invalid_argument("set the member " + std::string{member});
+  if (!is_set) throw std::invalid_argument("set the required field `" + std::string{member} + '`');
 }
 
 void require_at_most_one(std::initializer_list<bool> are_set, std::string_view members) {
   if (std::ranges::count(are_set, true) > 1)
-    throw std::invalid_argument("set only one of the members " + std::string{members});
+    throw std::invalid_argument("set only one of the fields " + std::string{members});
 }
 
 std::string unique_name() {

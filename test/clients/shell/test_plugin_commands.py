@@ -24,7 +24,7 @@ class ThirdPartyCommands(CommandCase):
         self.assertEqual(self.json("greet", "/name"), {"greeting": "hello Troupe"})
         self.assertEqual(self.troupe("shell", stdin="greet /name\nwave\n").stdout,
                          "hello Troupe\nhello\n")
-        self.assertIn("no such node", self.troupe("greet", "/none", code=3).stderr)
+        self.assertIn("no such znode", self.troupe("greet", "/none", code=3).stderr)
         self.assertIn("PATH is required", self.troupe("greet", code=2).stderr)
         self.assertEqual(self.troupe("--server", "127.0.0.1:1", "wave").stdout, "hello\n")
 

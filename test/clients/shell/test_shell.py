@@ -61,11 +61,11 @@ class Shell(unittest.TestCase):
     def test_exit_codes(self):
         refused = self.run_it("get", "/none")
         self.assertEqual((refused.returncode, refused.stderr),
-                         (3, "troupe: /none: there is no such node (NONODE)\n"))
+                         (3, "troupe: /none: there is no such znode; check the path (NONODE)\n"))
         self.assertEqual(self.run_it("get").returncode, 2)
         orphan = self.run_it("create", "/none/a")
         self.assertEqual((orphan.returncode, orphan.stderr),
-                         (3, "troupe: /none: there is no such node (NONODE)\n"))
+                         (3, "troupe: /none: there is no such znode; check the path (NONODE)\n"))
         # An option that would do nothing.
         other = self.run_it("--server", "127.0.0.1:1", "run", servers.troupe_config("single.yaml"))
         self.assertEqual(other.returncode, 2)
@@ -84,7 +84,8 @@ class Shell(unittest.TestCase):
     def test_a_script(self):
         done = self.run_it("shell", lines="create -e /mine 'a b'\nget /mine\nls /none\nephemerals\n")
         self.assertEqual(done.stdout, "/mine\na b\n/mine\n")
-        self.assertEqual(done.stderr, "troupe: /none: there is no such node (NONODE)\n")
+        self.assertEqual(done.stderr,
+                         "troupe: /none: there is no such znode; check the path (NONODE)\n")
         self.assertEqual(done.returncode, 0)
         # The session was closed, not left to its timeout.
         self.assertIsNone(self.kazoo().exists("/mine"))
@@ -138,13 +139,15 @@ class Shell(unittest.TestCase):
                            "get -w /seen\nset /seen 3\nremovewatches /seen\n")
         self.assertEqual(done.stdout, "/seen\ndata_changed /seen\n/seen/a\ncreated /seen/a\n"
                                       "2\ndata_changed /seen\n")
-        self.assertEqual(done.stderr, "troupe: /seen: this session has no such watch (NOWATCHER)\n")
+        self.assertEqual(done.stderr, "troupe: /seen: this session has no such watch; check the "
+                                      "path and the kind of watch (NOWATCHER)\n")
         self.assertEqual(done.returncode, 3)
 
     def test_one_session_after_the_other(self):
         done = self.run_it("shell", lines="create -e /former\nconnect\nget /former\nclose\nls /\n")
-        self.assertEqual(done.stderr, "troupe: /former: there is no such node (NONODE)\n"
-                                      "troupe: there is no session; open one with `connect`\n")
+        self.assertEqual(done.stderr,
+                         "troupe: /former: there is no such znode; check the path (NONODE)\n"
+                         "troupe: there is no session; open one with `connect`\n")
         self.assertEqual(done.returncode, 4)
 
     def test_at_a_terminal(self):

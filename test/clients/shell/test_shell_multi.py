@@ -80,10 +80,10 @@ class MultiAndObserve(unittest.TestCase):
 
     def test_refusals(self):
         self.said("multi create /r text , create /r/n 9223372036854775807")
-        for step, why in (("check /none", "/none: there is no such node"),
+        for step, why in (("check /none", "/none: there is no such znode"),
                           ("check --absent /r", "/r: the znode already exists"),
-                          ("create /none/a", "/none: there is no such node"),
-                          ("create --if-absent /none/a", "/none: there is no such node"),
+                          ("create /none/a", "/none: there is no such znode"),
+                          ("create --if-absent /none/a", "/none: there is no such znode"),
                           ("deleteall --most 1 /r",
                            "/r: the subtree has more znodes than --most 1"),
                           ("add /r 1", "/r: the znode's data is not a decimal number"),

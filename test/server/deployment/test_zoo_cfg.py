@@ -364,7 +364,7 @@ class Translation(ZooCfgCase):
             with self.subTest(line):
                 self.assert_refused(self.write(f"{ENSEMBLE}{THREE}{line}\n", 1), "zoo.cfg:10:1: ",
                                     expected)
-        self.assert_refused(self.write(ENSEMBLE + THREE, 4), "there is no server.4")
+        self.assert_refused(self.write(ENSEMBLE + THREE, 4), "there is no line for server.4")
         self.assert_refused(self.write(ENSEMBLE + THREE + "server.1=a:1:2;2182", 1), "differs from")
 
 

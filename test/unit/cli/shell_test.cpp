@@ -14,6 +14,8 @@ using namespace troupe;
 using namespace troupe::cli;
 
 namespace {
+const std::string no_znode = ": there is no such znode; check the path (NONODE)\n";
+const std::string znode_exists = ": the znode already exists; use another path (NODEEXISTS)\n";
 
 /// The server's part, as far as these tests go: versions, children, and all or nothing.
 class small_tree final : public session {
@@ -199,7 +201,6 @@ struct terminal {
   json_printer json{out};
   shell commands;
 };
-
 }  // namespace
 
 TEST_CASE("shell: words and quotes", "[cli][shell]") {
@@ -234,7 +235,7 @@ TEST_CASE("shell: nodes are created, shown, changed and deleted", "[cli][shell]"
   terminal run;
   CHECK(run.said("create /a 'some data'") == "0 /a\n");
   CHECK(run.said("get /a") == "0 some data\n");
-  CHECK(run.said("create /a") == "3 troupe: /a: the znode already exists (NODEEXISTS)\n");
+  CHECK(run.said("create /a") == "3 troupe: /a" + znode_exists);
   CHECK(run.said("set /a new -v 7") ==
         "3 troupe: /a: the znode has another version; `stat` shows the current one (BADVERSION)\n");
   CHECK(run.said("set /a new -v 0") == "0 ");
@@ -242,7 +243,7 @@ TEST_CASE("shell: nodes are created, shown, changed and deleted", "[cli][shell]"
   CHECK(run.said("ls /") == "0 a\n");
   CHECK(run.said("delete /a") ==
         "3 troupe: /a: the znode has children; delete them first (NOTEMPTY)\n");
-  CHECK(run.said("get /none") == "3 troupe: /none: there is no such node (NONODE)\n");
+  CHECK(run.said("get /none") == "3 troupe: /none" + no_znode);
   CHECK(run.said("get a") == "3 troupe: a: a path must begin with / (NONODE)\n");
   run.tree.reason = "what the server says";
   CHECK(run.said("get /none") == "3 troupe: /none: what the server says (NONODE)\n");
@@ -284,7 +285,7 @@ TEST_CASE("shell: a multi is all or nothing", "[cli][shell]") {
   terminal run;
   CHECK(run.said("multi create /a x , create /b , set /a y") == "0 /a\n/b\n");
   CHECK(run.tree.nodes["/a"].data == "y");
-  CHECK(run.said("multi delete /a , check /c") == "3 troupe: /c: there is no such node (NONODE)\n");
+  CHECK(run.said("multi delete /a , check /c") == "3 troupe: /c" + no_znode);
   CHECK(run.tree.nodes.contains("/a"));
   CHECK(run("multi create /x , explode /y") == exit_usage);
   CHECK(run("multi create /x ,") == exit_usage);
@@ -435,7 +436,7 @@ TEST_CASE("shell: lines are done again, but not those with secrets", "[cli][shel
   run("create /a one");
   run("addauth digest ann:secret");
   CHECK(run.said("history") == "0 number  line\n1       create /a one\n2       history\n");
-  CHECK(run.said("redo 1") == "3 troupe: /a: the znode already exists (NODEEXISTS)\n");
+  CHECK(run.said("redo 1") == "3 troupe: /a" + znode_exists);
   CHECK(run.said("redo 7") == "2 troupe: there is no line 7; `history` lists them\n");
   CHECK(run("redo 3") == exit_refused);  // what was done again is a line of its own
 }

@@ -29,7 +29,7 @@ TEST_CASE("a catalog finds and lists types by name", "[compose]") {
 TEST_CASE("a name can be taken only once", "[compose]") {
   catalog types;
   types.add(minimal());
-  CHECK_THROWS_WITH(types.add(minimal()), "component type a.b: the name is taken");
+  CHECK_THROWS_WITH(types.add(minimal()), "component type a.b: the name is taken; rename the type");
 }
 
 TEST_CASE("a declaration that contradicts itself is refused", "[compose]") {

@@ -91,7 +91,7 @@ TEST_CASE("reload steps: a running recipe keeps its mount", "[reload]") {
                                           plan_with("a: { type: toy.recipe, mount: /x }"));
   REQUIRE(steps.changes.size() == 1);
   CHECK_THAT(changes_of(steps)[0],
-             Catch::StartsWith("needs_restart a.mount: /a -> /x; the data and its holders would "
+             Catch::StartsWith("needs_restart a.mount: /a -> /x; the recipe's existing data would "
                                "stay at /a."));
   CHECK(steps.stop.empty());
   CHECK(compose::mount_of(steps.next.components.at(0)) == "/a");
@@ -156,8 +156,7 @@ TEST_CASE("reload steps: only other code of a plugin needs a restart", "[reload]
                     {"rebuilt", "1", "", "/b", "b2"},
                     {"fresh", "2", "", "/d", "dd"}};
   const auto steps = compose::plan_reload(running, edited);
-  const std::string code =
-      "needs_restart plugin rebuilt: /b has other code than the loaded version 1";
+  const std::string code = "needs_restart plugin rebuilt: /b differs from the loaded version 1";
   CHECK(changes_of(steps) ==
         lines{code, "removed plugin dropped: version 1", "added plugin fresh: version 2 from /d"});
   CHECK(changes_of(compose::plan_reload(steps.next, edited)) == lines{code});

@@ -58,7 +58,9 @@ TEST_CASE("supervisor: names a component that does not stop, and stops the other
   REQUIRE(world.outcome);
   CHECK_FALSE(world.outcome->clean);
   CHECK(world.outcome->stuck);
-  CHECK(world.outcome->reason == "component 'b' did not stop in time");
+  CHECK(world.outcome->reason ==
+        "component 'b' did not stop in time; unless the disk or the machine was stalled, report "
+        "this as a bug");
   CHECK(world.box.log == words{"make a", "make b", "make c", "start a", "start b", "start c",
                                "stop c", "end c", "stop b", "end b", "stop a", "end a"});
 }

@@ -162,8 +162,8 @@ TEST_CASE("durations and times saturate") {
 TEST_CASE("a request that breaks the schema's rules is not encoded") {
   const auto two_shapes = encode(odd::odd_echo{.shape = {.radius = 1, .label = "a"}});
   CHECK(two_shapes.error().is(fault::bad_arguments));
-  CHECK_THAT(two_shapes.error().message, Catch::Contains("only one of the members none, radius"));
-  CHECK(encode(odd::buy{}).error().message == "odd::buy: set the member count");
+  CHECK_THAT(two_shapes.error().message, Catch::Contains("only one of the fields none, radius"));
+  CHECK(encode(odd::buy{}).error().message == "odd::buy: set the required field `count`");
 }
 
 TEST_CASE("the call options have the wait and the attempt's id") {
