@@ -85,7 +85,7 @@ std::optional<sdk::option_value> read_numbers(const sdk::option_spec& spec,
     if (entry.key.text.empty()) continue;
     const auto id = read_id(entry.key, errors);
     const auto number =
-        read_integer(entry.value, "the number of server " + entry.key.text,
+        read_integer(entry.value, "the value for server " + entry.key.text,
                      spec.minimum.value_or(0), spec.maximum.value_or(INT32_MAX), none, errors);
     if (id && number != none) result[*id] = number;
   }

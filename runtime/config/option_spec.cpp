@@ -17,7 +17,8 @@ option_spec make(std::string name, option_kind kind, std::string doc) {
 }
 
 [[noreturn]] void mistake(const option_spec& spec, const std::string& what) {
-  throw std::logic_error("option " + spec.name + ": " + what);
+  throw std::logic_error("option " + spec.name + ": " + what +
+                         "; correct its declaration in the component's code");
 }
 
 option_spec with_default(option_spec spec, option_value value) {

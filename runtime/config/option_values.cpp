@@ -28,7 +28,9 @@ template <typename T>
 const T& option_values::get(std::string_view name, const char* kind) const {
   const auto found = values_.find(name);
   if (found == values_.end()) {
-    throw std::logic_error("option " + std::string(name) + " has no value");
+    throw std::logic_error("option " + std::string(name) +
+                           " has no value; the component must declare it, and check has() if it "
+                           "has no default");
   }
   const auto* value = std::get_if<T>(&found->second);
   if (value == nullptr) {

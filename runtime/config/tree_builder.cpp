@@ -75,7 +75,7 @@ void tree_builder::check(const YAML::Mark& mark, const std::string& tag) {
   // The parser's own tags: `?` for plain scalars, `!` for quoted ones, none for collections.
   if (!tag.empty() && tag != "?" && tag != "!") {
     errors_.error(lines_.at(mark), "tags (!name) are not part of the deployment format",
-                  "remove it");
+                  "remove the tag");
   }
 }
 

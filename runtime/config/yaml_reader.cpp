@@ -57,7 +57,7 @@ void report_syntax(const YAML::Exception& problem, const tree_builder& builder,
                      std::to_string(where.line));
     return;
   }
-  std::string hint;
+  std::string hint = "correct the syntax at or before this place";
   if (lines.indented_with_tab(problem.mark)) {
     hint = "the line begins with a tab; indent with spaces";
   } else if (said == YAML::ErrorMsg::MAP_VALUE) {
@@ -82,7 +82,7 @@ std::optional<located_value> read_yaml(std::uint32_t source, report& errors,
   }
   if (!is_text(text, lines, errors)) return std::nullopt;
   if (text.starts_with("//") || text.starts_with("/*")) {
-    errors.error(lines.at(0, 0, 2), "this is not valid YAML: a comment starts with #",
+    errors.error(lines.at(0, 0, 2), "this is not valid YAML: a comment must start with #",
                  "replace or remove the comment");
     return std::nullopt;
   }

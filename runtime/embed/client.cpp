@@ -64,7 +64,8 @@ answer<client> client::open(const deployment& where, client_settings how) {
     return sdk::spawn_pinned<client_actor>(unit, ports, options, core);
   };
   const bool spawned = gateway && where.engine_->spawn(spawn);
-  if (!spawned) return error{std::nullopt, "no session was opened: the deployment has ended"};
+  if (!spawned)
+    return error{std::nullopt, "no session was opened: the deployment has ended; start it again"};
   if (auto why = core->wait_open()) {
     core->leave();
     return *std::move(why);

@@ -31,7 +31,7 @@ caf::behavior client_actor::make_behavior() {
 
 void client_actor::on_exit() {
   transport_.reset();
-  core_->lose("the coordinator has ended");
+  core_->lose("the coordinator has ended; see the deployment's log for the reason");
   core_.reset();
   options_ = {};
 }

@@ -45,7 +45,7 @@ void client_core::closing() {
 
 void client_core::closed() {
   const std::lock_guard guard{mutex_};
-  end({error_code::session_expired, "the session is closed"});
+  end({error_code::session_expired, "the session is closed; open a new one"});
 }
 
 void client_core::leave() {

@@ -243,7 +243,7 @@ outcome engine::stop(nanoseconds within) {
   const auto ms = std::chrono::duration_cast<milliseconds>(within).count();
   return {false, true,
           "the deployment did not stop within " + std::to_string(ms) +
-              " ms; something blocks one of its threads"};
+              " ms; look for a callback or handler that blocks one of its threads"};
 }
 
 void engine::abandon() {
@@ -315,7 +315,7 @@ result<role::recipe::local_host> engine::host_of(const std::string& component) {
     known += (known.empty() ? "" : ", ") + recipe.name;
   }
   return failure{plan_.source + " has no recipe of that name" +
-                 (known.empty() ? "" : "; its recipes are: " + known)};
+                 (known.empty() ? "; add the recipe to it" : "; its recipes are: " + known)};
 }
 
 result<role::recipe::local_host> engine::host_at(const std::string& mount) {
@@ -352,7 +352,7 @@ std::future<std::vector<component_status>> engine::status() {
 std::future<reload_report> engine::reload(const std::optional<yaml>& edited, bool dry_run) {
   const auto answer = std::make_shared<reload_promise>();
   answer->report = {reload_report::status::unavailable, server_id{plan_.node_id}, plan_.source,
-                    dry_run, {}, "the deployment has ended\n"};
+                    dry_run, {}, "the deployment has ended; start it again\n"};
   auto result = answer->promise.get_future();
   if (!on_own_thread()) made_future_.wait();
   const std::lock_guard guard{mutex_};

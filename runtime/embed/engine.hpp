@@ -41,7 +41,7 @@ public:
   [[nodiscard]] static bool is_current_thread() noexcept;
   /// What an operation that would wait says there.
   static constexpr const char* would_wait =
-      "called on the deployment's own thread, which would wait for itself";
+      "cannot wait for an answer on a deployment's own thread; call from another thread";
 
   /// Starts the thread. Once.
   void start();

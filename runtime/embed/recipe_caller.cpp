@@ -63,8 +63,8 @@ answer<Reply> ask_host(engine& deployment, const role::recipe::local_host& host,
   });
   auto reply = spawned ? future.get() : std::nullopt;
   if (!reply)
-    return error{std::nullopt,
-                 "the recipe's host ended before it answered; the call may have taken effect"};
+    return error{std::nullopt, "the recipe's host ended before it answered; the call may have "
+                               "taken effect, so check that before you repeat it"};
   return *std::move(reply);
 }
 
@@ -91,7 +91,7 @@ answer<std::string> recipe_caller::call(client_core& session, const std::string&
 answer<std::string> recipe_caller::invoke(client_core& session, const std::string& component,
                                           const std::string& method, std::string_view json) {
   const auto deployment = engine_.lock();
-  if (!deployment) return error{std::nullopt, "the deployment has ended"};
+  if (!deployment) return error{std::nullopt, "the deployment has ended; start it again"};
   const auto host = deployment->host_of(component);
   if (!host) return error{error_code::no_node, host.error().message};
   const auto recipe = find(*deployment, *host, component);

@@ -121,7 +121,7 @@ caf::actor supervisor::spawn_child(const std::function<caf::actor()>& spawn) {
   try {
     child = spawn();
   } catch (const std::exception& error) {
-    reason = std::string{"has thrown: "} + error.what();
+    reason = std::string{"has thrown: "} + error.what() + "; fix the cause of that exception";
   }
   if (!child) {
     fail({troupe::client::fault::bad_arguments, "bad_arguments",

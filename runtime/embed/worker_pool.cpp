@@ -72,7 +72,8 @@ void worker_pool::on_child_end(const caf::actor_addr& child, const caf::error& r
   if (job == jobs_.end()) return;
   const auto ended = jobs_.extract(job);
   ended.mapped().on_worker_end("the worker ended without an answer" +
-                               (reason ? ": " + short_error_text(reason) : std::string{}));
+                               (reason ? ": " + short_error_text(reason) : std::string{}) +
+                               "; check the worker actor's code");
 }
 
 }  // namespace troupe::embed

@@ -42,7 +42,7 @@ plugin_model translate_files(std::span<const std::string> paths, const std::stri
   } catch (const kj::Exception& error) {
     return {.name_space = name_space,
             .notes = {"no request structs are generated: " +
-                      std::string{error.getDescription().cStr()}}};
+                      std::string{error.getDescription().cStr()} + "; check the compiled schemas"}};
   }
 }
 

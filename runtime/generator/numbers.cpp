@@ -61,7 +61,7 @@ number_info default_number(capnp::schema::Value::Reader value) {
   case kind::ENUM:
     return {{}, std::to_string(value.getEnum()), value.getEnum()};
   default:
-    throw std::logic_error("a default value is not a number");
+    throw std::logic_error("a default value is not a number; report this as a bug");
   }
 }
 
@@ -83,7 +83,7 @@ std::string number_type(capnp::Type type) {
                                                            {kind::ENUM, "std::uint16_t"}};
   for (const auto& [which, name] : types)
     if (which == type.which()) return name;
-  throw std::logic_error("a type is not a number");
+  throw std::logic_error("a type is not a number; report this as a bug");
 }
 
 number_info number_of(capnp::StructSchema::Field field) {

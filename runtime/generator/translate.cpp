@@ -106,7 +106,8 @@ public:
       auto name = public_name(method.getProto());
       if (const auto reason = unsupported_part(method)) {
         plugin_.notes.push_back("no request struct is generated for the method " +
-                                identifier(name) + ": " + *reason);
+                                identifier(name) + ": " + *reason +
+                                "; change the schema, or call the method through Cap'n Proto");
         continue;
       }
       if (types_.has(identifier(name)))

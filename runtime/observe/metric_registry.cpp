@@ -46,7 +46,7 @@ void fill(prometheus::ClientMetric& into, const sdk::histogram& from) {
 }
 
 [[noreturn]] void mistake(const std::string& name, const std::string& what) {
-  throw std::logic_error("metric " + name + ": " + what);
+  throw std::logic_error("metric " + name + ": " + what + "; correct the component's code");
 }
 
 void check_names(const std::string& name, const sdk::metric_labels& labels) {

@@ -54,7 +54,7 @@ std::vector<sample> process_facts() {
   std::vector<sample> all;
   rusage used{};
   if (::getrusage(RUSAGE_SELF, &used) == 0) {
-    all.push_back({"process_cpu_seconds_total", "CPU time used, user and system.", true,
+    all.push_back({"process_cpu_seconds_total", "User and system CPU time of the process.", true,
                    seconds(used.ru_utime) + seconds(used.ru_stime)});
   }
   rlimit files{};
@@ -69,8 +69,8 @@ std::vector<sample> process_facts() {
   if (fields.size() <= resident) return all;
   const auto number = [&](std::size_t at) { return std::stod(fields[at]); };
   all.push_back({"process_threads", "Threads.", false, number(threads)});
-  all.push_back(
-      {"process_virtual_memory_bytes", "Size of the address space.", false, number(virtual_bytes)});
+  all.push_back({"process_virtual_memory_bytes", "Virtual memory of the process.", false,
+                 number(virtual_bytes)});
   all.push_back({"process_resident_memory_bytes", "Resident memory.", false,
                  number(resident) * static_cast<double>(::sysconf(_SC_PAGESIZE))});
   all.push_back({"process_start_time_seconds",

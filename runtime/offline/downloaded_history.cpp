@@ -17,7 +17,9 @@
 namespace troupe::offline {
 namespace {
 
-sdk::io_error download_is_read_only() { return {EROFS, "downloaded files cannot be changed"}; }
+sdk::io_error download_is_read_only() {
+  return {EROFS, "downloaded files cannot be changed; report this as a bug"};
+}
 
 std::string download_directory() {
   const char* named = std::getenv("TMPDIR");  // NOLINT(concurrency-mt-unsafe): never set here.
@@ -55,7 +57,8 @@ public:
     if (got >= 0) return static_cast<std::size_t>(got);
     const int code = errno;
     return sdk::io_error{code, "the download in " + download_directory() +
-                                   " cannot be read: " + std::generic_category().message(code)};
+                                   " cannot be read: " + std::generic_category().message(code) +
+                                   "; check that disk, or set TMPDIR to another directory"};
   }
   sdk::io_result<std::uint64_t> size() override { return size_; }
 
@@ -96,7 +99,8 @@ public:
       }
       begin += file.size;
     }
-    return sdk::io_error{ENOENT, full_path(path) + " was not sent"};
+    return sdk::io_error{ENOENT,
+                         "the server has not sent " + full_path(path) + "; use another member"};
   }
   sdk::io_result<std::vector<std::string>> list(const std::string& path) override {
     std::vector<std::string> names;

@@ -25,7 +25,8 @@ constexpr std::array http_date_formats{"%a, %d %b %Y %H:%M:%S GMT", "%A, %d-%b-%
                                        "%a %b %d %H:%M:%S %Y"};
 
 [[noreturn]] void only_outgoing() {
-  throw std::logic_error("an HTTP client supports only outgoing connections to host names");
+  throw std::logic_error("an HTTP client supports only outgoing connections to host names; change "
+                         "the calling code to connect by host name");
 }
 
 class outgoing_address final : public kj::NetworkAddress {

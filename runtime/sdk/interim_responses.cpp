@@ -56,11 +56,12 @@ private:
       unread_.erase(0, unread_.find('\n', end + 1) + 1);
     }
     if (received_ > max_interim_bytes)
-      return KJ_EXCEPTION(FAILED, "the interim responses exceed 64 KiB");
+      return KJ_EXCEPTION(FAILED, "the interim responses exceed 64 KiB; check the HTTP server");
     return socket_->tryRead(chunk_.data(), 1, chunk_.size())
         .then([this](std::size_t size) -> kj::Promise<void> {
           if (size == 0)
-            return KJ_EXCEPTION(DISCONNECTED, "the connection ended without a response");
+            return KJ_EXCEPTION(DISCONNECTED,
+                                "the connection ended without a response; check the HTTP server");
           received_ += size;
           unread_.append(chunk_.data(), size);
           return skip();

@@ -10,12 +10,13 @@ void add_login_options(std::vector<option_spec>& options) {
                                       "sasl:admin or x509:CN=admin.")
                         .by_default(std::vector<std::string>{})
                         .secret());
-  options.push_back(option_spec::boolean("require_authentication",
-                                         "Serve only super users and clients with a sasl or x509 "
-                                         "identity. A digest identity does not count, because any "
-                                         "client can make one up.")
-                        .must_agree()
-                        .by_default(false));
+  options.push_back(
+      option_spec::boolean("require_authentication",
+                           "Serve only super users and clients with a sasl, x509 or user "
+                           "identity. A digest identity does not count, because any "
+                           "client can make one up.")
+          .must_agree()
+          .by_default(false));
 }
 
 void check_login_options(const option_values& values, std::vector<option_problem>& problems) {

@@ -83,7 +83,8 @@ void recipe_actor::guard(std::shared_ptr<const mount_guard> how) {
 
 void recipe_actor::serve(recipe_method what, handler how) {
   const metric_labels labels{{"method", what.name}, {"mount", mount_}};
-  auto calls = context_.metrics->counter("troupe_recipe_calls_total", "Calls of a recipe.", labels);
+  auto calls = context_.metrics->counter("troupe_recipe_calls_total",
+                                         "Calls of a recipe, by method.", labels);
   auto failed = context_.metrics->counter(
       "troupe_recipe_calls_failed_total",
       "Calls whose handler threw an exception, which indicates a bug in the recipe.", labels);
@@ -188,7 +189,8 @@ void recipe_actor::run(const role::recipe::call& message) {
                                       {"mount", mount_},
                                       {"call", called.name},
                                       {"session", to_string(message.session)},
-                                      {"reason", reason}});
+                                      {"reason", reason},
+                                      {"do", "report this to the plugin's author"}});
     refuse(number, error_code::system_error, called.name + " failed: " + reason);
   }
   asked_by_ = {};

@@ -27,8 +27,9 @@ std::vector<option_spec> recipe_options() {
           .between(1, 10'000'000)
           .counted_in("calls")
           .reloadable(),
-      option_spec::integer("max_calls_per_session", "Maximum unanswered calls of one session, so "
-                                                    "that one client cannot crowd out the others.")
+      option_spec::integer("max_calls_per_session",
+                           "Maximum number of unanswered calls of one session, so "
+                           "that one client cannot crowd out the others.")
           .by_default(10'000)
           .between(1, 10'000'000)
           .counted_in("calls")

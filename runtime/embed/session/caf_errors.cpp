@@ -20,9 +20,9 @@ call_error to_call_error(const caf::error& error) {
   if (error == caf::sec::request_receiver_down)
     return actor_api::session_lost_error("the session's actor has ended; spawn a new session");
   if (error == caf::sec::request_timeout) {
-    return to_call_error(
-        {.what = client::fault::no_answer,
-         .text = "the request's CAF timeout has passed; the call continues and may take effect"});
+    return to_call_error({.what = client::fault::no_answer,
+                          .text = "the request's CAF timeout has passed; the call continues and "
+                                  "may take effect, so check that before you repeat it"});
   }
   if (error == caf::sec::runtime_error) {
     const auto& context = error.context();

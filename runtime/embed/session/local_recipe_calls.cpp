@@ -114,9 +114,9 @@ void local_recipe_calls::on_down(const caf::actor_addr& source) {
   std::vector<std::uint64_t> lost;
   for (const auto& [id, host] : sent_)
     if (host.pointer()->address() == source) lost.push_back(id);
-  const auto error = to_call_error(
-      {.what = client::fault::connection_lost,
-       .text = "the recipe's gateway.rpc has ended; the call may or may not have taken effect"});
+  const auto error = to_call_error({.what = client::fault::connection_lost,
+                                    .text = "the recipe's gateway.rpc has ended; the call may have "
+                                            "taken effect, so check that before you repeat it"});
   for (const auto id : lost)
     if (sent_.erase(id) > 0) listener_.on_call_answer(id, error);
 }

@@ -55,7 +55,9 @@ void local_transport::on_opened(const coordinator::opened& answer) {
   if (answer.error == error_code::operation_timeout) return open();
   if (answer.error != error_code::ok) {
     const auto name = std::string{to_string(answer.error)};
-    return lose(to_call_error(answer.error, "no session was opened: " + name));
+    return lose(
+        to_call_error(answer.error, "no session was opened: " + name +
+                                        "; check the deployment's status and log, and retry"));
   }
   session_ = answer.session;
   timeout_ = answer.timeout;
@@ -96,14 +98,16 @@ void local_transport::on_wrote(coordinator::wrote& answer) {
 void local_transport::on_session_ended(close_cause cause) {
   if (is_closing_) return;
   lose(to_call_error(error_code::session_expired,
-                     cause == close_cause::client
-                         ? "the session is closed"
-                         : "the session has ended: " + std::string{to_string(cause)}));
+                     cause == close_cause::client ? "the session is closed; open a new one"
+                     : cause == close_cause::expired
+                         ? "the session has expired; open a new one"
+                         : "an administrator has closed the session; open a new one"));
 }
 
 void local_transport::on_down(const caf::actor_addr& source) {
   if (source == options_.gateway.pointer()->address())
-    return lose(session_lost_error("the coordinator has ended"));
+    return lose(
+        session_lost_error("the coordinator has ended; see the deployment's log for the reason"));
   recipes_.on_down(source);
 }
 

@@ -73,7 +73,7 @@ private:
 
   void taskFailed(kj::Exception&& error) override {
     listener_.on_lost(session_lost_error(std::string{"an answer could not be handled: "} +
-                                         error.getDescription().cStr()));
+                                         error.getDescription().cStr() + "; report this as a bug"));
   }
 
   listener& listener_;

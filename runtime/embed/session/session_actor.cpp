@@ -32,7 +32,8 @@ caf::behavior session_actor::make_behavior() {
   subscriptions_.emplace(*this, timers_, *transport_, monitors_, [this] { return next_id_++; });
   adapter::set_fallback(*this, [this](const auto& message) { return on_request(message); });
   set_exception_handler([this](std::exception_ptr&) {
-    const auto reason = session_lost_error("the codec of a request has thrown an exception");
+    const auto reason =
+        session_lost_error("the codec of a request has thrown an exception; report this as a bug");
     on_lost(reason);
     return to_caf_error(reason);
   });
@@ -61,7 +62,7 @@ caf::behavior session_actor::make_behavior() {
 void session_actor::on_exit() {
   if (transport_)
     on_lost(session_lost_error("the session's actor was killed, or its deployment "
-                               "has ended"));
+                               "has ended; spawn a new session on a running deployment"));
   drain_deadline_.reset();
   subscriptions_.reset();
   transport_.reset();
@@ -196,7 +197,7 @@ void session_actor::on_close_request() {
 void session_actor::begin_close() {
   if (phase_ != phase::active) return;
   phase_ = phase::draining;
-  end_reason_ = session_lost_error("the session is closed");
+  end_reason_ = session_lost_error("the session is closed; spawn a new one");
   subscriptions_->remove_subscriber(owner_.address());
   subscriptions_->end_all(end_reason_);
   cancel_requests(true);

@@ -49,7 +49,7 @@ caf::strong_actor_ptr spawn_local_session(const caf::actor& owner,
 /// An actor that acts as a session which is lost at once.
 caf::actor spawn_lost_session(const caf::actor& owner) {
   return owner->home_system().spawn([owner](caf::event_based_actor* self) {
-    const auto reason = actor_api::session_lost_error("the deployment has ended");
+    const auto reason = actor_api::session_lost_error("the deployment has ended; start it again");
     caf::anon_send(owner, session_lost{self->address(), reason.message});
     self->quit(to_caf_error(reason));
   });

@@ -24,8 +24,8 @@ auto catching(Function function) -> decltype(function()) {
   try {
     return function();
   } catch (const std::exception& exception) {
-    return call_error{.message =
-                          std::string{"the subscription threw an exception: "} + exception.what()};
+    return call_error{.message = std::string{"the subscription threw an exception: "} +
+                                 exception.what() + "; report this to the recipe's author"};
   }
 }
 

@@ -53,7 +53,7 @@ void buffered_input::extend() {
   if (buffered >= max_record_bytes)
     throw read_error{"the record is invalid, or larger than 256 MiB"};
   if (peek(std::min((2 * buffered) + 1, max_record_bytes)).size() == buffered)
-    throw read_error{"the record is invalid, or the data ends in its middle"};
+    throw read_error{"the record is invalid or incomplete"};
 }
 
 }  // namespace troupe::offline::zookeeper

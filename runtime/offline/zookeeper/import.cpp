@@ -55,7 +55,9 @@ constexpr option_names server_options{"dataLogDir in zoo.cfg, or node.zookeeper_
 void check_missing_log(const std::string& finding, const import_options& options,
                        const option_names& names, const reporter& report) {
   if (finding.empty()) return;
-  if (options.allow_missing_log) return report.warning(finding);
+  if (options.allow_missing_log)
+    return report.warning(finding + ". You have allowed a missing log, so the import continues; "
+                                    "check that the data is complete");
   throw read_error{finding + ". Nothing was imported. Name the directory of ZooKeeper's newest " +
                    "log files with " + names.log_dir +
                    ", and mount its disk. If only this member of an ensemble lacks its log, move "

@@ -139,7 +139,8 @@ private:
     log_end_ = place_in(path, log.offset());
     if (log.is_torn())
       report_.warning(log_end_ +
-                      ": the last entry is incomplete, as after a crash, and is ignored");
+                      ": the last entry is incomplete, as after a crash, and is ignored; no action "
+                      "is needed, unless the file is an incomplete copy");
   }
 
   void check_log_is_complete() const {
@@ -162,7 +163,7 @@ private:
     if (!ignore_mismatch)
       throw read_error{problem + ". If ZooKeeper itself logged digest mismatches, accept this "
                                  "tree with `troupe import --ignore-digest`"};
-    report_.warning(problem);
+    report_.warning(problem + ". --ignore-digest accepts it; check the imported data");
   }
 
   /// No transaction has the zxid of an epoch's start, so only a later digest can vouch for one.
@@ -173,8 +174,8 @@ private:
       if (!snapshot.reached && !is_vouched_for)
         throw read_error{snapshot.error + ". The older files cannot replace this snapshot: the " +
                          "log does not lead up to " + to_string(snapshot.at)};
-      report_.warning(snapshot.error +
-                      "; this snapshot is skipped, because the older files hold the same data");
+      report_.warning(snapshot.error + "; this snapshot is skipped, because the older files hold "
+                                       "the same data; no action is needed");
     }
   }
 

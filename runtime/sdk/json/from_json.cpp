@@ -324,7 +324,8 @@ private:
     }
     const auto number = value_as<double>(value);
     if (!number) expected("a number");
-    if (std::abs(*number) > largest) invalid("the number is too large for its field");
+    if (std::abs(*number) > largest)
+      invalid("the number is too large for its field; use a smaller one");
     return *number;
   }
 
@@ -380,7 +381,8 @@ result<encoded_params, json_error> encode_params(const method_shape& method, std
     return error;
   } catch (const kj::Exception& error) {
     return json_error{"invalid_value", "the parameters do not fit the recipe's schema: " +
-                                           quoted_excerpt(error.getDescription().cStr())};
+                                           quoted_excerpt(error.getDescription().cStr()) +
+                                           "; compare them with the method's fields"};
   }
 }
 

@@ -39,8 +39,8 @@ std::string normalised(std::string_view text) {
   try {
     return nlohmann::json::parse(text).dump();
   } catch (const nlohmann::json::parse_error& error) {
-    throw json_error{"invalid_json",
-                     "the parameters are not valid JSON at byte " + std::to_string(error.byte)};
+    throw json_error{"invalid_json", "the parameters are not valid JSON at byte " +
+                                         std::to_string(error.byte) + "; correct the syntax there"};
   } catch (const nlohmann::json::out_of_range&) {
     throw json_error{"invalid_json",
                      "the parameters contain a number that is too large; use a smaller one"};

@@ -16,7 +16,7 @@ struct recipe_schema::loaded {
     while (index < methods.size() && (methods[index].interface_id != method.interface_id ||
                                       methods[index].ordinal != method.ordinal))
       ++index;
-    TROUPE_CHECK(index < methods.size(), "the method belongs to another schema");
+    TROUPE_CHECK(index < methods.size(), "the method belongs to this schema");
     return shapes.shapes()[index];
   }
 

@@ -220,7 +220,7 @@ kj::Promise<kj::Own<kj::AsyncIoStream>> listener::connect(kj::Own<kj::NetworkAdd
                                                           std::string host) {
   if (tls_.mode != tls_mode::off && !running_) {
     return kj::Exception{kj::Exception::Type::FAILED, __FILE__, __LINE__,
-                         kj::str("TLS: no certificate is loaded")};
+                         kj::str("TLS: no certificate is loaded; check tls_certificate")};
   }
   auto connected =
       tls_.mode == tls_mode::off ? to->connect() : running_->connect_with_tls(*to, std::move(host));

@@ -70,7 +70,7 @@ void fault_history::merge(const fault_record& record) {
   else
     records_.push_back(record);
   if (records_.size() > max_records) evict();
-  TROUPE_CHECK(records_.size() <= max_records, "the history exceeds its bound");
+  TROUPE_CHECK(records_.size() <= max_records, "the history stays within its bound");
 }
 
 std::vector<const fault_record*> fault_history::stalled_terms(const fault_notice& fault) const {

@@ -118,7 +118,7 @@ void txn::must_succeed(error_code error, const char* action, const znode& node) 
 
 std::string txn::make(const znode& node, std::string_view data, node_kind kind, bool sequential,
                       acl list) {
-  check_limit("a znode's size", data.size(), max_znode_bytes, node);
+  check_limit("the maximum size of a znode in bytes", data.size(), max_znode_bytes, node);
   const bool owned = kind == node_kind::ephemeral;
   if (owned && !session_)
     refuse(error_code::bad_arguments,
@@ -173,7 +173,7 @@ void txn::put(const znode& node, std::string_view data) {
     make_missing(znode{std::string{parent_path(node.path())}});
     return create(node, data);
   }
-  check_limit("a znode's size", data.size(), max_znode_bytes, node);
+  check_limit("the maximum size of a znode in bytes", data.size(), max_znode_bytes, node);
   const blob stored{data};
   must_succeed(tree_.set_data(node.path(), stored, any_version), "write", node);
   note_payload(node.path(), stored);

@@ -44,7 +44,9 @@ blob run_handler(const recipe::served& method, txn& in, const blob& params,
   } catch (const coded_refusal& refusal) {
     // The tree passes on the details only of a refusal that has a text.
     throw decision_refused{refusal.error(),
-                           *refusal.what() != '\0' ? refusal.what() : "the recipe refuses the call",
+                           *refusal.what() != '\0'
+                               ? refusal.what()
+                               : "the recipe refuses the call; see the error code for the reason",
                            with_object({.results = json::error_results(method.results, refusal)})};
   } catch (const decision_refused& refusal) {
     throw decision_refused{refusal.error(), refusal.what(), with_object(refusal.about())};

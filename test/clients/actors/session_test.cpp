@@ -191,7 +191,7 @@ TEST_CASE("session actor: the end of the server is the loss of the session and i
   actor.self->wait_for(actor.session);
 
   test_actor late{server.system, server.deployment};
-  CHECK(late.receive<session_lost>().reason == "the deployment has ended");
+  CHECK(late.receive<session_lost>().reason == "the deployment has ended; start it again");
   CHECK(late.expect_error(znodes::get{.path = "/"}).is(fault::session_lost));
 }
 

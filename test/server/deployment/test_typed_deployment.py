@@ -87,7 +87,7 @@ class TypedDeployment(unittest.TestCase):
                 (DEPLOYMENT.replace("./data", "./data\u00a0"), "no-break space"),
                 (DEPLOYMENT.replace("id: ", "id:\u00a0"), "no-break space"),
                 (f"```yaml\n{DEPLOYMENT}```\n", "code fence"),
-                ('// comment\n{"troupe":1}', "a comment starts with #"),
+                ('// comment\n{"troupe":1}', "a comment must start with #"),
                 (DEPLOYMENT.encode("utf-16"), "UTF-16")):
             self.assertIn(cause, self.check(text, code=2))
 

@@ -235,8 +235,8 @@ TEST_CASE("embed client: is told when the deployment ends under it") {
   REQUIRE(client);
   CHECK(troupe.stop().clean);
   REQUIRE(lines.read(1).size() == 1);
-  CHECK(lines.read(1).front() == "the session is closed");
-  CHECK(client->get("/").error().message == "get /: the session is closed");
+  CHECK(lines.read(1).front() == "the session is closed; open a new one");
+  CHECK(client->get("/").error().message == "get /: the session is closed; open a new one");
 }
 
 TEST_CASE("embed client: what would wait for itself says so instead") {
@@ -254,7 +254,8 @@ TEST_CASE("embed client: what would wait for itself says so instead") {
   troupe = std::make_unique<embed::deployment>(app.system, server(directory.path), added);
   made.set();
   CHECK(asked.wait());
-  CHECK(open_refused == "called on the deployment's own thread, which would wait for itself");
+  CHECK(open_refused ==
+        "cannot wait for an answer on a deployment's own thread; call from another thread");
 }
 
 TEST_CASE("embed client: a callback that throws is logged, and the next comes") {

@@ -103,7 +103,7 @@ TEST_CASE("embed: a second deployment on one directory is told so, and the first
                                                "server uses the data directory"));
   CHECK_FALSE(second.ended().get().clean);
   CHECK(embed::client::open(second).error().message ==
-        "no session was opened: the deployment has ended");
+        "no session was opened: the deployment has ended; start it again");
   CHECK(embed::client::open(first));
 }
 
@@ -304,7 +304,8 @@ TEST_CASE("embed: a stuck component is told as an outcome, and nothing exits") {
   CHECK_FALSE(how.clean);
   CHECK(how.stuck);
   CHECK(how.reason ==
-        "the deployment did not stop within 1 ms; something blocks one of its threads");
+        "the deployment did not stop within 1 ms; look for a callback or handler that blocks "
+        "one of its threads");
   release.set();
   CHECK(troupe.stop().clean);
 }
