@@ -282,10 +282,12 @@ void ensemble::elect() {
     if (voters.empty()) return;
     best = voters[random_.below(voters.size())];
     if (well) {
+      const auto rank = [](const server* one) {
+        return std::tuple{one->epochs.current, one->process->log().last(), one->epochs.founds(),
+                          one->id};
+      };
       for (auto* one : voters)
-        if (std::tuple{one->epochs.current, one->process->log().last(), one->id} >
-            std::tuple{best->epochs.current, best->process->log().last(), best->id})
-          best = one;
+        if (rank(one) > rank(best)) best = one;
     }
   }
   ++counts_.elections;

@@ -62,6 +62,20 @@ TEST_CASE("zab: a single server grows into an ensemble, and nothing of its histo
   CHECK(counts.established > 0);
 }
 
+TEST_CASE("zab: a single server founds five voters, also if the founding is interrupted") {
+  ensemble_counts counts;
+  for_each_seed(60, [&](std::uint64_t seed) {
+    ensemble_options options;
+    options.grows = true;
+    options.voters = 5;
+    options.chosen = seed % 2 == 0 ? 0 : 1 + seed / 2 % 5;
+    options.wipes_disks = options.chosen == 0;
+    return one_course(seed, options, counts, 50 + seed * 37 % 1000);
+  });
+  report(counts);
+  CHECK(counts.established > 0);
+}
+
 TEST_CASE("zab: a history that changes unnoticed is noticed, and repaired by the others") {
   ensemble_counts counts;
   for_each_seed(60, [&](std::uint64_t seed) {
