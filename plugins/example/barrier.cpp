@@ -25,7 +25,8 @@ sdk::znode join(sdk::txn& txn, capnp::Text::Reader group_name, capnp::Text::Read
   txn.require(group, troupe::permission_create);
   if (const auto found = txn.find(member)) {
     if (found->stat.ephemeral_owner == txn.session()) return group;
-    txn.refuse(troupe::error_code::node_exists, member.path() + " belongs to another session");
+    txn.refuse(troupe::error_code::node_exists,
+               member.path() + " belongs to another session; use another member name");
   }
   txn.check_limit("max_members", txn.child_count(group) + 1, max_members, group);
   txn.require_room();
@@ -86,7 +87,7 @@ void define(sdk::recipe& recipe) {
 }  // namespace
 
 void register_types(sdk::catalog& types) {
-  const auto max_members = sdk::option_spec::integer("max_members", "Maximum members of one group.")
+  const auto max_members = sdk::option_spec::integer("max_members", "Maximum size of one group.")
                                .by_default(1000)
                                .between(1, 4000);
   types.add(sdk::recipe_type({.name = "recipe.barrier",
@@ -97,5 +98,5 @@ void register_types(sdk::catalog& types) {
 
 }  // namespace barrier_recipe
 
-TROUPE_PLUGIN(TROUPE_PLUGIN_NAME, TROUPE_PLUGIN_VERSION, "Groups of members in the server",
+TROUPE_PLUGIN(TROUPE_PLUGIN_NAME, TROUPE_PLUGIN_VERSION, "Recipe for group membership",
               barrier_recipe::register_types)

@@ -52,7 +52,9 @@ std::string choose_mount(session& with, const std::string& type, const std::stri
   std::string choices;
   for (const auto& path : paths)
     choices += " " + path;
-  throw usage_error{"choose a mount with --mount:" + choices};
+  const std::string problem = wanted.empty() ? "the server has several mounts of " + type
+                                             : wanted + " is not a mount of " + type;
+  throw usage_error{problem + "; choose a mount with --mount:" + choices};
 }
 
 }  // namespace

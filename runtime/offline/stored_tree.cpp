@@ -12,6 +12,11 @@
 #include "runtime/reactor/posix_disk.hpp"
 
 namespace troupe::offline {
+namespace {
+
+constexpr const char* corruption_advice = "use another backup, or another member's data";
+
+}  // namespace
 
 result<storage::snapshot_header> read_backup_header(sdk::disk& disk, const std::string& name) {
   const auto file = disk.open(name, sdk::disk::mode::read);
@@ -96,7 +101,7 @@ result<stored_tree> stored_tree::load_snapshot(sdk::disk& disk, const std::strin
   if (auto bad = check_key(disk, file, keys)) return *bad;
   const auto reader =
       storage::snapshot_reader::open(disk, header->instance, header->zxid, file, keys);
-  if (!reader) return reader.error();
+  if (!reader) return failure{reader.error().message + "; " + corruption_advice};
   stored_tree loaded;
   if (auto bad = loaded.read_snapshot(**reader, file)) return *bad;
   return loaded;
@@ -104,6 +109,7 @@ result<stored_tree> stored_tree::load_snapshot(sdk::disk& disk, const std::strin
 
 std::optional<failure> stored_tree::read_snapshot(storage::snapshot_reader& reader,
                                                   const std::string& path) {
+  reader.set_corruption_advice(corruption_advice);
   const auto& header = reader.header();
   history_hash_ = header.history_hash;
   encrypted_ = header.encrypted;
@@ -120,9 +126,7 @@ std::optional<failure> stored_tree::read_snapshot(storage::snapshot_reader& read
                      "another backup, or another member's data"};
   }
   if (!loader.complete() || !decoder.between_records())
-    return failure{
-        path +
-        ": the snapshot's content is incomplete; use another backup, or another member's data"};
+    return failure{path + ": the snapshot's content is incomplete; " + corruption_advice};
   return {};
 }
 

@@ -74,7 +74,7 @@ void check_texts(const troupe_plugin_info& theirs, const std::string& path,
   if (!is_plugin_name(name)) {
     found.push_back({path + " declares the invalid plugin name " + config::quoted(name),
                      "a name is a lower-case letter and then at most " +
-                         std::to_string(max_name - 1) + " of a-z, 0-9, _ and -"});
+                         std::to_string(max_name - 1) + " characters from a-z, 0-9, _ and -"});
   }
   if (!shown(theirs.version) || !is_one_line(theirs.version)) {
     found.push_back(

@@ -25,7 +25,7 @@ using sdk::io_error;
 using sdk::io_result;
 using sdk::io_status;
 
-/// What a person can do about an error, if anything is known.
+/// What a person can do about an error.
 const char* advice(int code) {
   switch (code) {
   case ENOSPC:
@@ -47,7 +47,7 @@ const char* advice(int code) {
   case EIO:
     return "; check the disk and the kernel's log";
   default:
-    return "";
+    return "; check this path and its file system";
   }
 }
 

@@ -52,7 +52,7 @@ result<notification> decode(const blob& bytes) {
   };
   const auto view = bytes.view();
   if (view.empty() || view.size() > most_bytes || view.size() % sizeof(capnp::word) != 0)
-    return refusal(std::to_string(view.size()) + " bytes");
+    return refusal("its size of " + std::to_string(view.size()) + " bytes is invalid");
   // The library requires aligned words; nothing promises that a blob's are.
   alignas(capnp::word) std::array<kj::byte, most_bytes> aligned;
   std::memcpy(aligned.data(), view.data(), view.size());

@@ -29,7 +29,7 @@ public:
     for (const auto& failed : recipes_) {
       if (is_at_or_below(path, failed.mount))
         return "component '" + failed.component + "' (" + failed.type +
-               ") is down: " + failed.reason;
+               ") is down: " + failed.reason + "; an operator must fix this on the server";
     }
     return std::nullopt;
   }

@@ -347,6 +347,8 @@ result<std::optional<recovered_piece>> recovery::next() {
     if (!reader) return reader.error();
     snapshot_begun_ = true;
     snapshot_ = std::move(*reader);
+    snapshot_->set_corruption_advice(
+        "check the disk, and that no other process writes to this directory");
     return std::optional<recovered_piece>{snapshot_->header()};
   }
   if (snapshot_) {

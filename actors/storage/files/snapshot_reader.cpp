@@ -19,7 +19,8 @@ snapshot_reader::snapshot_reader(std::unique_ptr<sdk::file> file, std::string pa
 snapshot_reader::~snapshot_reader() = default;
 
 failure snapshot_reader::broken(const std::string& what) const {
-  return {path_ + ": the snapshot is corrupt at offset " + std::to_string(offset_) + ": " + what};
+  return {path_ + ": the snapshot is corrupt at offset " + std::to_string(offset_) + ": " + what +
+          advice_};
 }
 
 result<std::unique_ptr<snapshot_reader>>

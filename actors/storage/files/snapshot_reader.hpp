@@ -37,6 +37,8 @@ public:
   std::optional<failure> verify();
   /// Bytes that all blocks read so far have after decompression.
   [[nodiscard]] std::uint64_t plain_bytes() const noexcept { return plain_bytes_; }
+  /// Sets what later reports of corruption advise. Errors of the disk carry their own advice.
+  void set_corruption_advice(const std::string& advice) { advice_ = "; " + advice; }
 
 private:
   struct decompressor;
@@ -61,6 +63,7 @@ private:
   std::unique_ptr<decompressor> decompressor_;
   std::optional<cipher> cipher_;  ///< Set if the snapshot is encrypted.
   std::string block_, decrypted_;
+  std::string advice_;  ///< Ends each report of corruption; may be empty.
   std::uint64_t offset_ = snapshot_header_size, plain_bytes_ = 0;
   std::uint32_t blocks_ = 0;
 };

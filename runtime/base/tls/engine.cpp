@@ -129,7 +129,7 @@ std::string verification_error(const engine::state& of, long code) {
   case X509_V_ERR_CERT_HAS_EXPIRED:
     return certificate + "has expired; renew it";
   case X509_V_ERR_CERT_REVOKED:
-    return certificate + "is revoked";
+    return certificate + "is revoked; replace it";
   case X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT:
   case X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT_LOCALLY:
   case X509_V_ERR_DEPTH_ZERO_SELF_SIGNED_CERT:
@@ -137,7 +137,8 @@ std::string verification_error(const engine::state& of, long code) {
     return certificate +
            "is not signed by a trusted CA; add its issuer to the CA file if you trust it";
   default:
-    return certificate + "was rejected: " + X509_verify_cert_error_string(code);
+    return certificate + "was rejected: " + X509_verify_cert_error_string(code) +
+           "; check the certificate and its chain";
   }
 }
 

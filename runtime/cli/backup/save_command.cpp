@@ -186,7 +186,12 @@ void declare_save(command_spec& parent, const runners& run) {
   add_key_file(save, request->key_file);
   save.callback([request, run] {
     run.online([&](workplace& at) {
-      return request->file == "-" ? save_to_stdout(*request, at) : save_to_file(*request, at);
+      try {
+        return request->file == "-" ? save_to_stdout(*request, at) : save_to_file(*request, at);
+      } catch (const std::system_error& error) {
+        throw_failure({std::string{error.what()} +
+                       "; check the directory, its permissions and its free space"});
+      }
     });
   });
 }

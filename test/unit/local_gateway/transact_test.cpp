@@ -67,7 +67,9 @@ TEST_CASE("transact: decisions are made in order with writes, and answered when 
   const std::vector<std::string> answers(one.log.begin() + 2, one.log.end());
   CHECK(answers == std::vector<std::string>{
                        "wrote 2 OK", "transacted 3 OK OK", "transacted 4 OK NODEEXISTS",
-                       "transacted 5 DECISIONFAILED a mistake", "wrote 6 OK", "read 7 NONODE "});
+                       "transacted 5 DECISIONFAILED a mistake; report this failure to the "
+                       "recipe's author",
+                       "wrote 6 OK", "read 7 NONODE "});
 }
 
 TEST_CASE("transact: what nobody waits for reaches the disk with what comes next, or in a moment",

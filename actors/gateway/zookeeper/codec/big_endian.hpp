@@ -10,7 +10,7 @@
 
 namespace troupe::zk {
 
-static_assert(std::endian::native == std::endian::little, "else nothing would be swapped");
+static_assert(std::endian::native == std::endian::little, "Troupe needs a little-endian processor");
 
 inline std::uint32_t swapped(std::uint32_t value) noexcept { return __builtin_bswap32(value); }
 inline std::uint64_t swapped(std::uint64_t value) noexcept { return __builtin_bswap64(value); }

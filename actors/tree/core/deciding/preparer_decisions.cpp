@@ -38,10 +38,10 @@ preparer::outcome preparer::run(const write_request& request, const decision& wh
   const decision_services services{guards_, budget_, retries_};
   decision_run view{committed_, options_, overlay_, into.changes, &services};
   (void)retries_.take_draft();  // A decision that was refused may have left one.
-  const auto failed = [&](error_code error, const char* why) {
+  const auto failed = [&](error_code error, const char* why, const char* client_advice = "") {
     guards_.complain(
         {complaint::kind::decision_failed, std::string{what.name()}, why, request.session, {}});
-    replies_.keep(request.origin, error, blob{std::string_view{why}});
+    replies_.keep(request.origin, error, blob{std::string_view{std::string{why} + client_advice}});
     return error;
   };
   try {
@@ -77,7 +77,8 @@ preparer::outcome preparer::run(const write_request& request, const decision& wh
     what.refused(e.about());
     return failed(error_code::limit_exceeded, e.what());
   } catch (const std::exception& e) {
-    return failed(error_code::decision_failed, e.what());
+    return failed(error_code::decision_failed, e.what(),
+                  "; report this failure to the recipe's author");
   } catch (...) {
     return failed(error_code::decision_failed,
                   "the recipe's handler threw an object that is not a std::exception; change the "

@@ -85,6 +85,6 @@ private:
   std::uint32_t kind_ : 2 = 0;
   std::uint32_t snapshot_mark_ : 8 = 0;
 };
-static_assert(sizeof(node) == 72, "a larger node breaks the promise of memory per znode");
+static_assert(sizeof(node) == 72, "a larger node raises the documented memory per znode");
 
 }  // namespace troupe::tree

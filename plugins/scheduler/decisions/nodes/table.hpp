@@ -16,9 +16,10 @@ namespace scheduler {
 /// Throws `decision_refused` if a change of the tree that must succeed did not.
 inline void must(troupe::error_code error, std::string_view what, std::string_view path) {
   if (error == troupe::error_code::ok) return;
-  throw troupe::decision_refused(error, "the scheduler cannot " + std::string{what} + " " +
-                                            std::string{path} + ": " +
-                                            std::string{to_string(error)});
+  throw troupe::decision_refused(
+      error, "the scheduler cannot " + std::string{what} + " " + std::string{path} + ": " +
+                 std::string{to_string(error)} +
+                 "; check the quotas and size limits, and that no client has changed this path");
 }
 
 /// A persistent node that anybody may use; mounts guard themselves otherwise.

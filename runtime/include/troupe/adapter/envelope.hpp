@@ -55,7 +55,8 @@ private:
 
 template <class M>
 class envelope final : public any_envelope {
-  static_assert(caf::type_nr<M>::value == 0, "a message is a struct of ours");
+  static_assert(caf::type_nr<M>::value == 0,
+                "a message must be a struct, not a built-in type of CAF");
 
 public:
   template <class From>

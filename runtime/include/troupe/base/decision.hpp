@@ -170,7 +170,8 @@ public:
   /// @throws decision_refused if no such recipe is mounted, or if it refuses.
   virtual void send(const recipe_message& message) {
     throw decision_refused{error_code::unimplemented,
-                           "no recipe at " + std::string{message.mount} + " takes messages"};
+                           "no recipe at " + std::string{message.mount} +
+                               " accepts messages; check the path and the deployment file"};
   }
 
   /// The decision accepts new work. It is refused at `tree.max_bytes` and at the limits of its

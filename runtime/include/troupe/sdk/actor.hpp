@@ -50,7 +50,8 @@ protected:
   /// of their messages must be taken.
   template <class... Handles, class... Lambdas>
   caf::behavior handlers(Lambdas... lambdas) {
-    static_assert((covers<Handles, Lambdas...>::value && ...), "a role's message has no handler");
+    static_assert((covers<Handles, Lambdas...>::value && ...),
+                  "each message of the given roles needs a handler");
     return caf::behavior{std::move(lambdas)...};
   }
 

@@ -38,7 +38,7 @@
 #define TROUPE_STANDARD_LIBRARY                                                                    \
   "libstdc++ " TROUPE_TEXT(_GLIBCXX_RELEASE) ", cxx11 strings " TROUPE_TEXT(_GLIBCXX_USE_CXX11_ABI)
 #else
-#error "Troupe knows libstdc++ and libc++"
+#error "Troupe supports only libstdc++ and libc++"
 #endif
 
 #if defined(_GLIBCXX_DEBUG)

@@ -85,7 +85,8 @@ auto read_params(const blob& message, F&& f) {
       detail::shorten_wait(words, reader.getEnd(), reader.getRoot<Params>().getCall());
     return f(reader.getRoot<Params>());
   } catch (const kj::Exception& wrong) {
-    throw bad_call("the parameters cannot be read: " + std::string{wrong.getDescription().cStr()});
+    throw bad_call("the parameters cannot be read: " + std::string{wrong.getDescription().cStr()} +
+                   "; check how the client encodes them");
   }
 }
 

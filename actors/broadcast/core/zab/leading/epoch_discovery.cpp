@@ -242,7 +242,7 @@ step_down epoch_discovery::epochs_written() {
   }
   const bool claims = term_.phase == leader_phase::claiming;
   TROUPE_CHECK(claims || term_.phase == leader_phase::sharing,
-               "ZAB 11: a leader hears only of its own writes");
+               "ZAB 11: a leader is notified only of its own disk writes");
   TROUPE_CHECK(stored.current == term_.epoch, "ZAB 2: a leader stores its claim before it counts");
   TROUPE_CHECK(stored.member, "ZAB 9: a leader counts itself only with the member flag");
   term_.phase = claims ? leader_phase::synchronization : leader_phase::broadcast;
