@@ -17,7 +17,10 @@ void fault_exchange::set_courier(fault_courier courier) {
 void fault_exchange::receive(server_id sender, std::string_view notice) {
   const auto fault = sdk::decode_fault_notice(notice);
   if (!fault || fault->server != sender) {
-    sdk::log::warning("recipe_fault_ignored", {{"server", sender.value}});
+    sdk::log::warning("recipe_fault_ignored",
+                      {{"server", sender.value},
+                       {"reason", "that server's fault notice cannot be read"},
+                       {"do", "run the same version of Troupe on all members"}});
     return;
   }
   if (!board_ || !board_->add(*fault)) return;
@@ -31,7 +34,8 @@ void fault_exchange::receive(server_id sender, std::string_view notice) {
                                               {"kind", sdk::name_of(fault->kind)},
                                               {"handler", fault->name},
                                               {"cause", fault->cause},
-                                              {"notice", id.str()}});
+                                              {"notice", id.str()},
+                                              {"do", "read that server's log"}});
 }
 
 std::optional<std::string> fault_exchange::next_for(server_id member) {

@@ -40,10 +40,12 @@ void policy_publisher::schedule_expiry() {
 void policy_publisher::log_findings() {
   for (const auto& [caller, permission, path] : access_.take_missing_grants()) {
     if (const auto left_out = findings_budget_.take(clock_.now())) {
-      sdk::log::warning("access_would_be_denied", {{"caller", caller},
-                                                   {"permission", permission},
-                                                   {"path", path},
-                                                   {"not_told", *left_out}});
+      sdk::log::warning("access_would_be_denied",
+                        {{"caller", caller},
+                         {"permission", permission},
+                         {"path", path},
+                         {"not_told", *left_out},
+                         {"do", "add the grant before you enforce access control"}});
     }
   }
 }

@@ -147,7 +147,10 @@ void tree_actor::snapshot_progress(const storage::snapshot_progress& message) {
   }
   if (!snapshot_) return;
   if (message.failed) {
-    sdk::log::warning("snapshot_given_up", {{"zxid", to_string(snapshot_->source().at())}});
+    sdk::log::warning("snapshot_given_up", {{"zxid", to_string(snapshot_->source().at())},
+                                            {"reason", "the storage component aborted the "
+                                                       "snapshot"},
+                                            {"do", "if this recurs, check the free disk space"}});
     snapshot_.reset();
   } else if (snapshot_ending_ || message.finished) {
     last_snapshot_ = snapshot_->source().at();

@@ -137,7 +137,10 @@ void service_store::set_health(instance checked, state health, const std::string
   txn_.count(options_.failed);
   txn_.after_commit([service = root_.name(), id = checked.endpoint.id, reason] {
     sdk::log::warning("service_check_failed",
-                      {{"service", service}, {"instance", id}, {"reason", reason}});
+                      {{"service", service},
+                       {"instance", id},
+                       {"reason", reason},
+                       {"do", "check the instance; it gets no traffic until it recovers"}});
   });
 }
 

@@ -110,7 +110,11 @@ private:
           lanes_.at(service).changed.insert(ids->begin(), ids->end());
           lanes_.at(service).wanted = true;
           if (sdk::is_temporary(error)) return rest_for(service, busy_pause);
-          sdk::log::warning("service_upkeep_failed", {{"service", service}, {"reason", why}});
+          sdk::log::warning(
+              "service_upkeep_failed",
+              {{"service", service},
+               {"reason", why},
+               {"do", "if this recurs, fix the cause that the reason names, or report a bug"}});
           rest_for(service, error_pause);
         });
   }
@@ -156,7 +160,11 @@ private:
         },
         [service](error_code error, const std::string& why) {
           if (error != error_code::ok && !sdk::is_temporary(error))
-            sdk::log::warning("service_upkeep_failed", {{"service", service}, {"reason", why}});
+            sdk::log::warning(
+                "service_upkeep_failed",
+                {{"service", service},
+                 {"reason", why},
+                 {"do", "if this recurs, fix the cause that the reason names, or report a bug"}});
         });
   }
 

@@ -68,7 +68,9 @@ void lock_actor::take_away(std::uint64_t call, const revoke_call& ask, troupe::s
           // Its holder may ask who that was.
           troupe::sdk::log::warning(
               "lock_taken_away",
-              {{"mount", mount()}, {"lock", path}, {"token", token.value}, {"by", to_string(by)}});
+              {{"mount", mount()}, {"lock", path}, {"token", token.value}, {"by", to_string(by)},
+               {"reason", "a client revoked the lock by force"},
+               {"do", "check that the former holder has stopped its work"}});
           desk_.learned(reply.value->value().after, reply.as_of);
         } else {
           desk_.not_learned(path);

@@ -132,7 +132,8 @@ void queue_handler_actor::report_failures() {
   for (const auto& [item, reason] : worker_.take_failures()) {
     troupe::sdk::log::warning(
         "item_failed",
-        {{"component", component_}, {"queue", path_}, {"item", item}, {"reason", reason}});
+        {{"component", component_}, {"queue", path_}, {"item", item}, {"reason", reason},
+         {"do", "correct the item, which is now below failed/, and add it again"}});
   }
 }
 

@@ -96,7 +96,9 @@ kj::Promise<bool> alert_sender::insist(std::string text) {
       [this, text = std::move(text)](kj::Exception&& why) mutable -> kj::Promise<bool> {
         if (!std::exchange(fails_, true))
           troupe::sdk::log::warning("scheduler_alerts_not_taken",
-                                    {{"mount", mount_}, {"reason", troupe::sdk::reason_of(why)}});
+                                    {{"mount", mount_}, {"reason", troupe::sdk::reason_of(why)},
+                                     {"do", "check the receiver and its URL in the option "
+                                            "alerts"}});
         const auto pause = std::max<troupe::nanoseconds>(pause_.next(ports_.entropy.number()),
                                                          std::exchange(retry_after_, {}));
         return ports_.kj_timer.afterDelay(pause.count() * kj::NANOSECONDS)

@@ -340,7 +340,9 @@ void scheduler_actor::failed(const work& what, troupe::error_code error, const s
     if (!passes && (error == troupe::error_code::limit_exceeded || !put_aside(error, why, path))) {
       troupe::sdk::log::warning(what.compact.empty() ? "scheduler_tasks_not_moved"
                                                      : "scheduler_job_not_compacted",
-                                {{"mount", mount()}, {"job", what.compact}, {"reason", why}});
+                                {{"mount", mount()}, {"job", what.compact}, {"reason", why},
+                                 {"do", "the scheduler retries; if this lasts, fix the cause "
+                                        "that the reason names, or report a bug"}});
     }
     return pump();
   }

@@ -184,7 +184,8 @@ bool scheduler_actor::put_scope_aside(const std::string& scope, const std::strin
   common_.reset();
   numbers_.set_aside.set(static_cast<std::uint64_t>(aside_.size()));
   troupe::sdk::log::warning("scheduler_set_aside",
-                            {{"mount", mount()}, {"what", scope}, {"reason", why}});
+                            {{"mount", mount()}, {"what", scope}, {"reason", why},
+                             {"do", "see \"Quarantine\" in docs/recipes/scheduler.md"}});
   return true;
 }
 

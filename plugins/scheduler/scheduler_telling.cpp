@@ -25,7 +25,9 @@ void scheduler_actor::complain(const char* event, troupe::error_code error, std:
   if (why.empty()) why = to_string(error);
   const auto complaint = event + (": " + why);
   if (std::exchange(complaint_, complaint) == complaint) return;
-  troupe::sdk::log::warning(event, {{"mount", mount()}, {"reason", why}});
+  troupe::sdk::log::warning(event, {{"mount", mount()}, {"reason", why},
+                                    {"do", "the scheduler retries; if this lasts, fix the cause "
+                                           "that the reason names, or report a bug"}});
 }
 
 void scheduler_actor::add_facts(std::vector<std::pair<std::string, std::string>>& facts) {

@@ -43,7 +43,8 @@ void notify_service_manager(std::string_view state) {
   if (!send_datagram(path, state)) {
     sdk::log::warning(
         "notify_failed",
-        {{"socket", path}, {"state", std::string{state}}, {"reason", std::strerror(errno)}});
+        {{"socket", path}, {"state", std::string{state}}, {"reason", std::strerror(errno)},
+         {"do", "check NOTIFY_SOCKET and the systemd unit"}});
   }
 }
 

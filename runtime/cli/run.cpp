@@ -57,7 +57,10 @@ private:
           return port_.onSignal(number_);
         })
         .then([this](siginfo_t) {
-          log::warning("stopped_at_once", {{"signal", number_}});
+          log::warning("stopped_at_once", {{"signal", number_},
+                                           {"reason", "a second signal ended the process"},
+                                           {"do", "for a clean shutdown, send one signal and "
+                                                  "wait"}});
           ::_exit(128 + number_);
         })
         .eagerlyEvaluate(nullptr);

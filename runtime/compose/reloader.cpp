@@ -6,6 +6,7 @@
 #include <sstream>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 #include <troupe/sdk/log.hpp>
 
@@ -53,17 +54,23 @@ void log_reload(const reload_report& report, const std::string& trigger) {
   namespace log = sdk::log;
   if (report.dry_run) return;
   if (report.outcome != reload_report::status::done) {
-    return log::error("reload_failed", {{"file", report.file},
-                                        {"trigger", trigger},
-                                        {"reason", without_excerpts(report.diagnostics)}});
+    std::vector<log::field> fields{{"file", report.file},
+                                   {"trigger", trigger},
+                                   {"reason", without_excerpts(report.diagnostics)}};
+    if (report.outcome == reload_report::status::invalid)
+      fields.emplace_back("do", "correct the file, then reload again");
+    return log::write(log::level::error, "reload_failed", fields);
   }
   for (const auto& change : report.changes) {
     const bool works = change.what < reload_change::kind::needs_restart;
     auto detail = change.detail;
     if (change.what == reload_change::kind::needs_restart)
       detail += ". If you intend this change, restart the server to apply it";
-    log::write(works ? log::level::info : log::level::warning, "reload_change",
-               {{"change", name_of(change.what)}, {"subject", change.subject}, {"detail", detail}});
+    std::vector<log::field> fields{
+        {"change", name_of(change.what)}, {"subject", change.subject}, {"detail", detail}};
+    if (change.what == reload_change::kind::failed)
+      fields.emplace_back("do", "fix the cause; the server keeps trying to start the component");
+    log::write(works ? log::level::info : log::level::warning, "reload_change", fields);
   }
   log::info("reloaded", {{"file", report.file},
                          {"trigger", trigger},

@@ -187,7 +187,9 @@ void supervisor::component_failed(std::uint32_t number, const std::string& reaso
   auto& target = members_[*index];
   log::error("component_failed", {{"component", target.planned->name},
                                   {"type", target.planned->type->name},
-                                  {"reason", reason}});
+                                  {"reason", reason},
+                                  {"do", "if the reason names no remedy, check the component's "
+                                         "options, or report a bug"}});
   target.failed = true;
   failures_.failed(*target.planned, reason, target.ready);
   reloader_.failed(target.planned->name, reason);
@@ -260,7 +262,8 @@ void supervisor::restart(std::size_t index) {
   log::warning("component_restarts",
                {{"component", target.planned->name},
                 {"in_ms", std::chrono::duration_cast<milliseconds>(delay).count()},
-                {"restarts", target.restarts}});
+                {"restarts", target.restarts},
+                {"do", "if this recurs, fix the failure that is logged above"}});
   target.timer = places_.front().ports->timers.after(delay, [this, number = target.number] {
     if (stopping_) return;
     // Whatever is wired to the old actor would talk to nobody: it starts anew as well.

@@ -32,7 +32,8 @@ void call(std::string_view what, const F& callback, const Args&... args) {
   try {
     callback(args...);
   } catch (const std::exception& problem) {
-    log::error("callback_failed", {{"callback", what}, {"reason", problem.what()}});
+    log::error("callback_failed", {{"callback", what}, {"reason", problem.what()},
+                                   {"do", "catch this exception in the callback"}});
   }
 }
 
@@ -258,7 +259,8 @@ void engine::abandon() {
     thread_.join();
     return;
   }
-  log::error("deployment_left_behind", {{"deployment", plan_.source}, {"reason", how.reason}});
+  log::error("deployment_left_behind", {{"deployment", plan_.source}, {"reason", how.reason},
+                                        {"do", "its thread still runs; exit the process soon"}});
   thread_.detach();
 }
 

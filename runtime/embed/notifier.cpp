@@ -50,7 +50,8 @@ void notifier::work(const std::shared_ptr<state>& shared) {
     try {
       call();
     } catch (const std::exception& problem) {
-      sdk::log::error("callback_failed", {{"callback", "client"}, {"reason", problem.what()}});
+      sdk::log::error("callback_failed", {{"callback", "client"}, {"reason", problem.what()},
+                                          {"do", "catch this exception in the callback"}});
     }
   }
 }

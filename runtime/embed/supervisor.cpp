@@ -104,7 +104,11 @@ void supervisor::retry(const call_error& error, std::function<void()> action) {
 void supervisor::warn(const call_error& error) {
   const auto text = troupe::to_string(error);
   if (std::exchange(last_warning_, text) == text) return;
-  sdk::log::warning("pattern_call_failed", {{"pattern", options_.label}, {"reason", text}});
+  sdk::log::warning(
+      "pattern_call_failed",
+      {{"pattern", options_.label},
+       {"reason", text},
+       {"do", "the pattern continues; if this lasts, fix the cause that the reason names"}});
   after(warning_interval, [this, text] {
     if (last_warning_ == text) last_warning_.clear();
   });
@@ -156,8 +160,10 @@ void supervisor::begin_stop(const caf::error& reason) {
 
 void supervisor::fail(const call_error& error) {
   if (is_finishing_) return;
-  sdk::log::error("pattern_failed",
-                  {{"pattern", options_.label}, {"reason", troupe::to_string(error)}});
+  sdk::log::error("pattern_failed", {{"pattern", options_.label},
+                                     {"reason", troupe::to_string(error)},
+                                     {"do", "if the reason names no remedy, correct the pattern's "
+                                            "options or the client's credentials"}});
   exit_reason_ = to_caf_error(error);
   finish();
 }

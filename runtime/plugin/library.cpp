@@ -134,7 +134,11 @@ void copy_new_libraries(const std::string& path, const std::vector<mapped_librar
     for (const auto& name : needed_libraries(file))
       wanted.insert(fs::path{name}.filename());
     if (const auto error = make_private_copy(library))
-      sdk::log::warning("plugin_not_copied", {{"file", library.path}, {"reason", error.message()}});
+      sdk::log::warning("plugin_not_copied", {{"file", library.path}, {"reason", error.message()},
+                                              {"do", "allow memfd_create, or raise the file "
+                                                     "size limit; until then, replace the file "
+                                                     "only with `mv` or `install`, because "
+                                                     "overwriting it crashes the server"}});
   }
 }
 

@@ -160,7 +160,8 @@ void recipe_actor::refuse_throttled(const role::recipe::call& message, const lim
                                       {"mount", mount_},
                                       {"session", to_string(message.session)},
                                       {"reason", limit.why},
-                                      {"left_out", *left_out}});
+                                      {"left_out", *left_out},
+                                      {"do", "check this session's client, or raise the limit"}});
 }
 
 void recipe_actor::run(const role::recipe::call& message) {

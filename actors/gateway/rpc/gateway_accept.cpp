@@ -71,7 +71,7 @@ void gateway_actor::accepted(sdk::accepted_connection incoming) {
   if (audit_) audit_->certificate(audit_protocol::native, peer.address, client.certificate_subject);
   listener_.on_revocation(incoming, [this, number] {
     if (const auto found = links_.find(number); found != links_.end())
-      found->second->end(sdk::certificate_revoked, true);
+      found->second->end(std::string{sdk::certificate_revoked} + "; issue a new one", true);
   });
   auto made = new_link(ports_, kj::mv(socket), std::move(client), desk_, recipes_,
                        limits_, static_cast<link_owner&>(*this));
@@ -86,7 +86,9 @@ void gateway_actor::tell_left_out() {
   const auto now = ports_.clock.now();
   const auto tell = [&](sdk::log_budget& budget, const char* event) {
     if (const auto left_out = budget.take_left_out(now))
-      log::warning(event, {{"component", component_}, {"left_out", *left_out}});
+      log::warning(event, {{"component", component_}, {"left_out", *left_out},
+                           {"reason", "repeats of this event were not logged"},
+                           {"do", "see the earlier lines of this event"}});
   };
   tell(refusals_, "connection_refused");
   tell(closings_, "connection_closed");

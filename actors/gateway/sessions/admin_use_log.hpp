@@ -21,7 +21,10 @@ public:
     const auto [name, is_new] = logged_.insert(policy.describe(caller));
     if (!is_new) return;
     sdk::log::warning("access_would_be_denied",
-                      {{"caller", *name}, {"permission", "admin"}, {"path", "/"}});
+                      {{"caller", *name},
+                       {"permission", "admin"},
+                       {"path", "/"},
+                       {"do", "add the grant before you enforce access control"}});
   }
 
 private:

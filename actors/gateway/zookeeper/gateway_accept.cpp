@@ -66,7 +66,7 @@ void gateway_actor::accepted(sdk::accepted_connection incoming) {
   listener_.on_revocation(incoming, [this, number = state.number()] {
     auto* const client = board_.find(number);
     if (!client) return;
-    client->abort(sdk::certificate_revoked, true);
+    client->abort(std::string{sdk::certificate_revoked} + "; issue a new one", true);
     stream_changed(*client);
   });
   auto stream = std::make_unique<socket_stream>(ports_, kj::mv(socket), state,
@@ -96,7 +96,9 @@ void gateway_actor::tell_left_out() {
   const auto now = ports_.clock.now();
   const auto tell = [&](sdk::log_budget& budget, const char* event) {
     if (const auto left_out = budget.take_left_out(now)) {
-      log::warning(event, {{"component", component_}, {"left_out", *left_out}});
+      log::warning(event, {{"component", component_}, {"left_out", *left_out},
+                           {"reason", "repeats of this event were not logged"},
+                           {"do", "see the earlier lines of this event"}});
     }
   };
   for (auto& budget : refusals_)

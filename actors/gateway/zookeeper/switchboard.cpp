@@ -176,7 +176,7 @@ void switchboard::drain() {
 void switchboard::give_up(bool farewells, std::string_view reason) {
   for (const auto& [number, one] : connections_) {
     if (one->state() >= connection::phase::closing && !farewells) continue;
-    one->abort(reason, true);
+    one->abort(std::string{reason} + "; the client must reconnect", true);
     mark(*one);
   }
 }
@@ -319,7 +319,9 @@ void switchboard::handshake_done(gateways::session_client& client,
   else if (reply.error == error_code::session_expired)
     to.expired();
   else
-    to.close("no session: " + std::string{to_string(reply.error)}, true);
+    to.close("no session: " + std::string{to_string(reply.error)} +
+                 "; if this recurs, check the servers with `troupe doctor`",
+             true);
   mark(to);
 }
 

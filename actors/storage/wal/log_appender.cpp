@@ -94,7 +94,8 @@ void log_appender::record_sync(nanoseconds took, std::size_t transactions) {
   if (took < context_.settings.slow_sync) return;
   sdk::log::warning("slow_sync",
                     {{"took_ms", std::chrono::duration_cast<milliseconds>(took).count()},
-                     {"path", context_.ports.disk.full_path(log_directory)}});
+                     {"path", context_.ports.disk.full_path(log_directory)},
+                     {"do", "check the disk and its load"}});
 }
 
 void log_appender::continue_after(const log_place& end) {

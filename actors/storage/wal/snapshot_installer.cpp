@@ -118,10 +118,16 @@ void snapshot_installer::on_replaced(const log_place& end) {
          {"reason", "this server's history differed from the leader's"},
          {"do", "check that directory for writes that the ensemble lacks, then delete it"}});
   }
-  sdk::log::warning("history_replaced", {{"snapshot_zxid", to_text(base_.zxid)},
-                                         {"was", to_text(directory_.log.durable())},
-                                         {"bytes", file_->bytes()},
-                                         {"kept_in", kept_in}});
+  const auto* const advice =
+      old_history_.keep ? "check the ensemble's data before you delete the directory in kept_in"
+                        : "no action is needed";
+  sdk::log::warning("history_replaced",
+                    {{"snapshot_zxid", to_text(base_.zxid)},
+                     {"was", to_text(directory_.log.durable())},
+                     {"bytes", file_->bytes()},
+                     {"kept_in", kept_in},
+                     {"reason", "the leader's snapshot replaced this server's history"},
+                     {"do", advice}});
   snapshots_.on_history_replaced(base_.zxid);
   directory_.log.restart(base_, end.at, file_->plain_bytes());
   file_.reset();

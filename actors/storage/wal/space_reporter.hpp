@@ -25,7 +25,9 @@ public:
     if (available)
       sdk::log::info("space_available", {{"path", path}});
     else
-      sdk::log::error("no_space", {{"path", path}, {"reason", reason}});
+      sdk::log::error("no_space", {{"path", path},
+                                   {"reason", reason},
+                                   {"do", "see \"Full disk\" in docs/operate/troubleshooting.md"}});
     context_.log_client.send(messages::space_changed{available, path});
   }
 

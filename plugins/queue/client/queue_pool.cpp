@@ -104,7 +104,11 @@ private:
                                   " ms; raise that timeout, or make the worker faster"
                             : outcome.error().message;
     sdk::log::warning("queue_worker_failed",
-                      {{"queue", pool_.queue}, {"message", held.message_id}, {"reason", reason}});
+                      {{"queue", pool_.queue},
+                       {"message", held.message_id},
+                       {"reason", reason},
+                       {"do", "if this recurs, check the worker; `troupe queue peek QUEUE --dead` "
+                              "lists the dead letters"}});
     call(nack{.queue = pool_.queue,
               .receipt = held.receipt,
               .delay = pool_.retry_delay,

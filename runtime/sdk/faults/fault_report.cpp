@@ -160,6 +160,7 @@ void log_backtrace(const void* after) noexcept {
     event.add_hex("offset", reinterpret_cast<std::uintptr_t>(address) -
                                 reinterpret_cast<std::uintptr_t>(place.dli_fbase));
     if (place.dli_sname != nullptr) event.add("function", place.dli_sname);
+    if (i == 0) event.add("do", "send all frames to the plugin's author");
     event.write();
   }
 }

@@ -17,7 +17,9 @@ namespace {
 constexpr std::string_view notice_prefix = "handler_fault.";
 
 void log_file_failure(const io_error& error) {
-  log::warning("recipe_fault_file_failed", {{"reason", error.message}});
+  log::warning("recipe_fault_file_failed",
+               {{"reason", error.message},
+                {"do", "if the reason names no remedy, check the data directory"}});
 }
 
 io_result<std::string> read_notice_file(disk& directory, const std::string& name) {
@@ -69,9 +71,13 @@ std::vector<fault_notice> load_notices(disk& directory) {
       notices.push_back(*std::move(notice));
       continue;
     }
-    log_file_failure(directory.remove(name).value_or(
-        io_error{0, directory.full_path(name) +
-                        " held an incomplete fault notice and was deleted; no action is needed"}));
+    if (const auto failed = directory.remove(name)) {
+      log_file_failure(*failed);
+      continue;
+    }
+    const auto reason = directory.full_path(name) +
+                        " held an incomplete fault notice and was deleted; no action is needed";
+    log::warning("recipe_fault_file_failed", {{"reason", reason}});
   }
   std::ranges::stable_sort(notices, {}, &fault_notice::time);
   while (notices.size() > fault_board::max_pending) {

@@ -39,6 +39,7 @@ void notice_sender::run() {
       observe::raw_event{log::level::error, "recipe_fault_not_sent"}
           .add_hex("notice", notice_.id)
           .add("reason", problem.what())
+          .add("do", "restart the server; it then sends its stored notices")
           .write();
     }
     pin_.reset();
@@ -61,6 +62,7 @@ void notice_sender::send() {
   observe::raw_event{log::level::warning, "recipe_fault_sent"}
       .add_hex("notice", notice.id)
       .add("members", members)
+      .add("do", "read the other lines with this notice")
       .write();
 }
 

@@ -35,7 +35,10 @@ private:
 
   void summarize() {
     if (const auto left_out = budget_.take_left_out(ports_.clock.now()))
-      log::warning(event_, {{"component", component_}, {"left_out", *left_out}});
+      log::warning(event_, {{"component", component_},
+                            {"left_out", *left_out},
+                            {"reason", "repeats of this event were not logged"},
+                            {"do", "see the earlier lines of this event"}});
     summary_.reset();
   }
 

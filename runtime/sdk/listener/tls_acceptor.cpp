@@ -130,10 +130,13 @@ void tls_acceptor::report(const peer_name& peer, const std::string& reason) {
   if (settings_.on_failure) settings_.on_failure(peer);
   const auto left_out = failure_log_.take();
   if (!left_out) return;
-  log::warning("tls_handshake_failed", {{"component", settings_.component},
-                                        {"peer", to_string({peer.address, peer.port})},
-                                        {"reason", reason},
-                                        {"left_out", *left_out}});
+  log::warning(
+      "tls_handshake_failed",
+      {{"component", settings_.component},
+       {"peer", to_string({peer.address, peer.port})},
+       {"reason", reason},
+       {"left_out", *left_out},
+       {"do", "if the reason names no remedy, check the peer's certificate and TLS settings"}});
 }
 
 }  // namespace troupe::sdk

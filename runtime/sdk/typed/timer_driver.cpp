@@ -107,8 +107,11 @@ void timer_driver::finished(const attempt& found, error_code error, const std::s
 
 /// A timer that fails must not hold up the ones behind it.
 void timer_driver::postpone(const attempt& failed, const std::string& why) {
-  log::warning("recipe_timer_failed",
-               {{"mount", gate_->profile().mount}, {"timer", failed.id}, {"reason", why}});
+  log::warning("recipe_timer_failed", {{"mount", gate_->profile().mount},
+                                       {"timer", failed.id},
+                                       {"reason", why},
+                                       {"do", "if this recurs, fix the cause that the reason "
+                                              "names, or report it to the plugin's author"}});
   ++in_flight_;
   actor_.decide(
       "postpone timer",

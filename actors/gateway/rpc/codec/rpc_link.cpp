@@ -130,7 +130,9 @@ kj::Own<capnp::MessageReader> rpc_link::take(message_words message) {
     left = kj::heap<kept_message>(message, context_);
     count_call(*left);
   });
-  KJ_IF_MAYBE (error, failed) end(error->getDescription().cStr(), true);
+  KJ_IF_MAYBE (error, failed) {
+    end(std::string{error->getDescription().cStr()} + "; check the client's library", true);
+  }
   return left;
 }
 
