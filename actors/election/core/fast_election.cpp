@@ -141,11 +141,7 @@ bool fast_election::lose_license() {
 vote fast_election::initial_vote() const {
   if (abstains()) return {};
   const bool stands = own_.stands && (!own_.blank || license_ == license::all_empty);
-  // After an interrupted founding, some followers have the founder's claim and history. Only the
-  // founder can lead empty servers, so it wins that tie: it counts the start of its epoch.
-  const auto last =
-      own_.founder && stands ? std::max(own_.last, zxid::of(own_.epoch, 0)) : own_.last;
-  return {own_.epoch, last, stands ? self_ : server_id{}};
+  return {own_.epoch, own_.last, stands ? self_ : server_id{}};
 }
 
 // ----------------------------------------------------------------- decision

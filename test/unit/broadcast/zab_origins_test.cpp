@@ -1,7 +1,5 @@
 // Servers that come together with histories of different origin: zxids of one say nothing about the
 // other, and neither may be cut or continued by it.
-#include <memory>
-
 #include <catch2/catch.hpp>
 
 #include "test/unit/broadcast/zab_script.hpp"
@@ -58,52 +56,6 @@ TEST_CASE("zab: a server that was alone does not change the history of an ensemb
   CHECK(it.does() == "look");
   REQUIRE(it.wanted<effect::look>());
   CHECK_FALSE(it.wanted<effect::look>()->votes);
-}
-
-TEST_CASE("zab: a founding continues with a follower of an interrupted attempt") {
-  const auto last = zxid::of(1, 2);
-  const join empty{0, 0, {}, false, false, false};
-  const auto member_at = [](std::uint32_t epoch, zxid end) {
-    return join{epoch, epoch, end, true, false, true};
-  };
-  const auto one_of_five = [&](epochs on_disk, history log) {
-    auto it = std::make_unique<script>(one, on_disk, std::move(log), 0s, 0, 1 << 20, 0s, 3, 5);
-    it->core.start();
-    it->core.link_up(two);
-    it->core.link_up(three);
-    return it;
-  };
-  const auto [follower, shows_ensemble] = GENERATE_COPY(table<join, bool>({
-      {member_at(2, last), false},
-      {member_at(3, last), true},
-      {member_at(2, zxid::of(2, 1)), true},
-      {member_at(2, zxid::of(1, 1)), true},
-      {member_at(1, last), true},
-  }));
-  CAPTURE(follower.current_epoch, follower.last.value);
-  const join founder{2, 2, last, true, false, false};
-
-  SECTION("the founder counts an empty server") {
-    const auto it = one_of_five({2, 2, true, false}, recovered({zxid::of(1, 1), last}, 2));
-    it->core.elected(one);
-    it->does();
-    it->hears(two, follower);
-    CHECK(it->hears(three, empty) == (shows_ensemble ? "" : "write 3/2"));
-  }
-  SECTION("a fixed leader that is empty, or is that follower, lets the founder lead") {
-    const bool is_empty = GENERATE(true, false);
-    const auto epoch = follower.current_epoch;
-    const auto it = is_empty ? one_of_five({}, {zxid{}, 1 << 20})
-                             : one_of_five({epoch, epoch, true, true}, {follower.last, 1 << 20});
-    it->core.elected(one, true);
-    it->does();
-    it->hears(two, founder);
-    it->hears(three, is_empty ? follower : empty);
-    it->core.at({2s + settings{}.sync_limit});
-    it->core.tick();
-    it->does();
-    CHECK((it->said<join>(two) == nullptr) == shows_ensemble);
-  }
 }
 
 }  // namespace troupe::broadcast::zab

@@ -213,49 +213,27 @@ TEST_CASE(
 
 TEST_CASE("election: to the founder blank servers have a vote", "[election]") {
   one_server s{1, 3};
-  const auto last = zxid::of(1, 5);
-  CHECK(s.look({1, last, true, false, true}).size() == 2);
+  CHECK(s.look({1, {5}, true, false, true}).size() == 2);
   s.hear(2, blank(1));
   s.pass(10s);
   CHECK_FALSE(s.decided);
-  s.hear(2, blank(1, for_(1, 1, last.value)));
+  s.hear(2, blank(1, for_(1)));
   s.pass(wait);
   REQUIRE(s.decided);
   CHECK(s.decided->leader == server_id{1});
   CHECK(s.decided->support == std::vector<server_id>{{1}, {2}});
 }
 
-TEST_CASE("election: the founder is elected again after an interrupted founding", "[election]") {
-  const auto last = zxid::of(1, 5);
-  const vote for_follower{2, last, {5}};
-  one_server first{1, 5};
-  first.look({2, last, true, false, true});
-  const auto for_founder = first.core.choice();
-
-  SECTION("it outranks a follower that has accepted its history") {
-    first.hear(5, looking(1, for_follower));
-    CHECK(first.core.choice().leader == server_id{1});
-  }
-  SECTION("it does not outrank a later claim or a later transaction") {
-    const auto later = GENERATE_COPY(vote{3, last, {2}}, vote{2, zxid::of(2, 1), {2}});
-    first.hear(2, looking(1, later));
-    CHECK(first.core.choice() == later);
-  }
-  SECTION("it votes for that follower if it cannot lead") {
-    first.look({2, last, false, false, true});
-    first.hear(5, looking(2, for_follower));
-    CHECK(first.core.choice() == for_follower);
-  }
-  SECTION("the follower counts an empty server's vote for the founder, and for no other server") {
-    const bool is_founder = GENERATE(true, false);
-    one_server follower{5, 5};
-    follower.look({2, last});
-    follower.hear(2, blank(1, for_founder));
-    follower.hear(1, is_founder ? founder(1, for_founder) : looking(1, for_founder));
-    follower.pass(wait);
-    CHECK(follower.decided.has_value() == is_founder);
-    CHECK(follower.core.choice() == for_founder);
-  }
+TEST_CASE("election: a member counts an empty server's vote only for a founder", "[election]") {
+  const bool is_founder = GENERATE(true, false);
+  const auto choice = for_(1, 2);
+  one_server s{5, 5};
+  s.look();
+  s.hear(2, blank(1, choice));
+  s.hear(1, is_founder ? founder(1, choice) : looking(1, choice));
+  s.pass(wait);
+  CHECK(s.core.choice() == choice);
+  CHECK(s.decided.has_value() == is_founder);
 }
 
 // ------------------------------------------------------ what is said of it

@@ -12,8 +12,8 @@ namespace troupe::broadcast::zab {
 member::member(settings fixed, history log, epochs on_disk, monotonic_time now)
     : fixed_(std::move(fixed)), log_(std::move(log)), epochs_(on_disk), now_(now),
       granted_(now + fixed_.lease), roster_(fixed_.members, fixed_.voters),
-      shared_{fixed_,      log_,    epochs_,  out_,    now_,
-              last_token_, doubts_, granted_, roster_, excludes_older_releases_} {
+      shared_{fixed_,  log_,     epochs_, out_,                     now_,     last_token_,
+              doubts_, granted_, roster_, excludes_older_releases_, founding_} {
   note_appended(log_.after(log_.committed()).value_or(std::vector<encoded_txn>{}));
 }
 
@@ -170,7 +170,12 @@ void member::tell_election() {
   // Who has claimed an epoch and is no member has lost the history that it claimed.
   const bool whole = epochs_.member || epochs_.current == 0;
   stands_ = doubts_ == doubt::none && whole && at_rest();
-  out_.emplace_back(effect::look{epochs_.current, log_.durable(), stands_,
+  // After an interrupted founding, some followers have the founder's claim and history. Only the
+  // founder can lead empty servers, so it wins that tie: it counts the start of its epoch.
+  auto last = log_.durable();
+  if (epochs_.founds() && stands_ && !founding_.has_ensemble)
+    last = std::max(last, zxid::of(epochs_.current, 0));
+  out_.emplace_back(effect::look{epochs_.current, last, stands_,
                                  epochs_.member && doubts_ != doubt::history,
                                  epochs_.founds() && doubts_ == doubt::none});
 }

@@ -143,6 +143,7 @@ private:
   std::uint64_t roster_revision_ = 0;  ///< The one that `follow_members` saw last.
   zxid told_members_;                  ///< The record that all linked servers have been sent.
   bool excludes_older_releases_ = false;
+  founding_evidence founding_;
   effects out_;
   std::size_t counted_ = 0;  ///< effects whose disk writes are in `writes_`
   common shared_;

@@ -62,6 +62,12 @@ enum class doubt {
   history,  ///< a quorum has another one: it counts as if its directory had been lost
 };
 
+/// What the voters have shown to a founder in its attempts to lead.
+struct founding_evidence {
+  bool was_interrupted = false;  ///< A voter has accepted one of this server's attempts.
+  bool has_ensemble = false;     ///< In the latest attempt, a voter had an ensemble's history.
+};
+
 /// What the roles work on. Lives in the core, which outlives them.
 struct common {
   const settings& fixed;
@@ -76,6 +82,7 @@ struct common {
   /// The history may have retry records that releases before 0.3.0 would ignore. A learner takes
   /// the value from its leader before it receives such a record.
   bool& excludes_older_releases;
+  founding_evidence& founding;
 
   void send(server_id to, std::uint64_t conversation, body&& what) const {
     out.emplace_back(

@@ -43,7 +43,8 @@ struct attach {
 struct look {
   /// The epoch whose history this server has completely: what is on disk, never what was promised.
   std::uint32_t current_epoch = 0;
-  /// The newest transaction that is durable here, committed or not.
+  /// The newest transaction that is durable here, committed or not. A founder that has none in
+  /// its epoch may report that epoch's zxid 0, so that it wins against its own followers.
   zxid last;
   /// False: this server votes for others, but must not lead, for example because its disk is
   /// unhealthy or its tree is damaged. It votes only for those who have at least what it has.

@@ -10,6 +10,10 @@
 namespace troupe::broadcast::zab {
 namespace {
 
+constexpr const char* needs_all_voters =
+    "the founding was interrupted, and continues when all voters are present; start the missing "
+    "members";
+
 /// A server's claim, and the end of its history.
 struct position {
   std::uint32_t current_epoch = 0;
@@ -22,7 +26,7 @@ position position_of(const join& report) { return {report.current_epoch, report.
 /// It does not if it has only accepted the founder's history, in an attempt that was interrupted.
 bool shows_ensemble(position server, position founder) {
   if (server.current_epoch == 0) return false;  // The flag is stored before the claim.
-  return server.last != founder.last || server.current_epoch > founder.current_epoch ||
+  return server.last > founder.last || server.current_epoch > founder.current_epoch ||
          server.current_epoch <= founder.last.epoch();
 }
 
@@ -33,18 +37,28 @@ epoch_discovery::epoch_discovery(const common& shared, leader_term& term, learne
     : shared_(shared), term_(term), learners_(learners), pings_(pings) {}
 
 step_down epoch_discovery::begin() {
-  term_.founding = term_.was_alone = shared_.epochs.founds();
+  term_.was_alone = shared_.epochs.founds();
+  shared_.founding.has_ensemble = false;
+  term_.founding = may_found();
   return choose_epoch();  // The leader may be a quorum by itself.
 }
 
 step_down epoch_discovery::joined(const learner& from) {
-  // The voter's ensemble began without this server, or this server has not heard that it began.
-  if (term_.founding && from.votes && from.joined.shared &&
-      shows_ensemble(position_of(from.joined), {shared_.epochs.current, shared_.log.last()})) {
-    term_.founding = false;
+  if (term_.was_alone && !term_.established()) {
+    auto& evidence = shared_.founding;
+    if (from.votes && from.joined.shared && from.joined.current_epoch > 0) {
+      if (shows_ensemble(position_of(from.joined), {shared_.epochs.current, shared_.log.last()}))
+        evidence.has_ensemble = true;
+      else
+        evidence.was_interrupted = true;
+    }
+    const auto present = std::ranges::count_if(learners_.all(), &learner::votes);
+    if (std::cmp_greater_equal(present + 1, shared_.members.voters().voters().size()))
+      has_met_all_voters_ = true;
+    const bool was_founding = std::exchange(term_.founding, may_found());
     // Promises of empty servers no longer count, and some may have been counted.
-    if (term_.phase != leader_phase::discovery && !term_.established())
-      return "the ensemble has already been founded";
+    if (was_founding && !term_.founding && term_.phase != leader_phase::discovery)
+      return evidence.has_ensemble ? "the ensemble has already been founded" : needs_all_voters;
   }
   if (term_.phase == leader_phase::discovery) return choose_epoch();
   // The voter promised that epoch to a candidate that failed, and cannot follow an earlier one.
@@ -53,6 +67,14 @@ step_down epoch_discovery::joined(const learner& from) {
     return "server " + std::to_string(from.id.value) + " has promised a later epoch";
   if (term_.phase > leader_phase::proposing_epoch) request_promise(from);
   return {};
+}
+
+/// The followers of an interrupted attempt may have begun the ensemble without this server, and one
+/// of them may have lost its directory since. Only a report from every voter rules that out.
+bool epoch_discovery::may_found() const noexcept {
+  const auto& evidence = shared_.founding;
+  return term_.was_alone && !evidence.has_ensemble &&
+         (!evidence.was_interrupted || has_met_all_voters_);
 }
 
 /// All voters are present, and none has a transaction or a claim. Some have the `member` flag if an
@@ -92,6 +114,9 @@ step_down epoch_discovery::choose_epoch() {
 
 std::string epoch_discovery::time_out() {
   outdone_by_ = founder();
+  const auto& evidence = shared_.founding;
+  if (term_.was_alone && evidence.was_interrupted && !evidence.has_ensemble)
+    return needs_all_voters;
   std::string reason = "no quorum joined within sync_limit";
   if (shared_.members.is_dynamic() && shared_.members.has_pending())
     reason += "; an unfinished change of the members needs a quorum of the old voters and one of "

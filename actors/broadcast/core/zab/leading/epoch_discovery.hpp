@@ -32,6 +32,7 @@ public:
   [[nodiscard]] server_id outdone_by() const noexcept { return outdone_by_; }
 
 private:
+  [[nodiscard]] bool may_found() const noexcept;
   [[nodiscard]] bool is_first_start() const;
   void request_promise(const learner& from) const;
   [[nodiscard]] bool outranks_leader(const learner& subject, const epoch_promised& report) const;
@@ -46,6 +47,7 @@ private:
   learner_table& learners_;
   ping_rounds& pings_;
   server_id outdone_by_;
+  bool has_met_all_voters_ = false;
 };
 
 }  // namespace troupe::broadcast::zab

@@ -1,0 +1,96 @@
+// A founding of five voters that was interrupted after one follower had accepted epoch 2.
+#include <catch2/catch.hpp>
+
+#include "test/unit/broadcast/zab_script.hpp"
+
+namespace troupe::broadcast::zab {
+namespace {
+
+constexpr server_id four{4}, five{5};
+constexpr auto last = zxid::of(1, 2);
+constexpr join empty_server{};
+
+join member_at(std::uint32_t epoch, zxid end) { return {epoch, epoch, end, true, false, true}; }
+
+/// Server 1, with links to all others.
+struct one_of_five : script {
+  one_of_five(epochs on_disk, zxid end)
+      : script{one, on_disk, {end, 1 << 20}, 0s, 0, 1 << 20, 0s, 3, 5} {
+    core.start();
+    for (const auto peer : {two, three, four, five})
+      core.link_up(peer);
+    does();
+  }
+
+  void time_out() {
+    core.at({2s + settings{}.sync_limit});
+    core.tick();
+    does();
+  }
+
+  [[nodiscard]] zxid candidacy() const {
+    REQUIRE(wanted<effect::look>());
+    return wanted<effect::look>()->last;
+  }
+};
+
+struct founder : one_of_five {
+  founder() : one_of_five{{2, 2, true, false}, last} {}
+};
+
+}  // namespace
+
+TEST_CASE("zab: an interrupted founding continues when all voters are present") {
+  founder it;
+  it.core.elected(one);
+  it.does();
+  SECTION("also if the follower has lost the end of its history") {
+    it.hears(two, member_at(2, GENERATE(last, zxid{})));
+    CHECK(it.hears(three, empty_server).empty());
+    CHECK(it.hears(four, empty_server).empty());
+    CHECK(it.hears(five, empty_server) == "write 3/2");
+  }
+  SECTION("an attempt that began without the follower ends, and the next one waits") {
+    it.hears(three, empty_server);
+    REQUIRE(it.hears(four, empty_server) == "write 3/2");
+    it.writes({3, 2, true, false});
+    it.hears(two, member_at(2, last));
+    REQUIRE(it.said<leave>(three));
+    CHECK_THAT(it.said<leave>(three)->reason, Catch::Contains("start the missing members"));
+
+    it.core.elected(one);
+    it.does();
+    for (const auto peer : {three, four, five})
+      CHECK(it.hears(peer, empty_server).empty());
+    CHECK(it.hears(two, member_at(2, last)) == "write 4/2");
+  }
+}
+
+TEST_CASE("zab: a founder outranks its followers, but not a member of an ensemble") {
+  founder it;
+  CHECK(it.candidacy() > last);
+  CHECK(it.candidacy() < zxid::of(2, 1));
+
+  it.core.elected(one);
+  it.does();
+  it.hears(two, GENERATE(member_at(3, last), member_at(2, last.next()), member_at(1, last)));
+  for (const auto peer : {three, four, five})
+    CHECK(it.hears(peer, empty_server).empty());
+  it.time_out();
+  CHECK(it.candidacy() == last);
+}
+
+TEST_CASE("zab: a fixed leader lets the founder finish an interrupted founding") {
+  const bool is_empty = GENERATE(true, false);
+  const bool has_ensemble = GENERATE(true, false);
+  const std::uint32_t epoch = has_ensemble ? 3 : 2;
+  one_of_five it{is_empty ? epochs{} : epochs{epoch, epoch, true, true}, is_empty ? zxid{} : last};
+  it.core.elected(one, true);
+  it.does();
+  it.hears(two, join{2, 2, last, true, false, false});
+  it.hears(three, is_empty ? member_at(epoch, last) : empty_server);
+  it.time_out();
+  CHECK((it.said<join>(two) == nullptr) == has_ensemble);
+}
+
+}  // namespace troupe::broadcast::zab
