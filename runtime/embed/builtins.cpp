@@ -35,7 +35,7 @@ void register_builtin_types(sdk::catalog& types) {
 std::vector<std::string> preferred_builtin_types() { return {"storage.wal"}; }
 
 std::vector<std::pair<std::string, std::string>> builtin_formats() {
-  return {{"log format", std::to_string(storage::log_version)}};
+  return {{"log format", std::to_string(storage::packed_log_version)}};
 }
 
 }  // namespace troupe

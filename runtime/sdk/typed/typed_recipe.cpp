@@ -181,6 +181,9 @@ component_type recipe_type(recipe_description description, blob schema, blob con
                                             "Has no effect once all members are upgraded.")
                              .by_default(std::int64_t{8} << 20)
                              .between(1024, std::int64_t{1} << 30));
+  // Handlers read their options once, so only a restart of the recipe applies a new value.
+  for (auto& option : description.options)
+    option.is_reloadable = false;
   type.options.insert(type.options.end(), description.options.begin(), description.options.end());
   type.on_failure = failure_policy::dispensable;
   type.check = check_recipe_options;

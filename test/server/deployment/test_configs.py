@@ -276,6 +276,7 @@ class Commands(unittest.TestCase):
         self.assertRegex(lines[0], r"^troupe \d+\.\d+\.\d+")
         for name in ("compiler", "CAF", "Cap'n Proto", "deployment format", "log format"):
             self.assertEqual(sum(line.startswith(f"{name}  ") for line in lines), 1, name)
+        self.assertIn(["log", "format", "2"], [line.split() for line in lines])
 
     def test_wrong_command_lines(self):
         for arguments in ((), ("dance",), ("run",), ("check", "--nothing"),
