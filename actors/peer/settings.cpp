@@ -226,7 +226,7 @@ problems problems_for(const option_values& values, server_id self) {
   return {{"members",
            "node.id is " + std::to_string(self.value) + ", which is not among the members " +
                members_text(values),
-           "add it, or start with the id of a member: --set node.id=ID"}};
+           "add this server to members, or start with the id of a member: --set node.id=ID"}};
 }
 
 quorum_system voters_of(const option_values& values) {

@@ -21,9 +21,10 @@ namespace {
 std::vector<option_spec> options() {
   return {
       option_spec::address("listen",
-                           "Address and port; port 0 takes any free port. Unless `admins` is set, "
-                           "every client can read the names of ephemeral and watched znodes and "
-                           "the pages of recipes, and can reset statistics.")
+                           "Address and port; port 0 takes any free port. Unless `admins` is "
+                           "set or access control is on, every client can read the names of "
+                           "ephemeral and watched znodes and the pages of recipes, and can "
+                           "reset statistics.")
           .by_default("127.0.0.1:2180"),
       option_spec::integer(
           "max_connections",

@@ -108,8 +108,8 @@ std::pair<std::string, std::string> judge(const role::overview::report& all,
   }
   if (facts.has_broadcast && !facts.serving.writable) {
     return {"read_only", "no space for the log in " + all.data_dir +
-                             ": reads are served, writes are refused until you free space; the "
-                             "event no_space in the log has the details"};
+                             ": reads are served, but writes are refused until you free space; "
+                             "the event no_space in the log has the details"};
   }
   return {"serving", ""};
 }

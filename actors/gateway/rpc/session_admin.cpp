@@ -46,7 +46,7 @@ role::api::reply failed_read(const outcome& failed) {
 
 role::api::reply unknown_session() {
   return {0, error_code::no_node,
-          "there is no open session with this id; `troupe sessions` lists them"};
+          "there is no open session with this id; `troupe sessions` lists the open sessions"};
 }
 
 role::api::reply report_reply(role::api::session_report report) {
@@ -191,7 +191,7 @@ void session_admin::resume_recipe(const task& request, int attempts_left) {
   if (!plan) {
     return request.done(
         {0, error_code::no_node,
-         "no running recipe has this name or mount; `troupe recipe list` shows them"});
+         "no running recipe has this name or mount; `troupe recipe list` shows the recipes"});
   }
   const blob document{std::string_view{plan->document}};
   if (!plan->write) return request.done({.value = document});

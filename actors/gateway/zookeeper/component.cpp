@@ -43,15 +43,16 @@ std::vector<option_spec> limits() {
           .reloadable(),
       option_spec::integer(
           "max_connections_per_address",
-          "Maximum connections from one address; 0 for no limit. ZooKeeper's maxClientCnxns, whose "
-          "default of 60 often locks out clients that share an address.")
+          "Maximum number of connections from one address; 0 for no limit. ZooKeeper's "
+          "maxClientCnxns, whose default of 60 often locks out clients that share an address.")
           .counted_in("connections")
           .by_default(0)
           .between(0, 1'000'000)
           .reloadable(),
       option_spec::integer("max_outstanding_requests",
-                           "Maximum unanswered requests per connection. At this limit, the server "
-                           "stops reading from the connection; it resumes at half of it.")
+                           "Maximum number of unanswered requests per connection. At this "
+                           "limit, the server stops reading from the connection; it resumes at "
+                           "half the limit.")
           .counted_in("requests")
           .by_default(1000)
           .between(2, 1'000'000)

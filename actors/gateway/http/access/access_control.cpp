@@ -87,14 +87,15 @@ std::vector<sdk::option_spec> access_options() {
               .reloadable(),
           option_spec::list("admins",
                             "Identities, as SCHEME:ID, that may use /status, /commands and the "
-                            "pages of recipes, and list sessions on the native port. If the list "
-                            "is empty, every client may.")
+                            "pages of recipes, and list sessions on the native port. If the "
+                            "list is empty, every client may, unless access control is on.")
               .by_default(std::vector<std::string>{})
               .secret()
               .reloadable(),
           option_spec::boolean("admin_routes",
-                               "Serve /status, /commands and the pages of recipes. "
-                               "This option does not affect /health, /metrics or the API.")
+                               "Serve /status, /commands, the pages of recipes and the API's "
+                               "administrative routes. This option does not affect /health, "
+                               "/metrics or the rest of the API.")
               .by_default(true)};
 }
 

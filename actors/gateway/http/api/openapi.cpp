@@ -254,7 +254,7 @@ constexpr openapi_parameter openapi_parameters[] = {
     {"ephemeral", "query", "boolean", "Creates a znode that ends with the session."},
     {"sequential", "query", "boolean", "Creates a znode whose name ends with a counter."},
     {"recursive", "query", "boolean", "Includes the znode's descendants."},
-    {"czxid", "query", "string", "The zxid that must have created the znode."},
+    {"czxid", "query", "string", "The czxid (creation zxid) that the znode must have."},
     {"If-Match", "header", "string", "The ETag that the znode must have, or *."},
     {"If-None-Match", "header", "string",
      "With *, a PUT only creates. A GET of data with a listed ETag gets 304."},

@@ -36,7 +36,8 @@ const char* revert_error_text(const write_result& refused) {
     return "the subtree has changed at this path while undo was running; stop the clients that "
            "write to it";
   case error_code::invalid_acl:
-    return "the earlier ACL has a scheme that the leader does not accept; enable it again";
+    return "the earlier ACL has a scheme that the leader does not accept; add it to acl_schemes "
+           "of tree.znode";
   case error_code::bad_arguments:
     return "undo changes only persistent znodes of its subtree, and none in a recipe's mount, "
            "/zookeeper or /troupe";
