@@ -11,6 +11,7 @@
 #include <troupe/sdk/log.hpp>
 
 #include "actors/storage/core/file_names.hpp"
+#include "actors/storage/files/segment_reader.hpp"
 
 namespace troupe::storage {
 namespace {
@@ -105,7 +106,7 @@ struct backup_sender::held_file {
   }
 
   void fail(const sdk::io_error& problem) {
-    error = problem.message + "; check the disk, or use another member";
+    error = message_with_advice(problem) + ", or use another member";
   }
 };
 

@@ -217,7 +217,7 @@ void wal_actor::stop() {
   if (parts_) {
     parts_->changes.cancel_if_waiting();
     backups_.abort("the server is stopping; retry after its restart, or use another member");
-    parts_->snapshots.abort("the server is stopping; no action is needed");
+    parts_->snapshots.abort("the server is stopping");
     parts_->installer.abandon();
     parts_->changes.abandon_if_stalled();
     drive(false);

@@ -66,7 +66,7 @@ std::string author_of(const troupe::identities& caller) {
 [[noreturn]] void refuse_missing(const std::string& key, std::int64_t revision) {
   sdk::txn::refuse(error_code::no_node, "the key " + key + " has no revision " +
                                             std::to_string(revision) +
-                                            "; its history lists the retained ones");
+                                            "; choose a revision from the key's history");
 }
 
 /// Turns a `validation_error` of `check` into a refusal.

@@ -348,7 +348,7 @@ result<std::optional<recovered_piece>> recovery::next() {
     snapshot_begun_ = true;
     snapshot_ = std::move(*reader);
     snapshot_->set_corruption_advice(
-        "check the disk, and that no other process writes to this directory");
+        "check the disk, and make sure that no other process writes to this directory");
     return std::optional<recovered_piece>{snapshot_->header()};
   }
   if (snapshot_) {
@@ -396,7 +396,8 @@ failure recovery::changed_meanwhile() const {
       disk_.full_path(log_directory) +
       ": the log was valid when it was checked, but is corrupt after transaction " +
       to_text(last_read_) +
-      " on the second read; check the disk, and that no other process writes to this directory"};
+      " on the second read; check the disk, and make sure that no other process writes to this "
+      "directory"};
 }
 
 result<std::optional<record>> recovery::next_record() {
@@ -415,7 +416,7 @@ result<std::optional<record>> recovery::next_record() {
       continue;
     }
     const auto found = segment_->record_at(at_.offset, packed_index_);
-    if (!found) return failure{found.error().message};
+    if (!found) return failure{message_with_advice(found.error())};
     if (*found && (*found)->kind != record_kind::end) return *found;
     // The end of this segment; the log's own end was not reached yet.
     if (segment_index_ == log.segments.size()) return changed_meanwhile();

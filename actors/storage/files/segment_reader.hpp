@@ -20,6 +20,12 @@ namespace troupe::storage {
 /// write leaves such a record.
 inline constexpr int invalid_content = EILSEQ;
 
+/// Returns the message of `error`, ending in advice. Only those about corrupt content lack it.
+inline std::string message_with_advice(const sdk::io_error& error) {
+  const bool is_corrupt = error.code == EBADMSG || error.code == invalid_content;
+  return error.message + (is_corrupt ? "; check the disk" : "");
+}
+
 /// Moves a reading position behind `read`, which `record_at(at.offset, index)` has returned.
 inline void step_over(const record& read, position& at, std::size_t& index) noexcept {
   at.offset += read.size;

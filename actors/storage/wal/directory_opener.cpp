@@ -128,7 +128,7 @@ void directory_opener::wait_for_space(std::uint64_t new_instance, const sdk::io_
     sdk::log::warning("waiting_for_space",
                       {{"path", context_.ports.disk.full_path(log_directory)},
                        {"reason", error.message},
-                       {"do", "free disk space; the server retries by itself"}});
+                       {"do", "follow the advice in the reason; the server retries by itself"}});
   }
   retry_timer_ = context_.jobs.after(context_.settings.space_retry,
                                      [this, new_instance] { recover(new_instance); });

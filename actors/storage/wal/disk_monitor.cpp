@@ -18,8 +18,7 @@ void disk_monitor::refresh_usage() {
           usage_ = *found;
         else if (!found.error().may_pass())
           context_.fail("the data directory cannot be read: " + found.error().message +
-                        "; the server stops. Check the disk and the directory's permissions, then "
-                        "start again");
+                        ". The server stops; start it again when the cause is fixed");
       });
 }
 

@@ -72,9 +72,9 @@ void history_changer::end() {
 
 void history_changer::on_error(const sdk::io_error& error) {
   if (!error.may_pass()) return context_.fail_on_disk_error("the history cannot be changed", error);
-  sdk::log::warning(
-      "no_space_for_change",
-      {{"reason", error.message}, {"do", "free disk space; the server retries by itself"}});
+  sdk::log::warning("no_space_for_change",
+                    {{"reason", error.message},
+                     {"do", "follow the advice in the reason; the server retries by itself"}});
   stage_ = stage::stalled;
   if (context_.stopping) return abandon_if_stalled();
   retry_timer_ = context_.jobs.after(context_.settings.space_retry, [this] {

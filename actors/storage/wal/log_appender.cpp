@@ -113,8 +113,9 @@ void log_appender::close() {
         if (error && !error->no_space())
           return context_.fail_on_disk_error("the log cannot be closed", *error);
         if (error)
-          sdk::log::warning("unclean_shutdown", {{"reason", error->message},
-                                                 {"do", "free disk space before the next start"}});
+          sdk::log::warning("unclean_shutdown",
+                            {{"reason", error->message},
+                             {"do", "follow the advice in the reason before the next start"}});
         closed_ = true;
       });
 }

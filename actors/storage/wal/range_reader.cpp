@@ -10,7 +10,7 @@ namespace {
 constexpr std::size_t max_range_bytes = 16 * 1024 * 1024;
 
 void log_unreadable(const sdk::io_error& error) {
-  sdk::log::warning("log_not_readable", {{"reason", error.message}, {"do", "check the disk"}});
+  sdk::log::warning("log_not_readable", {{"reason", message_with_advice(error)}});
 }
 
 }  // namespace

@@ -19,7 +19,7 @@ void segment_supplier::on_prepared(sdk::io_result<prepared_segment>& segment) {
     if (error_.empty())
       sdk::log::warning("no_space_for_segment",
                         {{"reason", error.message},
-                         {"do", "free disk space or file descriptors, or writes will soon fail"}});
+                         {"do", "follow the advice in the reason, or writes will soon fail"}});
     wait_for_space(error.message);
   } else {
     return context_.fail_on_disk_error("a log segment cannot be prepared", error);

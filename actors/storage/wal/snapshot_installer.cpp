@@ -55,7 +55,7 @@ void snapshot_installer::on_step(const std::shared_ptr<snapshot_writer>& file,
   sdk::log::warning("installation_given_up",
                     {{"zxid", to_text(base_.zxid)},
                      {"reason", error->message},
-                     {"do", "free disk space or file descriptors; the server retries by itself"}});
+                     {"do", "follow the advice in the reason; the server retries by itself"}});
   abandon();
   if (error->no_space()) directory_.yield_history(context_);
   context_.history_client.send(messages::install_progress{.failed = true});

@@ -92,11 +92,11 @@ void snapshot_taker::on_finished() {
 void snapshot_taker::abort(const std::string& reason) {
   if (!file_) return;
   context_.metrics.snapshots_failed.add();
-  sdk::log::warning("snapshot_given_up",
-                    {{"zxid", to_text(file_->at())},
-                     {"reason", reason},
-                     {"do", "free disk space or file descriptors if the reason names them; the "
-                            "server takes another snapshot by itself"}});
+  sdk::log::warning(
+      "snapshot_given_up",
+      {{"zxid", to_text(file_->at())},
+       {"reason", reason},
+       {"do", "follow the advice in the reason, if any; otherwise no action is needed"}});
   directory_.log.snapshot_failed();
   backups_.snapshot_failed(reason);
   context_.jobs.run(

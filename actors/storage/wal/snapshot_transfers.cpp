@@ -18,8 +18,7 @@ void snapshot_transfers::open(std::uint64_t token, zxid at_least) {
         if (file)
           opened->file = std::move(*file);
         else
-          sdk::log::warning("snapshot_not_readable",
-                            {{"reason", file.error().message}, {"do", "check the disk"}});
+          sdk::log::warning("snapshot_not_readable", {{"reason", file.error().message}});
         on_opened(*opened, at_least);
       });
 }

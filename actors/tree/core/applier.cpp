@@ -41,7 +41,7 @@ std::string_view applier::apply(const txn& decided) {
 
 std::string_view applier::apply_changes(const txn& decided) {
   if (!follows(state_.applied(), decided.zxid))
-    return "it does not follow the last applied transaction";
+    return "the transaction does not follow the last applied transaction";
   decided_ = &decided;
   const auto* told = told_by(decided);
   scripted_ = told && !told->results.empty();
@@ -136,13 +136,13 @@ applier::fault applier::apply_one(const change::checked& c) {
 }
 
 applier::fault applier::apply_one(const change::answered& c) {
-  if (&c != told_by(*decided_)) return "its result record is not its last change";
+  if (&c != told_by(*decided_)) return "the transaction's result record is not its last change";
   if (!c.results.empty()) {
     const auto by_change = std::exchange(*results_, {});
     results_->reserve(c.results.size());
     for (const auto& one : c.results) {
       if (one.change >= static_cast<std::int32_t>(by_change.size()))
-        return "its result record refers to a change that does not exist";
+        return "the transaction's result record refers to a change that does not exist";
       auto& told = results_->emplace_back();
       if (one.change >= 0) told = by_change[static_cast<std::size_t>(one.change)];
       told.number = one.number;

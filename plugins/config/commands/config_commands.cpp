@@ -177,7 +177,9 @@ json_value all_keys(recipe_client& client, const std::string& prefix, bool with_
       client.at.err << "troupe: the key " << key.dump()
                     << " is corrupt; delete it with `troupe config delete KEY --purge`\n";
   } while (!params.at("after").get<std::string>().empty());
-  if (omitted) client.at.err << "troupe: keys that you may not read are left out; pass --auth\n";
+  if (omitted)
+    client.at.err
+        << "troupe: keys that you may not read are left out; to include them, log in with --auth\n";
   return all;
 }
 
@@ -334,7 +336,7 @@ public:
   }
   subcommand& expect() {
     return option("--expect", &arguments::expected,
-                  "Fail unless this is the current revision; 0: the key has no value");
+                  "Fail unless this is the current revision; 0 means that the key has no value");
   }
   subcommand& staged() {
     return option("--revision", &arguments::revision, "Fail unless this is the staged revision");

@@ -89,7 +89,8 @@ public:
     try {
       if (!is_removed_ && life_.sessions().has_session()) life_.try_call("deregister", params);
     } catch (const std::runtime_error& error) {
-      err_ << "troupe: cannot deregister the instance, so it stays until its session ends: "
+      err_ << "troupe: cannot deregister the instance (wait until its session ends, or run `troupe "
+              "service deregister`): "
            << cli::harmless(error.what()) << '\n';
     }
   }

@@ -125,7 +125,9 @@ void preparer::leave(std::vector<remains> what, txn& into) {
     const auto error = check_and_draft(in, one.node, into.changes);
     if (error != error_code::ok)
       guards_.complain({complaint::kind::guard_failed, "the cleanup of an expired session",
-                        std::string{to_string(error)}, heir, path});
+                        "the znode that replaces an ephemeral znode cannot be created: " +
+                            std::string{to_string(error)},
+                        heir, path});
   }
 }
 
