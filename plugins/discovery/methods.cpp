@@ -328,8 +328,9 @@ std::string http_sd_page(sdk::txn& txn, const registry& shared,
     names.emplace_back(troupe::base_name(path));
     txn.require(txn.mount() / names.front(), troupe::permission_read);
   } else {
-    sdk::txn::refuse(error_code::no_node, "this path is not a service; get " + txn.mount().path() +
-                                              ", or a service below it");
+    sdk::txn::refuse(error_code::no_node, "this path is not a service; request " +
+                                              txn.mount().path() +
+                                              " or a service directly below it");
   }
   std::vector<const service_view*> views;
   auto budget = cache_budget;

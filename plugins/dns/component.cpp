@@ -17,7 +17,7 @@ std::vector<sdk::option_problem> check_options(const sdk::option_values& options
   const auto& domain = options.text("domain");
   if (domain.size() > 60 || ("." + domain + ".").find("..") != std::string::npos ||
       domain.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789-.") != std::string::npos)
-    problems.push_back({"domain", "this is not a domain",
+    problems.push_back({"domain", "this is not a valid domain name",
                         "write up to 60 lower-case letters, digits, hyphens and dots, with a dot "
                         "only between labels"});
   if (!troupe::is_valid_path(options.text("services")) || options.text("services") == "/")

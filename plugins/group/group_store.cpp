@@ -347,7 +347,7 @@ void group_store::publish_view() {
   std::ranges::copy_if(members_, std::back_inserter(next), is_alive);
   std::ranges::sort(next, {}, &group_member::name);
   TROUPE_CHECK(std::ranges::adjacent_find(next, {}, &group_member::name) == next.end(),
-               "the names in a view are distinct");
+               "two members of a view have the same name");
   reassign(next);
   store_view(next, joined);
   members_ = std::move(next);
@@ -423,7 +423,7 @@ void group_store::cancel_timer() {
 
 void group_store::save() {
   if (!std::exchange(dirty_, false)) return;
-  TROUPE_CHECK(!corrupt_, "a corrupt group is not saved");
+  TROUPE_CHECK(!corrupt_, "a corrupt group is being saved");
   grant_unowned();
   sdk::write_record<api::StoredGroup>(txn_, header_, [&](api::StoredGroup::Builder record) {
     record.setView(view_);

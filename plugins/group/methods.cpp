@@ -162,10 +162,10 @@ void read_assignment(sdk::txn& txn, Groups::AssignmentParams::Reader params,
 
 void check_partition(const group_store& group, std::uint32_t number) {
   if (number < group.partitions().size()) return;
-  sdk::txn::refuse(error_code::bad_arguments, "the group " + group.name() + " has no partition " +
-                                                  std::to_string(number) + "; it has " +
-                                                  std::to_string(group.partitions().size()) +
-                                                  " partitions, numbered from 0");
+  sdk::txn::refuse(error_code::bad_arguments,
+                   "the group " + group.name() + " has no partition " + std::to_string(number) +
+                       "; partitions are numbered from 0, and the group has " +
+                       std::to_string(group.partitions().size()));
 }
 
 void release(sdk::txn& txn, const settings& options, Groups::ReleaseParams::Reader params,

@@ -97,8 +97,7 @@ kj::Promise<bool> alert_sender::insist(std::string text) {
         if (!std::exchange(fails_, true))
           troupe::sdk::log::warning("scheduler_alerts_not_taken",
                                     {{"mount", mount_}, {"reason", troupe::sdk::reason_of(why)},
-                                     {"do", "check the receiver and its URL in the option "
-                                            "alerts"}});
+                                     {"do", "check the receiver and the option `alerts`"}});
         const auto pause = std::max<troupe::nanoseconds>(pause_.next(ports_.entropy.number()),
                                                          std::exchange(retry_after_, {}));
         return ports_.kj_timer.afterDelay(pause.count() * kj::NANOSECONDS)
@@ -122,8 +121,7 @@ kj::Promise<kj::uint> alert_sender::post(std::string text) {
             if (may_be_taken_later(answer.statusCode))
               kj::throwFatalException(
                   kj::Exception{kj::Exception::Type::FAILED, __FILE__, __LINE__,
-                                kj::str("the HTTP status is ", answer.statusCode,
-                                        "; check the receiver that `alerts` names")});
+                                kj::str("the receiver sent HTTP status ", answer.statusCode)});
             return answer.statusCode;
           });
   return ports_.kj_timer.timeoutAfter(answer_limit, answered.attach(kj::mv(client)));

@@ -16,7 +16,7 @@ std::vector<std::uint64_t> quotas_of(std::span<const member_index> previous,
   std::vector<std::uint64_t> held(weights.size()), quotas(weights.size());
   for (const auto member : previous) {
     TROUPE_CHECK(member >= no_member && std::cmp_less(member, weights.size()),
-                 "the owner of a partition is in the list of members");
+                 "the owner of a partition is missing from the list of members");
     if (member != no_member) ++held[static_cast<std::size_t>(member)];
   }
   const auto remainder = [&](std::size_t member) {

@@ -166,7 +166,7 @@ void make_folder(troupe::decision_tree& tree, std::string_view path, troupe::nod
     throw troupe::decision_refused(
         made.error, "cannot create the znode " + std::string{path} + ": " +
                         std::string{to_string(made.error)} +
-                        "; check the quotas on this path, and that its parent is not ephemeral");
+                        "; check that no quota is exceeded and that the parent is not ephemeral");
 }
 
 std::optional<refusal> check_size(std::string_view path) {
@@ -208,7 +208,7 @@ std::optional<refusal> check_path(const mount_rules& rules, std::string_view pat
 std::optional<refusal> check_claimant(const party& who, std::string_view data) {
   if (who.owner.size() <= most_owner_bytes && data.size() <= most_data_bytes) return std::nullopt;
   return refusal{refusal_kind::over_limit,
-                 "an owner may have at most " + std::to_string(most_owner_bytes) +
+                 "an owner's name may have at most " + std::to_string(most_owner_bytes) +
                      " bytes, and a claim's data at most " + std::to_string(most_data_bytes) +
                      ": send less"};
 }
@@ -338,8 +338,8 @@ std::string make_claim(troupe::decision_tree& tree, std::string path, bool seque
   if (made.error != troupe::error_code::ok)
     throw troupe::decision_refused(
         made.error, "cannot create " + path + ": " + std::string{to_string(made.error)} +
-                        "; check the quotas on this path, that its parent is not ephemeral, and "
-                        "that the session does not own too many ephemeral znodes");
+                        "; check that no quota is exceeded, that the parent is not ephemeral, "
+                        "and that the session does not own too many ephemeral znodes");
   // Clients sort the numbers as texts, or as numbers: they disagree once these are negative.
   if (sequential && made.path.size() > path.size() && made.path[path.size()] == '-')
     throw troupe::decision_refused(

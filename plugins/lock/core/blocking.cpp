@@ -35,8 +35,9 @@ std::string to_text(const blocking& what) {
   if (what.count == 0) return what.waiter + " waits for " + what.holder + " (" + what.path + ")";
   if (!what.holder.empty())
     return what.waiter + " waits behind " + what.holder + " (" + what.path + ")";
-  auto text = what.waiter + " waits for " + std::to_string(what.count) + " permits (" + what.path +
-              "), which are taken by " + what.leases.front();
+  auto text = what.waiter + " waits for " + std::to_string(what.count) +
+              (what.count == 1 ? " permit (" : " permits (") + what.path +
+              "), but permits are held by " + what.leases.front();
   if (what.leases.size() > 1)
     text += " and " + std::to_string(what.leases.size() - 1) +
             (what.leases.size() == 2 ? " other lease" : " other leases");

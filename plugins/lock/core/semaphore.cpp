@@ -56,15 +56,15 @@ answer_or_refusal<std::int32_t> agreed_permits(troupe::decision_tree& tree,
     return refusal{refusal_kind::wrong_permits,
                    ask.path + " has no number of permits yet: pass permits in the call"};
   if (has != 0 && ask.permits != 0 && ask.permits != has)
-    return refusal{refusal_kind::wrong_permits, ask.path + " has " + std::to_string(has) +
-                                                    " permits, not " + std::to_string(ask.permits) +
-                                                    ": resize it, or pass 0 as permits"};
+    return refusal{refusal_kind::wrong_permits,
+                   ask.path + " has " + std::to_string(has) + (has == 1 ? " permit" : " permits") +
+                       ", not " + std::to_string(ask.permits) +
+                       ": resize it, or pass 0 as permits"};
   const auto permits = has == 0 ? ask.permits : has;
   if (ask.count > permits)
-    return refusal{refusal_kind::over_limit, ask.path + " has only " + std::to_string(permits) +
-                                                 " permits, but the call requests " +
-                                                 std::to_string(ask.count) +
-                                                 ": request fewer, or resize it"};
+    return refusal{refusal_kind::over_limit,
+                   "the call requests " + std::to_string(ask.count) + " permits, but " + ask.path +
+                       " has only " + std::to_string(permits) + ": request fewer, or resize it"};
   return permits;
 }
 

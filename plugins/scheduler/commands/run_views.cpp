@@ -202,13 +202,15 @@ int explain_run(const task_wish& wish, task_door& door, workplace& at) {
 int show_result(const task_wish& wish, task_door& door, workplace& at) {
   const auto task = read_task(wish, wish.on.task, at);
   if (!task) return missing_task(wish, door, at);
+  if (task->expanded && task->items == 0) return no_result(wish, "its fan-out has no items", at);
   if (task->expanded)
     return no_result(wish,
-                     "it is fanned out to " + std::to_string(task->items) +
-                         " tasks; name one of them, such as " + wish.on.task + "~0",
-                     at);
+                     "it is fanned out; name one of its tasks, such as " + wish.on.task + "~0", at);
   if (task->state != task_state::succeeded)
-    return no_result(wish, "it is " + task_status(*task), at);
+    return no_result(wish,
+                     "it is " + task_status(*task) + "; see `troupe tasks explain " + wish.on.job +
+                         " " + wish.on.run + "`",
+                     at);
   json_value object{{"job", wish.on.job}, {"run", wish.on.run}, {"task", wish.on.task}};
   const auto encoded = base64_if_binary(task->result);
   object[encoded ? "result_base64" : "result"] = encoded.value_or(task->result);

@@ -134,7 +134,7 @@ troupe::result<assignment_text> read_assignment(std::string_view text) {
   }
   auto body = fields->body();
   if (!take(body, payload, what.payload) || !take(body, item, what.item)) {
-    return failure{"the body of this assignment is shorter than its payload-bytes and item-bytes"};
+    return failure{"an assignment's body must be at least payload-bytes plus item-bytes long"};
   }
   return what;
 }

@@ -31,10 +31,11 @@ troupe::result<text_fields> text_fields::parse(std::string_view text) {
     text.remove_prefix(std::min(end + 1, text.size()));
     if (line.empty()) break;
     const auto colon = line.find(':');
-    if (colon == line.npos || colon == 0 || result.fields_.size() >= 100) {
+    if (result.fields_.size() >= 100)
+      return troupe::failure{"the text has more than 100 lines of fields; write at most 100"};
+    if (colon == line.npos || colon == 0) {
       return troupe::failure{"\"" + std::string{line.substr(0, 80)} +
-                             "\" is not a line of the form key: value; "
-                             "write at most 100 such lines"};
+                             "\" is not a field; write lines of the form key: value"};
     }
     const auto key = troupe::trim_blanks(line.substr(0, colon));
     if (!is_plain_key(key)) {
