@@ -38,7 +38,7 @@ numbers::numbers(troupe::sdk::component_context& context)
                                         "Tasks that missed their SLA.")),
       dropped_(context.metrics->counter(
           "scheduler_dropped_total",
-          "Fire times, events and follow-up runs that the job's overlap rule dropped.")),
+          "Fire times, events and follow-up runs dropped by an overlap rule, limit or error.")),
       missed_(context.metrics->counter(
           "scheduler_missed_total",
           "Occasions on which fire times were noticed too late and skipped.")),

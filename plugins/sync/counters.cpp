@@ -111,8 +111,9 @@ private:
     const auto value = decode(found ? found->data.view() : "", encoding_of(format_));
     if (!value)
       sdk::txn::refuse(error_code::bad_arguments,
-                       node_.path() + " holds no 64-bit integer in the encoding " +
-                           name_of(format_) +
+                       node_.path() + " holds no " +
+                           (format_ == api::Encoding::I32BE ? "32" : "64") +
+                           "-bit integer in the encoding " + name_of(format_) +
                            "; all its clients must use one encoding: ascii, i32be or i64be");
     value_ = *value;
   }

@@ -234,7 +234,7 @@ void define_capture(sdk::recipe& recipe, const shared_settings& options) {
         for (auto& affected : all_rules(txn)) {
           const auto loss = std::ranges::find(lost, subtree_of(affected), &lost_changes::prefix);
           if (loss == lost.end() || affected.since >= loss->through.value) continue;
-          events.add_gap(affected, "the changes were no longer in the tree's change_window", after);
+          events.add_gap(affected, "the tree's change_window has lost changes", after);
           save_rule(txn, affected);
         }
       });

@@ -438,7 +438,7 @@ TEST_CASE("who is refused hears what to do", "[life]") {
   f.assign();
   CHECK(refusal(skip).ends_with("wait for its end, or cancel it"));
   f.complete("a", {"w", 1, 1});
-  CHECK(refusal(skip).find("It has ended; `rerun`") != std::string::npos);
+  CHECK(refusal(skip).find("It has ended; `troupe tasks rerun`") != std::string::npos);
   f.tree.open({8});
   CHECK(refusal([](book& with) {
           register_worker(with, "w", "", {8});

@@ -34,7 +34,8 @@ TEST_CASE("calls need what the lists of jobs and workers allow", "[simulation]")
   CHECK_THAT(w.ask(start).why,
              Catch::EndsWith(
                  "lacks the permission write on /tasks/jobs/j: "
-                 "access control grants it, but an ACL denies it; see the ACL of /tasks/jobs"));
+                 "access control grants it, but an ACL denies it, and both must allow it; "
+                 "see the ACL of /tasks/jobs"));
   CHECK(w.ask(enlist).error == error_code::no_auth);
   CHECK_FALSE(w.run(1, "j", "k-1"));
   allow("/tasks/jobs", troupe::permission_write);

@@ -17,7 +17,7 @@ log_file::log_file(log_writer* writer, const std::string& directory, const assig
   if (task_of(entry_of(task.task)) == task.task)
     file_ = writer_->open(path_);
   else
-    fail("the task's name is invalid");
+    fail("the server sent an invalid task name, so report this as a bug");
 }
 
 void log_file::append(std::string_view bytes) {
@@ -31,7 +31,8 @@ bool log_file::is_writing() const {
 }
 
 std::string log_file::finish() {
-  if (const auto reason = file_ ? writer_->error(file_) : std::nullopt) fail(*reason);
+  if (const auto reason = file_ ? writer_->error(file_) : std::nullopt)
+    fail(*reason + "; check the log directory and its disk");
   if (file_ && writer_->has_unwritten(file_))
     warn_("troupe: warning: the disk has stalled, so " + troupe::cli::harmless(path_) +
           " is incomplete; this worker writes the rest if the disk recovers; check the disk\n");
@@ -41,7 +42,7 @@ std::string log_file::finish() {
 void log_file::fail(const std::string& reason) {
   file_ = nullptr;
   warn_("troupe: warning: cannot write " + troupe::cli::harmless(path_) + ": " + reason +
-        "; the task goes on without this file; check the log directory and its disk\n");
+        "; the task goes on without this file\n");
 }
 
 }  // namespace scheduler::worker

@@ -175,9 +175,9 @@ kj::Promise<report_text> process_launcher::run(const assignment_text& task,
                                                const task_inputs& inputs, kj::Promise<void> stop,
                                                output_sink on_output) {
   if (settings_.program.empty() && inputs.command.empty())
-    return failure_report("no-command",
-                          "the task has no `command`, and the worker " + settings_.worker +
-                              " runs with --shell; add one, or use labels to pick another worker");
+    return failure_report(
+        "no-command", "the task has no `command`, and the worker " + settings_.worker +
+                          " runs with --shell; add a command, or pick another worker by labels");
   try {
     auto running = kj::heap<execution>(*this, task, inputs, std::move(on_output));
     auto report = running->wait(kj::mv(stop));

@@ -150,7 +150,7 @@ int latch_list(recipe_client& client, const arguments& /*given*/) {
 int latch_wait(recipe_client& client, const arguments& given) {
   const auto results = wait_for_instance(client, "wait_latch", given);
   return conclude(client, results, results.at("count") == 0,
-                  "the latch is still at " + results.at("count").dump() +
+                  "the latch's count is still " + results.at("count").dump() +
                       " after --wait; wait again, or raise --wait");
 }
 
@@ -211,7 +211,8 @@ int limit_acquire(recipe_client& client, const arguments& given) {
       "acquire",
       named(given, {{"tokens", given.amount}, {"wait_ms", given.wait_s < 0 ? 0 : wait_ms(given)}}));
   return conclude(client, results, results.at("granted") == true,
-                  "too few tokens; retry in " + results.at("retry_after_ms").dump() + "ms");
+                  "the rate limit has too few tokens; retry in " +
+                      results.at("retry_after_ms").dump() + "ms");
 }
 
 int limit_get(recipe_client& client, const arguments& given) {

@@ -220,7 +220,8 @@ std::string access_policy::denial(const identities& caller, std::int32_t wanted,
            std::string{access_path};
   if (grants(caller, wanted, path)) {
     return describe(caller) + " lacks the permission " + acl_permission_name(wanted) + " on " +
-           shown_text(path) + ": access control grants it, but an ACL denies it";
+           shown_text(path) +
+           ": access control grants it, but an ACL denies it, and both must allow it";
   }
   return describe(caller) + " lacks the permission " + grant_permissions_text(wanted & -wanted) +
          " on " + shown_text(path) + ": no role grants it; " +

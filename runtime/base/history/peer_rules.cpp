@@ -127,7 +127,7 @@ history_verdict explain_conflict(const conflict_side& a, const conflict_side& b)
   for (const auto& [newer, older] : {std::tie(a, b), std::tie(b, a)}) {
     if (supersedes(newer.info, older.info)) {
       return {history_action::wait, "superseded_member",
-              "That ensemble was superseded: " + rejoin_advice(older.server) +
+              "The older ensemble was superseded: " + rejoin_advice(older.server) +
                   " and the deployment file of " + server_name(newer.server) + ". " +
                   later_writes_note(newer.info)};
     }

@@ -54,7 +54,8 @@ result<certificate_bundle> decode_pkcs12(std::string_view bytes,
   if (PKCS12_parse(store.get(), password ? password->c_str() : "", &key, &own, &others) != 1) {
     if (ERR_GET_REASON(ERR_peek_last_error()) == PKCS12_R_MAC_VERIFY_FAILURE)
       return password_failure(password);
-    return failure{"cannot be decoded (" + take_openssl_error() + "); export it again with AES"};
+    return failure{"cannot be decoded (" + take_openssl_error() +
+                   "); export it again with AES encryption"};
   }
   certificate_bundle bundle{{}, key_ptr{key}};
   if (own) bundle.certificates.emplace_back(own);
@@ -76,7 +77,7 @@ std::string decode_password(std::string_view bytes) {
 result<certificate_bundle> decode_certificates(std::string_view bytes,
                                                const optional_password& password) {
   ERR_clear_error();
-  if (bytes.empty()) return failure{"is empty"};
+  if (bytes.empty()) return failure{"is empty; name a file that has a certificate"};
   if (!is_pem(bytes)) return decode_pkcs12(bytes, password);
   const auto bio = bio_over(bytes);
   certificate_bundle bundle;

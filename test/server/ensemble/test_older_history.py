@@ -167,7 +167,7 @@ class Recoveries(HistoryCase):
         for number in (1, 2):
             self.assertEqual(old.wait_for_end(number), 1)
             self.wait_for_log(old, number, f"It supersedes ensemble {self.old_id}")
-        self.wait_for_log(new, 3, "That ensemble was superseded")
+        self.wait_for_log(new, 3, "The older ensemble was superseded")
         self.assertEqual(self.created(new.address(3)), list(range(3)))
         new.end(3)
         old.start(1)
@@ -176,7 +176,7 @@ class Recoveries(HistoryCase):
 
     def test_an_unauthenticated_peer_stops_no_member(self):
         _, old = self.recover([], supersede=True)
-        self.alarm(old, 1, "That ensemble was superseded")
+        self.alarm(old, 1, "The older ensemble was superseded")
         old.wait()
 
     def test_the_flag_needs_an_id_and_a_single_server(self):

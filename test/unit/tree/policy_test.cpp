@@ -97,9 +97,9 @@ TEST_CASE("policy: a request needs its own permission, and the ACL", "[policy]")
   CHECK(server.ann_writes(set_acl_op{"/a", read_acl}) == no_auth);
   server.allow(grant_admin, "/a");
   CHECK(server.ann_writes(set_acl_op{"/a", read_acl}) == ok);
-  CHECK(
-      denial_of(server.one(set("/a", "x"), alice, server.ann)) ==
-      "user ann lacks the permission write on /a: access control grants it, but an ACL denies it");
+  CHECK(denial_of(server.one(set("/a", "x"), alice, server.ann)) ==
+        "user ann lacks the permission write on /a: access control grants it, but an ACL denies "
+        "it, and both must allow it");
   CHECK(server.error(set("/a", "x"), alice, server.root) == no_auth);
   CHECK(server.error(set("/a", "x"), alice, server.super_user) == ok);
 }

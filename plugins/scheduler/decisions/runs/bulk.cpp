@@ -52,7 +52,7 @@ public:
       : with_(with), job_(job), run_name_(run), run_(record), bulk_(*with.bulk(job, run)),
         tasks_(with.definition(job, record.revision).job.tasks) {
     TROUPE_CHECK(bulk_.phase != bulk_phase::remove,
-                 "a batch with a cursor is started for a deletion");
+                 "a deletion must not run as a batch with a cursor");
   }
 
   /// Returns true if more remains.
@@ -129,7 +129,8 @@ task_record read_for_rerun(book& with, const task_name& name) {
   const auto node = with.tree().node(path);
   if (!node) {
     refuse(troupe::error_code::no_node,
-           "run " + name.run + " is moving to the history and has lost tasks; start a new run");
+           "run " + name.run +
+               " is moving to the history, and some of its tasks are deleted; start a new run");
   }
   task_record task;
   if (!decode(node->data.view(), task)) refuse_unreadable(path);
@@ -169,7 +170,8 @@ std::size_t rerun(book& with, const std::string& job, const std::string& run) {
   refuse_during_bulk(with, job, run);
   if (is_being_deleted(with, job, run))
     refuse(troupe::error_code::no_node,
-           "job \"" + job + "\" is being deleted; define it again after that, and start a new run");
+           "job \"" + job +
+               "\" is being deleted; when it is gone, define it again and start a new run");
   const auto count = count_tasks_to_rerun(with, job, run);
   if (count == 0) return 0;
   record->withdrawn = false;

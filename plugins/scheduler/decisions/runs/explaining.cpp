@@ -73,7 +73,7 @@ void note_dropped(book& with, const std::string& job, dropped_range what) {
   if (remember(record, std::move(what))) {
     with.seen.notices.push_back({"scheduler_instant_dropped", job, run, "",
                                  "the fire time started no run: " + why +
-                                     "; to avoid this, change these settings of the job"});
+                                     "; to avoid this, change the job settings in parentheses"});
   }
 }
 

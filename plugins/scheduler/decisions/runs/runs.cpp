@@ -164,7 +164,8 @@ std::uint32_t define_job(book& with, const job_definition& job) {
   if (with.job(job.name) == nullptr) make_job(with, job.name);
   auto& record = *with.job(job.name);
   if (record.deleted) {
-    refuse(error_code::not_empty, "job \"" + job.name + "\" is being deleted; define it later");
+    refuse(error_code::not_empty,
+           "job \"" + job.name + "\" is being deleted; define it again when it is gone");
   }
   if (record.revision > 0) {
     const auto& present = with.definition(job.name, record.revision).job;
@@ -198,7 +199,7 @@ run_reply request_run(book& with, const run_request& request) {
   if (with.run(request.job, run) != nullptr) return {run, false};
   if (with.job(request.job)->deleted) {
     refuse(error_code::no_node, "job \"" + request.job +
-        "\" is being deleted; define it again after that");
+        "\" is being deleted; define it again when it is gone");
   }
   if (is_full(with, request.job)) {
     refuse(error_code::quota_exceeded, "job \"" + request.job + "\" has " +

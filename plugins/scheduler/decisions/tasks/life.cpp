@@ -115,7 +115,7 @@ void move(book& with, const task_name& name, task_record& task, task_state to, r
                " and cannot become " + std::string{to_string(to)} + " (" +
                std::string{to_string(why)} + ")" +
                (is_held(from)   ? ". It is assigned to a worker; wait for its end, or cancel it"
-                : is_over(from) ? ". It has ended; `rerun` repeats the tasks that did not succeed"
+                : is_over(from) ? ". It has ended; `troupe tasks rerun` repeats unsuccessful tasks"
                                 : ". Check the task with `troupe tasks explain`"));
   }
   if (is_over(to)) check_promise(with, name, task);

@@ -63,7 +63,7 @@ const attempt_record& find_logged_attempt(const task_outcome& task, std::uint32_
   for (const auto& attempt : task.attempts)
     if (attempt.number == number) return attempt;
   const auto known = task.attempts.empty()
-                         ? "it has had none"
+                         ? "it has had none, and `troupe tasks explain` shows its state"
                          : "choose one from " + std::to_string(task.attempts.front().number) +
                                " to " + std::to_string(task.attempts.back().number);
   refuse(troupe::error_code::no_node,
