@@ -67,7 +67,7 @@ compose::load_result load_again(deployment_request request, const surroundings& 
                             : std::nullopt;
   if (!contents)
     return {std::nullopt, request.path + ": error: the server cannot read this file, or it is not "
-                                         "a regular file; check its permissions\n"};
+                                         "a regular file; check its path and permissions\n"};
   request.running = &running;
   std::ostringstream text;
   auto edited = load(request, {around.types, {}, {}, around.variables, text, text}, contents);

@@ -84,7 +84,7 @@ void declare_import(command_spec& program, const run_command& run) {
       ->type_name("DIR")
       ->required()
       ->check(empty_path_problem);
-  command.add_option("--id", *id, "The server's node.id (default: the file myid, or 1)")
+  command.add_option("--id", *id, "The server's node.id (default: the id in the file myid, or 1)")
       ->between(1, 254);
   command.add_flag("--standalone", options->standalone,
                    "Import an ensemble member's data for use by a single server");

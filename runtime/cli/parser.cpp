@@ -200,7 +200,9 @@ public:
   }
   argument_spec* get_option(const std::string& name) override {
     const auto* const found = argument(name);
-    if (found == nullptr) throw std::invalid_argument("there is no argument " + name);
+    if (found == nullptr)
+      throw std::invalid_argument(
+          "get_option needs a declared argument, but the command has none named " + name);
     return const_cast<argument_node*>(found);
   }
 

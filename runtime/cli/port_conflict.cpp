@@ -91,7 +91,8 @@ std::optional<failure> check_port_conflict(const compose::plan& deployment) {
                           : "")};
     }
     if (!imports && address.port == recorded_port)
-      return failure{problem + "the port belonged to another server" + conflict_advice(record)};
+      return failure{problem + "another server had this port at an earlier start" +
+                     conflict_advice(record)};
   }
   return std::nullopt;
 }

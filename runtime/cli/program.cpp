@@ -190,8 +190,8 @@ int parse_and_do(int argc, const char* const* argv, const surroundings& around) 
     code = run(deployment, around);
   });
 
-  auto& check_command =
-      *app.add_subcommand("check", "Report every error of a deployment file or a plugin's file");
+  auto& check_command = *app.add_subcommand(
+      "check", "Report every error in a deployment file, or in a plugin's file such as a job file");
   check_command.example("check /etc/troupe/troupe.yaml");
   add_deployment(check_command, deployment);
   check_command.callback([&] {

@@ -120,8 +120,12 @@ void explain_reload(const reload_report& report, std::ostream& err) {
 
 int run_reload(bool dry_run, standalone_workplace& at) {
   const auto answer = request_reload(at.connection(), dry_run);
-  if (const auto* const refusal = std::get_if<client::problem>(&answer.result))
-    throw not_admitted{harmless(answer.address + " refuses the reload: " + refusal->text)};
+  if (const auto* const refusal = std::get_if<client::problem>(&answer.result)) {
+    const std::string reason = refusal->text.empty()
+                                   ? "it cannot reload its deployment file; restart it instead"
+                                   : refusal->text;
+    throw not_admitted{harmless(answer.address + " refuses the reload: " + reason)};
+  }
   const auto& report = std::get<reload_report>(answer.result);
   at.show.record(backup::json_line(reload_json(answer.address, report)),
                  reload_text(answer.address, report));

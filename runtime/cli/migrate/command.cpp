@@ -97,7 +97,7 @@ int run_migrate(const migrate_request& request, standalone_workplace& at,
     report.checks.findings.push_back(
         {severity::error, "invalid_settings",
          "Troupe cannot use these settings, so the data was not checked",
-         "correct the errors on standard error, and run this again"});
+         "correct the errors that were printed to standard error, and run this command again"});
     print_report(report, at.show);
     return exit_usage;
   }

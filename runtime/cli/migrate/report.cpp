@@ -81,8 +81,8 @@ std::string report_text(const migration_report& report) {
   text += "\nFiles in " + harmless(report.directory) + ":\n";
   for (const auto& file : report.files)
     text += report_row(file.name, file.purpose, width);
-  return text + steps_text("The switch, as root:", report.steps) +
-         steps_text("The way back, as root:", report.way_back);
+  return text + steps_text("To switch to Troupe, do this as root:", report.steps) +
+         steps_text("To go back to ZooKeeper, do this as root:", report.way_back);
 }
 
 report_json steps_json(const std::vector<step>& steps) {

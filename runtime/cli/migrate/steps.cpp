@@ -40,7 +40,7 @@ std::string move_aside(const std::string& directory) {
 
 step install_step(const step_context& context) {
   const auto& unit = context.unit;
-  step install{"Install the unit" + on_all(context) + '.', {}};
+  step install{"Install the systemd unit" + on_all(context) + '.', {}};
   for (const auto& path : context.files_to_chown)
     install.commands.push_back(command_line({"chown", owner_of(unit), path}));
   install.commands.push_back(command_line(

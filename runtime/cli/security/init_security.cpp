@@ -86,7 +86,8 @@ output new_deployment(const init_request& request, const std::filesystem::path& 
   add_pair(created, "server", "the server certificate for " + joined(created.hosts),
            issue(authority, "server", created.hosts));
   add_pair(created, "admin", "the client certificate of x509:CN=admin", issue(authority, "admin"));
-  created.files.push_back({"disk.key", "encrypts the data directory; keep a copy elsewhere",
+  created.files.push_back({"disk.key",
+                           "the key that encrypts the data directory; keep a copy elsewhere",
                            random_hex_key() + "\n", true});
   created.files.push_back(
       {"peer.secret", "the secret of an ensemble's members", random_hex_key() + "\n", true});

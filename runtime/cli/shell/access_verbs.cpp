@@ -86,7 +86,8 @@ void add_acl(command_spec& command, std::string& words, bool required) {
       ->check([](const std::string& text) {
         return read_acl(text)
                    ? std::string{}
-                   : "not SCHEME:ID:PERMISSIONS: " + text + "; write an ACL such as world:anyone:r";
+                   : '"' + text + "\" is not a valid ACL; write SCHEME:ID:PERMISSIONS, such as "
+                                  "world:anyone:r";
       });
 }
 

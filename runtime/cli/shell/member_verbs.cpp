@@ -124,8 +124,8 @@ void promote_member(workplace& at, const member_arguments& arguments) {
   const auto is_synced = [](const member_row& row) { return row.at(state_column) == "synced"; };
   const auto row = await_member(at, arguments.id, arguments.wait_s, is_synced);
   if (!is_synced(row)) {
-    throw member_error{name + " is still " + row.at(state_column) +
-                       " and stays an observer. Check its log, or allow more time with --wait"};
+    throw member_error{name + " has not caught up (its state is " + row.at(state_column) +
+                       "), so it stays an observer. Check its log, or allow more time with --wait"};
   }
   const auto current = stored_members(at);
   member_list promoted;

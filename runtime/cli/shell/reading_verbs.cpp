@@ -37,7 +37,8 @@ void add_stat(command_spec& command, const shared_reading& wish) {
 }
 void add_watch(command_spec& command, const shared_reading& wish) {
   command.add_flag("-w,--watch", wish->watch,
-                   "Wait for the next change, and print it. The shell does not wait");
+                   "Wait for the next change, and print it. In `troupe shell`, the command "
+                   "returns at once, and the change is printed later");
 }
 
 /// What `-w` adds.

@@ -135,7 +135,8 @@ void add_standing_watch(command_spec& app, const take_job& take) {
   const auto path = std::make_shared<std::string>();
   const auto mode = std::make_shared<std::string>("persistent_recursive");
   auto& command = *app.add_subcommand(
-      "addWatch", "Set a persistent watch, and print its events. The shell does not wait for them");
+      "addWatch",
+      "Set a persistent watch, and print its events (in `troupe shell`, in the background)");
   command.example("addWatch -m persistent /app");
   command.add_option("PATH", *path, "The znode, which need not exist")->required();
   command

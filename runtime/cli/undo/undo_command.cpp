@@ -168,7 +168,7 @@ void declare_undo(command_spec& program, const take_job& take) {
   command.add_option("--limit", options->limit, "The number of paths to list for each action")
       ->show_default();
   backup::add_key_file(command, options->key_file);
-  command.footer("For administrators. `troupe changes PATH` shows the zxids.");
+  command.footer("This command is for administrators. `troupe changes PATH` shows the zxids.");
   command.callback(
       [take, options] { take([options](workplace& at) { return run_undo(*options, at); }); });
 }

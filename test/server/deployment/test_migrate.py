@@ -186,7 +186,7 @@ class Output(MigrateCase):
     def test_the_printed_way_back_moves_nothing_after_a_failed_export(self):
         self.save(small_history())
         printed = troupe("migrate", self.site.config, "--out", self.site.out).stdout
-        commands = [line for line in printed.partition("The way back")[2].splitlines()
+        commands = [line for line in printed.partition("To go back to ZooKeeper")[2].splitlines()
                     if line.startswith(" " * 7) and "systemctl" not in line]
         before = self.site.files()
         done = subprocess.run(["sh", "-c", "\n".join(commands)], capture_output=True, text=True,

@@ -112,7 +112,7 @@ class Reconfig(unittest.TestCase):
         self.assertIn("same address", self.troupe("member", "add", 4, self.peer(1), code=3))
         self.assertIn("not a member", self.troupe("member", "remove", 9, code=3))
         self.troupe("member", "add", 4, self.peer(4), "--client-address", "example.org:2181")
-        self.assertIn("still unreachable",
+        self.assertIn("has not caught up (its state is unreachable)",
                       self.troupe("member", "promote", 4, "--wait", "100ms", code=3))
         self.assertIn("not a voter", self.troupe("member", "transfer-leader", 4, code=3))
         self.ensemble.start(4)

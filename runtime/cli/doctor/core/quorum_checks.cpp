@@ -78,7 +78,8 @@ private:
     add(severity::critical, check::quorum, {state_.asked->id},
         "serves no client, and waits for " + state_.asked->waiting_for,
         "start the members that are down. If all run, ask each with --server, and read `no_leader` "
-        "in their logs. Delete no data directory. See docs/operate/troubleshooting.md#no-leader");
+        "in their logs. Do not delete any data directory. See "
+        "docs/operate/troubleshooting.md#no-leader");
   }
 
   /// Returns whether the member acknowledges writes, as far as is known.
@@ -154,7 +155,8 @@ private:
     });
     const auto share = "only " + std::to_string(working.size()) + " of " +
                        std::to_string(quorum.voters().size()) + " voters can acknowledge writes";
-    const auto advice = "bring back " + members_text(missing) + " before you stop any other member";
+    const auto advice =
+        "return " + members_text(missing) + " to service before you stop any other member";
     if (!quorum.is_quorum(working)) {
       add(severity::critical, check::quorum, {}, share + ", which is not a quorum", advice);
     } else if (!indispensable(quorum, working).empty()) {

@@ -128,7 +128,7 @@ private:
     const auto subject = "component " + component.name + " (" + component.type + ")";
     if (const auto alarm = text_in(component.status, "alarm"); !alarm.empty()) {
       add(severity::critical, check::history, alarm,
-          "delete no data directory before you know which history is right. See "
+          "do not delete any data directory until you know which history is correct. See "
           "docs/internals/history-checks.md#between-members");
     }
     const auto failure = text_in(component.status, "last_failure");
