@@ -84,8 +84,8 @@ kj::Promise<answer> session::state_machine::submit(operation what, freshness how
                    {},
                    0,
                    0,
-                   "a client cannot send this operation: use the session to connect and close, and "
-                   "a recipe call for a decision"});
+                   "a client cannot submit create_session_op, close_session_op or decide_op; open "
+                   "or close the session, or call the recipe, instead"});
   }
   if (count_ >= how_.max_waiting) {
     return failed({fault::too_many_waiting,

@@ -29,7 +29,7 @@ node:
 
 runtime:
   reactors: 1             # threads that run components, from 1 to 256
-  scheduling: auto        # use SCHED_BATCH for many clients: auto (if local), batch, normal (never)
+  scheduling: auto        # when to use Linux's SCHED_BATCH policy: auto, batch or normal (never)
   io_uring: true          # batch socket calls with io_uring, where Linux allows it
   busy_poll: 0us          # how long reactors poll for a message before they sleep; at most 1ms
   log_level: info         # debug, info, warning or error; reloadable

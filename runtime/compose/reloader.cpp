@@ -26,7 +26,7 @@ load_result read_edited_plan(const plan_source& source,
     return source(loaded);
   } catch (const std::exception& problem) {
     return {std::nullopt, std::string{"the file cannot be checked: "} + problem.what() +
-                              "; run `troupe check` on it, and reload again\n"};
+                              "; run `troupe check` on it\n"};
   }
 }
 

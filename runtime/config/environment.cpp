@@ -54,7 +54,7 @@ public:
       const auto end = rest.find('}');
       if (end == std::string_view::npos) {
         value.broken = true;
-        errors_.error(value.where, "`${` without a closing `}`",
+        errors_.error(value.where, "the value has a `${` without a closing `}`",
                       "write ${NAME} for a variable, or $${ for a literal ${");
         return;
       }
@@ -97,7 +97,8 @@ private:
     if (!is_name(name)) {
       value.broken = true;
       errors_.error(value.where, quoted(name) + " is not the name of an environment variable",
-                    "names are letters, digits and underscores: ${NAME} or ${NAME:-default}");
+                    "write ${NAME} or ${NAME:-default}; a name has only letters, digits and "
+                    "underscores, and does not start with a digit");
       return;
     }
     if (inside.find("${") != std::string_view::npos) {

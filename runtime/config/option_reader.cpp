@@ -104,7 +104,7 @@ private:
     } else if (const auto meant = sdk::nearest(key.text, known); !meant.empty()) {
       hint = "did you mean " + quoted(meant) + "?";
     } else if (type_.options.empty()) {
-      hint = type_.name + " has no options";
+      hint = "this type has no options; remove the option";
     } else {
       hint = "its options: " + all_of({known.begin() + 3, known.end()});
     }

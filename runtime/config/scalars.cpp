@@ -82,7 +82,7 @@ parsed<std::int64_t> parse_integer(std::string_view text) {
   std::int64_t number = 0;
   const auto result = std::from_chars(text.data(), text.data() + text.size(), number);
   if (result.ec != std::errc{}) {
-    return complaint{quoted(text) + " does not fit in a 64-bit integer", {}};
+    return complaint{quoted(text) + " does not fit in a 64-bit integer", "write fewer digits"};
   }
   return number;
 }

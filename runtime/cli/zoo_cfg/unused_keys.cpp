@@ -187,7 +187,7 @@ void report_unused_keys(const settings& from) {
     if (setting->key == "initLimit" || setting->key == "syncLimit") continue;
     if (const auto* reason = reason_to_ignore(setting->key)) {
       from.report().warning(setting->where, quoted(setting->key) + " has no effect: " + reason +
-                                                ". Remove it after the migration");
+                                                ". Remove this setting after the migration");
     } else {
       report_unknown_key(*setting, known, from.report());
     }

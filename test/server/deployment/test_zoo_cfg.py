@@ -332,7 +332,7 @@ class Translation(ZooCfgCase):
         self.convert(self.write(STANDALONE + "forceSync=no\ntickTme=1\nsnapCount=5\nsnapCount=9\n"))
         self.assertEqual([line.split("zoo.cfg")[1] for line in self.warnings.splitlines()], [
             ':4: warning: "forceSync" has no effect: Troupe syncs every write to disk. '
-            'Remove it after the migration',
+            'Remove this setting after the migration',
             ':5: warning: the unknown key "tickTme" has no effect; did you mean "tickTime"?',
             f':6: warning: "snapCount" has no effect here, because line 7 of {self.home}/conf/'])
 
