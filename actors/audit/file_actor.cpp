@@ -119,7 +119,7 @@ void file_actor::on(const write_job& job) {
   if (!opened_) {
     if (job.error) {
       return fail("cannot open the audit log: " + job.error->message +
-                  ". Make the file writable for the server, or change the option `path`.");
+                  ", or choose another file with the option `path`");
     }
     opened_ = true;
     report_ready();

@@ -38,7 +38,8 @@ sdk::option_spec downgrade_option() {
 void warn_of_downgrade(const sdk::component_context& context) {
   if (!context.options.boolean("allow_downgrade")) return;
   sdk::log::warning("downgrade_requested",
-                    {{"effect", "writes to the tree refuse most idempotency keys on all members"},
+                    {{"effect", "on all members, a write to the tree with an Idempotency-Key needs "
+                                "a session, and the keys must be increasing numbers"},
                      {"do", "finish the downgrade, or restart without allow_downgrade"}});
 }
 
@@ -199,8 +200,8 @@ std::vector<sdk::option_problem> check_zab(const sdk::option_values& options) {
   if (lease == 0s) return problems;
   if (zab::usable(lease) < 2 * options.duration("ping_interval"))
     problems.push_back({"lease",
-                        "the lease would expire between two pings, because a tenth of it is "
-                        "reserved for clock drift",
+                        "the lease, minus a tenth for clock drift, is shorter than two ping "
+                        "intervals",
                         "make it at least 2.3 times ping_interval, or 0s for none"});
   for (const auto* const limit : {"sync_limit", "init_limit"}) {
     if (lease > zab::usable(options.duration(limit)))

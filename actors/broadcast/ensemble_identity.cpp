@@ -86,8 +86,7 @@ bool ensemble_identity::store(const zab::ensemble_tag& next) {
     if (bad->may_pass()) return false;
     // With storage.memory the data directory may be missing or read-only.
     if (bad->code != ENOENT && bad->code != EROFS && bad->code != EACCES) {
-      error_ = "the ensemble id cannot be stored: " + bad->message +
-               ". Check the disk of the data directory, then restart the server";
+      error_ = "the ensemble id cannot be stored: " + bad->message + ", then restart the server";
       return false;
     }
   }

@@ -409,7 +409,7 @@ void zab_actor::snapshot_read(storage::snapshot_piece& message) {
 
 void zab_actor::reload(storage::snapshot_piece& message) {
   if (std::holds_alternative<storage::reading::none>(message.piece))
-    return fail("the leader's snapshot cannot be read back; check this disk, then restart");
+    return fail("the leader's snapshot cannot be read back; check the disk and restart the server");
   if (auto load = to_load(message)) return tree_.send(*std::move(load));
   const auto base = snapshots_.end_reload();
   storage_.send(storage::release_snapshot{message.token});

@@ -27,7 +27,7 @@ zab_metrics::zab_metrics(std::shared_ptr<sdk::metrics> all)
       synced_observers_(all_->gauge("troupe_broadcast_synced_observers",
                                     "On the leader: observers that are in sync and serving.")),
       pending_syncs_(all_->gauge("troupe_broadcast_pending_syncs",
-                                 "On the leader: syncs that wait for a transaction.")),
+                                 "On the leader: sync requests that wait for a transaction.")),
       lag_(all_->gauge(
           "troupe_broadcast_lag_transactions",
           "On a learner: transactions received from the leader, but not committed yet.")) {}

@@ -160,7 +160,7 @@ private:
       return;
     }
     plugin_.notes.push_back("$uniqueByDefault has no effect: " + method.request.name +
-                            " has no Text member " + name);
+                            " has no Text member " + name + "; name a Text parameter");
   }
 
   struct_model finish(struct_draft draft, capnp::StructSchema schema) {

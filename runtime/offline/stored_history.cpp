@@ -155,7 +155,8 @@ std::optional<failure> stored_history::verify_log() {
   if (!mark) return failure{mark.error().message};
   std::string unusable;
   for (const auto& snapshot : snapshots_) {
-    if (!snapshot.corruption.empty()) unusable += ". Not usable: " + snapshot.corruption;
+    if (!snapshot.corruption.empty())
+      unusable += ". A snapshot is unusable: " + snapshot.corruption;
   }
   auto found = storage::scan_log(*disk_, identity_.instance, base_, keys_);
   if (!found) return failure{found.error().message + unusable};

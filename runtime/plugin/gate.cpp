@@ -78,10 +78,10 @@ void check_texts(const troupe_plugin_info& theirs, const std::string& path,
   }
   if (!shown(theirs.version) || !is_one_line(theirs.version)) {
     found.push_back(
-        {path + " declares no version", "pass a version such as \"1.0.0\" to TROUPE_PLUGIN"});
+        {path + " has no valid version", "pass a version such as \"1.0.0\" to TROUPE_PLUGIN"});
   }
   if (!shown(theirs.summary) || !is_one_line(theirs.summary)) {
-    found.push_back({path + " has no summary", "pass a one-line summary to TROUPE_PLUGIN"});
+    found.push_back({path + " has no valid summary", "pass a one-line summary to TROUPE_PLUGIN"});
   }
   if (theirs.register_types == nullptr) {
     found.push_back(

@@ -389,7 +389,7 @@ result<zab::message> decode(const blob& bytes) {
     return failure{"cannot decode a message from another member: " + std::move(why)};
   };
   if (view.empty() || view.size() % sizeof(capnp::word) != 0)
-    return refusal("its length is not a multiple of 8 bytes");
+    return refusal("it is empty, or its length is not a multiple of 8 bytes");
   // The library requires aligned words; nothing promises that a blob's are.
   std::vector<std::uint64_t> aligned;
   const char* words = view.data();

@@ -96,7 +96,7 @@ result<member_list> requested_members(const member_request& request, const membe
   auto given = parse_members(request.members);
   if (!given || request.what == member_request::kind::replace) return given;
   const auto leaving = parse_server_ids(request.leaving);
-  if (!leaving) return failure{"the leaving servers must be ids, separated by commas"};
+  if (!leaving) return failure{"name the leaving servers by their ids, separated by commas"};
   if (leaving->empty() && given->members.empty()) return failure{"name a server to add or remove"};
   auto next = current;
   for (const auto& [id, entry] : current.members) {

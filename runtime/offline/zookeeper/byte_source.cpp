@@ -34,7 +34,7 @@ public:
   explicit gzip_reader(byte_source compressed) : input_(std::move(compressed)) {
     constexpr int gzip_only = 16 + MAX_WBITS;
     const int status = inflateInit2_(&stream_, gzip_only, ZLIB_VERSION, sizeof stream_);
-    TROUPE_CHECK(status == Z_OK, "zlib can start");
+    TROUPE_CHECK(status == Z_OK, "zlib initialises its decompressor");
   }
   gzip_reader(const gzip_reader&) = delete;
   gzip_reader& operator=(const gzip_reader&) = delete;

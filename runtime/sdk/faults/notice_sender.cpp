@@ -62,7 +62,7 @@ void notice_sender::send() {
   observe::raw_event{log::level::warning, "recipe_fault_sent"}
       .add_hex("notice", notice.id)
       .add("members", members)
-      .add("do", "read the other lines with this notice")
+      .add("do", "for the fault and its remedy, read the other log lines with this notice id")
       .write();
 }
 

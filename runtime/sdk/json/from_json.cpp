@@ -152,7 +152,7 @@ public:
       enter(key);
       for (const auto* other : given)
         if (exclude_each_other(*found, *other))
-          invalid("\"" + other->name + "\" is given already; remove one of the two");
+          invalid("this field conflicts with \"" + other->name + "\"; remove one of the two");
       given.push_back(found);
       const target field{owner_of(into, *found), found->path.back()};
       if (!repeats_default_text(*found, value)) put(field, type, *found, value, is_base64);

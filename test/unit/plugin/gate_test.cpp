@@ -123,8 +123,8 @@ TEST_CASE("all fields that do not fit are told at once, missing ones included", 
   CHECK(found[0].message == "toy.so is incompatible with this program in the headers of Troupe: "
                             "the plugin has nothing, the program has \"1.0 (abc)\"");
   CHECK(found[6].message == "toy.so declares the invalid plugin name \"\"");
-  CHECK(found[7].message == "toy.so declares no version");
-  CHECK(found[8].message == "toy.so has no summary");
+  CHECK(found[7].message == "toy.so has no valid version");
+  CHECK(found[8].message == "toy.so has no valid summary");
   CHECK(found[9].message == "toy.so has no function that adds its types");
 }
 

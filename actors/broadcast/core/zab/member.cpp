@@ -392,9 +392,9 @@ void member::watch_disk() {
     disk_lags_ = true;
     out_.emplace_back(
         effect::alarm{"disk_lags", "this server has not logged " + to_string(due_) +
-                                       ", although a quorum did long ago; it does not count "
-                                       "towards the quorum until its disk catches up; check the "
-                                       "disk"});
+                                       ", which was committed more than sync_limit ago; it does "
+                                       "not count towards the quorum until its disk catches up; "
+                                       "check the disk"});
     if (leads() && !for_good_) hand_over("the leader's disk is too slow");
   }
 }

@@ -107,13 +107,13 @@ public:
   /// Returns the underlying native session, for calls to recipes.
   /// @throws not_connected if the session does not use the native protocol.
   virtual client::blocking_session& native() {
-    throw not_connected("this command needs the native protocol");
+    throw not_connected("this command needs the native protocol; connect to a native port");
   }
   /// Opens another session with the same settings, for use after this one is lost.
   /// @param while_waiting is called several times a second, and may end the wait by throwing.
   /// @throws not_connected
   virtual std::unique_ptr<session> reopen(const std::function<void()>& /*while_waiting*/ = {}) {
-    throw not_connected("this command needs the native protocol");
+    throw not_connected("this command needs the native protocol; connect to a native port");
   }
   /// @throws not_admitted if the session is lost because the server has rejected its credentials.
   virtual void throw_if_rejected() {}
@@ -122,7 +122,7 @@ public:
   /// @throws recipe_refusal
   virtual std::string call(const std::string& /*mount*/, const std::string& /*method*/,
                            const std::string& /*params*/) {
-    throw not_connected("this command needs the native protocol");
+    throw not_connected("this command needs the native protocol; connect to a native port");
   }
 };
 

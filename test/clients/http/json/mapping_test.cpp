@@ -157,8 +157,8 @@ TEST_CASE("a mistake in JSON names its code, its field and the remedy") {
       {R"({"grid":[[1],[2,"x"]]})", "invalid_value", "grid[1][1]: expected an integer"},
       {R"({"colour":"darkblue"})", "invalid_value", R"(did you mean "dark_blue"?)"},
       {R"({"data_base64":"a"})", "invalid_value", "expected base64"},
-      {R"({"data":"","data_base64":""})", "invalid_value", "given already"},
-      {R"({"full_name":"","range":{}})", "invalid_value", "given already"},
+      {R"({"data":"","data_base64":""})", "invalid_value", "this field conflicts with"},
+      {R"({"full_name":"","range":{}})", "invalid_value", "this field conflicts with"},
   }));
   const auto error = error_for(params);
   CHECK(error.code == code);

@@ -11,8 +11,8 @@ namespace troupe::broadcast::zab {
 namespace {
 
 constexpr const char* needs_all_voters =
-    "the founding was interrupted, and continues when all voters are present; start the missing "
-    "members";
+    "the founding of the ensemble was interrupted, and continues when all voters are present; "
+    "start the missing members";
 
 /// A server's claim, and the end of its history.
 struct position {

@@ -30,7 +30,8 @@ void synchronizer::start(learner& to) {
             ". Keep its data directory, whose later writes this ensemble lacks, and see "
             "docs/internals/history-checks.md"});
     return learners_.drop(to, "the histories contradict each other. Keep the learner's data "
-                              "directory as evidence, and start it with an empty data directory");
+                              "directory as evidence, and start the learner with an empty data "
+                              "directory");
   }
   if (point.at < theirs.last) learners_.send(to, cut{point.at});
   to.stage = learner_stage::catching_up;
