@@ -22,7 +22,7 @@ result<std::string> login_for(const std::string& directory);
 
 /// Creates the files that are missing in `unit.directory`, and returns all. Creates none if one
 /// exists with other contents. As root, it gives the server's files to the service's user.
-/// @throws std::system_error
+/// @throws std::runtime_error
 result<std::vector<output_file>> write_output(const configuration& config, const std::string& login,
                                               const service& unit);
 
