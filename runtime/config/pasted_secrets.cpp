@@ -19,10 +19,14 @@ bool is_built_in_listener(const located_value& component) {
          type == "peer.tcp";
 }
 
-/// Any component declares such an option by the suffix `_key_file`. A certificate's file may also
-/// contain its key.
+/// Any component can declare such an option by its suffix.
+bool has_secret_suffix(const std::string& option) {
+  return option.ends_with("_key_file") || option.ends_with("_secret_file");
+}
+
+/// A certificate's file may also contain its key.
 bool names_file_with_secret(const located_value& component, const std::string& option) {
-  if (option.ends_with("_key_file")) return true;
+  if (has_secret_suffix(option)) return true;
   return is_built_in_listener(component) &&
          (option == "tls_key" || option == "tls_certificate" || option == "tls_password_file" ||
           option == "secret_file" || option == "tokens_file" || option == "sasl_users_file" ||
@@ -43,7 +47,7 @@ bool resembles_file_contents(const std::string& option, const std::string& text)
 bool may_be_short_secret(const std::string& option, const std::string& text,
                          const std::filesystem::path& data_dir) {
   constexpr std::size_t min_token_size = 16;
-  const bool holds_one = option.ends_with("_key_file") || option == "secret_file" ||
+  const bool holds_one = has_secret_suffix(option) || option == "secret_file" ||
                          option == "tls_password_file" ||
                          (option == "tokens_file" && text.size() >= min_token_size);
   std::error_code ignored;

@@ -102,6 +102,7 @@ class InitSecurity(unittest.TestCase):
                               ("locks.token_key_file", base64_key[:43] + "="),
                               ("http.tls_password_file", "hunter2"),
                               ("locks.token_key_file", "hunter2"),
+                              ("triggers.webhook_secret_file", "whsec_" + base64_key[:32]),
                               ("log.encryption_key_file", "hunter2/x+Q="),
                               ("http.tokens_file", "hunter2-hunter2-hunter2"),
                               ("http.tokens_file", "hunter2 sasl:ci"),
