@@ -14,6 +14,7 @@
 #include "actors/storage/files/housekeeper.hpp"
 #include "actors/storage/files/log_walk.hpp"
 #include "actors/storage/files/recovery.hpp"
+#include "actors/storage/files/segment_reader.hpp"
 #include "actors/storage/wal/job_runner.hpp"
 #include "actors/storage/wal_metrics.hpp"
 
@@ -51,9 +52,9 @@ struct wal_context {
   bool stopping = false;
 
   void fail_on_disk_error(const std::string& what, const sdk::io_error& error) const {
-    fail(what + ": " + error.message +
+    fail(what + ": " + message_with_advice(error) +
          "; the server stops, because it cannot know which part of a failed write the system kept. "
-         "No acknowledged write is lost. Check the disk, then start again");
+         "No acknowledged write is lost. Start the server again when the cause is fixed");
   }
   void fail_on_bug(const std::string& what) const {
     fail(what + "; this is a bug in Troupe, please report it");

@@ -162,7 +162,8 @@ TEST_CASE("storage.wal fails with a sentence, and acknowledges nothing afterward
     disk.fail_sync_after(0);
     CHECK(home.after(one(2, 1)) == lines{"failed"});
     CHECK_THAT(home.all.reason, Contains("sim/log/0000000000000001.log") &&
-                                    Contains("Input/output error") && Contains("Check the disk"));
+                                    Contains("Input/output error") &&
+                                    Contains("Start the server again when the cause is fixed"));
   }
   SECTION("when the program makes a gap") {
     CHECK(home.after(one(3, 1)) == lines{"failed"});

@@ -56,7 +56,7 @@ acl_pointer acl_table::shared(const acl& list) const {
 
 void acl_table::release(std::uint32_t number) {
   const auto found = by_number_.find(number);
-  TROUPE_CHECK(found != by_number_.end(), "a node uses an access control list that is gone");
+  TROUPE_CHECK(found != by_number_.end(), "the ACL of every znode is in the ACL table");
   if (--found->second.users != 0) return;
   bytes_ -= memory_of(*found->second.list);
   by_content_.erase(found->second.list);

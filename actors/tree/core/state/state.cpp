@@ -101,12 +101,12 @@ state::fault state::apply(const change::create_node& c, zxid at, wall_time now,
                           const node*& which) {
   const auto parent_at = parent_path(c.path);
   node* parent = nodes_.find(parent_at);
-  if (!parent) return "the parent of a created node does not exist";
+  if (!parent) return "the parent of the znode to create does not exist";
   const auto name = base_name(c.path);
-  if (name.empty() || nodes_.child(*parent, name)) return "a created node exists already";
+  if (name.empty() || nodes_.child(*parent, name)) return "the znode to create already exists";
   const bool ephemeral = c.kind == node_kind::ephemeral;
   if (ephemeral && !sessions_.own(c.owner, c.path))
-    return "the owner of a created ephemeral node does not exist";
+    return "the session of the ephemeral znode to create does not exist";
   node* made = nullptr;
   {
     const edit change{*this, *parent, parent_at};
@@ -130,8 +130,8 @@ state::fault state::apply(const change::create_node& c, zxid at, wall_time now,
 
 state::fault state::apply(const change::delete_node& c, zxid at, acl_pointer& list) {
   node* which = nodes_.find(c.path);
-  if (!which || which == &nodes_.root()) return "a deleted node does not exist";
-  if (nodes_.first_child(*which)) return "a deleted node has children";
+  if (!which || which == &nodes_.root()) return "the znode to delete does not exist";
+  if (nodes_.first_child(*which)) return "the znode to delete has children";
   node& parent = *nodes_.parent(*which);
   const edit change{*this, parent, parent_path(c.path)};
   if (observer_) observer_->about_to_change(*which, true);
@@ -151,7 +151,7 @@ state::fault state::apply(const change::delete_node& c, zxid at, acl_pointer& li
 
 state::fault state::apply(const change::set_data& c, zxid at, wall_time now, const node*& which) {
   node* const changed = nodes_.find(c.path);
-  if (!changed) return "a node whose data is set does not exist";
+  if (!changed) return "the znode whose data is to be set does not exist";
   which = changed;
   const edit change{*this, *changed, c.path};
   digest_ += data_hash(change.place(), c.data.view(), c.data.is_null()) -
@@ -171,7 +171,7 @@ state::fault state::apply(const change::set_data& c, zxid at, wall_time now, con
 
 state::fault state::apply(const change::set_acl& c, const node*& which) {
   node* const changed = nodes_.find(c.path);
-  if (!changed) return "a node whose access control list is set does not exist";
+  if (!changed) return "the znode whose ACL is to be set does not exist";
   which = changed;
   const edit change{*this, *changed, c.path};
   const auto old = std::exchange(changed->acl, acls_.acquire(c.acl));
@@ -181,7 +181,7 @@ state::fault state::apply(const change::set_acl& c, const node*& which) {
 }
 
 state::fault state::apply(const change::create_session& c) {
-  if (!c.session) return "a created session has no id";
+  if (!c.session) return "the session to create has no id";
   if (const auto* known = sessions_.find(c.session))
     digest_ -= session_hash(c.session, known->timeout);
   sessions_.open(c.session, c.timeout);
@@ -191,8 +191,8 @@ state::fault state::apply(const change::create_session& c) {
 
 state::fault state::apply(const change::close_session& c) {
   const auto* known = sessions_.find(c.session);
-  if (!known) return "a closed session does not exist";
-  if (!known->ephemerals.empty()) return "a closed session still owns ephemeral nodes";
+  if (!known) return "the session to close does not exist";
+  if (!known->ephemerals.empty()) return "the session to close still owns ephemeral znodes";
   if (known->requests)
     for (const auto& one : known->requests->all())
       digest_ -= request_hash(c.session, one);
