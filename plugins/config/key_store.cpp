@@ -130,7 +130,7 @@ key_store::key_store(sdk::txn& txn, const settings& options, std::string_view ke
 }
 
 void key_store::save() {
-  TROUPE_CHECK(!corrupt_, "a corrupt key is not saved");
+  TROUPE_CHECK(!corrupt_, "a corrupt key is being saved");
   if (!txn_.find(record()))
     sdk::txn::check_limit("max_keys", txn_.child_count(txn_.private_data() / "keys") + 1,
                           options_.max_keys, txn_.mount());

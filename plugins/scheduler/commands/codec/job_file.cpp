@@ -129,7 +129,7 @@ private:
     auto meant = sdk::nearest(key.text, names);
     if (meant.empty()) meant = sdk::nearest(key.text, old_names);
     errors_.error(key.where, "there is no field " + config::quoted(key.text) + " here",
-                  meant.empty() ? "there are " + config::all_of(names)
+                  meant.empty() ? "the valid fields are " + config::all_of(names)
                                 : "did you mean " + config::quoted(meant) + "?");
   }
 
