@@ -121,8 +121,10 @@ int save_to_file(const save_request& request, workplace& at) {
   if (code != exit_ok) return code;
   const auto info = offline::verify_backup_checksums(output.readable_path());
   if (!info) {
-    throw_failure({"the server sent a corrupt backup (" + info.error().message + "). " +
-                   request.file + " was not changed; check the server's disk and try again"});
+    throw_failure(
+        {"cannot verify the backup that the server sent: " + info.error().message + ". " +
+         request.file +
+         " was not changed. If the backup is corrupt, check the server's disk and retry"});
   }
   auto summary = save_summary(request.file, *info, fs::file_size(output.readable_path()));
   if (const auto kept = keep_old_backup(target, *info, at.err); !kept.empty())
@@ -162,8 +164,9 @@ int save_to_stdout(const save_request& request, workplace& at) {
   }
   const auto decoded = storage::decode_snapshot_header(header);
   if (!decoded.header)
-    throw_failure({std::string{"the server sent a corrupt backup: "} + decoded.problem +
-                   "; discard the output, check the server's disk and try again"});
+    throw_failure({std::string{"cannot verify the backup that the server sent: "} +
+                   decoded.problem +
+                   ". Discard the output. If it is corrupt, check the server's disk and retry"});
   at.err << summary_text(save_summary("-", offline::info_of_header(*decoded.header), size));
   return exit_ok;
 }
