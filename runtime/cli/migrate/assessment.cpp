@@ -145,13 +145,12 @@ bool files_are_behind(const assessment& result) {
 /// Returns false if an import would refuse the files.
 bool rehearse(const compose::plan& deployment, assessment& result) {
   std::vector<finding> warnings;
-  const offline::zookeeper::reporter report{
-      [](const std::string&) {},
-      [&](const std::string& text) {
-        warnings.push_back({severity::warning, "import_warning", text,
-                            "this does not stop the import; check that the data's zxid in this "
-                            "report is ZooKeeper's last one"});
-      }};
+  const offline::zookeeper::reporter report{[](const std::string&) {},
+                                            [&](const std::string& text) {
+                                              warnings.push_back({severity::warning,
+                                                                  "import_warning", text,
+                                                                  "this does not stop the import"});
+                                            }};
   const auto options = import_options_of(deployment);
   // A follower can apply a transaction just before it logs it, so the files get a second chance.
   for (int attempt = 0; attempt < 2 && (attempt == 0 || files_are_behind(result)); ++attempt) {

@@ -377,7 +377,7 @@ void jvm_flags::add_option(const shell_value& option, const std::string& variabl
     if (!options) {
       report_.error(where, options.error().message,
                     "Troupe must read this file of JVM flags, which may hold security settings; "
-                    "make it readable, or pass its flags directly");
+                    "you can also pass its flags directly");
       return;
     }
     for (const auto& inner : *options)

@@ -4,10 +4,12 @@
 #include <unistd.h>
 
 #include <cerrno>
+#include <cstring>
 #include <filesystem>
 #include <fstream>
 #include <map>
 #include <mutex>
+#include <stdexcept>
 #include <system_error>
 #include <utility>
 
@@ -71,10 +73,11 @@ std::string local_machine::add_secret_file(const std::string& name, const std::s
   if (!path.empty()) return path;
   const int descriptor = ::memfd_create(name.c_str(), MFD_CLOEXEC);
   if (descriptor < 0 || ::write(descriptor, contents.data(), contents.size()) !=
-                            static_cast<ssize_t>(contents.size()))
-    throw std::system_error(errno, std::generic_category(),
-                            "cannot keep " + name +
-                                " in memory; check the limits on memory and open files");
+                            static_cast<ssize_t>(contents.size())) {
+    const char* const reason = std::strerror(errno);
+    throw std::runtime_error("cannot keep " + name + " in memory: " + reason +
+                             "; check the limits on memory and open files");
+  }
   path = "/proc/self/fd/" + std::to_string(descriptor);
   return path;
 }

@@ -29,7 +29,7 @@ std::optional<source_file> read_source(const machine& host, const std::string& p
   const auto bytes = host.read(path);
   if (bytes) return add_file(path, *bytes, report);
   report.error(named_at, bytes.error().message,
-               "check the path, and give Troupe read access to ZooKeeper's files");
+               "Troupe needs this file to translate ZooKeeper's settings");
   return std::nullopt;
 }
 

@@ -91,7 +91,7 @@ std::string trust_store_path(settings& from, const std::string& prefix, const st
   const auto bundle = tls::decode_certificates(trusted.bytes, password_of(trusted));
   if (bundle) return from.host().add_secret_file(prefix + "ca.pem", to_pem(*bundle));
   from.report().error(trusted.path.where, "the trust store " + bundle.error().message,
-                      "check the file and " + prefix + "trustStore.password");
+                      "the setting for its password is " + prefix + "trustStore.password");
   return trusted.path.value;
 }
 
