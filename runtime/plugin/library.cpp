@@ -76,7 +76,7 @@ std::optional<refusal> look_at(const std::string& path, const std::string& shown
   }
   if (std::memcmp(begin, ELFMAG, SELFMAG) != 0) {
     return refusal{shown + " is not a shared library",
-                   "name the file libtroupe_NAME.so that troupe_add_plugin builds"};
+                   "give the path of the libtroupe_NAME.so that troupe_add_plugin builds"};
   }
   if (auto incomplete = look_for_incomplete(file, path, shown)) return incomplete;
   return look_for_sanitizers(file, shown);

@@ -36,7 +36,7 @@ constexpr ignorable_keys ignorable[] = {
      "Troupe logs to standard error and has no JMX"},
     {client_keys, "it is a setting for clients"},
     {"requireClientAuthScheme",
-     "ZooKeeper ignores it too; to require a login, write sessionRequireClientSASLAuth=true"},
+     "ZooKeeper ignores it too (to require a login, add sessionRequireClientSASLAuth=true)"},
     {"java.security.properties", "Troupe does not read Java's security properties, such as a JAAS "
                                  "file's name or TLS restrictions"},
     {"initLimit syncLimit quorumListenOnAllIPs sslQuorum portUnification reconfigEnabled "
