@@ -161,7 +161,8 @@ void recipe_actor::refuse_throttled(const role::recipe::call& message, const lim
                                       {"session", to_string(message.session)},
                                       {"reason", limit.why},
                                       {"left_out", *left_out},
-                                      {"do", "check this session's client, or raise the limit"}});
+                                      {"do", "check this session's client, or raise the option "
+                                             "if the reason names one"}});
 }
 
 void recipe_actor::run(const role::recipe::call& message) {

@@ -92,7 +92,8 @@ struct link_context : std::enable_shared_from_this<link_context> {
 
   /// @throws kj::Exception if the connection is gone.
   desk& live() const {
-    if (!board) kj::throwFatalException(KJ_EXCEPTION(DISCONNECTED, "the connection is closed"));
+    if (!board)
+      kj::throwFatalException(KJ_EXCEPTION(DISCONNECTED, "the connection is closed; reconnect"));
     return *board;
   }
   /// Answers now, or when there is room.
