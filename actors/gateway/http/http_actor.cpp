@@ -226,6 +226,8 @@ void http_actor::take_options(const sdk::option_values& options) {
   if (auto error = changed.load_tokens(ports_.disk)) return fail(std::move(error->message));
   changed.use(access_.state());
   access_ = std::move(changed);
+  // A watch, a waiting call or a backup must not outlive its token.
+  std::erase_if(clients_, [](const auto& one) { return one.second->uses_withdrawn_token(); });
   most_clients_ = static_cast<std::size_t>(options.integer("max_connections"));
   most_entries_ = static_cast<std::size_t>(options.integer("max_list_entries"));
   if (!api_) return;

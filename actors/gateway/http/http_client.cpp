@@ -136,6 +136,7 @@ kj::Promise<void> http_client::request(kj::HttpMethod method, kj::StringPtr url,
   request_unreported_ = true;
   session_ = {};
   caller_.reset();
+  identity_.file_token.reset();
   status_ = 0;
   response_ = &response;
   receiving_ = identity_.is_unconfirmed = false;

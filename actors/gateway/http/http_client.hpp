@@ -74,6 +74,9 @@ public:
   [[nodiscard]] monotonic_time silent_since() const noexcept { return silent_since_; }
   /// The caller of the backup that is being sent, or null.
   [[nodiscard]] identities backup_caller() const { return sends_backup_ ? caller_ : nullptr; }
+  [[nodiscard]] bool uses_withdrawn_token() const {
+    return in_request_ && access().has_withdrawn_token(identity_);
+  }
   /// What reads and answers requests; dropping it closes the connection.
   void serve(kj::Promise<void> serving) { serving_ = kj::mv(serving); }
 

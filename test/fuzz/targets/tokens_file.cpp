@@ -12,8 +12,8 @@ void tokens_file(std::string_view input) {
     return;
   }
   TROUPE_CHECK(!table->find(""), "the empty token is never valid");
-  const auto* const subject = table->find(input.substr(0, input.find(' ')));
-  TROUPE_CHECK(!subject || !subject->id.empty(), "a token stands for an identity");
+  const auto* const found = table->find(input.substr(0, input.find(' ')));
+  TROUPE_CHECK(!found || !found->subject.id.empty(), "a token stands for an identity");
 }
 
 }  // namespace troupe::fuzz

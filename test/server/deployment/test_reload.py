@@ -12,6 +12,7 @@ import tempfile
 import unittest
 import urllib.error
 import urllib.request
+from http.client import IncompleteRead
 
 from kazoo.client import KazooClient
 from kazoo.exceptions import NoAuthError, NotReadOnlyCallError
@@ -281,6 +282,29 @@ class OneServer(Commands):
         self.assertEqual([(record["operation"], record["outcome"]) for record in records
                           if record.get("operation", "").startswith("reload")],
                          [("reload", "ok")] * 2 + [("reload_dry_run", "denied"), ("reload", "ok")])
+
+    def test_a_watch_ends_when_its_token_leaves_the_file(self):
+        def watch(token):
+            request = urllib.request.Request(f"http://127.0.0.1:{self.http.port}/v1/watch/watched",
+                                             headers={"Authorization": f"Bearer {token}"})
+            return self.enterContext(urllib.request.urlopen(request, timeout=DEADLINE_S))
+
+        def shows_creation(stream):
+            try:
+                return any(b"/watched" in line for line in stream)
+            except (IncompleteRead, ConnectionError):
+                return False
+
+        removed, renamed, kept = "a" * 16, "b" * 16, "c" * 16
+        tokens = self.server.folder / "tokens"
+        tokens.write_text(f"{removed} sasl:ann\n{renamed} sasl:ann\n{kept} sasl:ann\n")
+        self.set("http", f"tokens_file: {tokens}")
+        self.reload()
+        streams = [watch(token) for token in (removed, renamed, kept)]
+        tokens.write_text(f"{renamed} sasl:bob\n{kept} sasl:ann\n")
+        self.reload()
+        self.troupe("create", "/watched")
+        self.assertEqual([shows_creation(stream) for stream in streams], [False, False, True])
 
     def test_new_code_is_loaded_only_for_a_plugin_that_does_not_run(self):
         def version():

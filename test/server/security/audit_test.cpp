@@ -281,7 +281,7 @@ TEST_CASE("a tokens file gives the same tokens however it is typed") {
     REQUIRE(table.ok());
     for (const auto& [token, subject] : subjects) {
       REQUIRE(table->find(token));
-      REQUIRE(*table->find(token) == identity{"x509", subject});
+      REQUIRE(table->find(token)->subject == identity{"x509", subject});
       REQUIRE_FALSE(table->find(token.substr(1)));
       REQUIRE_FALSE(table->find(token + "a"));
     }

@@ -160,15 +160,17 @@ bool access_control::needs_sync(std::string_view url, const api_headers& headers
          !is_open_page(url.substr(0, url.find('?')));
 }
 
-void access_control::add_authorization(api_caller& caller, const client_identity& client,
+void access_control::add_authorization(api_caller& caller, client_identity& client,
                                        const api_headers& headers) const {
   const auto token = token_of(headers);
   if (!token) {
     caller.digest = basic_credentials(headers);
     return;
   }
-  if (const auto* const subject = tokens_.find(*token->secret))
-    return caller.verified.push_back(*subject);
+  if (const auto* const listed = tokens_.find(*token->secret)) {
+    client.file_token = *listed;
+    return caller.verified.push_back(listed->subject);
+  }
   identity_set login{client.address};
   if (gateways::log_in(login, *token, *state_.policy, "") == identity_set::outcome::accepted) {
     caller.verified.insert(caller.verified.end(), login.current()->begin() + 1,

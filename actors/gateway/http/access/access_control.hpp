@@ -29,6 +29,8 @@ struct client_identity {
   /// The current request's token is unknown, and the member could not sync with a leader.
   bool is_unconfirmed = false;
   std::vector<std::string> certificate_ids = {};  ///< See `tls::engine::peer_certificate_ids`.
+  /// The line of `tokens_file` that authenticated the current request, if one did.
+  std::optional<token_table::entry> file_token = {};
 };
 
 /// The options `tokens_file`, `admins` and `admin_routes`, and their check.
@@ -71,6 +73,11 @@ public:
   [[nodiscard]] result<identities, api_error> recipe_caller(client_identity& client,
                                                             const api_request& request) const;
 
+  /// Whether the client's current request has a token that `tokens_file` no longer accepts.
+  [[nodiscard]] bool has_withdrawn_token(const client_identity& client) const {
+    return client.file_token && !tokens_.contains(*client.file_token);
+  }
+
   /// Whether `guard_page` admits the caller. Records nothing.
   [[nodiscard]] bool is_admin(const api_caller& caller) const;
 
@@ -82,7 +89,7 @@ public:
   [[nodiscard]] bool requires_admin() const noexcept { return policy_.requires_admin(); }
 
 private:
-  void add_authorization(api_caller& caller, const client_identity& client,
+  void add_authorization(api_caller& caller, client_identity& client,
                          const api_headers& headers) const;
   [[nodiscard]] std::optional<identity_set> with_super(const api_caller& caller) const;
   [[nodiscard]] std::optional<api_error>

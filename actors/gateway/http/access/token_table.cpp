@@ -101,12 +101,17 @@ result<token_table> token_table::parse(std::string_view text) {
   return table;
 }
 
-const identity* token_table::find(std::string_view token) const {
+const token_table::entry* token_table::find(std::string_view token) const {
   const auto presented = hash_token(token);
-  const identity* found = nullptr;
-  for (const auto& [token_hash, subject] : entries_)
-    if (CRYPTO_memcmp(token_hash.data(), presented.data(), presented.size()) == 0) found = &subject;
+  const entry* found = nullptr;
+  for (const auto& each : entries_)
+    if (CRYPTO_memcmp(each.token_hash.data(), presented.data(), presented.size()) == 0)
+      found = &each;
   return found;
+}
+
+bool token_table::contains(const entry& earlier) const {
+  return std::ranges::find(entries_, earlier) != entries_.end();
 }
 
 }  // namespace troupe::http

@@ -25,17 +25,20 @@ public:
   /// gives the line's number and never quotes the line.
   static result<token_table> parse(std::string_view text);
 
-  /// Returns null for an unknown token. The time does not depend on the stored tokens' values.
-  [[nodiscard]] const identity* find(std::string_view token) const;
-  [[nodiscard]] bool empty() const noexcept { return entries_.empty(); }
-
   using hash = std::array<unsigned char, 32>;
-
-private:
   struct entry {
     hash token_hash;
     identity subject;
+    bool operator==(const entry&) const = default;
   };
+
+  /// Returns null for an unknown token. The time does not depend on the stored tokens' values.
+  [[nodiscard]] const entry* find(std::string_view token) const;
+  /// Whether the table has that token, for the same identity.
+  [[nodiscard]] bool contains(const entry& earlier) const;
+  [[nodiscard]] bool empty() const noexcept { return entries_.empty(); }
+
+private:
   std::vector<entry> entries_;
 };
 
