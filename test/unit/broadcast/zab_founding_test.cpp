@@ -7,7 +7,7 @@ namespace troupe::broadcast::zab {
 namespace {
 
 constexpr server_id four{4}, five{5};
-constexpr auto last = zxid::of(1, 2);
+constexpr auto history_end = zxid::of(1, 2);
 constexpr join empty_server{};
 
 join member_at(std::uint32_t epoch, zxid end) { return {epoch, epoch, end, true, false, true}; }
@@ -35,7 +35,7 @@ struct one_of_five : script {
 };
 
 struct founder : one_of_five {
-  founder() : one_of_five{{2, 2, true, false}, last} {}
+  founder() : one_of_five{{2, 2, true, false}, history_end} {}
 };
 
 }  // namespace
@@ -45,7 +45,7 @@ TEST_CASE("zab: an interrupted founding continues when all voters are present") 
   it.core.elected(one);
   it.does();
   SECTION("also if the follower has lost the end of its history") {
-    it.hears(two, member_at(2, GENERATE(last, zxid{})));
+    it.hears(two, member_at(2, GENERATE(history_end, zxid{})));
     CHECK(it.hears(three, empty_server).empty());
     CHECK(it.hears(four, empty_server).empty());
     CHECK(it.hears(five, empty_server) == "write 3/2");
@@ -54,7 +54,7 @@ TEST_CASE("zab: an interrupted founding continues when all voters are present") 
     it.hears(three, empty_server);
     REQUIRE(it.hears(four, empty_server) == "write 3/2");
     it.writes({3, 2, true, false});
-    it.hears(two, member_at(2, last));
+    it.hears(two, member_at(2, history_end));
     REQUIRE(it.said<leave>(three));
     CHECK_THAT(it.said<leave>(three)->reason, Catch::Contains("start the missing members"));
 
@@ -62,33 +62,35 @@ TEST_CASE("zab: an interrupted founding continues when all voters are present") 
     it.does();
     for (const auto peer : {three, four, five})
       CHECK(it.hears(peer, empty_server).empty());
-    CHECK(it.hears(two, member_at(2, last)) == "write 4/2");
+    CHECK(it.hears(two, member_at(2, history_end)) == "write 4/2");
   }
 }
 
 TEST_CASE("zab: a founder outranks its followers, but not a member of an ensemble") {
   founder it;
-  CHECK(it.candidacy() > last);
+  CHECK(it.candidacy() > history_end);
   CHECK(it.candidacy() < zxid::of(2, 1));
 
   it.core.elected(one);
   it.does();
-  it.hears(two, GENERATE(member_at(3, last), member_at(2, last.next()), member_at(1, last)));
+  it.hears(two, GENERATE(member_at(3, history_end), member_at(2, history_end.next()),
+                         member_at(1, history_end)));
   for (const auto peer : {three, four, five})
     CHECK(it.hears(peer, empty_server).empty());
   it.time_out();
-  CHECK(it.candidacy() == last);
+  CHECK(it.candidacy() == history_end);
 }
 
 TEST_CASE("zab: a fixed leader lets the founder finish an interrupted founding") {
   const bool is_empty = GENERATE(true, false);
   const bool has_ensemble = GENERATE(true, false);
   const std::uint32_t epoch = has_ensemble ? 3 : 2;
-  one_of_five it{is_empty ? epochs{} : epochs{epoch, epoch, true, true}, is_empty ? zxid{} : last};
+  one_of_five it{is_empty ? epochs{} : epochs{epoch, epoch, true, true},
+                 is_empty ? zxid{} : history_end};
   it.core.elected(one, true);
   it.does();
-  it.hears(two, join{2, 2, last, true, false, false});
-  it.hears(three, is_empty ? member_at(epoch, last) : empty_server);
+  it.hears(two, join{2, 2, history_end, true, false, false});
+  it.hears(three, is_empty ? member_at(epoch, history_end) : empty_server);
   it.time_out();
   CHECK((it.said<join>(two) == nullptr) == has_ensemble);
 }
