@@ -14,7 +14,7 @@ node:
 
 runtime:
   reactors: 1             # threads that run components, from 1 to 256
-  scheduling: auto        # use SCHED_BATCH for many clients: auto (if local), batch, normal (never)
+  scheduling: auto        # when to use Linux's SCHED_BATCH policy: auto, batch or normal (never)
   io_uring: true          # batch socket calls with io_uring, where Linux allows it
   busy_poll: 0us          # how long reactors poll for a message before they sleep; at most 1ms
   log_level: info         # debug, info, warning or error; reloadable
@@ -70,8 +70,8 @@ components:
     # Number of valid snapshots to keep, with the whole log after the oldest. (number of
     # snapshots, from 1 to 1000)
     snapshots_kept: 3
-    # How long history is kept for troupe undo, changes and backup save --at. With 0s, only
-    # snapshots_kept applies. (duration, from 0s to 87600h)
+    # How long history is kept for `troupe undo`, `troupe changes` and `troupe backup save --at`.
+    # With 0s, only snapshots_kept applies. (duration, from 0s to 87600h)
     retain: 24h
     # Maximum disk space for the extra history that the option retain keeps. That history also
     # never takes more than half of the free space. (size, from 0B to 1TiB)
@@ -114,9 +114,9 @@ components:
     # members must agree)
     enforce_quota: false
     # Store ACLs, but do not enforce them, as ZooKeeper's skipACL does: every client can read and
-    # change every znode. Set it equally on all members. (true or false; members must agree)
+    # change every znode. Use the same value on all members. (true or false; members must agree)
     skip_acl: false
-    # Schemes that access control lists may use beside world and auth: digest, ip, x509, sasl.
+    # Schemes that access control lists may use besides world and auth: digest, ip, x509, sasl.
     # (list of texts; members must agree)
     acl_schemes: [ digest, ip, x509, sasl ]
     # How often the leader looks for empty containers and expired TTL znodes. (duration, from 1ms
@@ -185,8 +185,8 @@ components:
     # Groups of voters for a hierarchical quorum, which needs a majority of the votes in a
     # majority of the groups. Each voter is in one group. (list of lists of server ids)
     # groups: [ [ 1, 2, 3 ], [ 4, 5, 6 ], [ 7, 8, 9 ] ]
-    # The members' ZooKeeper ports, to publish in /zookeeper/config. Curator replaces its connect
-    # string with them. (mapping from server id to host:port)
+    # The members' addresses for ZooKeeper clients, to publish in /zookeeper/config. Curator
+    # replaces its connect string with them. (mapping from server id to host:port)
     # client_addresses: { 1: "localhost:2181" }
     # Election ports to publish in /zookeeper/config, whose syntax requires them. Troupe does not
     # use them. (mapping from server id to number, from 1 to 65535)
@@ -374,12 +374,13 @@ components:
     # Maximum number of connections; with 0, only the limit of open files applies. (number of
     # connections, from 0 to 1000000; reloadable)
     max_connections: 0
-    # Maximum connections from one address; 0 for no limit. ZooKeeper's maxClientCnxns, whose
-    # default of 60 often locks out clients that share an address. (number of connections, from 0
-    # to 1000000; reloadable)
+    # Maximum number of connections from one address; 0 for no limit. ZooKeeper's maxClientCnxns,
+    # whose default of 60 often locks out clients that share an address. (number of connections,
+    # from 0 to 1000000; reloadable)
     max_connections_per_address: 0
-    # Maximum unanswered requests per connection. At this limit, the server stops reading from the
-    # connection; it resumes at half of it. (number of requests, from 2 to 1000000; reloadable)
+    # Maximum number of unanswered requests per connection. At this limit, the server stops
+    # reading from the connection; it resumes at half the limit. (number of requests, from 2 to
+    # 1000000; reloadable)
     max_outstanding_requests: 1000
     # Maximum total size of a connection's unanswered requests. At this limit, the server stops
     # reading from the connection. (size, from 1KiB to 1GiB; reloadable)
@@ -412,8 +413,8 @@ components:
     # Identities that pass every ACL, each as SCHEME:ID, such as sasl:admin or x509:CN=admin.
     # (list of texts)
     super_users: []
-    # Serve only super users and clients with a sasl or x509 identity. A digest identity does not
-    # count, because any client can make one up. (true or false; members must agree)
+    # Serve only super users and clients with a sasl, x509 or user identity. A digest identity
+    # does not count, because any client can make one up. (true or false; members must agree)
     require_authentication: false
     # Enables SASL logins with DIGEST-MD5 for the users in this file, one USER:PASSWORD per line.
     # (text; reloadable)
@@ -471,8 +472,8 @@ components:
     # Largest message that a client may send; a larger one ends the connection. (size, from 64KiB
     # to 64MiB)
     max_message_bytes: 4MiB
-    # Maximum operations in one submit, multi or page. (number of operations, from 1 to 1000000;
-    # reloadable)
+    # Maximum number of operations in one request or multi. It also limits the size of a page of
+    # children. (number of operations, from 1 to 1000000; reloadable)
     max_batch_operations: 4096
     # Maximum size of a znode's data that this gateway accepts. ZooKeeper clients cannot read more
     # than their own limit, usually 1 MiB. (size, from 1KiB to 32MiB; reloadable; members must
@@ -481,18 +482,20 @@ components:
     # Maximum size of a reply, and of the initial contents of a stream. A reply never exceeds
     # 60MiB, so that Cap'n Proto clients can read it. (size, from 64KiB to 256MiB)
     max_reply_bytes: 16MiB
-    # Maximum sessions of one connection. (number of sessions, from 1 to 100000; reloadable)
+    # Maximum number of sessions of one connection. (number of sessions, from 1 to 100000;
+    # reloadable)
     max_sessions_per_connection: 64
-    # Maximum change streams of one connection. (number of streams, from 1 to 100000; reloadable)
+    # Maximum number of change streams of one connection. (number of streams, from 1 to 100000;
+    # reloadable)
     max_streams_per_connection: 64
     # Maximum number of connections. With 0, only the limit on open files applies. (number of
     # connections, from 0 to 1000000; reloadable)
     max_connections: 0
-    # Maximum connections from one address; 0 for no limit. (number of connections, from 0 to
-    # 1000000; reloadable)
+    # Maximum number of connections from one address; 0 for no limit. (number of connections, from
+    # 0 to 1000000; reloadable)
     max_connections_per_address: 0
-    # Maximum unanswered or unfinished calls of one connection. A connection with more is closed.
-    # (number of calls, from 16 to 1000000; reloadable)
+    # Maximum number of unanswered or unfinished calls of one connection. A connection with more
+    # is closed. (number of calls, from 16 to 1000000; reloadable)
     max_open_calls: 4096
     # The server stops reading from a connection with this many unanswered operations, and resumes
     # at half of them. (number of operations, from 2 to 10000000; reloadable)
@@ -525,8 +528,8 @@ components:
     # Identities that pass every ACL, each as SCHEME:ID, such as sasl:admin or x509:CN=admin.
     # (list of texts)
     super_users: []
-    # Serve only super users and clients with a sasl or x509 identity. A digest identity does not
-    # count, because any client can make one up. (true or false; members must agree)
+    # Serve only super users and clients with a sasl, x509 or user identity. A digest identity
+    # does not count, because any client can make one up. (true or false; members must agree)
     require_authentication: false
     # Enable TCP keepalive probes on idle connections. (true or false)
     tcp_keepalive: true
@@ -538,9 +541,9 @@ components:
   # Gives monitor; needs broadcast, admin, recipe_host, audit.
   gateway_http:
     type: gateway.http
-    # Address and port; port 0 takes any free port. Unless `admins` is set, every client can read
-    # the names of ephemeral and watched znodes and the pages of recipes, and can reset
-    # statistics. (host:port)
+    # Address and port; port 0 takes any free port. Unless `admins` is set or access control is
+    # on, every client can read the names of ephemeral and watched znodes and the pages of
+    # recipes, and can reset statistics. (host:port)
     listen: "127.0.0.1:2180"
     # Maximum number of connections. At the limit, a new one replaces the one that has been idle
     # the longest. Watches and waiting calls may use three quarters of the limit. (number of
@@ -551,8 +554,8 @@ components:
     request_timeout: 5s
     # An idle connection is closed after this time. (duration, from 10ms to 24h)
     idle_timeout: 30s
-    # Maximum entries in a list of /commands. A longer list is cut and marked "truncated". (number
-    # of entries, from 1 to 100000; reloadable)
+    # Maximum number of entries in a list of /commands. A longer list is cut and marked
+    # "truncated". (number of entries, from 1 to 100000; reloadable)
     max_list_entries: 1000
     # Serve the JSON API below /v1, through which callers read and write znodes and call recipes.
     # It needs a gateway.rpc. (true or false)
@@ -577,11 +580,11 @@ components:
     # reloadable)
     # tokens_file: /etc/troupe/tokens
     # Identities, as SCHEME:ID, that may use /status, /commands and the pages of recipes, and list
-    # sessions on the native port. If the list is empty, every client may. (list of texts;
-    # reloadable)
+    # sessions on the native port. If the list is empty, every client may, unless access control
+    # is on. (list of texts; reloadable)
     admins: []
-    # Serve /status, /commands and the pages of recipes. This option does not affect /health,
-    # /metrics or the API. (true or false)
+    # Serve /status, /commands, the pages of recipes and the API's administrative routes. This
+    # option does not affect /health, /metrics or the rest of the API. (true or false)
     admin_routes: true
     # Whether connections use TLS; optional accepts both plain and TLS connections on the same
     # port. If left out: off, and no TLS file may be named. (one of off, optional or required)
@@ -615,8 +618,8 @@ components:
     # Interval between the heartbeats of local sessions. Use at most a third of the shortest
     # session timeout. (duration, from 1ms to 1m)
     touch_interval: 1s
-    # Maximum unanswered requests of all clients together. Further ones fail with `throttled`.
-    # (number of requests, from 1 to 100000000)
+    # Maximum number of unanswered requests of all clients together. Further ones fail with
+    # `throttled`. (number of requests, from 1 to 100000000)
     max_waiting: 100000
 
   # Configuration values with history and staged rollouts.
@@ -629,8 +632,8 @@ components:
     # Maximum number of unanswered calls. Further ones fail with `throttled`. (number of calls,
     # from 1 to 10000000; reloadable)
     max_calls: 100000
-    # Maximum unanswered calls of one session, so that one client cannot crowd out the others.
-    # (number of calls, from 1 to 10000000; reloadable)
+    # Maximum number of unanswered calls of one session, so that one client cannot crowd out the
+    # others. (number of calls, from 1 to 10000000; reloadable)
     max_calls_per_session: 10000
     # Maximum number of decisions (recipe transactions) in progress. Further ones fail with
     # `throttled`. (number of decisions, from 1 to 10000000; reloadable)
@@ -669,8 +672,8 @@ components:
     # Maximum number of unanswered calls. Further ones fail with `throttled`. (number of calls,
     # from 1 to 10000000; reloadable)
     max_calls: 100000
-    # Maximum unanswered calls of one session, so that one client cannot crowd out the others.
-    # (number of calls, from 1 to 10000000; reloadable)
+    # Maximum number of unanswered calls of one session, so that one client cannot crowd out the
+    # others. (number of calls, from 1 to 10000000; reloadable)
     max_calls_per_session: 10000
     # Maximum number of decisions (recipe transactions) in progress. Further ones fail with
     # `throttled`. (number of decisions, from 1 to 10000000; reloadable)
@@ -720,8 +723,8 @@ components:
     # Maximum number of unanswered calls. Further ones fail with `throttled`. (number of calls,
     # from 1 to 10000000; reloadable)
     max_calls: 100000
-    # Maximum unanswered calls of one session, so that one client cannot crowd out the others.
-    # (number of calls, from 1 to 10000000; reloadable)
+    # Maximum number of unanswered calls of one session, so that one client cannot crowd out the
+    # others. (number of calls, from 1 to 10000000; reloadable)
     max_calls_per_session: 10000
     # Maximum number of decisions (recipe transactions) in progress. Further ones fail with
     # `throttled`. (number of decisions, from 1 to 10000000; reloadable)
@@ -758,8 +761,8 @@ components:
     # Maximum number of unanswered calls. Further ones fail with `throttled`. (number of calls,
     # from 1 to 10000000; reloadable)
     max_calls: 100000
-    # Maximum unanswered calls of one session, so that one client cannot crowd out the others.
-    # (number of calls, from 1 to 10000000; reloadable)
+    # Maximum number of unanswered calls of one session, so that one client cannot crowd out the
+    # others. (number of calls, from 1 to 10000000; reloadable)
     max_calls_per_session: 10000
     # Maximum number of decisions (recipe transactions) in progress. Further ones fail with
     # `throttled`. (number of decisions, from 1 to 10000000; reloadable)
@@ -804,8 +807,8 @@ components:
     # Maximum number of unanswered calls. Further ones fail with `throttled`. (number of calls,
     # from 1 to 10000000; reloadable)
     max_calls: 100000
-    # Maximum unanswered calls of one session, so that one client cannot crowd out the others.
-    # (number of calls, from 1 to 10000000; reloadable)
+    # Maximum number of unanswered calls of one session, so that one client cannot crowd out the
+    # others. (number of calls, from 1 to 10000000; reloadable)
     max_calls_per_session: 10000
     # Maximum number of decisions (recipe transactions) in progress. Further ones fail with
     # `throttled`. (number of decisions, from 1 to 10000000; reloadable)
@@ -853,8 +856,8 @@ components:
     # Maximum number of unanswered calls. Further ones fail with `throttled`. (number of calls,
     # from 1 to 10000000; reloadable)
     max_calls: 100000
-    # Maximum unanswered calls of one session, so that one client cannot crowd out the others.
-    # (number of calls, from 1 to 10000000; reloadable)
+    # Maximum number of unanswered calls of one session, so that one client cannot crowd out the
+    # others. (number of calls, from 1 to 10000000; reloadable)
     max_calls_per_session: 10000
     # Maximum number of decisions (recipe transactions) in progress. Further ones fail with
     # `throttled`. (number of decisions, from 1 to 10000000; reloadable)
@@ -905,8 +908,8 @@ components:
     # Maximum number of unanswered calls. Further ones fail with `throttled`. (number of calls,
     # from 1 to 10000000; reloadable)
     max_calls: 100000
-    # Maximum unanswered calls of one session, so that one client cannot crowd out the others.
-    # (number of calls, from 1 to 10000000; reloadable)
+    # Maximum number of unanswered calls of one session, so that one client cannot crowd out the
+    # others. (number of calls, from 1 to 10000000; reloadable)
     max_calls_per_session: 10000
     # Maximum number of decisions (recipe transactions) in progress. Further ones fail with
     # `throttled`. (number of decisions, from 1 to 10000000; reloadable)
@@ -941,8 +944,8 @@ components:
     # Maximum number of unanswered calls. Further ones fail with `throttled`. (number of calls,
     # from 1 to 10000000; reloadable)
     max_calls: 100000
-    # Maximum unanswered calls of one session, so that one client cannot crowd out the others.
-    # (number of calls, from 1 to 10000000; reloadable)
+    # Maximum number of unanswered calls of one session, so that one client cannot crowd out the
+    # others. (number of calls, from 1 to 10000000; reloadable)
     max_calls_per_session: 10000
     # Maximum number of decisions (recipe transactions) in progress. Further ones fail with
     # `throttled`. (number of decisions, from 1 to 10000000; reloadable)
@@ -989,8 +992,8 @@ components:
     # Maximum number of unanswered calls. Further ones fail with `throttled`. (number of calls,
     # from 1 to 10000000; reloadable)
     max_calls: 100000
-    # Maximum unanswered calls of one session, so that one client cannot crowd out the others.
-    # (number of calls, from 1 to 10000000; reloadable)
+    # Maximum number of unanswered calls of one session, so that one client cannot crowd out the
+    # others. (number of calls, from 1 to 10000000; reloadable)
     max_calls_per_session: 10000
     # Maximum number of decisions (recipe transactions) in progress. Further ones fail with
     # `throttled`. (number of decisions, from 1 to 10000000; reloadable)
