@@ -68,11 +68,11 @@ void add_tree_commands(command_spec& app, tree_request& request,
                        int& code) {
   app.add_option("--server", request.servers,
                  "A server's native port, or several separated by commas (default: $TROUPE_SERVER, "
-                 "or 127.0.0.1:2190)")
+                 "or 127.0.0.1:2190, or ports 2191 to 2193 if only those listen)")
       ->type_name("HOST:PORT");
   app.add_flag("--json", request.json, "Print one JSON object per line instead of text");
   app.add_option("--timeout", request.timeout_s,
-                 "The session timeout, and the time allowed for connecting (default: 10s)")
+                 "The requested session timeout, and the time allowed to connect (default: 10s)")
       ->seconds()
       ->check(problem_of_timeout);
   add_repeated(
@@ -104,11 +104,11 @@ void add_describe(command_spec& app, describe_request& request, const surroundin
   auto& command = *app.add_subcommand("describe", "Show the component types and their options");
   command.example("describe tree.znode");
   command.example("describe --all-options");
-  command.add_option("TYPE", request.type, "The component type (default: list all types)");
+  command.add_option("TYPE", request.type, "The component type (default: list the loaded types)");
   command.add_option("--format", request.format, "The output format: text (default) or yaml")
       ->one_of({"text", "yaml"});
   command.add_flag("--all-options", request.all_options,
-                   "Print a deployment file with every option of every type");
+                   "Print a deployment file with every option of every loaded type");
   command.add_flag("--json-schema", request.json_schema,
                    "Print the JSON Schema of deployment files, for editors; without --plugin, it "
                    "covers every plugin in the search path");
@@ -191,7 +191,7 @@ int parse_and_do(int argc, const char* const* argv, const surroundings& around) 
   });
 
   auto& check_command = *app.add_subcommand(
-      "check", "Report every error in a deployment file, or in a plugin's file such as a job file");
+      "check", "Report the errors in a deployment file, or in a plugin's file such as a job file");
   check_command.example("check /etc/troupe/troupe.yaml");
   add_deployment(check_command, deployment);
   check_command.callback([&] {

@@ -222,7 +222,7 @@ void add_group_commands(cli::command_host& host) {
     command.example("group join crawlers crawler-1 --rejoin -- ./crawl.sh");
   }
   {
-    auto [command, given] = add("views", "Print a group's views in order", print_views);
+    auto [command, given] = add("views", "Print a group's retained views", print_views);
     command.add_option("--after", given.after, "Start after the view with this number");
     command.add_flag("--follow", given.follow, "Wait for further views");
     cli::add_max_outage(command, given.max_outage_s);

@@ -169,7 +169,7 @@ void add_mount(command_spec& command, lock_wish& wish) {
 }
 
 constexpr const char* lock_footer =
-    "The exit code is that of COMMAND, 128 + N after signal N, 127 if COMMAND is not found, 3 if "
+    "The exit code is that of COMMAND, 128 + N if signal N kills it, 127 if it is not found, 3 if "
     "the lock is refused, and 4 if it is lost. If the mount has a signing key, COMMAND also gets "
     "TROUPE_LOCK_SIGNED_TOKEN. COMMAND keeps the terminal, with Ctrl-C and Ctrl-Z.\n\n"
     "A supervisor process tracks the descendants of COMMAND, including daemons:\n"
@@ -186,9 +186,9 @@ constexpr const char* lock_footer =
 
 constexpr const char* observe_footer =
     "Each line has the event (elected or proclaimed), the path, the token, the session and the "
-    "data. JSON output adds the fields node and overrun; overrun means that terms may have been "
-    "missed. A term that ended before the server read it has no session or data. The end of a "
-    "term is not reported; `troupe locks show` shows the current leader.";
+    "data. JSON output adds the field node. An overrun line or field means that terms may have "
+    "been missed. A term that ended before the server read it has no session or data. The end of "
+    "a term is not reported; `troupe locks show` shows the current leader.";
 
 void add_lock(command_spec& app, const take_job& take) {
   const auto wish = std::make_shared<lock_wish>();
@@ -208,7 +208,7 @@ void add_lock(command_spec& app, const take_job& take) {
       ->one_of({"exclusive", "write", "read", "leader"});
   command
       .add_option("--wait", wish->wait_s,
-                  "How long to wait for the lock; 0 fails at once if it is held (default: no "
+                  "How long to wait for the lock; 0 does not wait (default: no "
                   "limit). With --force: how long the holder has to release it (default: 0)")
       ->seconds()
       ->or_unlimited();

@@ -267,7 +267,8 @@ void add_barrier_commands(cli::command_host& host) {
   const auto enter =
       declare(barrier, "enter", "Enter and leave a double barrier, and print the generation",
               barrier_enter);
-  with_wait(with_amount(enter, "--parties", "The number of members to wait for"));
+  with_wait(with_amount(enter, "--parties", "The number of members to wait for"),
+            "Exit with 3 if entering or leaving takes longer than this (default: no limit)");
   barrier.add("list", "List the closed barriers and the double barriers", barrier_list);
   declare(barrier, "show", "Show a barrier, and the double barrier of that name", barrier_status)
       .command.alias("status");
@@ -278,7 +279,7 @@ void add_barrier_commands(cli::command_host& host) {
   const cli::recipe_commands latch{host, "latch", "recipe.sync", "Wait for a number of events"};
   with_amount(declare(latch, "create", "Create a latch", latch_create), "COUNT",
               "The number of events");
-  declare(latch, "count-down", "Subtract one, and print the remaining count", latch_count_down);
+  declare(latch, "count-down", "Lower a nonzero count by one, and print it", latch_count_down);
   declare(latch, "get", "Print the remaining count", latch_get);
   with_wait(declare(latch, "wait", "Wait until the count is zero", latch_wait));
   latch.add("list", "List the latches", latch_list);

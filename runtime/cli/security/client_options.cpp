@@ -58,7 +58,8 @@ token_source token_in_file(const std::string& file, const std::string& origin) {
 
 void declare_tls_flags(command_spec& program, tls_flags& flags) {
   program.add_flag("--tls", flags.enabled,
-                   "Connect with TLS. The --tls-... options and $TROUPE_SECURITY_DIR imply it");
+                   "Connect with TLS. The --tls-... options imply it, as does $TROUPE_SECURITY_DIR "
+                   "unless TROUPE_TLS=false");
   const auto add_file = [&](const char* name, std::string& file, const char* help) {
     program.add_option(name, file, help)->type_name("FILE")->check([](const std::string& word) {
       return word.empty() ? "the file name is empty; name a file" : "";
@@ -69,8 +70,9 @@ void declare_tls_flags(command_spec& program, tls_flags& flags) {
            "system's CAs)");
   add_file("--tls-certificate", flags.files.certificate,
            "The client certificate, PEM or PKCS#12 (default: $TROUPE_TLS_CERTIFICATE, or "
-           "$TROUPE_SECURITY_DIR/admin.pem)");
-  add_file("--tls-key", flags.files.key, "The certificate's key (default: $TROUPE_TLS_KEY)");
+           "without a token, $TROUPE_SECURITY_DIR/admin.pem)");
+  add_file("--tls-key", flags.files.key,
+           "The certificate's key (default without --tls-certificate: $TROUPE_TLS_KEY)");
   add_file("--tls-password-file", flags.files.password_file,
            "A file with the key's password (default: $TROUPE_TLS_PASSWORD_FILE)");
 }

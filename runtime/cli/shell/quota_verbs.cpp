@@ -171,7 +171,8 @@ void add_quota_verbs(command_spec& app, const take_job& take) {
   auto& set = add("quota-set", "setquota", "Set a quota on the znodes or the bytes of a subtree");
   set.example("quota-set /app --nodes 1000 --hard-bytes 64MiB");
   set.footer("Omitted limits stay unchanged. Hard limits apply only with `enforce_quota: true` on "
-             "tree.znode.");
+             "tree.znode, and concurrent writes can exceed them. Of nested quotas, only the "
+             "deepest is checked.");
   set.add_option("-n,--nodes", wish->nodes,
                  "Soft limit on the number of znodes; it is only stored and shown");
   set.add_option("-b,--bytes", wish->bytes,

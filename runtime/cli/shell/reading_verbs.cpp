@@ -128,7 +128,8 @@ void add_reading_verbs(command_spec& app, const take_job& take) {
   add_path(list_command, wish, false);
   add_stat(list_command, wish);
   add_watch(list_command, wish);
-  list_command.add_flag("-R,--recursive", wish->recursive, "List the paths of the whole subtree");
+  list_command.add_flag("-R,--recursive", wish->recursive,
+                        "List the paths of the subtree; -s and -w are then ignored");
 
   auto& tree_command =
       add(app, take, "tree", "Print a subtree as an indented list", wish, draw_tree);

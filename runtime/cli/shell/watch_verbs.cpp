@@ -108,13 +108,14 @@ int leave_watch(const std::string& path, watch_mode mode, workplace& at) {
 void add_watch_verb(command_spec& app, const take_job& take) {
   auto wish = std::make_shared<watching>();
   auto& command =
-      *app.add_subcommand("watch", "Print every change of a znode or a subtree, until Ctrl-C");
+      *app.add_subcommand("watch", "Print the changes of a znode or a subtree, until Ctrl-C");
   command.example("watch /app/mode");
   command.example("watch -r --contents /app");
   command.add_option("PATH", wish->path, "The znode, which need not exist")->required();
   auto* const all = command.add_flag(
       "-r,--recursive", wish->recursive,
-      "Watch the whole subtree and print the data; no change is lost in a reconnect");
+      "Watch the whole subtree and print the data; after a reconnect, resume if the server still "
+      "keeps the missed changes");
   command.add_option("-n,--count", wish->count, "Exit after this many changes");
   auto* const contents = command.add_flag("--contents", wish->contents,
                                           "With -r: first print the subtree's current contents");

@@ -103,7 +103,7 @@ void add_delete_all(command_spec& app, const take_job& take) {
   command.alias("rmr");
   command.example("deleteall /app/cache");
   add_subtree_to_delete(command, *path);
-  command.add_option("-b,--batch", *at_once, "The number of znodes to delete in each transaction")
+  command.add_option("-b,--batch", *at_once, "The maximum number of znodes in one transaction")
       ->positive()
       ->show_default();
   command.callback([take, path, at_once] {
