@@ -244,7 +244,8 @@ void declare_register(declared added) {
   auto& [command, given] = added;
   command.add_option("ENDPOINT", given.endpoint, "HOST:PORT")->required();
   command.add_option("--id", given.id, "The instance's id (default: HOST:PORT)");
-  command.add_option("--weight", given.weight, "The instance's share of the traffic (default: 1)");
+  command.add_option("--weight", given.weight,
+                     "The instance's relative weight; 0 excludes it from picks (default: 1)");
   command.add_option("--zone", given.zone, "The instance's zone, such as eu-1");
   command.add_option("--tag", given.tags, "A tag; may be repeated");
   command.add_option("--check", given.check, "The health check: tcp, http:/PATH or ttl");
@@ -263,12 +264,12 @@ void declare_pick(declared added) {
       ->one_of({"weighted", "random", "round_robin", "least_loaded", "hash"})
       ->show_default();
   command.add_option("--key", given.key,
-                     "The key to hash: with --strategy hash, equal keys get the same instance");
+                     "The key to hash: with --strategy hash, equal keys prefer the same instance");
   command.add_option("--zone", given.zone, "Prefer this zone");
   command.add_option("--tag", given.tag, "Pick only instances with this tag");
   command.add_option("--canary-tag", given.canary_tag, "The tag that marks canary instances");
   command.add_option("--canary-percent", given.canary_percent,
-                     "The percentage of the picks that go to canary instances");
+                     "The target percentage of picks for canary instances");
   command.add_option("--exclude", given.exclude,
                      "Do not pick the instance with this id; may be repeated");
 }
@@ -297,16 +298,17 @@ void add_service_commands(cli::command_host& host) {
   {
     auto [command, given] =
         for_instance("update", "Set an instance's weight or load", update_command);
-    command.add_option("--weight", given.weight, "The instance's share of the traffic");
+    command.add_option("--weight", given.weight,
+                       "The instance's relative weight; 0 excludes it from picks");
     command.add_option("--load", given.load, "The instance's load, such as its requests in flight");
   }
   {
-    auto [command, given] = for_instance("drain", "Stop an instance's traffic", drain_command);
-    command.add_flag("--undo", given.undo, "Send traffic to the instance again");
+    auto [command, given] = for_instance("drain", "Exclude an instance from picks", drain_command);
+    command.add_flag("--undo", given.undo, "End the drain");
   }
   {
     auto [command, given] =
-        for_service("watch", "Print a service's instances, and then each change", watch_command);
+        for_service("watch", "Print a service's instances, and then their changes", watch_command);
     command.add_option("-n,--count", given.count,
                        "Exit after this many updates, counting the first list");
     cli::add_max_outage(command, given.max_outage_s);

@@ -152,23 +152,27 @@ cli::declared_command<arguments> add(const cli::recipe_commands& commands, const
 void add_put(const cli::recipe_commands& commands) {
   auto [command, given] = add(commands, "put", "Add a message, and print its id", put_message);
   command.add_option("DATA", given.data, "The message's data (default: read from stdin)");
-  command.add_option("--priority", given.priority, "Lower numbers are delivered first")
+  command
+      .add_option("--priority", given.priority,
+                  "Among ready messages, lower numbers are delivered first")
       ->between(0, 999)
       ->show_default();
   cli::add_duration(command, "--delay", given.delay_s, "Deliver the message only after this time");
   cli::add_duration(command, "--ttl", given.ttl_s,
                     "Drop the message if it is still waiting after this time");
-  command.add_option("--dedup-id", given.dedup_id, "A second put with this id adds nothing");
+  command.add_option("--dedup-id", given.dedup_id,
+                     "A second put with this id within the mount's dedup_window adds nothing");
   command.add_option("--group", given.group,
                      "Deliver this group's messages one at a time, in order");
 }
 
 void add_take(const cli::recipe_commands& commands) {
   auto [command, given] =
-      add(commands, "take", "Print the next message; exit code 3 if there is none", take_messages);
+      add(commands, "take", "Print the next ready message; exit code 3 if there is none",
+          take_messages);
   cli::add_duration(command, "--wait", given.wait_s, "How long to wait for a message");
   cli::add_duration(command, "--visibility", given.visibility_s,
-                    "Deliver the message again unless it is acknowledged in this time");
+                    "The time in which the message must be acknowledged");
   command.add_flag(
       "--ack", given.ack,
       "Acknowledge the message after printing it; otherwise the receipt goes to stderr");
@@ -194,7 +198,9 @@ void add_consume(const cli::recipe_commands& commands) {
 
 void add_receipt_commands(const cli::recipe_commands& commands) {
   const auto ack = add(commands, "ack", "Delete a message that was handled", ack_message);
-  const auto nack = add(commands, "nack", "Return a message to the queue", nack_message);
+  const auto nack = add(commands, "nack",
+                        "Return a message to the queue; at max_deliveries it becomes a dead letter",
+                        nack_message);
   const auto extend =
       add(commands, "extend", "Restart a message's visibility timeout", extend_message);
   for (const auto& [command, given] : {ack, nack, extend})
@@ -217,7 +223,7 @@ void add_queue_commands(cli::command_host& host) {
   add_receipt_commands(commands);
   commands.add("list", "List the queues", list_queues);
   add(commands, "show", "Count a queue's messages", show_stats).command.alias("stats");
-  const auto peek = add(commands, "peek", "Show messages without taking them", peek_messages);
+  const auto peek = add(commands, "peek", "Show ready messages without taking them", peek_messages);
   peek.command
       .add_option("-n,--count", peek.given.count = 10, "The maximum number of messages to show")
       ->between(1, 500)

@@ -230,8 +230,7 @@ void add_views(declarer& to) {
            1, 2);
   to.about(to.add("result", "Print the result of a task", show_result, "etl first pack"), 3, 3);
   auto& logs = to.about(
-      to.add("logs", "Print a task's stdout and stderr", show_log, "etl first pack --follow"), 3,
-      3);
+      to.add("logs", "Print a task's stored output", show_log, "etl first pack --follow"), 3, 3);
   logs.add_option("--attempt", to.wish().attempt, "The attempt's number (default: the newest)")
       ->positive();
   auto* const follow =
@@ -239,7 +238,7 @@ void add_views(declarer& to) {
   add_max_outage(logs, to.wish().max_outage_s)->needs(follow);
   to.add("workers", "List the workers and their load", show_workers, "");
   to.add("pools", "List the pools with their limits and usage", show_pools, "");
-  to.add("waiting", "Show which tasks wait for a worker, and why", show_waiting, "");
+  to.add("waiting", "Show which kinds of tasks wait for a worker, and why", show_waiting, "");
 }
 
 void add_beginnings(declarer& to) {
@@ -251,15 +250,15 @@ void add_beginnings(declarer& to) {
   run_command
       .add_option(
           "--key", to.wish().key,
-          "The run's key; while that run is kept, the same key starts no second run (default: a "
-          "new key)")
+          "The run's key; until that run moves to the history, the same key starts no second run "
+          "(default: a new key)")
       ->check(not_empty_word);
   run_command.add_option("--parameters", to.wish().parameters, "Input for all tasks of the run");
   run_command.add_flag("--wait", to.wish().wait,
                        "Show progress until the run ends; exit with 0 only if it succeeded");
   add_duration(run_command, "--max-wait", to.wish().max_wait_s,
                "Like --wait, but exit with 3 if the run is still active after this time");
-  auto& range = to.about(to.add("backfill", "Start a run for each fire time in a past range",
+  auto& range = to.about(to.add("backfill", "Start the missing runs of a past time range",
                                 backfill, "etl 2026-11-01T00:00:00Z 2026-11-22T00:00:00Z"),
                          1, 1);
   range.add_option("FROM", to.wish().from, "The start of the range, such as 2026-11-22T05:00:00Z")
@@ -268,25 +267,24 @@ void add_beginnings(declarer& to) {
   range.add_option("UNTIL", to.wish().until, "The end of the range")
       ->required()
       ->check(problem_of_time);
-  range.add_option("--at-a-time", to.wish().at_a_time, "The maximum number of active runs")
+  range.add_option("--at-a-time", to.wish().at_a_time, "The maximum number of active backfill runs")
       ->show_default();
 }
 
 void add_controls(declarer& to) {
   const auto some = [&to](command_spec& command) {
     to.about(command, 0, 3).get_option("RUN")->needs(command.get_option("TASK"));
-    command.add_flag("--all", to.wish().all, "Apply to all jobs")
+    command.add_flag("--all", to.wish().all, "Change the global pause, not each job's own pause")
         ->excludes(command.get_option("JOB"));
   };
-  some(to.add("pause", "Pause a job, all jobs or one task", pause, "etl"));
+  some(to.add("pause", "Pause a job, all jobs or one waiting task", pause, "etl"));
   some(to.add("resume", "Resume a job, all jobs or one task", resume, "etl"));
   to.about(to.add("cancel", "Cancel a run or one task", cancel, "etl first"), 2, 3);
   to.about(to.add("rerun", "Repeat a run's unsuccessful tasks", rerun, "etl first"), 2, 2);
   to.about(to.add("stop-backfill", "Stop a backfill; active runs continue", stop_backfill, "etl"),
            1, 1);
-  to.about(to.add("skip", "Mark an unassigned task as skipped", skip, "etl first pack"), 3, 3);
-  to.about(to.add("succeed", "Mark an unassigned task as succeeded", succeed, "etl first pack"), 3,
-           3);
+  to.about(to.add("skip", "Mark a waiting task as skipped", skip, "etl first pack"), 3, 3);
+  to.about(to.add("succeed", "Mark a waiting task as succeeded", succeed, "etl first pack"), 3, 3);
   to.about(to.add("priority", "Change a task's priority", set_priority, "etl first pack 9"), 3, 3)
       .add_option("PRIORITY", to.wish().priority, "0 (lowest) to 9 (highest)")
       ->required();
@@ -295,8 +293,9 @@ void add_controls(declarer& to) {
   auto& pool = to.add("pool", "Limit the concurrent tasks of a pool", set_pool, "db --limit 4");
   pool.add_option("POOL", to.wish().pool, "The pool (default: all tasks)")->check(not_empty_word);
   pool.add_option("--limit", to.wish().limit, "The maximum number of assigned tasks")->required();
-  pool.add_flag("--pause", to.wish().paused, "Stop assigning the pool's tasks");
-  to.add("delete-pool", "Remove the limit of an unused pool", delete_pool, "db")
+  pool.add_flag("--pause", to.wish().paused,
+                "Stop assigning the pool's tasks; without this flag, a paused pool resumes");
+  to.add("delete-pool", "Remove an unused pool's limit, or the overall limit", delete_pool, "db")
       .add_option("POOL", to.wish().pool, "The pool (default: all tasks)")
       ->check(not_empty_word);
 }

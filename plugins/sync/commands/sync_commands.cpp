@@ -327,7 +327,7 @@ void add_ratelimit_commands(cli::command_host& host) {
   set.command.add_option("--burst", set.given.burst,
                          "The maximum number of tokens that can accumulate (default: RATE)");
   const auto acquire = declare(
-      limit, "acquire", "Take tokens, or exit with 3 if too few are available", limit_acquire);
+      limit, "acquire", "Take tokens, or exit with 3 if they are not granted", limit_acquire);
   with_amount(acquire, "TOKENS", "The number of tokens (default: 1)", false);
   with_wait(acquire, "How long to wait for the tokens (default: 0)");
   limit.add("list", "List the rate limits", limit_list);

@@ -96,7 +96,9 @@ void add_topic_commands(cli::command_host& host) {
     auto [command, given] =
         add("publish", "Append a message, and print its offset", publish_message);
     command.add_option("DATA", given.data, "The message (default: read from stdin)");
-    command.add_option("--dedup-id", given.dedup_id, "A second publish with this id adds nothing");
+    command.add_option(
+        "--dedup-id", given.dedup_id,
+        "A second publish with this id within the mount's dedup_window adds nothing");
   }
   add_consume_command(commands);
   {

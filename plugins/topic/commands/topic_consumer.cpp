@@ -248,22 +248,24 @@ void add_consume_command(const cli::recipe_commands& commands) {
   command.add_option("TOPIC", given.topic, "The topic's name")->required();
   command.add_program(
       "COMMAND", given.command,
-      "The command to run, with a message on stdin; exit code 0 commits the message");
+      "The command to run, with a message on stdin; a nonzero exit code stops the consumer");
   command.add_option("--group", given.group, "Consume in this group, which stores its position")
       ->check([](const std::string& word) {
         return std::string{word.empty() ? "the name is empty; name a group" : ""};
       });
   command
       .add_option("--from", given.from,
-                  "Where to start: earliest, latest or an offset; an existing group continues at "
-                  "its cursor")
+                  "Where to start: earliest, latest or (without --group) an offset; an existing "
+                  "group continues at its cursor")
       ->show_default();
   command.add_option("-n,--count", given.count, "Exit after this many messages");
   cli::add_duration(command, "--wait", given.wait_s,
                     "Exit when no message arrives for this long (default: 3s with -n, else never)");
   command.add_flag("--takeover", given.takeover,
                    "Replace the group's active consumer instead of waiting for it to end");
-  cli::add_max_outage(command, given.max_outage_s);
+  cli::add_duration(command, "--max-outage", given.max_outage_s,
+                    "Exit if a lost session cannot be replaced within this time (default: 0 with "
+                    "-n or --wait, else no limit)");
   command.example("topic consume orders --group billing -- ./bill.sh");
 }
 

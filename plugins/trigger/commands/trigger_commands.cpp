@@ -98,18 +98,18 @@ void add_trigger_commands(cli::command_host& host) {
       "The events to act on: created, changed or deleted, separated by commas (default: all)");
   command.add_option("--queue", given.queue, "Put each event into this queue");
   command.add_option("--topic", given.topic, "Publish each event to this topic");
-  command.add_option("--job", given.job, "Start a run of this job for each event");
+  command.add_option("--job", given.job, "Request a run of this job for each event");
   command.add_option("--webhook", given.webhook, "POST each event to this URL");
-  command.add_option(
-      "--max-attempts", given.max_attempts,
-      "Failed attempts after which an event becomes a dead letter (default: 10; 0: no limit)");
+  command.add_option("--max-attempts", given.max_attempts,
+                     "Failed attempts after which an event becomes a dead letter, unless the rule "
+                     "already has max_pending of them (default: 10; 0: no limit)");
   command.add_option("--max-per-minute", given.max_per_minute,
                      "Pause the rule as a suspected loop above this many actions per minute "
                      "(default: 10000; 0: no limit)");
   commands.add("list", "List the rules", list_rules);
   add("show", "Show a rule, its counts and its last error", describe_rule)
       .command.alias("describe");
-  add("pause", "Stop a rule's actions, and keep its events", call_with_name);
+  add("pause", "Stop a rule's actions, and keep up to max_pending events", call_with_name);
   add("resume", "Continue a rule's actions", call_with_name);
   add("dead-letters", "Show the events whose action has used up its attempts", list_letters);
   add("redrive", "Try the dead letters again", redrive_all);
