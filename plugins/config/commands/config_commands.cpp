@@ -343,7 +343,7 @@ public:
   }
   subcommand& target() {
     return option("--percent", &arguments::percent,
-                  "The percentage of the subscribers that get the value")
+                  "The approximate percentage of the subscribers that get the value")
         .option("--label", &arguments::label, "The subscribers with this label get the value");
   }
   subcommand& directory() {
@@ -367,7 +367,7 @@ void add_value_commands(cli::command_host& host) {
       .message()
       .expect();
   subcommand get{host, "get", "Print a value", get_value};
-  get.spec.add_flag("--raw", get.given->raw, "Print the exact bytes, without a line break");
+  get.spec.add_flag("--raw", get.given->raw, "Print the exact bytes, and add no line break");
   get.key()
       .option("--revision", &arguments::revision, "Print this revision instead of the current one")
       .option("--subscriber", &arguments::subscriber,
@@ -375,7 +375,7 @@ void add_value_commands(cli::command_host& host) {
       .option("--label", &arguments::labels, "A label of the subscriber; may be repeated");
   subcommand{host, "list", "List the keys", list_keys}.option("PREFIX", &arguments::prefix,
                                                               "Only the keys below this one");
-  subcommand{host, "history", "List a key's revisions", show_history}.key();
+  subcommand{host, "history", "List a key's retained revisions", show_history}.key();
   subcommand{host, "diff", "Compare two revisions line by line", show_diff}
       .key()
       .option("FROM", &arguments::revision, "The older revision (default: the one before TO)")
@@ -398,9 +398,7 @@ void add_value_commands(cli::command_host& host) {
                       "Also delete the history and the schema, and restart the numbering");
   subcommand schema{host, "schema", "Print or set a key's JSON Schema", manage_schema};
   schema.key().option("FILE", &arguments::path, "The new schema");
-  schema.spec
-      .add_flag("--remove", schema.given->remove,
-                "Remove the schema, so that the key accepts any value")
+  schema.spec.add_flag("--remove", schema.given->remove, "Remove the key's schema")
       ->excludes(schema.spec.get_option("FILE"));
   schema.spec.footer(
       "The schema must follow JSON Schema draft 7. The limits are 64 KiB and 64 nesting levels for "
@@ -412,8 +410,8 @@ void add_value_commands(cli::command_host& host) {
       .message()
       .spec.footer(
           "The import skips names that start with a dot, follows links that stay inside DIR, as in "
-          "a mounted ConfigMap, and deletes no key. It is atomic up to 200 files and 1 MiB. More "
-          "files take several releases, in the order of their names; after an error, run it "
+          "a mounted ConfigMap, and deletes no key. It is atomic up to 200 files and 1 MiB. Larger "
+          "imports take several releases, in the order of their names; after an error, run it "
           "again.");
   subcommand{host, "export", "Write the values to a new or empty directory", export_files}
       .directory();

@@ -266,7 +266,7 @@ void add_worker_verb(command_host& host) {
   command.add_flag("--shell", options->shell, "Run each task's `command` with /bin/sh");
   command.add_program("PROGRAM", options->program,
                       "After `--`: run this program for every task, with the payload on stdin");
-  command.add_option("--slots", options->slots, "How many tasks run at a time")
+  command.add_option("--slots", options->slots, "The maximum number of tasks that run at a time")
       ->between(1, 10'000)
       ->show_default();
   command
@@ -292,13 +292,15 @@ void add_worker_verb(command_host& host) {
   add_max_outage(command, options->max_outage_s);
   command
       .add_option("--log-dir", options->log_directory,
-                  "Keep each attempt's complete output in DIR/JOB/RUN/TASK.ATTEMPT.log")
+                  "Also write each attempt's output to DIR/JOB/RUN/TASK.ATTEMPT.log")
       ->type_name("DIR");
   command.example("worker --shell --slots 4 --log-dir /var/log/troupe-tasks");
   command.add_option("--mount", options->mount, "The scheduler's mount (default: the only one)");
-  command.footer(R"(A command's stdout is the task's result, unless it writes $TROUPE_RESULT_FILE.
-The end of its stderr is the error. `troupe tasks logs` shows both streams.
-Its environment has TROUPE_JOB, TROUPE_RUN, TROUPE_TASK, TROUPE_ATTEMPT, TROUPE_FENCE,
+  command.footer(
+      R"(A task's result is its command's stdout, or $TROUPE_RESULT_FILE if written.
+It holds at most 64 KiB, and `result: none` discards it.
+A failed command's error has the end of its stderr. `troupe tasks logs` shows both streams.
+The environment has TROUPE_JOB, TROUPE_RUN, TROUPE_TASK, TROUPE_ATTEMPT, TROUPE_FENCE,
 TROUPE_PARAMETERS, TROUPE_ITEM and TROUPE_UPSTREAM_DIR (one file per upstream result).
 SIGTERM or Ctrl-C lets running tasks finish; a second signal stops them.)");
   command.callback([take = host.take_standalone, options] {

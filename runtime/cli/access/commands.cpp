@@ -205,7 +205,7 @@ public:
 
   access_command& audit_only() {
     command_.add_flag("--audit-only", given_->audit_only,
-                      "Deny nothing, but log each request that lacks a grant");
+                      "Enforce only ACLs, and log missing grants at a limited rate");
     return *this;
   }
 
@@ -311,7 +311,7 @@ void declare_role(const access_group& group) {
 
 void declare_auth(const access_group& group) {
   group
-      .add("enable", "Deny every request that no role grants", "auth enable --audit-only",
+      .add("enable", "Enforce the roles' grants and the ACLs", "auth enable --audit-only",
            enable_access_control)
       .audit_only();
   group.add("disable", "Apply only ACLs, and keep the users and roles", "auth disable",

@@ -133,7 +133,7 @@ void declare_inspect(command_spec& program, const runners& run) {
   add_file_name(command, "DIR", options->directory, "The data directory; it is only read")
       ->required();
   add_key_file(command, options->key_file);
-  command.add_option("--top", options->top, "Show this many of the largest subtrees")
+  command.add_option("--top", options->top, "Show at most this many of the largest subtrees")
       ->between(0, 1'000'000)
       ->show_default();
   command

@@ -217,8 +217,8 @@ void declare_tree_export(command_spec& program, const runners& run) {
                                      "Read a backup or a stopped server's data directory")
                            ->type_name("FILE|DIR");
   add_key_file(command, options->key_file)->needs(source);
-  command.footer(
-      "The export has paths, data and ACLs, but no sequence counters, so it is not a backup.");
+  command.footer("The export has paths, data and ACLs, but no ephemeral znodes or sequence "
+                 "counters, so it is not a backup. An export of / omits /zookeeper and /troupe.");
   command.callback([options, run] {
     if (options->source.empty())
       return run.online([&](workplace& at) { return live_export{options->path, at}.run(); });

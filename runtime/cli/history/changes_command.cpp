@@ -158,7 +158,7 @@ void add_changes_verb(command_spec& app, const take_job& take) {
       ->check(point_problem);
   command.add_flag("--all", options->all, "List every znode of a recursive delete, as --json does");
   backup::add_key_file(command, options->key_file);
-  command.footer("Each line has the zxid, the time, the session and the change. To go back to the "
+  command.footer("Each change is listed with its zxid, time and session. To go back to the "
                  "state before a change, pass its `before` to `troupe undo PATH --to`.");
   command.callback(
       [take, options] { take([options](workplace& at) { return list_changes(*options, at); }); });

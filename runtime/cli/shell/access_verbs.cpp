@@ -109,7 +109,7 @@ void add_access_verbs(command_spec& app, const take_job& take) {
   auto* const stat =
       set.add_flag("-s,--stat", wish->stat, "Show the znode's versions, times and sizes");
   set.add_flag("-R,--recursive", wish->recursive,
-               "Change the whole subtree, and print the number of znodes")
+               "Change the subtree, except recipes' private znodes, and print the count")
       ->excludes(stat);
   set.callback([take, wish] { take([wish](workplace& at) { return set_access(*wish, at); }); });
 }

@@ -100,7 +100,7 @@ void add_top_verb(command_spec& app, const take_job& take) {
   command.add_option("--sort", options->sort, "The rate to sort by")
       ->one_of({"requests", "bytes"})
       ->show_default();
-  command.add_option("--limit", options->limit, "The number of clients to show")
+  command.add_option("--limit", options->limit, "The maximum number of clients to show")
       ->between(1, 50)
       ->show_default();
   command.footer(

@@ -165,10 +165,13 @@ void declare_undo(command_spec& program, const take_job& take) {
       ->required()
       ->check(history::point_problem);
   command.add_flag("--apply", options->apply, "Make the changes, instead of only printing them");
-  command.add_option("--limit", options->limit, "The number of paths to list for each action")
+  command
+      .add_option("--limit", options->limit, "The maximum number of paths to list for each action")
       ->show_default();
   backup::add_key_file(command, options->key_file);
-  command.footer("This command is for administrators. `troupe changes PATH` shows the zxids.");
+  command.footer(
+      "This command is for administrators. It is not atomic, and skips some znodes, such as "
+      "ephemeral ones and those of recipes. `troupe changes PATH` shows the zxids.");
   command.callback(
       [take, options] { take([options](workplace& at) { return run_undo(*options, at); }); });
 }
