@@ -13,8 +13,7 @@ std::vector<sdk::option_spec> options() {
   return {
       option_spec::text("path", "Path of the audit log. A relative path starts at node.data_dir.")
           .by_default("audit.log"),
-      option_spec::boolean("writes", "Also record every write and every recipe call.")
-          .by_default(false),
+      option_spec::boolean("writes", "Also record writes and recipe calls.").by_default(false),
       option_spec::bytes(
           "max_file_bytes",
           "Size at which the file is rotated; 0B turns rotation off, for use with logrotate.")

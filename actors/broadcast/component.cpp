@@ -124,7 +124,7 @@ std::vector<sdk::option_spec> zab_options() {
   using spec = sdk::option_spec;
   return {
       spec::duration("init_limit", "Timeout for a leader to synchronise a quorum, and for each "
-                                   "step of a learner's synchronisation. A new election follows.")
+                                   "step of a learner's synchronisation.")
           .by_default(10s)
           .between(10ms, 1h),
       spec::duration("sync_limit", "How long a leader and a learner wait for each other's "
@@ -147,8 +147,8 @@ std::vector<sdk::option_spec> zab_options() {
           .between(0s, 1h),
       spec::duration("commit_delay",
                      "Maximum time that a leader delays writes to form a larger batch. It adapts "
-                     "the wait to the load and to the time that commits take; one or two writers "
-                     "never wait. 0s turns the wait off.")
+                     "the wait to the load and to the time that commits take. 0s turns the wait "
+                     "off.")
           .by_default(10ms)
           .between(0s, 1s),
       spec::boolean("reconfig",
@@ -156,8 +156,9 @@ std::vector<sdk::option_spec> zab_options() {
                     "they run, and publishes the members in /zookeeper/config.")
           .must_agree()
           .by_default(false),
-      spec::bytes("keep_bytes", "Memory limit for recent transactions, which a returning member "
-                                "needs to catch up. Older ones are read from the log.")
+      spec::bytes("keep_bytes", "Memory limit for recent committed transactions, which a "
+                                "returning member needs to catch up. Older ones come from the log "
+                                "or a snapshot.")
           .by_default(std::int64_t{256} * 1024)
           .between(0, std::int64_t{4} * 1024 * 1024 * 1024),
       spec::bytes("max_unlogged_bytes",

@@ -53,8 +53,8 @@ void register_types(sdk::catalog& types) {
           .by_default(0s)
           .between(0s, 24h),
       option_spec::integer("weight_scale",
-                           "Factor by which instance weights are multiplied in SRV records. Use "
-                           "256 for HAProxy, which divides them by 256.")
+                           "Factor by which instance weights are multiplied in SRV records, up to "
+                           "a weight of 65535. Use 256 for HAProxy, which divides them by 256.")
           .by_default(1)
           .between(1, 65535)};
   type.check = check_options;

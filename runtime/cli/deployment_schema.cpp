@@ -180,7 +180,8 @@ schema_json runtime_schema() {
                             "Batches system calls with io_uring, where Linux allows it.")
            .by_default(true),
        option_spec::duration("busy_poll",
-                             "How long reactor threads poll for a message before they sleep.")
+                             "Maximum time that reactor threads poll for a message before they "
+                             "sleep.")
            .between(0ms, 1ms)
            .by_default(0ms),
        option_spec::choice("log_level", {"debug", "info", "warning", "error"},

@@ -16,8 +16,9 @@ nanoseconds wait_of_new_connections(nanoseconds limit) { return limit / 3; }
 option_spec leader_wait::option() {
   return option_spec::duration("max_leader_wait",
                                "After this time without a leader, the server closes its client "
-                               "connections, so that the clients try other members. It refuses new "
-                               "connections after a third of this time.")
+                               "connections, so that the clients try other members. After a third "
+                               "of this time, it refuses new connections, except for diagnosis. "
+                               "See also read_only_mode of gateway.zookeeper.")
       .by_default(std::chrono::milliseconds{1500})
       .between(std::chrono::milliseconds{3}, std::chrono::hours{1});
 }

@@ -21,25 +21,26 @@ namespace {
 std::vector<option_spec> options() {
   return {
       option_spec::address("listen",
-                           "Address and port; port 0 takes any free port. Unless `admins` is "
-                           "set or access control is on, every client can read the names of "
-                           "ephemeral and watched znodes and the pages of recipes, and can "
-                           "reset statistics.")
+                           "Address and port; port 0 takes any free port. Unless `admins` is set, "
+                           "`admin_routes` is false or access control is on, every client can "
+                           "read the names of ephemeral and watched znodes and the pages of "
+                           "recipes, and can reset statistics.")
           .by_default("127.0.0.1:2180"),
       option_spec::integer(
           "max_connections",
           "Maximum number of connections. At the limit, a new one replaces the one that has been "
-          "idle the longest. Watches and waiting calls may use three quarters of the limit.")
+          "idle the longest, or is refused if all are busy. Watches and waiting calls may use "
+          "three quarters of the limit.")
           .counted_in("connections")
           .by_default(1024)
           .between(1, 10'000)
           .reloadable(),
       option_spec::duration("request_timeout",
-                            "A client that takes longer to send a request's headers or body, or to "
-                            "read a response, is disconnected.")
+                            "A client that takes longer to send a request's headers or body, or "
+                            "to read a response or a chunk of a stream, is disconnected.")
           .by_default(5s)
           .between(10ms, 1h),
-      option_spec::duration("idle_timeout", "An idle connection is closed after this time.")
+      option_spec::duration("idle_timeout", "Maximum idle time between two requests.")
           .by_default(30s)
           .between(10ms, 24h),
       option_spec::integer("max_list_entries", "Maximum number of entries in a list of /commands. "
@@ -72,7 +73,7 @@ std::vector<option_spec> options() {
           .not_required()
           .between(1 << 20, std::int64_t{1} << 40)
           .for_example("64MiB"),
-      option_spec::bytes("max_data_bytes", "Maximum size of znode data that the API writes.")
+      option_spec::bytes("max_data_bytes", "Maximum size of a znode's data in an API request.")
           .must_agree()
           .by_default(0xfffff)
           .between(1 << 10, 32 << 20)

@@ -46,8 +46,9 @@ std::vector<option_spec> refusals() {
               .between(kib, 32 * mib)
               .reloadable(),
           option_spec::bytes("max_reply_bytes",
-                             "Maximum size of a reply, and of the initial contents of a stream. A "
-                             "reply never exceeds 60MiB, so that Cap'n Proto clients can read it.")
+                             "Maximum size of the read results in a reply, and of the initial "
+                             "contents of a stream. For replies it is capped at 60MiB, so that "
+                             "Cap'n Proto clients can read them.")
               .by_default(16 * mib)
               .between(64 * kib, 256 * mib),
           option_spec::integer("max_sessions_per_connection",
@@ -116,9 +117,10 @@ std::vector<option_spec> bounds() {
           .between(kib, 1024 * mib),
       option_spec::bytes(
           "max_held_bytes",
-          "Memory limit for all connections together. Above half of it, each connection's limits "
-          "drop to a sixteenth. At the limit, the connection that holds the most is closed. If "
-          "left out, a quarter of the available memory, from 32MiB to 512MiB.")
+          "Memory limit for all connections together. Above half of it, each connection's "
+          "max_outstanding_operations, max_outstanding_bytes and max_unsent_bytes drop to a "
+          "sixteenth. At the limit, the connection that holds the most is closed. If left out, a "
+          "quarter of the available memory, from 32MiB to 512MiB.")
           .not_required()
           .for_example("512MiB")
           .between(mib, 1024 * 1024 * mib)
@@ -150,8 +152,8 @@ std::vector<option_spec> options() {
       option_spec::boolean("tcp_keepalive", "Enable TCP keepalive probes on idle connections.")
           .by_default(true));
   all.push_back(option_spec::boolean("accept_connections",
-                                     "Listen for clients. If false, the gateway only hosts recipes "
-                                     "for an embedding application.")
+                                     "Listen for clients. If false, the gateway opens no port, "
+                                     "but still hosts recipes and serves the HTTP API.")
                     .by_default(true));
   return all;
 }
