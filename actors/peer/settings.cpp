@@ -121,12 +121,13 @@ std::vector<option_spec> link_options() {
                             "another member.")
           .by_default(200ms)
           .between(1ms, 1min),
-      option_spec::duration("silence", "A link that has received nothing for this time is closed. "
-                                       "Also the timeout for connecting and for the handshake.")
+      option_spec::duration("silence", "A link that has received nothing for this time is closed, "
+                                       "unless the server itself has paused reading. Also the "
+                                       "timeout for connecting and for the handshake.")
           .by_default(2s)
           .between(2ms, 10min),
       option_spec::duration("dial_retry", "Maximum pause between two attempts to connect to a "
-                                          "server. The pause starts at 10 ms and doubles.")
+                                          "server. The pause grows with each failed attempt.")
           .by_default(500ms)
           .between(10ms, 10min),
       option_spec::bytes("max_unsent_bytes", "Size limit for a link's unsent data, not counting "
@@ -147,13 +148,15 @@ std::vector<option_spec> options() {
       option_spec::addresses(
           "members",
           "All servers of the ensemble by id, including observers and this server, with the "
-          "addresses of their peer ports. Host names are resolved again for each connection.")
+          "addresses of their peer ports. Host names are resolved again for each connection. "
+          "After a membership change at run time, the stored member list takes precedence.")
           .for_example("{ 1: \"localhost:2888\" }"),
-      option_spec::ids("observers", "Members that do not vote.")
+      option_spec::ids("observers", "Members that do not vote. After a membership change at run "
+                                    "time, the stored member list decides instead.")
           .not_required()
           .for_example("[ 4, 5 ]"),
       option_spec::numbers("weights",
-                           "The weight of each member's vote; 1 for a member that is not listed.")
+                           "The weight of each voter's vote; 1 for a voter that is not listed.")
           .not_required()
           .between(1, 1000)
           .for_example("{ 1: 2 }"),
@@ -165,7 +168,8 @@ std::vector<option_spec> options() {
           .for_example("[ [ 1, 2, 3 ], [ 4, 5, 6 ], [ 7, 8, 9 ] ]"),
       option_spec::addresses("client_addresses",
                              "The members' addresses for ZooKeeper clients, to publish in "
-                             "/zookeeper/config. Curator replaces its connect string with them.")
+                             "/zookeeper/config. Curator can replace its connect string with "
+                             "them.")
           .not_required()
           .for_example("{ 1: \"localhost:2181\" }"),
       option_spec::numbers("election_ports",
@@ -176,8 +180,9 @@ std::vector<option_spec> options() {
           .for_example("{ 1: 3888 }"),
       option_spec::address(
           "listen",
-          "Address and port for the other members. If left out, the port of this server's entry in "
-          "members: on its loopback address if all members have one, otherwise on all addresses.")
+          "Address and port for the other members. If left out, the port of this server's entry "
+          "in members: on its loopback address if all members have one, otherwise on all "
+          "addresses (IPv4 only, if the entry is an IPv4 address).")
           .not_required()
           .for_example("\"0.0.0.0:2888\""),
       option_spec::text("secret",

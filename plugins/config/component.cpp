@@ -21,7 +21,9 @@ std::vector<sdk::option_spec> option_specs() {
               .must_agree()
               .by_default(std::int64_t{256} << 10U)
               .between(1, std::int64_t{512} << 10U),
-          option_spec::integer("max_revisions", "Maximum number of revisions that each key keeps.")
+          option_spec::integer("max_revisions", "Maximum number of revisions that each key keeps. "
+                                                "A lowered limit takes effect over the next "
+                                                "changes of a key.")
               .must_agree()
               .by_default(100)
               .between(2, revisions_limit),

@@ -40,18 +40,21 @@ std::vector<sdk::option_spec> option_specs() {
           .by_default(3)
           .between(1, 100),
       option_spec::integer("check_rise",
-                           "Consecutive passed checks after which an instance gets traffic again.")
+                           "Consecutive passed checks after which a failing instance counts as "
+                           "healthy again.")
           .must_agree()
           .by_default(2)
           .between(1, 100),
-      option_spec::integer("eject_after", "Number of failure reports within eject_time after which "
-                                          "an instance is ejected and gets no traffic.")
+      option_spec::integer("eject_after", "Number of failure reports within eject_time after "
+                                          "which an instance is ejected, unless more than half of "
+                                          "the service's healthy instances would then be ejected.")
           .must_agree()
           .by_default(3)
           .between(1, 1000),
       option_spec::duration(
           "eject_time",
-          "How long an ejected instance gets no traffic; repeated ejections last longer.")
+          "Duration of a first ejection; repeated ones can last longer. An ejection ends early if "
+          "more than half of the service's healthy instances are ejected.")
           .must_agree()
           .by_default(30s)
           .between(100ms, 1h)};

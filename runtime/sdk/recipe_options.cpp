@@ -53,8 +53,8 @@ std::vector<option_spec> recipe_options() {
           .must_agree()
           .by_default(false),
       option_spec::bytes("max_mount_bytes",
-                         "Maximum memory for the znodes of the mount. Beyond it, new work is "
-                         "refused. 0 for no limit.")
+                         "Memory use of the mount's znodes beyond which new work is refused. 0 "
+                         "for no limit.")
           .must_agree()
           .by_default(std::int64_t{0})
           .between(0, std::int64_t{1} << 44)

@@ -50,9 +50,8 @@ std::vector<option_spec> limits() {
           .between(0, 1'000'000)
           .reloadable(),
       option_spec::integer("max_outstanding_requests",
-                           "Maximum number of unanswered requests per connection. At this "
-                           "limit, the server stops reading from the connection; it resumes at "
-                           "half the limit.")
+                           "Maximum number of unanswered requests per connection. At this limit, "
+                           "the server stops reading from the connection.")
           .counted_in("requests")
           .by_default(1000)
           .between(2, 1'000'000)
@@ -81,9 +80,10 @@ std::vector<option_spec> limits() {
       option_spec::bytes(
           "max_held_bytes",
           "Memory limit for all connections together: unanswered requests, unsent replies and "
-          "events, and incomplete packets. Above half of it, each connection's limits drop to a "
-          "sixteenth. Above the limit, the connection that holds the most is closed. If left out, "
-          "a quarter of the available memory, from 32MiB to 512MiB.")
+          "events, and incomplete packets. Above half of it, the limits at which the server stops "
+          "reading from a connection drop to a sixteenth. Above the limit, the connections that "
+          "hold the most are closed. If left out, a quarter of the available memory, from 32MiB "
+          "to 512MiB.")
           .not_required()
           .for_example("512MiB")
           .between(mib, 1024 * 1024 * mib)
@@ -105,9 +105,10 @@ std::vector<option_spec> options() {
     all.push_back(std::move(one));
   all.push_back(option_spec::list(
                     "four_letter_words",
-                    "Four-letter words that are answered, or \"*\" for all. The default leaves out "
+                    "Four-letter words that are enabled, or \"*\" for all. The default leaves out "
                     "those that name znodes, are expensive or change state: crst, dump, srst, "
-                    "stmk, wchc, wchp. The same list applies to their equivalents under /commands.")
+                    "stmk, wchc, wchp. The same list applies to their equivalents under "
+                    "/commands.")
                     .by_default(default_four_letter_words));
   all.push_back(option_spec::text("super_digest", "Digest of the super user, who bypasses all "
                                                   "ACLs: super:BASE64(SHA1(\"super:password\")).")
@@ -118,9 +119,10 @@ std::vector<option_spec> options() {
   sdk::add_login_options(all);
   add_sasl_options(all);
   all.push_back(option_spec::boolean("read_only_mode",
-                                     "After max_leader_wait without a leader, serve reads to "
-                                     "clients that accept a read-only server. The data can be "
-                                     "arbitrarily stale. ZooKeeper's readonlymode.enabled.")
+                                     "After max_leader_wait without a leader, the server may "
+                                     "serve reads to clients that accept a read-only server. The "
+                                     "data can be arbitrarily stale. ZooKeeper's "
+                                     "readonlymode.enabled.")
                     .by_default(false));
   all.push_back(
       option_spec::boolean("tcp_keepalive", "Enable TCP keepalive probes on idle connections.")

@@ -174,7 +174,8 @@ component_type recipe_type(recipe_description description, blob schema, blob con
   type.needs.push_back({"tree", {role::tree::name, role::tree::version}});
   type.options = recipe_options();
   std::ranges::find(type.options, "inherit_acl", &option_spec::name)->doc =
-      "Has no effect here: the znodes of this recipe always get the ACL of their parent.";
+      "Has no effect here: the znodes of this recipe get the ACL of their parent, unless the "
+      "recipe sets another.";
   type.options.push_back(option_spec::bytes("remembered_bytes",
                                             "Maximum total size of the recent call results that "
                                             "are kept for members of release 0.2.0. "

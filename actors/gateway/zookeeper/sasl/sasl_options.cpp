@@ -43,8 +43,8 @@ void add_sasl_options(std::vector<sdk::option_spec>& options) {
            .not_required()
            .for_example("/etc/troupe/zookeeper.keytab"),
        option_spec::text("sasl_principal",
-                         "The server's Kerberos principal. If left out, the server accepts logins "
-                         "for every principal in the keytab.")
+                         "The server's Kerberos principal. If left out, the keytab must have a "
+                         "key for a principal zookeeper/HOST.")
            .not_required()
            .for_example("zookeeper/zk1.example.com@EXAMPLE.COM"),
        option_spec::text("sasl_auth_to_local", "Rules that shorten a client's Kerberos principal. "
