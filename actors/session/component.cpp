@@ -32,9 +32,9 @@ sdk::component_type replicated_type() {
           .between(1ms, 24h)
           .reloadable(),
       option_spec::duration(
-          "tick", "Precision of session expiry. A session never expires early, and at most one "
-                  "tick late, or three ticks if its client is connected to a member other than the "
-                  "leader.")
+          "tick", "Precision of session expiry. A session never expires early, and normally at "
+                  "most one tick late, or three ticks if its client is connected to a member "
+                  "other than the leader. Elections and stalls delay expiry further.")
           .by_default(500ms)
           .between(1ms, 1min)};
   type.check = [](const sdk::option_values& options) {

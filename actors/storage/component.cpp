@@ -20,7 +20,8 @@ constexpr std::int64_t kibibyte = 1024, mebibyte = 1024 * kibibyte, gibibyte = 1
 std::vector<sdk::option_spec> wal_options() {
   using spec = sdk::option_spec;
   return {
-      spec::bytes("segment_bytes", "Size of a log segment. Segments are preallocated and reused.")
+      spec::bytes("segment_bytes", "Usual size of a log segment. Segments are preallocated and "
+                                   "reused.")
           .by_default(64 * mebibyte)
           .between(4 * kibibyte, 4 * gibibyte),
       spec::bytes("first_segment_bytes",
@@ -29,24 +30,28 @@ std::vector<sdk::option_spec> wal_options() {
           .between(4 * kibibyte, 1 * gibibyte),
       spec::bytes(
           "snapshot_log_bytes",
-          "Log size between snapshots. Each snapshot starts at a random point between half and all "
-          "of it, but not before the new log has half the size of the last snapshot.")
+          "Log size between snapshots. A snapshot is due at a random point between half and all "
+          "of it, or earlier by snapshot_transactions, but not before the new log has half the "
+          "size of the last snapshot.")
           .by_default(128 * mebibyte)
           .between(4 * kibibyte, 1024 * gibibyte),
       spec::integer(
           "snapshot_transactions",
-          "Transactions between snapshots. Each snapshot starts at a random point between half and "
-          "all of them, but not before the new log has half the size of the last snapshot.")
+          "Transactions between snapshots. A snapshot is due at a random point between half and "
+          "all of them, or earlier by snapshot_log_bytes, but not before the new log has half the "
+          "size of the last snapshot.")
           .by_default(1'000'000)
           .between(2, 1'000'000'000)
           .counted_in("transactions"),
       spec::integer("snapshots_kept",
-                    "Number of valid snapshots to keep, with the whole log after the oldest.")
+                    "Minimum number of valid snapshots to keep, with the whole log after the "
+                    "oldest.")
           .by_default(3)
           .between(1, 1000)
           .counted_in("snapshots"),
       spec::duration("retain", "How long history is kept for `troupe undo`, `troupe changes` and "
-                               "`troupe backup save --at`. With 0s, only snapshots_kept applies.")
+                               "`troupe backup save --at`, as far as retain_bytes and the free "
+                               "space allow. With 0s, only snapshots_kept applies.")
           .by_default(24h)
           .between(0s, 10 * 365 * 24h),
       spec::bytes(
@@ -69,14 +74,15 @@ std::vector<sdk::option_spec> wal_options() {
                                      "file system allows it. Every batch is synced either way.")
           .by_default(true),
       spec::duration("space_retry",
-                     "How often the server checks for free space while the disk is full.")
+                     "How long the server waits before it retries a log write on a full disk.")
           .by_default(1s)
           .between(1ms, 1h),
       spec::choice(
           "damage", {"stop", "replace"},
-          "What the server does if its log or snapshots are corrupt at the start. With stop, it "
-          "reports the corruption and exits. With replace, a member of an ensemble quarantines the "
-          "files and fetches the leader's data; a single server still exits.")
+          "What the server does if corruption of its log or snapshots prevents recovery at the "
+          "start. With stop, it reports the corruption and exits. With replace, a member of an "
+          "ensemble quarantines the files and fetches the leader's data; it still exits if no "
+          "other member is known to have a copy.")
           .by_default("stop"),
       spec::choice("compression", {"none", "zstd"},
                    "How batches of the log are compressed. Snapshots are always compressed.")

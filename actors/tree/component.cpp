@@ -23,22 +23,24 @@ std::vector<sdk::option_spec> options() {
           .must_agree()
           .by_default(false),
       sdk::option_spec::bytes("max_bytes",
-                              "Maximum memory for znodes and ACLs. At this limit, writes that "
-                              "make the tree grow are refused. If left out, a little under half "
-                              "of the memory that the process may use; 0 for no limit.")
+                              "Maximum memory for znodes and ACLs. At this limit, clients' writes "
+                              "that make the tree grow are refused; recipes may exceed it by a "
+                              "tenth. If left out, under half of the memory that the process may "
+                              "use; 0 for no limit.")
           .not_required()
           .between(0, std::int64_t{1} << 44)
           .for_example("4GiB")
           .reloadable(),
       sdk::option_spec::boolean("enforce_quota",
-                                "Refuse writes that would exceed the hard limits of a quota.")
+                                "Refuse writes that would exceed the hard limits of the nearest "
+                                "quota. Concurrent writes can overshoot them.")
           .must_agree()
           .by_default(false)
           .reloadable(),
       sdk::option_spec::boolean("skip_acl",
-                                "Store ACLs, but do not enforce them, as ZooKeeper's skipACL does: "
-                                "every client can read and change every znode. Use the same value "
-                                "on all members.")
+                                "Store ACLs, but do not enforce them, as ZooKeeper's skipACL "
+                                "does: they restrict no client. Use the same value on all "
+                                "members.")
           .must_agree()
           .by_default(false),
       sdk::option_spec::list("acl_schemes",
@@ -53,7 +55,8 @@ std::vector<sdk::option_spec> options() {
           .between(1ms, 24h),
       sdk::option_spec::integer(
           "reap_max_per_minute",
-          "Maximum number of containers and TTL znodes that are deleted per minute.")
+          "Maximum number of containers and TTL znodes that are deleted per minute, but at least "
+          "one per reap_interval.")
           .counted_in("nodes")
           .by_default(10'000)
           .between(1, 100'000'000),
@@ -65,7 +68,7 @@ std::vector<sdk::option_spec> options() {
           .between(0s, 8760h),
       sdk::option_spec::integer(
           "decision_accesses",
-          "Maximum number of tree reads and writes in one recipe call or one native script.")
+          "Maximum number of tree reads and writes in one recipe decision or one native script.")
           .must_agree()
           .counted_in("accesses")
           .by_default(20'000)
@@ -85,7 +88,8 @@ std::vector<sdk::option_spec> options() {
       sdk::option_spec::bytes("max_retry_bytes",
                               "Maximum memory for the records that detect repeated requests. At "
                               "this limit, the callers with the most records are throttled. If "
-                              "left out, an eighth of max_bytes, and at least 8MiB.")
+                              "left out, an eighth of max_bytes, and at least 8MiB; 256MiB if the "
+                              "tree has no limit.")
           .not_required()
           .between(std::int64_t{64} << 10, std::int64_t{1} << 40)
           .for_example("256MiB")

@@ -46,13 +46,15 @@ troupe::sdk::component_type component_type() {
           .by_default("curator"));
   options.push_back(
       option_spec::integer("max_claims",
-                           "Maximum holders and waiters of one lock. Further calls are refused.")
+                           "Maximum holders and waiters of one lock. Further calls to acquire it "
+                           "are refused; ZooKeeper clients are not limited.")
           .must_agree()
           .by_default(5'000)
           .between(1, 5'000)
           .counted_in("claims")
           .reloadable());
-  options.push_back(option_spec::integer("max_permits", "Maximum permits of one semaphore.")
+  options.push_back(option_spec::integer("max_permits", "Maximum permits that a call may specify "
+                                                        "for one semaphore.")
                         .must_agree()
                         .by_default(1'000)
                         .between(1, 5'000)
@@ -69,8 +71,9 @@ troupe::sdk::component_type component_type() {
           .reloadable());
   options.push_back(
       option_spec::list("guards",
-                        "Subtrees outside of the mount that only the holder of a lock may "
-                        "write, as `SUBTREE=LOCK`, such as `/data/orders=/locks/orders`.")
+                        "Subtrees outside of the mount that only a lock's exclusive holder, or a "
+                        "transaction guarded by its token, may write, as `SUBTREE=LOCK`, such as "
+                        "`/data/orders=/locks/orders`.")
           .must_agree()
           .by_default(std::vector<std::string>{})
           .reloadable());

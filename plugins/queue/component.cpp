@@ -16,41 +16,44 @@ using namespace std::chrono_literals;
 
 std::vector<sdk::option_spec> option_specs() {
   using sdk::option_spec;
-  return {
-      option_spec::choice("format", {"kazoo", "curator"},
-                          "The znode format of the queues: that of kazoo's LockingQueue, or of "
-                          "Curator's DistributedQueue.")
-          .must_agree()
-          .by_default("kazoo"),
-      option_spec::integer("max_queues", "Maximum number of queues in this mount.")
-          .must_agree()
-          .by_default(10'000)
-          .between(1, 1'000'000),
-      option_spec::integer("max_messages", "Maximum messages in one queue, including dead letters.")
-          .must_agree()
-          .by_default(2'000'000)
-          .between(1, 1'000'000'000),
-      option_spec::bytes("max_message_bytes", "Maximum size of one message's data.")
-          .must_agree()
-          .by_default(std::int64_t{256} << 10U)
-          .between(1, std::int64_t{max_data_bytes}),
-      option_spec::integer(
-          "max_deliveries",
-          "Failed deliveries after which a message becomes a dead letter; 0: no limit.")
-          .must_agree()
-          .by_default(10)
-          .between(0, 1'000'000),
-      option_spec::duration("visibility", "How long a taken message stays hidden from other "
-                                          "consumers, unless the take sets its own timeout.")
-          .must_agree()
-          .by_default(30s)
-          .between(1ms, 24h),
-      option_spec::duration(
-          "dedup_window",
-          "How long a put's dedup_id is remembered, so that a repeated put adds nothing.")
-          .must_agree()
-          .by_default(5min)
-          .between(1s, 168h)};
+  return {option_spec::choice("format", {"kazoo", "curator"},
+                              "The znode format of the queues: that of kazoo's LockingQueue, or of "
+                              "Curator's DistributedQueue.")
+              .must_agree()
+              .by_default("kazoo"),
+          option_spec::integer("max_queues", "Maximum number of queues in this mount. ZooKeeper "
+                                             "clients are not limited.")
+              .must_agree()
+              .by_default(10'000)
+              .between(1, 1'000'000),
+          option_spec::integer("max_messages", "Maximum messages in one queue, including dead "
+                                               "letters. ZooKeeper clients are not limited.")
+              .must_agree()
+              .by_default(2'000'000)
+              .between(1, 1'000'000'000),
+          option_spec::bytes("max_message_bytes", "Maximum size of one message's data. ZooKeeper "
+                                                  "clients are not limited.")
+              .must_agree()
+              .by_default(std::int64_t{256} << 10U)
+              .between(1, std::int64_t{max_data_bytes}),
+          option_spec::integer(
+              "max_deliveries",
+              "Failed native deliveries after which a message becomes a dead letter; 0: no limit.")
+              .must_agree()
+              .by_default(10)
+              .between(0, 1'000'000),
+          option_spec::duration("visibility",
+                                "Default time for which a native take hides a message "
+                                "from other consumers.")
+              .must_agree()
+              .by_default(30s)
+              .between(1ms, 24h),
+          option_spec::duration(
+              "dedup_window",
+              "How long a put's dedup_id is remembered, so that a repeated put adds nothing.")
+              .must_agree()
+              .by_default(5min)
+              .between(1s, 168h)};
 }
 
 void define(sdk::recipe& recipe) {

@@ -49,7 +49,8 @@ troupe::sdk::component_type component_type() {
   options.push_back(
       option_spec::duration(
           "keep_runs",
-          "How long a finished run keeps its tasks and results before it moves to the history.")
+          "How long a finished run keeps its tasks and results before it moves to the history. It "
+          "moves earlier if its job has over 4,000 runs.")
           .must_agree()
           .by_default(1h)
           .between(0s, 30 * 24h));
@@ -64,12 +65,15 @@ troupe::sdk::component_type component_type() {
                                      "move to a less loaded worker. 0 turns rebalancing off.")
                         .by_default(10s)
                         .between(0s, 24h));
-  options.push_back(option_spec::boolean("preempt", "A task that fits no worker displaces a task "
-                                                    "of lower priority, which starts again later.")
+  options.push_back(option_spec::boolean("preempt", "A task that fits no worker may displace a "
+                                                    "task of lower priority, which starts again "
+                                                    "later.")
                         .must_agree()
                         .by_default(false));
-  options.push_back(option_spec::boolean("protect", "Below the mount, clients may write only their "
-                                                    "own worker records and reports, and events.")
+  options.push_back(option_spec::boolean("protect", "Reject clients' direct writes to the "
+                                                    "scheduler's own records. Changes of ACLs, "
+                                                    "repairs of corrupt records and deletions "
+                                                    "below once/ remain allowed.")
                         .must_agree()
                         .by_default(true));
   options.push_back(option_spec::text("alerts",

@@ -18,11 +18,13 @@ constexpr std::array kinds{barriers_znode, double_barriers_znode, latches_znode,
 std::vector<sdk::option_spec> option_specs() {
   using sdk::option_spec;
   return {option_spec::integer("max_objects",
-                               "Maximum number of objects of each kind, such as counters.")
+                               "Maximum number of objects of each kind, such as counters. "
+                               "ZooKeeper clients are not limited.")
               .must_agree()
               .by_default(10'000)
               .between(1, 1'000'000),
-          option_spec::integer("max_parties", "Maximum number of members of one double barrier.")
+          option_spec::integer("max_parties", "Maximum number of parties that a call may specify "
+                                              "for a double barrier.")
               .must_agree()
               .by_default(500)
               .between(1, std::int64_t{double_barrier::max_members / 2})};

@@ -37,7 +37,8 @@ std::vector<sdk::option_spec> option_specs() {
           .must_agree()
           .by_default("/troupe/tasks"),
       option_spec::list("webhook_hosts",
-                        "The only hosts that webhooks may name, each as HOST or HOST:PORT.")
+                        "The only hosts that webhooks may name, each as HOST:PORT. HOST alone "
+                        "means port 80, so https:// usually needs HOST:443.")
           .must_agree()
           .by_default(std::vector<std::string>{}),
       option_spec::text(
@@ -56,7 +57,8 @@ std::vector<sdk::option_spec> option_specs() {
           .between(10ms, 10min),
       option_spec::duration(
           "retry_delay",
-          "The delay before a failed action is retried. It doubles up to five minutes.")
+          "The delay before a failed action is retried. It doubles up to five minutes; a "
+          "webhook's Retry-After can lengthen it.")
           .by_default(1s)
           .between(1ms, 5min),
       option_spec::integer("max_pending", "Maximum number of pending events of one rule. Further "

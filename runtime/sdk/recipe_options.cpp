@@ -48,8 +48,8 @@ std::vector<option_spec> recipe_options() {
           .by_default(10s)
           .between(0s, 1h),
       option_spec::boolean("inherit_acl",
-                           "New znodes below the mount get the ACL of their parent instead "
-                           "of the open ACL, so that a restricted mount stays restricted.")
+                           "Znodes that the recipe creates get the ACL of their parent instead of "
+                           "the open ACL.")
           .must_agree()
           .by_default(false),
       option_spec::bytes("max_mount_bytes",

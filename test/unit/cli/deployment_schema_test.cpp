@@ -161,7 +161,7 @@ TEST_CASE("the JSON Schema has descriptions, defaults and the named plugins", "[
   const auto segment = options_of_type(schema, "storage.wal").at("segment_bytes");
   CHECK(segment.at("default") == "64MiB");
   CHECK_THAT(segment.at("description").get<std::string>(),
-             Contains("Size of a log segment") && Contains("from 4KiB to 4GiB"));
+             Contains("Usual size of a log segment") && Contains("from 4KiB to 4GiB"));
 }
 
 TEST_CASE("the JSON Schema has the keys that the reader knows", "[cli][schema]") {
