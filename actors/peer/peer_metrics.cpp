@@ -17,7 +17,7 @@ peer_metrics::peer_metrics(std::shared_ptr<sdk::metrics> all) : all_(std::move(a
                             "Peer handshakes that were rejected, for example for a wrong secret, "
                             "id or version.");
   dials_failed_ =
-      all_->counter("troupe_peer_dials_failed_total", "Failed attempts to reach another server.");
+      all_->counter("troupe_peer_dials_failed_total", "Failed attempts to connect a peer link.");
   accepts_failed_ =
       all_->counter("troupe_peer_accepts_failed_total", "Failures to accept a peer connection.");
   links_ = all_->gauge("troupe_peer_links", "Links that are up, one per server and channel.");

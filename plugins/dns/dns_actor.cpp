@@ -25,8 +25,8 @@ bool is_wildcard(const sdk::address& address) {
 
 sdk::counter queries(sdk::component_context& context, const char* outcome) {
   return context.metrics->counter("dns_queries_total",
-                                  "DNS messages received, by outcome: answered, or ignored because "
-                                  "they were not valid queries.",
+                                  "DNS messages, by outcome: answered, or ignored for an invalid "
+                                  "query or a UDP error.",
                                   {{"outcome", outcome}});
 }
 

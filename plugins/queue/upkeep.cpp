@@ -175,7 +175,7 @@ void define_gauges(sdk::recipe& recipe, const shared_settings& options) {
       "queue_next_age_seconds", "Age of the next ready message; the maximum over all queues."));
   const auto open_queues = recipe.metrics().gauge(
       "queue_open_queues",
-      "Queues that have a world-readable znode although the ACL of its parent restricts reading.");
+      "Queues in which a spot check found a world-readable znode below a read-restricted parent.");
   gauges.push_back(open_queues);
   const auto open_path = std::make_shared<std::string>();  // Used only on the recipe's thread.
   recipe.report_status([open_queues, open_path](sdk::recipe::status_facts& facts) {

@@ -17,7 +17,9 @@ troupe::sdk::counter runs(troupe::sdk::component_context& context, const char* e
 }
 
 troupe::sdk::gauge workers(troupe::sdk::component_context& context, const char* use) {
-  return context.metrics->gauge("scheduler_workers", "Workers that are idle, busy or full.",
+  return context.metrics->gauge("scheduler_workers",
+                                "Non-draining workers, by use. "
+                                "Not updated above 256 workers or task groups.",
                                 {{"use", use}});
 }
 
@@ -44,7 +46,7 @@ numbers::numbers(troupe::sdk::component_context& context)
           "Occasions on which fire times were noticed too late and skipped.")),
       dropped_log_bytes_(
           context.metrics->counter("scheduler_log_dropped_bytes_total",
-                                   "Bytes of task output dropped for lack of space.")),
+                                   "Bytes of task output not stored for lack of space.")),
       runs_succeeded_(runs(context, "succeeded")), runs_failed_(runs(context, "failed")),
       runs_cancelled_(runs(context, "cancelled")),
       runs_overdue_(
@@ -56,11 +58,17 @@ numbers::numbers(troupe::sdk::component_context& context)
       classes_(
           context.metrics->gauge(
               "scheduler_waiting_kinds",
-              "Groups of waiting tasks that have the same job, labels, resources and pool.")),
+              "Groups of waiting tasks that have the same job, labels, resources and pool. "
+              "Not updated above 256 workers or task groups.")),
       stuck_(context.metrics->gauge("scheduler_unschedulable_kinds",
-                                    "Groups of similar waiting tasks that no worker can run.")),
-      slots_(context.metrics->gauge("scheduler_slots", "Task slots of all workers.")),
-      free_slots_(context.metrics->gauge("scheduler_free_slots", "Unused slots of all workers.")),
+                                    "Groups of similar waiting tasks that cannot start now. "
+                                    "Not updated above 256 workers or task groups.")),
+      slots_(context.metrics->gauge("scheduler_slots",
+                                    "Task slots of non-draining workers. "
+                                    "Not updated above 256 workers or task groups.")),
+      free_slots_(context.metrics->gauge("scheduler_free_slots",
+                                         "Unused slots of non-draining workers. "
+                                         "Not updated above 256 workers or task groups.")),
       idle_(workers(context, "idle")), busy_(workers(context, "busy")),
       full_(workers(context, "full")) {}
 

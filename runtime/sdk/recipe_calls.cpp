@@ -84,10 +84,11 @@ void recipe_actor::guard(std::shared_ptr<const mount_guard> how) {
 void recipe_actor::serve(recipe_method what, handler how) {
   const metric_labels labels{{"method", what.name}, {"mount", mount_}};
   auto calls = context_.metrics->counter("troupe_recipe_calls_total",
-                                         "Calls of a recipe, by method.", labels);
+                                         "Calls that reached a handler, by method.", labels);
   auto failed = context_.metrics->counter(
       "troupe_recipe_calls_failed_total",
-      "Calls whose handler threw an exception, which indicates a bug in the recipe.", labels);
+      "Calls whose handler threw an unexpected exception, which indicates a bug in the recipe.",
+      labels);
   served_schemas_->add(what);
   methods_[{what.interface_id, what.ordinal}] = {std::move(what.name), std::move(how),
                                                  std::move(calls), std::move(failed)};

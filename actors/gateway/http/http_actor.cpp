@@ -87,11 +87,12 @@ http_actor::http_actor(caf::actor_config& config, sdk::reactor_unit& home,
                                 "max_held_bytes.");
   closed_for_room_ =
       metrics_->counter("troupe_http_connections_closed_for_room_total",
-                        "HTTP connections closed or refused because of max_connections.");
+                        "HTTP connections closed or refused at max_connections or near the "
+                        "limit of open files.");
   for (std::size_t i = 0; i < answers_.size(); ++i) {
     answers_[i] = metrics_->counter("troupe_http_requests_total",
                                     "HTTP requests by status class. The class is none if the "
-                                    "client disconnected before the response.",
+                                    "request ended without a response.",
                                     {{"status", i == 0 ? "none" : std::to_string(i) + "xx"}});
   }
 }

@@ -47,7 +47,7 @@ gateway_metrics::gateway_metrics(std::shared_ptr<sdk::metrics> all) : all_(std::
   for (const auto bound : latency_tally::bounds_ns)
     bounds.push_back(static_cast<double>(bound) / nanoseconds_per_second);
   latency_ = all_->histogram("troupe_zookeeper_request_seconds",
-                             "Time from a request's arrival to its reply, except for pings.",
+                             "Time from a request's arrival to its reply; pings count as 0.",
                              std::move(bounds));
   packets_received_ =
       all_->counter("troupe_zookeeper_packets_received_total",
