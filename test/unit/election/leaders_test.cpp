@@ -10,7 +10,7 @@ using namespace troupe::election::test;
 
 namespace {
 
-constexpr nanoseconds wait = pace{}.finalize_wait;
+constexpr nanoseconds vote_wait = pace{}.finalize_wait;
 
 }  // namespace
 
@@ -133,7 +133,7 @@ TEST_CASE("election: the vote of one that has decided counts", "[election]") {
   one_server s{1, 3};
   s.look();
   s.hear(3, decided(6, for_(3)));
-  CHECK(s.pass(wait) == lines{"elected 3 in round 6"});
+  CHECK(s.pass(vote_wait) == lines{"elected 3 in round 6"});
 }
 
 TEST_CASE("election: whom a quorum has decided for is joined, also by who prefers another",
@@ -236,7 +236,7 @@ TEST_CASE("election: who was elected itself looks again when no quorum wants it 
   of_five.look();
   for (const auto voter : {1U, 2U, 3U})
     of_five.hear(voter, looking(1, for_(4)));
-  of_five.pass(wait);
+  of_five.pass(vote_wait);
   REQUIRE(of_five.decided);
   of_five.hear(1, looking(1, for_(5)));
   of_five.hear(2, decided(2, for_(4)));           // it has joined from a later round

@@ -10,7 +10,7 @@ using Catch::Matchers::Contains;
 
 namespace {
 
-constexpr nanoseconds wait = pace{}.finalize_wait;
+constexpr nanoseconds vote_wait = pace{}.finalize_wait;
 
 }  // namespace
 
@@ -47,7 +47,7 @@ TEST_CASE("election: an observer looks, decides with the voters, and has no vote
   s.hear(2, looking(4, for_(2)));
   CHECK(s.core.round() == 5);
   s.hear(3, looking(5, for_(3)));
-  CHECK(s.pass(wait) == lines{"elected 3 in round 5"});
+  CHECK(s.pass(vote_wait) == lines{"elected 3 in round 5"});
   CHECK(s.decided->support == std::vector<server_id>{{1}, {3}});
 }
 
@@ -166,7 +166,7 @@ TEST_CASE("election: at the first start the votes of all are waited for, not onl
   too_late.hear(2, blank(1));
   too_late.hear(3, blank(1));
   too_late.hear(2, blank(1, for_(2, 0, 0)));
-  CHECK(too_late.pass(wait) == lines{"elected 2 in round 1"});
+  CHECK(too_late.pass(vote_wait) == lines{"elected 2 in round 1"});
 }
 
 TEST_CASE("election: one member that is not blank, or not there, and no blank one votes",
@@ -218,7 +218,7 @@ TEST_CASE("election: to the founder blank servers have a vote", "[election]") {
   s.pass(10s);
   CHECK_FALSE(s.decided);
   s.hear(2, blank(1, for_(1)));
-  s.pass(wait);
+  s.pass(vote_wait);
   REQUIRE(s.decided);
   CHECK(s.decided->leader == server_id{1});
   CHECK(s.decided->support == std::vector<server_id>{{1}, {2}});
@@ -231,7 +231,7 @@ TEST_CASE("election: a member counts an empty server's vote only for a founder",
   s.look();
   s.hear(2, blank(1, choice));
   s.hear(1, is_founder ? founder(1, choice) : looking(1, choice));
-  s.pass(wait);
+  s.pass(vote_wait);
   CHECK(s.core.choice() == choice);
   CHECK(s.decided.has_value() == is_founder);
 }

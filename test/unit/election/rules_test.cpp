@@ -10,7 +10,7 @@ using namespace troupe::election::test;
 
 namespace {
 
-constexpr nanoseconds wait = pace{}.finalize_wait;
+constexpr nanoseconds vote_wait = pace{}.finalize_wait;
 
 }  // namespace
 
@@ -84,7 +84,7 @@ TEST_CASE("election: a quorum with the same vote decides, half of an even number
   s.pass(1s);
   CHECK_FALSE(s.decided);
   s.hear(3, looking(1, for_(2)));
-  s.pass(wait);
+  s.pass(vote_wait);
   REQUIRE(s.decided);
   CHECK(s.decided->leader == server_id{2});
   CHECK(s.decided->round == 1);
@@ -96,12 +96,12 @@ TEST_CASE("election: the wait lets a better vote in", "[election]") {
   s.look();
   s.hear(2, looking(1, for_(3)));
   s.hear(3, looking(1, for_(3)));
-  CHECK(s.pass(wait - 1ns).empty());
+  CHECK(s.pass(vote_wait - 1ns).empty());
   CHECK(s.hear(4, looking(1, for_(4))).size() == 4);
-  s.pass(wait);
+  s.pass(vote_wait);
   CHECK_FALSE(s.decided);
   s.hear(3, looking(1, for_(4)));
-  CHECK(s.pass(wait - 1ns).empty());
+  CHECK(s.pass(vote_wait - 1ns).empty());
   CHECK(s.pass(1ns) == lines{"elected 4 in round 1"});
 }
 
@@ -109,7 +109,7 @@ TEST_CASE("election: the wait ends after its time, not before", "[election]") {
   one_server s{1, 3};
   s.look();
   s.hear(2, looking(1, for_(2)));
-  CHECK(s.pass(wait - 1ns).empty());
+  CHECK(s.pass(vote_wait - 1ns).empty());
   CHECK(s.pass(1ns) == lines{"elected 2 in round 1"});
 }
 
