@@ -33,7 +33,7 @@ components:
     type: audit.file
     # Path of the audit log. A relative path starts at node.data_dir. (text)
     path: audit.log
-    # Also record every write and every recipe call. (true or false)
+    # Also record writes and recipe calls. (true or false)
     writes: false
     # Size at which the file is rotated; 0B turns rotation off, for use with logrotate. (size,
     # from 0B to 1TiB)
@@ -54,24 +54,25 @@ components:
   # Gives storage; needs nothing.
   storage:
     type: storage.wal
-    # Size of a log segment. Segments are preallocated and reused. (size, from 4KiB to 4GiB)
+    # Usual size of a log segment. Segments are preallocated and reused. (size, from 4KiB to 4GiB)
     segment_bytes: 64MiB
     # Size of the first segment after a start; the next ones grow to segment_bytes. (size, from
     # 4KiB to 1GiB)
     first_segment_bytes: 1MiB
-    # Log size between snapshots. Each snapshot starts at a random point between half and all of
-    # it, but not before the new log has half the size of the last snapshot. (size, from 4KiB to
-    # 1TiB)
+    # Log size between snapshots. A snapshot is due at a random point between half and all of it,
+    # or earlier by snapshot_transactions, but not before the new log has half the size of the
+    # last snapshot. (size, from 4KiB to 1TiB)
     snapshot_log_bytes: 128MiB
-    # Transactions between snapshots. Each snapshot starts at a random point between half and all
-    # of them, but not before the new log has half the size of the last snapshot. (number of
-    # transactions, from 2 to 1000000000)
+    # Transactions between snapshots. A snapshot is due at a random point between half and all of
+    # them, or earlier by snapshot_log_bytes, but not before the new log has half the size of the
+    # last snapshot. (number of transactions, from 2 to 1000000000)
     snapshot_transactions: 1000000
-    # Number of valid snapshots to keep, with the whole log after the oldest. (number of
+    # Minimum number of valid snapshots to keep, with the whole log after the oldest. (number of
     # snapshots, from 1 to 1000)
     snapshots_kept: 3
-    # How long history is kept for `troupe undo`, `troupe changes` and `troupe backup save --at`.
-    # With 0s, only snapshots_kept applies. (duration, from 0s to 87600h)
+    # How long history is kept for `troupe undo`, `troupe changes` and `troupe backup save --at`,
+    # as far as retain_bytes and the free space allow. With 0s, only snapshots_kept applies.
+    # (duration, from 0s to 87600h)
     retain: 24h
     # Maximum disk space for the extra history that the option retain keeps. That history also
     # never takes more than half of the free space. (size, from 0B to 1TiB)
@@ -85,12 +86,13 @@ components:
     # Bypass the page cache (O_DIRECT) for log writes where the file system allows it. Every batch
     # is synced either way. (true or false)
     direct_writes: true
-    # How often the server checks for free space while the disk is full. (duration, from 1ms to
-    # 1h)
+    # How long the server waits before it retries a log write on a full disk. (duration, from 1ms
+    # to 1h)
     space_retry: 1s
-    # What the server does if its log or snapshots are corrupt at the start. With stop, it reports
-    # the corruption and exits. With replace, a member of an ensemble quarantines the files and
-    # fetches the leader's data; a single server still exits. (one of stop or replace)
+    # What the server does if corruption of its log or snapshots prevents recovery at the start.
+    # With stop, it reports the corruption and exits. With replace, a member of an ensemble
+    # quarantines the files and fetches the leader's data; it still exits if no other member is
+    # known to have a copy. (one of stop or replace)
     damage: stop
     # How batches of the log are compressed. Snapshots are always compressed. (one of none or
     # zstd)
@@ -106,15 +108,15 @@ components:
     # Allow TTL znodes, as ZooKeeper's extendedTypesEnabled does. (true or false; members must
     # agree)
     extended_types: false
-    # Maximum memory for znodes and ACLs. At this limit, writes that make the tree grow are
-    # refused. If left out, a little under half of the memory that the process may use; 0 for no
-    # limit. (size, from 0B to 16TiB; reloadable)
+    # Maximum memory for znodes and ACLs. At this limit, clients' writes that make the tree grow
+    # are refused; recipes may exceed it by a tenth. If left out, under half of the memory that
+    # the process may use; 0 for no limit. (size, from 0B to 16TiB; reloadable)
     # max_bytes: 4GiB
-    # Refuse writes that would exceed the hard limits of a quota. (true or false; reloadable;
-    # members must agree)
+    # Refuse writes that would exceed the hard limits of the nearest quota. Concurrent writes can
+    # overshoot them. (true or false; reloadable; members must agree)
     enforce_quota: false
-    # Store ACLs, but do not enforce them, as ZooKeeper's skipACL does: every client can read and
-    # change every znode. Use the same value on all members. (true or false; members must agree)
+    # Store ACLs, but do not enforce them, as ZooKeeper's skipACL does: they restrict no client.
+    # Use the same value on all members. (true or false; members must agree)
     skip_acl: false
     # Schemes that access control lists may use besides world and auth: digest, ip, x509, sasl.
     # (list of texts; members must agree)
@@ -122,14 +124,14 @@ components:
     # How often the leader looks for empty containers and expired TTL znodes. (duration, from 1ms
     # to 24h)
     reap_interval: 1m
-    # Maximum number of containers and TTL znodes that are deleted per minute. (number of nodes,
-    # from 1 to 100000000)
+    # Maximum number of containers and TTL znodes that are deleted per minute, but at least one
+    # per reap_interval. (number of nodes, from 1 to 100000000)
     reap_max_per_minute: 10000
     # Age at which a container znode that never had a child is deleted; 0s means never. (duration,
     # from 0s to 8760h; members must agree)
     container_never_used: 0s
-    # Maximum number of tree reads and writes in one recipe call or one native script. (number of
-    # accesses, from 1 to 100000000; reloadable; members must agree)
+    # Maximum number of tree reads and writes in one recipe decision or one native script. (number
+    # of accesses, from 1 to 100000000; reloadable; members must agree)
     decision_accesses: 20000
     # Maximum memory for the recent changes from which a watch or a rule catches up. The limit
     # applies to each mount and watched subtree. (size, from 0B to 1GiB)
@@ -138,8 +140,8 @@ components:
     # executed again. (duration, from 1s to 168h; members must agree)
     retry_window: 2m
     # Maximum memory for the records that detect repeated requests. At this limit, the callers
-    # with the most records are throttled. If left out, an eighth of max_bytes, and at least 8MiB.
-    # (size, from 64KiB to 1TiB; reloadable)
+    # with the most records are throttled. If left out, an eighth of max_bytes, and at least 8MiB;
+    # 256MiB if the tree has no limit. (size, from 64KiB to 1TiB; reloadable)
     # max_retry_bytes: 256MiB
     # Time limit for one recipe decision. If it is exceeded, the server logs the decision and
     # exits, so that another server can lead; 0s turns the watchdog off. (duration, from 0s to 1h)
@@ -174,26 +176,28 @@ components:
   peer:
     type: peer.tcp
     # All servers of the ensemble by id, including observers and this server, with the addresses
-    # of their peer ports. Host names are resolved again for each connection. (mapping from server
-    # id to host:port)
+    # of their peer ports. Host names are resolved again for each connection. After a membership
+    # change at run time, the stored member list takes precedence. (mapping from server id to
+    # host:port)
     members: { 1: "localhost:2888" }
-    # Members that do not vote. (list of server ids)
+    # Members that do not vote. After a membership change at run time, the stored member list
+    # decides instead. (list of server ids)
     # observers: [ 4, 5 ]
-    # The weight of each member's vote; 1 for a member that is not listed. (mapping from server id
+    # The weight of each voter's vote; 1 for a voter that is not listed. (mapping from server id
     # to number, from 1 to 1000)
     # weights: { 1: 2 }
     # Groups of voters for a hierarchical quorum, which needs a majority of the votes in a
     # majority of the groups. Each voter is in one group. (list of lists of server ids)
     # groups: [ [ 1, 2, 3 ], [ 4, 5, 6 ], [ 7, 8, 9 ] ]
-    # The members' addresses for ZooKeeper clients, to publish in /zookeeper/config. Curator
-    # replaces its connect string with them. (mapping from server id to host:port)
+    # The members' addresses for ZooKeeper clients, to publish in /zookeeper/config. Curator can
+    # replace its connect string with them. (mapping from server id to host:port)
     # client_addresses: { 1: "localhost:2181" }
     # Election ports to publish in /zookeeper/config, whose syntax requires them. Troupe does not
     # use them. (mapping from server id to number, from 1 to 65535)
     # election_ports: { 1: 3888 }
     # Address and port for the other members. If left out, the port of this server's entry in
-    # members: on its loopback address if all members have one, otherwise on all addresses.
-    # (host:port)
+    # members: on its loopback address if all members have one, otherwise on all addresses (IPv4
+    # only, if the entry is an IPv4 address). (host:port)
     # listen: "0.0.0.0:2888"
     # The secret with which members authenticate each other. Without a secret or mutual TLS, any
     # host that reaches the port can pose as a member. (text)
@@ -228,11 +232,12 @@ components:
     # Idle time after which the server sends a heartbeat on a link to another member. (duration,
     # from 1ms to 1m)
     keep_alive: 200ms
-    # A link that has received nothing for this time is closed. Also the timeout for connecting
-    # and for the handshake. (duration, from 2ms to 10m)
+    # A link that has received nothing for this time is closed, unless the server itself has
+    # paused reading. Also the timeout for connecting and for the handshake. (duration, from 2ms
+    # to 10m)
     silence: 2s
-    # Maximum pause between two attempts to connect to a server. The pause starts at 10 ms and
-    # doubles. (duration, from 10ms to 10m)
+    # Maximum pause between two attempts to connect to a server. The pause grows with each failed
+    # attempt. (duration, from 10ms to 10m)
     dial_retry: 500ms
     # Size limit for a link's unsent data, not counting the largest message. Above it, the link is
     # closed. (size, from 64MiB to 16GiB)
@@ -273,7 +278,7 @@ components:
 #  broadcast:
 #    type: broadcast.zab
 #    # Timeout for a leader to synchronise a quorum, and for each step of a learner's
-#    # synchronisation. A new election follows. (duration, from 10ms to 1h)
+#    # synchronisation. (duration, from 10ms to 1h)
 #    init_limit: 10s
 #    # How long a leader and a learner wait for each other's messages before they disconnect. A
 #    # leader without a quorum for this long steps down. (duration, from 10ms to 1h; members must
@@ -287,14 +292,13 @@ components:
 #    # docs/operate/ensembles.md. (duration, from 0s to 1h; members must agree)
 #    lease: 0s
 #    # Maximum time that a leader delays writes to form a larger batch. It adapts the wait to the
-#    # load and to the time that commits take; one or two writers never wait. 0s turns the wait
-#    # off. (duration, from 0s to 1s)
+#    # load and to the time that commits take. 0s turns the wait off. (duration, from 0s to 1s)
 #    commit_delay: 10ms
 #    # Allows `troupe member` and ZooKeeper's reconfig to change the members while they run, and
 #    # publishes the members in /zookeeper/config. (true or false; members must agree)
 #    reconfig: false
-#    # Memory limit for recent transactions, which a returning member needs to catch up. Older ones
-#    # are read from the log. (size, from 0B to 4GiB)
+#    # Memory limit for recent committed transactions, which a returning member needs to catch up.
+#    # Older ones come from the log or a snapshot. (size, from 0B to 4GiB)
 #    keep_bytes: 256KiB
 #    # Memory limit for transactions that cannot be logged because the disk is full or hangs.
 #    # Meanwhile the member serves, but does not count towards the quorum. Above this limit the
@@ -318,8 +322,8 @@ components:
     services: /troupe/services
     # How long resolvers may keep a record, in whole seconds. (duration, from 0s to 24h)
     ttl: 0s
-    # Factor by which instance weights are multiplied in SRV records. Use 256 for HAProxy, which
-    # divides them by 256. (number, from 1 to 65535)
+    # Factor by which instance weights are multiplied in SRV records, up to a weight of 65535. Use
+    # 256 for HAProxy, which divides them by 256. (number, from 1 to 65535)
     weight_scale: 1
 
   # Opens, resumes and expires client sessions, which survive the loss of a server.
@@ -333,9 +337,9 @@ components:
       # Longest session timeout that a client can get. (duration, from 1ms to 24h; reloadable;
       # members must agree)
       max: 40s
-    # Precision of session expiry. A session never expires early, and at most one tick late, or
-    # three ticks if its client is connected to a member other than the leader. (duration, from
-    # 1ms to 1m)
+    # Precision of session expiry. A session never expires early, and normally at most one tick
+    # late, or three ticks if its client is connected to a member other than the leader. Elections
+    # and stalls delay expiry further. (duration, from 1ms to 1m)
     tick: 500ms
 
   # ZooKeeper's client protocol, for every existing ZooKeeper client.
@@ -379,8 +383,7 @@ components:
     # from 0 to 1000000; reloadable)
     max_connections_per_address: 0
     # Maximum number of unanswered requests per connection. At this limit, the server stops
-    # reading from the connection; it resumes at half the limit. (number of requests, from 2 to
-    # 1000000; reloadable)
+    # reading from the connection. (number of requests, from 2 to 1000000; reloadable)
     max_outstanding_requests: 1000
     # Maximum total size of a connection's unanswered requests. At this limit, the server stops
     # reading from the connection. (size, from 1KiB to 1GiB; reloadable)
@@ -392,18 +395,19 @@ components:
     # connection. (size, from 1KiB to 4GiB; reloadable)
     max_unsent_event_bytes: 32MiB
     # Memory limit for all connections together: unanswered requests, unsent replies and events,
-    # and incomplete packets. Above half of it, each connection's limits drop to a sixteenth.
-    # Above the limit, the connection that holds the most is closed. If left out, a quarter of the
-    # available memory, from 32MiB to 512MiB. (size, from 1MiB to 1TiB; reloadable)
+    # and incomplete packets. Above half of it, the limits at which the server stops reading from
+    # a connection drop to a sixteenth. Above the limit, the connections that hold the most are
+    # closed. If left out, a quarter of the available memory, from 32MiB to 512MiB. (size, from
+    # 1MiB to 1TiB; reloadable)
     # max_held_bytes: 512MiB
     # A connection without a session, or with an unanswered four-letter word, is closed after this
     # time. (duration, from 10ms to 1h)
     handshake_timeout: 10s
     # After this time without a leader, the server closes its client connections, so that the
-    # clients try other members. It refuses new connections after a third of this time. (duration,
-    # from 3ms to 1h)
+    # clients try other members. After a third of this time, it refuses new connections, except
+    # for diagnosis. See also read_only_mode of gateway.zookeeper. (duration, from 3ms to 1h)
     max_leader_wait: 1500ms
-    # Four-letter words that are answered, or "*" for all. The default leaves out those that name
+    # Four-letter words that are enabled, or "*" for all. The default leaves out those that name
     # znodes, are expensive or change state: crst, dump, srst, stmk, wchc, wchp. The same list
     # applies to their equivalents under /commands. (list of texts)
     four_letter_words: [ conf, cons, dirs, envi, gtmk, hash, isro, mntr, ruok, srvr, stat, wchs ]
@@ -421,8 +425,8 @@ components:
     # sasl_users_file: /etc/troupe/sasl-users
     # Enables SASL logins with Kerberos, using the keys in this file. (text)
     # sasl_keytab: /etc/troupe/zookeeper.keytab
-    # The server's Kerberos principal. If left out, the server accepts logins for every principal
-    # in the keytab. (text)
+    # The server's Kerberos principal. If left out, the keytab must have a key for a principal
+    # zookeeper/HOST. (text)
     # sasl_principal: zookeeper/zk1.example.com@EXAMPLE.COM
     # Rules that shorten a client's Kerberos principal. ZooKeeper's
     # zookeeper.security.auth_to_local. (text)
@@ -433,8 +437,9 @@ components:
     # Remove the realm from a principal to which a rule applies. ZooKeeper's
     # kerberos.removeRealmFromPrincipal. (true or false)
     sasl_remove_realm: false
-    # After max_leader_wait without a leader, serve reads to clients that accept a read-only
-    # server. The data can be arbitrarily stale. ZooKeeper's readonlymode.enabled. (true or false)
+    # After max_leader_wait without a leader, the server may serve reads to clients that accept a
+    # read-only server. The data can be arbitrarily stale. ZooKeeper's readonlymode.enabled. (true
+    # or false)
     read_only_mode: false
     # Enable TCP keepalive probes on idle connections. (true or false)
     tcp_keepalive: true
@@ -479,8 +484,9 @@ components:
     # than their own limit, usually 1 MiB. (size, from 1KiB to 32MiB; reloadable; members must
     # agree)
     max_data_bytes: 1048575B
-    # Maximum size of a reply, and of the initial contents of a stream. A reply never exceeds
-    # 60MiB, so that Cap'n Proto clients can read it. (size, from 64KiB to 256MiB)
+    # Maximum size of the read results in a reply, and of the initial contents of a stream. For
+    # replies it is capped at 60MiB, so that Cap'n Proto clients can read them. (size, from 64KiB
+    # to 256MiB)
     max_reply_bytes: 16MiB
     # Maximum number of sessions of one connection. (number of sessions, from 1 to 100000;
     # reloadable)
@@ -512,15 +518,16 @@ components:
     # A stream pauses when its unacknowledged changes reach this size. The tree keeps later
     # changes within its change_window. (size, from 1KiB to 1GiB)
     max_untaken_stream_bytes: 1MiB
-    # Memory limit for all connections together. Above half of it, each connection's limits drop
-    # to a sixteenth. At the limit, the connection that holds the most is closed. If left out, a
-    # quarter of the available memory, from 32MiB to 512MiB. (size, from 1MiB to 1TiB; reloadable)
+    # Memory limit for all connections together. Above half of it, each connection's
+    # max_outstanding_operations, max_outstanding_bytes and max_unsent_bytes drop to a sixteenth.
+    # At the limit, the connection that holds the most is closed. If left out, a quarter of the
+    # available memory, from 32MiB to 512MiB. (size, from 1MiB to 1TiB; reloadable)
     # max_held_bytes: 512MiB
     # A connection without a session is closed after this time. (duration, from 10ms to 1h)
     handshake_timeout: 10s
     # After this time without a leader, the server closes its client connections, so that the
-    # clients try other members. It refuses new connections after a third of this time. (duration,
-    # from 3ms to 1h)
+    # clients try other members. After a third of this time, it refuses new connections, except
+    # for diagnosis. See also read_only_mode of gateway.zookeeper. (duration, from 3ms to 1h)
     max_leader_wait: 1500ms
     # Digest of the super user, who bypasses all ACLs: super:BASE64(SHA1("super:password")).
     # (text; reloadable)
@@ -533,26 +540,26 @@ components:
     require_authentication: false
     # Enable TCP keepalive probes on idle connections. (true or false)
     tcp_keepalive: true
-    # Listen for clients. If false, the gateway only hosts recipes for an embedding application.
-    # (true or false)
+    # Listen for clients. If false, the gateway opens no port, but still hosts recipes and serves
+    # the HTTP API. (true or false)
     accept_connections: true
 
   # Metrics, health, status, ZooKeeper's admin commands and the JSON API over HTTP.
   # Gives monitor; needs broadcast, admin, recipe_host, audit.
   gateway_http:
     type: gateway.http
-    # Address and port; port 0 takes any free port. Unless `admins` is set or access control is
-    # on, every client can read the names of ephemeral and watched znodes and the pages of
-    # recipes, and can reset statistics. (host:port)
+    # Address and port; port 0 takes any free port. Unless `admins` is set, `admin_routes` is
+    # false or access control is on, every client can read the names of ephemeral and watched
+    # znodes and the pages of recipes, and can reset statistics. (host:port)
     listen: "127.0.0.1:2180"
     # Maximum number of connections. At the limit, a new one replaces the one that has been idle
-    # the longest. Watches and waiting calls may use three quarters of the limit. (number of
-    # connections, from 1 to 10000; reloadable)
+    # the longest, or is refused if all are busy. Watches and waiting calls may use three quarters
+    # of the limit. (number of connections, from 1 to 10000; reloadable)
     max_connections: 1024
-    # A client that takes longer to send a request's headers or body, or to read a response, is
-    # disconnected. (duration, from 10ms to 1h)
+    # A client that takes longer to send a request's headers or body, or to read a response or a
+    # chunk of a stream, is disconnected. (duration, from 10ms to 1h)
     request_timeout: 5s
-    # An idle connection is closed after this time. (duration, from 10ms to 24h)
+    # Maximum idle time between two requests. (duration, from 10ms to 24h)
     idle_timeout: 30s
     # Maximum number of entries in a list of /commands. A longer list is cut and marked
     # "truncated". (number of entries, from 1 to 100000; reloadable)
@@ -572,7 +579,7 @@ components:
     # for unsent output, whose slowest readers are disconnected. If left out, an eighth of the
     # available memory, from 16MiB to 512MiB. (size, from 1MiB to 1TiB)
     # max_held_bytes: 64MiB
-    # Maximum size of znode data that the API writes. (size, from 1KiB to 32MiB; reloadable;
+    # Maximum size of a znode's data in an API request. (size, from 1KiB to 32MiB; reloadable;
     # members must agree)
     max_data_bytes: 1048575B
     # File of bearer tokens. Each line has a token, or sha256: and its hash, and then the
@@ -642,11 +649,11 @@ components:
     # handler and exits, so that another server can lead; 0s turns the watchdog off. (duration,
     # from 0s to 1h)
     watchdog: 10s
-    # Has no effect here: the znodes of this recipe always get the ACL of their parent. (true or
-    # false; members must agree)
+    # Has no effect here: the znodes of this recipe get the ACL of their parent, unless the recipe
+    # sets another. (true or false; members must agree)
     inherit_acl: false
-    # Maximum memory for the znodes of the mount. Beyond it, new work is refused. 0 for no limit.
-    # (size, from 0B to 16TiB; reloadable; members must agree)
+    # Memory use of the mount's znodes beyond which new work is refused. 0 for no limit. (size,
+    # from 0B to 16TiB; reloadable; members must agree)
     max_mount_bytes: 0B
     # Maximum total size of the recent call results that are kept for members of release 0.2.0.
     # Has no effect once all members are upgraded. (size, from 1KiB to 1GiB)
@@ -656,8 +663,8 @@ components:
     max_keys: 10000
     # Maximum size of one value. (size, from 1B to 512KiB; members must agree)
     max_value_bytes: 256KiB
-    # Maximum number of revisions that each key keeps. (number, from 2 to 1000; members must
-    # agree)
+    # Maximum number of revisions that each key keeps. A lowered limit takes effect over the next
+    # changes of a key. (number, from 2 to 1000; members must agree)
     max_revisions: 100
     # Maximum number of subscribers of one key. (number, from 1 to 5000; members must agree)
     max_subscribers: 1000
@@ -682,11 +689,11 @@ components:
     # handler and exits, so that another server can lead; 0s turns the watchdog off. (duration,
     # from 0s to 1h)
     watchdog: 10s
-    # Has no effect here: the znodes of this recipe always get the ACL of their parent. (true or
-    # false; members must agree)
+    # Has no effect here: the znodes of this recipe get the ACL of their parent, unless the recipe
+    # sets another. (true or false; members must agree)
     inherit_acl: false
-    # Maximum memory for the znodes of the mount. Beyond it, new work is refused. 0 for no limit.
-    # (size, from 0B to 16TiB; reloadable; members must agree)
+    # Memory use of the mount's znodes beyond which new work is refused. 0 for no limit. (size,
+    # from 0B to 16TiB; reloadable; members must agree)
     max_mount_bytes: 0B
     # Maximum total size of the recent call results that are kept for members of release 0.2.0.
     # Has no effect once all members are upgraded. (size, from 1KiB to 1GiB)
@@ -703,14 +710,16 @@ components:
     # Consecutive failed checks after which an instance gets no traffic. (number, from 1 to 100;
     # members must agree)
     check_fall: 3
-    # Consecutive passed checks after which an instance gets traffic again. (number, from 1 to
-    # 100; members must agree)
+    # Consecutive passed checks after which a failing instance counts as healthy again. (number,
+    # from 1 to 100; members must agree)
     check_rise: 2
-    # Number of failure reports within eject_time after which an instance is ejected and gets no
-    # traffic. (number, from 1 to 1000; members must agree)
+    # Number of failure reports within eject_time after which an instance is ejected, unless more
+    # than half of the service's healthy instances would then be ejected. (number, from 1 to 1000;
+    # members must agree)
     eject_after: 3
-    # How long an ejected instance gets no traffic; repeated ejections last longer. (duration,
-    # from 100ms to 1h; members must agree)
+    # Duration of a first ejection; repeated ones can last longer. An ejection ends early if more
+    # than half of the service's healthy instances are ejected. (duration, from 100ms to 1h;
+    # members must agree)
     eject_time: 30s
 
   # Group membership with views and fenced partitions.
@@ -733,11 +742,11 @@ components:
     # handler and exits, so that another server can lead; 0s turns the watchdog off. (duration,
     # from 0s to 1h)
     watchdog: 10s
-    # Has no effect here: the znodes of this recipe always get the ACL of their parent. (true or
-    # false; members must agree)
+    # Has no effect here: the znodes of this recipe get the ACL of their parent, unless the recipe
+    # sets another. (true or false; members must agree)
     inherit_acl: false
-    # Maximum memory for the znodes of the mount. Beyond it, new work is refused. 0 for no limit.
-    # (size, from 0B to 16TiB; reloadable; members must agree)
+    # Memory use of the mount's znodes beyond which new work is refused. 0 for no limit. (size,
+    # from 0B to 16TiB; reloadable; members must agree)
     max_mount_bytes: 0B
     # Maximum total size of the recent call results that are kept for members of release 0.2.0.
     # Has no effect once all members are upgraded. (size, from 1KiB to 1GiB)
@@ -771,27 +780,28 @@ components:
     # handler and exits, so that another server can lead; 0s turns the watchdog off. (duration,
     # from 0s to 1h)
     watchdog: 10s
-    # New znodes below the mount get the ACL of their parent instead of the open ACL, so that a
-    # restricted mount stays restricted. (true or false; members must agree)
+    # Znodes that the recipe creates get the ACL of their parent instead of the open ACL. (true or
+    # false; members must agree)
     inherit_acl: false
-    # Maximum memory for the znodes of the mount. Beyond it, new work is refused. 0 for no limit.
-    # (size, from 0B to 16TiB; reloadable; members must agree)
+    # Memory use of the mount's znodes beyond which new work is refused. 0 for no limit. (size,
+    # from 0B to 16TiB; reloadable; members must agree)
     max_mount_bytes: 0B
     # The naming scheme of lock znodes. Clients of the chosen library can share the locks; lock
     # znodes of other libraries are rejected. `native`: only callers of the recipe can share them.
     # (one of curator, kazoo or native; members must agree)
     dialect: curator
-    # Maximum holders and waiters of one lock. Further calls are refused. (number of claims, from
-    # 1 to 5000; reloadable; members must agree)
+    # Maximum holders and waiters of one lock. Further calls to acquire it are refused; ZooKeeper
+    # clients are not limited. (number of claims, from 1 to 5000; reloadable; members must agree)
     max_claims: 5000
-    # Maximum permits of one semaphore. (number of permits, from 1 to 5000; reloadable; members
-    # must agree)
+    # Maximum permits that a call may specify for one semaphore. (number of permits, from 1 to
+    # 5000; reloadable; members must agree)
     max_permits: 1000
     # How long a lock stays unavailable after its holder's session has expired, so that a paused
     # holder has time to notice. (duration, from 0s to 1h; reloadable; members must agree)
     lock_delay: 0s
-    # Subtrees outside of the mount that only the holder of a lock may write, as `SUBTREE=LOCK`,
-    # such as `/data/orders=/locks/orders`. (list of texts; reloadable; members must agree)
+    # Subtrees outside of the mount that only a lock's exclusive holder, or a transaction guarded
+    # by its token, may write, as `SUBTREE=LOCK`, such as `/data/orders=/locks/orders`. (list of
+    # texts; reloadable; members must agree)
     guards: []
     # A file with the key that signs fencing tokens, so that an external store can verify them.
     # Use the same key on all members. (text; reloadable)
@@ -817,11 +827,11 @@ components:
     # handler and exits, so that another server can lead; 0s turns the watchdog off. (duration,
     # from 0s to 1h)
     watchdog: 10s
-    # Has no effect here: the znodes of this recipe always get the ACL of their parent. (true or
-    # false; members must agree)
+    # Has no effect here: the znodes of this recipe get the ACL of their parent, unless the recipe
+    # sets another. (true or false; members must agree)
     inherit_acl: false
-    # Maximum memory for the znodes of the mount. Beyond it, new work is refused. 0 for no limit.
-    # (size, from 0B to 16TiB; reloadable; members must agree)
+    # Memory use of the mount's znodes beyond which new work is refused. 0 for no limit. (size,
+    # from 0B to 16TiB; reloadable; members must agree)
     max_mount_bytes: 0B
     # Maximum total size of the recent call results that are kept for members of release 0.2.0.
     # Has no effect once all members are upgraded. (size, from 1KiB to 1GiB)
@@ -829,18 +839,20 @@ components:
     # The znode format of the queues: that of kazoo's LockingQueue, or of Curator's
     # DistributedQueue. (one of kazoo or curator; members must agree)
     format: kazoo
-    # Maximum number of queues in this mount. (number, from 1 to 1000000; members must agree)
-    max_queues: 10000
-    # Maximum messages in one queue, including dead letters. (number, from 1 to 1000000000;
-    # members must agree)
-    max_messages: 2000000
-    # Maximum size of one message's data. (size, from 1B to 1000KiB; members must agree)
-    max_message_bytes: 256KiB
-    # Failed deliveries after which a message becomes a dead letter; 0: no limit. (number, from 0
+    # Maximum number of queues in this mount. ZooKeeper clients are not limited. (number, from 1
     # to 1000000; members must agree)
+    max_queues: 10000
+    # Maximum messages in one queue, including dead letters. ZooKeeper clients are not limited.
+    # (number, from 1 to 1000000000; members must agree)
+    max_messages: 2000000
+    # Maximum size of one message's data. ZooKeeper clients are not limited. (size, from 1B to
+    # 1000KiB; members must agree)
+    max_message_bytes: 256KiB
+    # Failed native deliveries after which a message becomes a dead letter; 0: no limit. (number,
+    # from 0 to 1000000; members must agree)
     max_deliveries: 10
-    # How long a taken message stays hidden from other consumers, unless the take sets its own
-    # timeout. (duration, from 1ms to 24h; members must agree)
+    # Default time for which a native take hides a message from other consumers. (duration, from
+    # 1ms to 24h; members must agree)
     visibility: 30s
     # How long a put's dedup_id is remembered, so that a repeated put adds nothing. (duration,
     # from 1s to 168h; members must agree)
@@ -866,19 +878,19 @@ components:
     # handler and exits, so that another server can lead; 0s turns the watchdog off. (duration,
     # from 0s to 1h)
     watchdog: 10s
-    # New znodes below the mount get the ACL of their parent instead of the open ACL, so that a
-    # restricted mount stays restricted. (true or false; members must agree)
+    # Znodes that the recipe creates get the ACL of their parent instead of the open ACL. (true or
+    # false; members must agree)
     inherit_acl: false
-    # Maximum memory for the znodes of the mount. Beyond it, new work is refused. 0 for no limit.
-    # (size, from 0B to 16TiB; reloadable; members must agree)
+    # Memory use of the mount's znodes beyond which new work is refused. 0 for no limit. (size,
+    # from 0B to 16TiB; reloadable; members must agree)
     max_mount_bytes: 0B
     # Maximum tasks assigned in one transaction. (number of tasks, from 1 to 256)
     batch: 64
     # A waiting task gains one priority level after each such interval. 0 turns ageing off.
     # (duration, from 0s to 24h; members must agree)
     ageing: 1m
-    # How long a finished run keeps its tasks and results before it moves to the history.
-    # (duration, from 0s to 720h; members must agree)
+    # How long a finished run keeps its tasks and results before it moves to the history. It moves
+    # earlier if its job has over 4,000 runs. (duration, from 0s to 720h; members must agree)
     keep_runs: 1h
     # Maximum total size of all task logs. The oldest output is deleted first. 0 stores no logs.
     # (size, from 0B to 1GiB; members must agree)
@@ -886,11 +898,12 @@ components:
     # An assigned task that has not started after this time may move to a less loaded worker. 0
     # turns rebalancing off. (duration, from 0s to 24h)
     rebalance: 10s
-    # A task that fits no worker displaces a task of lower priority, which starts again later.
+    # A task that fits no worker may displace a task of lower priority, which starts again later.
     # (true or false; members must agree)
     preempt: false
-    # Below the mount, clients may write only their own worker records and reports, and events.
-    # (true or false; members must agree)
+    # Reject clients' direct writes to the scheduler's own records. Changes of ACLs, repairs of
+    # corrupt records and deletions below once/ remain allowed. (true or false; members must
+    # agree)
     protect: true
     # The URL of an Alertmanager, or a compatible receiver, for alerts about runs and tasks that
     # miss their SLA. (text)
@@ -918,20 +931,20 @@ components:
     # handler and exits, so that another server can lead; 0s turns the watchdog off. (duration,
     # from 0s to 1h)
     watchdog: 10s
-    # Has no effect here: the znodes of this recipe always get the ACL of their parent. (true or
-    # false; members must agree)
+    # Has no effect here: the znodes of this recipe get the ACL of their parent, unless the recipe
+    # sets another. (true or false; members must agree)
     inherit_acl: false
-    # Maximum memory for the znodes of the mount. Beyond it, new work is refused. 0 for no limit.
-    # (size, from 0B to 16TiB; reloadable; members must agree)
+    # Memory use of the mount's znodes beyond which new work is refused. 0 for no limit. (size,
+    # from 0B to 16TiB; reloadable; members must agree)
     max_mount_bytes: 0B
     # Maximum total size of the recent call results that are kept for members of release 0.2.0.
     # Has no effect once all members are upgraded. (size, from 1KiB to 1GiB)
     remembered_bytes: 8MiB
-    # Maximum number of objects of each kind, such as counters. (number, from 1 to 1000000;
-    # members must agree)
+    # Maximum number of objects of each kind, such as counters. ZooKeeper clients are not limited.
+    # (number, from 1 to 1000000; members must agree)
     max_objects: 10000
-    # Maximum number of members of one double barrier. (number, from 1 to 1000; members must
-    # agree)
+    # Maximum number of parties that a call may specify for a double barrier. (number, from 1 to
+    # 1000; members must agree)
     max_parties: 500
 
   # Ordered logs of messages with consumer groups.
@@ -954,11 +967,11 @@ components:
     # handler and exits, so that another server can lead; 0s turns the watchdog off. (duration,
     # from 0s to 1h)
     watchdog: 10s
-    # Has no effect here: the znodes of this recipe always get the ACL of their parent. (true or
-    # false; members must agree)
+    # Has no effect here: the znodes of this recipe get the ACL of their parent, unless the recipe
+    # sets another. (true or false; members must agree)
     inherit_acl: false
-    # Maximum memory for the znodes of the mount. Beyond it, new work is refused. 0 for no limit.
-    # (size, from 0B to 16TiB; reloadable; members must agree)
+    # Memory use of the mount's znodes beyond which new work is refused. 0 for no limit. (size,
+    # from 0B to 16TiB; reloadable; members must agree)
     max_mount_bytes: 0B
     # Maximum total size of the recent call results that are kept for members of release 0.2.0.
     # Has no effect once all members are upgraded. (size, from 1KiB to 1GiB)
@@ -1002,11 +1015,11 @@ components:
     # handler and exits, so that another server can lead; 0s turns the watchdog off. (duration,
     # from 0s to 1h)
     watchdog: 10s
-    # Has no effect here: the znodes of this recipe always get the ACL of their parent. (true or
-    # false; members must agree)
+    # Has no effect here: the znodes of this recipe get the ACL of their parent, unless the recipe
+    # sets another. (true or false; members must agree)
     inherit_acl: false
-    # Maximum memory for the znodes of the mount. Beyond it, new work is refused. 0 for no limit.
-    # (size, from 0B to 16TiB; reloadable; members must agree)
+    # Memory use of the mount's znodes beyond which new work is refused. 0 for no limit. (size,
+    # from 0B to 16TiB; reloadable; members must agree)
     max_mount_bytes: 0B
     # Maximum total size of the recent call results that are kept for members of release 0.2.0.
     # Has no effect once all members are upgraded. (size, from 1KiB to 1GiB)
@@ -1017,8 +1030,8 @@ components:
     topics: /troupe/topics
     # The mount of the scheduler whose jobs rules start. (text; members must agree)
     tasks: /troupe/tasks
-    # The only hosts that webhooks may name, each as HOST or HOST:PORT. (list of texts; members
-    # must agree)
+    # The only hosts that webhooks may name, each as HOST:PORT. HOST alone means port 80, so
+    # https:// usually needs HOST:443. (list of texts; members must agree)
     webhook_hosts: []
     # A file with the CAs to trust for https:// webhooks, instead of the system's. (text)
     # webhook_ca_file: /etc/troupe/webhook-ca.pem
@@ -1027,8 +1040,8 @@ components:
     # How long to wait for a webhook's response before the attempt fails. (duration, from 10ms to
     # 10m)
     webhook_timeout: 10s
-    # The delay before a failed action is retried. It doubles up to five minutes. (duration, from
-    # 1ms to 5m)
+    # The delay before a failed action is retried. It doubles up to five minutes; a webhook's
+    # Retry-After can lengthen it. (duration, from 1ms to 5m)
     retry_delay: 1s
     # Maximum number of pending events of one rule. Further events are dropped, and reported as a
     # gap. (number, from 1 to 100000000; members must agree)
