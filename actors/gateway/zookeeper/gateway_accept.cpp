@@ -57,8 +57,8 @@ void gateway_actor::accepted(sdk::accepted_connection incoming) {
     return refuse(name, {refusal::limit_of::files,
                          "the limit of open files is " + std::to_string(file_limit_) + ", and " +
                              std::to_string(sdk::reserved_files(file_limit_)) +
-                             " are reserved for the log; LimitNOFILE or `ulimit -n` sets "
-                             "the limit"});
+                             " are reserved for the server's own use; LimitNOFILE or `ulimit -n` "
+                             "sets the limit"});
   }
   auto& state = board_.accept(name, peer.address);
   state.add_certificate(incoming.subject());

@@ -114,7 +114,7 @@ void switchboard::close_for_memory(connection& one) {
   one.abort("all connections together exceed max_held_bytes (" +
                 std::to_string(settings_.limits.held_bytes) +
                 "), and this one holds the most: " + std::to_string(one.counted_held) +
-                " bytes; make the client send less at once, or raise that option",
+                " bytes; make the client send less at once or read faster, or raise that option",
             true);
   recount(one);
   mark(one);
@@ -397,8 +397,8 @@ void switchboard::deliver(role::tree::read_piece& item) {
   if (!to) return;
   if (item.given_up) {
     to->abort(
-        "a getChildren request was aborted, because too many children were deleted while it "
-        "waited; the client can reconnect and retry",
+        "a getChildren or getEphemerals request was aborted, because too many znodes were deleted "
+        "or the tree was replaced while it waited; the client can reconnect and retry",
         true);
   } else {
     to->names_arrived(std::move(item.names));

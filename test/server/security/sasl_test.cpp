@@ -121,7 +121,8 @@ TEST_CASE("an error in a users file names its line and no password") {
       {"\n\n:secret", "line 3 has no user name"},
       {"a: ", "line 1 has no password"},
       {"a:b\na :secret", "line 2 repeats an earlier user"},
-      {{"a\0:\0b", 5}, "line 1 contains a control character; save the file as UTF-8 text"},
+      {{"a\0:\0b", 5},
+       "line 1 contains a control character; remove it, or save the file as UTF-8 text"},
       {"a:" + std::string(sasl_users_file_limit - 2, 'b'), "it must be smaller than 64 KiB"}};
   for (const auto& [text, message] : cases) {
     const auto parsed = parse_sasl_users(text);

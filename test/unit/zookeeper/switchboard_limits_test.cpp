@@ -54,8 +54,8 @@ TEST_CASE("when all connections hold too much, the one that holds most is closed
   CHECK(large.state() == phase::closed);
   CHECK(large.warns());
   CHECK(large.why() == "all connections together exceed max_held_bytes (1000), and this one holds "
-                       "the most: 600 bytes; make the client send less at once, or raise that "
-                       "option");
+                       "the most: 600 bytes; make the client send less at once or read faster, or "
+                       "raise that option");
   CHECK(it.board.totals().held_bytes == 500);
   CHECK(it.board.totals().closed_for_memory == 1);
   CHECK(it.board.has_marked());

@@ -277,7 +277,8 @@ void connection::event(std::string_view frame) {
   if (output_.size() > limits_.unsent_event_bytes) host_.flush(*this);
   if (phase_ != phase::serving) return;
   if (output_.size() > limits_.unsent_event_bytes) {
-    return abort("the client does not read its events: they exceed max_unsent_event_bytes (" +
+    return abort("the client does not read its events fast enough: the unsent output exceeds "
+                 "max_unsent_event_bytes (" +
                      std::to_string(limits_.unsent_event_bytes) +
                      "); make the client read faster, or raise that option",
                  true);

@@ -99,7 +99,7 @@ public:
     if (!skip_prefix(text, "RULE:["))
       throw std::invalid_argument{"does not begin with DEFAULT or RULE:["};
     components_ = skip_prefix(text, "1:") ? 1 : skip_prefix(text, "2:") ? 2 : 0;
-    if (components_ == 0) throw std::invalid_argument{"must have 1 or 2 before the colon"};
+    if (components_ == 0) throw std::invalid_argument{"must begin with RULE:[1: or RULE:[2:"};
     format_ = take_until(text, ']');
     check_references(format_, components_);
     if (skip_prefix(text, "(")) filter_ = compile_pattern(take_until(text, ')'));

@@ -20,7 +20,7 @@ result<sasl_users> parse_sasl_users(std::string_view text) {
       return failure{"line " + std::to_string(number) + " " + problem};
     };
     if (std::ranges::any_of(line, [](unsigned char c) { return c < ' ' && c != '\t'; }))
-      return invalid("contains a control character; save the file as UTF-8 text");
+      return invalid("contains a control character; remove it, or save the file as UTF-8 text");
     const auto colon = line.find(':');
     if (colon == std::string_view::npos) return invalid("does not have the form USER:PASSWORD");
     const auto user = trim_blanks(line.substr(0, colon));

@@ -77,8 +77,8 @@ void check_sasl_options(const sdk::option_values& values,
   }
   if (const auto error = check_users_file(values)) {
     problems.push_back({"sasl_users_file", "sasl_users_file: " + error->message,
-                        "write one USER:PASSWORD per line into this file; a relative path starts "
-                        "at node.data_dir"});
+                        "the file must be readable and have one USER:PASSWORD per line; a relative "
+                        "path starts at node.data_dir"});
   }
   if (const auto error = check_keytab(values)) {
     problems.push_back({"sasl_keytab", "sasl_keytab: " + error->message,

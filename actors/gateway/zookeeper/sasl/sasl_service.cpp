@@ -68,7 +68,8 @@ public:
     auto user = settings.rules.map(outcome.user, *default_realm_);
     if (!user)
       return {.error = "the principal " + outcome.user +
-                       " is anonymous or malformed; log in with a named principal"};
+                       " is anonymous or unsupported; use NAME@REALM or NAME/HOST@REALM, with at "
+                       "most 512 bytes and no backslash"};
     outcome.user = *std::move(user);
     return outcome;
   }
