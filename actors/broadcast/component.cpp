@@ -28,7 +28,7 @@ sdk::option_spec downgrade_option() {
   return sdk::option_spec::boolean(
              "allow_downgrade",
              "Prepares a downgrade to release 0.2.0: the leader stores retry results as that "
-             "release does, and each server logs downgrade_allowed when its data is ready. "
+             "release does, and each server's /status shows when the downgrade is allowed. "
              "Meanwhile, a write to the tree with an Idempotency-Key needs a session, and "
              "the keys must be increasing numbers. Set it on at least one member.")
       .must_agree()
@@ -79,7 +79,7 @@ sdk::component_type local_type() {
   type.options = {
       sdk::option_spec::integer(
           "epoch_transactions",
-          "Maximum number of transactions in an epoch. A new epoch then begins, so that "
+          "A new epoch begins after about this many transactions, so that "
           "the counter in a zxid never overflows.")
           .counted_in("transactions")
           .by_default(std::int64_t{0xfff00000})
@@ -164,7 +164,7 @@ std::vector<sdk::option_spec> zab_options() {
       spec::bytes("max_unlogged_bytes",
                   "Memory limit for transactions that cannot be logged because the disk is full "
                   "or hangs. Meanwhile the member serves, but does not count towards the "
-                  "quorum. Above this limit the member stops.")
+                  "quorum. Above this limit plus keep_bytes, the member stops.")
           .by_default(std::int64_t{256} * 1024 * 1024)
           .between(1024, std::int64_t{64} * 1024 * 1024 * 1024),
       downgrade_option(),

@@ -126,7 +126,7 @@ std::optional<std::string> find_missing_quorum(const member_list& next, const le
     if (known == current.end())
       obstacle = " is new (add it as an observer first)";
     else if (known->second.address() != next.members.at(id).address())
-      obstacle = " would change its address (change one address at a time)";
+      obstacle = " would change its address (change fewer addresses, or add voters first)";
     else if (!is_in_sync(view, id))
       obstacle = " is not in sync (wait until it has caught up)";
     if (obstacle == nullptr)
@@ -143,8 +143,9 @@ member_decision change_members(const member_request& request, const leader_view&
   const auto version = zxid{static_cast<std::uint64_t>(request.version)};
   // ZooKeeper's clients may also take the version from the znode's mzxid.
   if (request.version != -1 && version != current.version && version != view.members.record().at)
-    return rejection(error_code::bad_version,
-                     "the members have changed since that version; read them again, and retry");
+    return rejection(
+        error_code::bad_version,
+        "that is not the current version of the member list; read it again, and retry");
   const auto next = requested_members(request, current);
   // ZooKeeper finds nothing invalid in an empty request, and so checks the permission.
   if (!next && request.members.empty() && request.leaving.empty())

@@ -38,8 +38,8 @@ outcome follower::tick() {
   if (shared_.now - heard_ > shared_.fixed.sync_limit && phase_ == phase::broadcast)
     return give_up("the leader was silent for sync_limit; check that server and the network");
   if (shared_.now - heard_ > shared_.fixed.init_limit)
-    return give_up("the leader did not continue the synchronisation within init_limit; if this "
-                   "recurs, raise init_limit");
+    return give_up("the leader was silent for init_limit; check that server and the network, or "
+                   "raise init_limit");
   return outcome::goes_on;
 }
 
@@ -255,7 +255,8 @@ outcome follower::install_progress(bool failed) {
   storing_ = false;
   if (failed) {
     installing_ = installation::none;
-    return give_up("this server has no disk space for the leader's snapshot; free some space");
+    return give_up("this server cannot store the leader's snapshot; see installation_given_up in "
+                   "its log");
   }
   say(snapshot_taken{});
   return outcome::goes_on;
