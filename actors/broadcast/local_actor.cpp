@@ -202,8 +202,7 @@ void local_actor::take_epoch() {
   const auto newest =
       std::max({recovered_end_.epochs.accepted, epochs_.accepted, order_.last_proposed().epoch()});
   if (newest == std::numeric_limits<std::uint32_t>::max()) {
-    fail("the last possible epoch, 0xffffffff, has been used; report this as a bug, unless "
-         "min_epoch was set that high");
+    fail("the last possible epoch, 0xffffffff, has been used; report this as a bug");
     return;
   }
   phase_ = phase::taking_epoch;
@@ -272,9 +271,9 @@ void local_actor::space_changed(const storage::space_changed& message) {
   } else {
     log::error(
         "writes_refused",
-        {{"reason", "no space for the log; reads are still served"},
+        {{"reason", "the log cannot be written"},
          {"path", message.path},
-         {"do", "free the space that the event no_space names; writes then resume automatically"}});
+         {"do", "fix the cause that the event no_space names; writes then resume automatically"}});
     // The log has discarded what it had no room for. Nobody was told that it is true, so it can be
     // taken back; but only together with what the tree is still preparing on top of it.
     withdrawing_ = leading_;

@@ -50,8 +50,8 @@ storage::truncate log_feed::truncate(zxid after) {
   truncating_ = true;
   sdk::log::warning("history_cut",
                     {{"after", to_string(after)},
-                     {"reason", "the leader does not have the later transactions, so they were "
-                                "never committed; no action is needed"}});
+                     {"reason", "this server removes the later transactions from its log to "
+                                "synchronise with the leader; no action is needed"}});
   return {after};
 }
 
@@ -86,8 +86,8 @@ void log_feed::space_changed(const storage::space_changed& message) {
   sdk::log::error(
       "not_logging",
       {{"path", message.path},
-       {"reason", "no space for the log; this member does not count towards the quorum"},
-       {"do", "free the space that the event no_space names; the member then resumes by itself"}});
+       {"reason", "the log cannot be written; this member does not count towards the quorum"},
+       {"do", "fix the cause that the event no_space names; the member then resumes by itself"}});
 }
 
 /// The log needs a refill even if it lacks nothing: it would discard the next append, and then have
@@ -105,9 +105,9 @@ std::optional<std::string> log_feed::overflow(const zab::history& history) const
   if (history.durable() == history.last() || history.kept_bytes() <= max_kept_bytes_)
     return std::nullopt;
   return (full_path_.empty() ? "the disk is too slow"
-                             : "there is no space for the log in " + full_path_) +
-         ", and more than max_unlogged_bytes wait to be logged. This member stops, and the others "
-         "continue. Fix the disk and restart the member; it catches up by itself";
+                             : "the log cannot be written in " + full_path_) +
+         ", and more than max_unlogged_bytes wait to be logged. This member stops. Check the "
+         "disk and any no_space event, then restart the member; it catches up by itself";
 }
 
 }  // namespace troupe::broadcast

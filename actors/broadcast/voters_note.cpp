@@ -70,7 +70,7 @@ std::optional<std::string> objection_to(const std::string& note, const quorum_sy
   const bool each_has_one = how == one_vote_each && now == quorum_system::majority(now.voters());
   if (each_has_one && changed.size() <= 1) return {};
   return "its voters were " + list_of(before) + ", and now they are " + list_of(now.voters()) +
-         (each_has_one ? "" : ", or their weights or groups have changed");
+         (each_has_one ? "" : ", with different weights or groups");
 }
 
 std::optional<std::string> objection_to_voters(sdk::disk& disk, const quorum_system& now,
@@ -81,8 +81,8 @@ std::optional<std::string> objection_to_voters(sdk::disk& disk, const quorum_sys
       return "the history in " + disk.full_path("") + " belongs to an ensemble: " + *why +
              ". Members with such different quorums can elect two leaders at once and lose "
              "acknowledged writes. Add or remove one voter at a time, on all members; "
-             "docs/operate/ensembles.md describes larger changes. If this member was only offline, "
-             "and the "
+             "for larger changes, or with weights or groups, see docs/operate/ensembles.md. "
+             "If this member was only offline, and the "
              "others already serve with this list, remove " +
              disk.full_path(voters_file);
     }

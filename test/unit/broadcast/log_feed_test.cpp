@@ -89,7 +89,7 @@ TEST_CASE("log feed: only a history that waits for the disk overflows", "[zab_pa
   log_feed feed{2};
   CHECK_THAT(feed.overflow(log).value(), Catch::Contains("the disk is too slow"));
   feed.space_changed({false, "/data"});
-  CHECK_THAT(feed.overflow(log).value(), Catch::Contains("no space for the log in /data"));
+  CHECK_THAT(feed.overflow(log).value(), Catch::Contains("the log cannot be written in /data"));
   log.persisted(log.last());
   CHECK_FALSE(feed.overflow(log));
 }

@@ -239,7 +239,7 @@ TEST_CASE("ensemble: who cannot log leaves when too much waits for that, and the
     REQUIRE(client.set("/a", std::string(100'000, 'x')) == error_code::ok);
   REQUIRE(ensemble.run_until([&] { return !ensemble.server(victim).running(); }));
   CHECK_THAT(ensemble.server(victim).failure(),
-             Catch::Contains("no space for the log") && Catch::Contains("max_unlogged_bytes"));
+             Catch::Contains("the log cannot be written") && Catch::Contains("max_unlogged_bytes"));
   CHECK(client.create("/b", "written without it") == error_code::ok);
   disk.set_capacity(~std::uint64_t{0});
   REQUIRE(ensemble.heal());

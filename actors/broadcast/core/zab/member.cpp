@@ -101,7 +101,7 @@ void member::end_role() {
       successor_ = one->successor();
     if (one->distrusts_tree()) doubts_ = std::max(doubts_, doubt::tree);
   } else if (auto* const other = std::get_if<leader>(&role_)) {
-    other->dismiss("the leader has started a new election");
+    other->dismiss("the election has chosen another leader");
     // When a disk that held this server up is ready again, that one may be gone.
     const auto next = for_good_ ? other->outdone_by() : other->successor();
     if (next != server_id{} && at_rest()) successor_ = next;
@@ -189,7 +189,7 @@ void member::stand_down_if_held_up() {
       "withdrawn",
       has_space_
           ? "this server waits for its disk, and cannot lead or follow until the write has finished"
-          : "there is no disk space for the log; free some space");
+          : "the log cannot be written; see the event no_space");
   tell_election();
 }
 
@@ -375,7 +375,7 @@ void member::tell_moved(session_id session, server_id from, server_id to) {
 
 void member::space_changed(bool available) {
   if (available == std::exchange(has_space_, available)) return;
-  if (!available && !serves()) resign("there is no disk space for the log; free some space");
+  if (!available && !serves()) resign("the log cannot be written; see the event no_space");
   const auto* const here = std::get_if<looking>(&role_);
   if (here && here->told) return tell_election();
   look_when_at_rest();
@@ -395,7 +395,7 @@ void member::watch_disk() {
                                        ", which was committed more than sync_limit ago; it does "
                                        "not count towards the quorum until its disk catches up; "
                                        "check the disk"});
-    if (leads() && !for_good_) hand_over("the leader's disk is too slow");
+    if (leads() && !for_good_) hand_over("the leader's disk is full or too slow");
   }
 }
 

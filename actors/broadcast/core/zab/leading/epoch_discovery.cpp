@@ -101,8 +101,7 @@ step_down epoch_discovery::choose_epoch() {
   for (const auto& each : learners_.all())
     newest = std::max(newest, each.joined.accepted_epoch);
   if (newest == std::numeric_limits<std::uint32_t>::max())
-    return "the last possible epoch, 0xffffffff, has been used; report this as a bug, unless "
-           "min_epoch was set that high";
+    return "the last possible epoch, 0xffffffff, has been used; report this as a bug";
   for (auto& each : learners_.all())
     each.promise.seen_empty = first_start;
   term_.epoch = newest + 1;
@@ -119,8 +118,8 @@ std::string epoch_discovery::time_out() {
     return needs_all_voters;
   std::string reason = "no quorum joined within sync_limit";
   if (shared_.members.is_dynamic() && shared_.members.has_pending())
-    reason += "; an unfinished change of the members needs a quorum of the old voters and one of "
-              "the new voters";
+    reason += "; an unfinished change of the members needs a quorum of the old voters and a "
+              "quorum of the new voters";
   return reason + "; check the other members and the network";
 }
 
