@@ -10,7 +10,7 @@ namespace troupe::peer {
 sdk::component_type tcp_type() {
   sdk::component_type type;
   type.name = "peer.tcp";
-  type.summary = "Authenticated, ordered TCP links to the other members.";
+  type.summary = "Ordered TCP links to the other members, with optional authentication.";
   type.gives = {role::peer::name, role::peer::version};
   type.options = options();
   type.check = problems_of;

@@ -252,7 +252,7 @@ void peer_actor::review_history() {
   }
   for (const auto& [number, stream] : streams_) {
     if (stream->state().was_up())
-      end_link(*stream, "this server is comparing the members' histories");
+      end_link(*stream, "the check of the members' histories is pending or has failed");
   }
   if (verdict.action == history_action::refuse) return fail(verdict.reason);
   if (was_allowed) probe_members();
@@ -270,7 +270,7 @@ void peer_actor::attach(const role::peer::attach& m) {
   if (stopping_ || (client && client.pointer() == m.client.pointer())) return;
   for (const auto& [number, stream] : streams_) {
     if (stream->state().on() == m.channel)
-      end_link(*stream, "another component has taken over the channel");
+      end_link(*stream, "the component that uses this channel has started or restarted");
   }
   client = m.client;
   client.send(m.channel == channel::broadcast ? file_members_ : membership_);

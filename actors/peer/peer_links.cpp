@@ -101,7 +101,8 @@ void peer_actor::link_is_up(link_stream& stream) {
     for (const auto& [number, other] : streams_) {
       const auto& its = other->state();
       if (its.was_up() && its.server() == server && its.instance() != state.instance()) {
-        end_link(*other, "server " + std::to_string(server.value) + " has restarted");
+        end_link(*other, "server " + std::to_string(server.value) +
+                             " has restarted, or another server uses its id");
       }
     }
   }
@@ -126,7 +127,7 @@ void peer_actor::link_is_up(link_stream& stream) {
   }
   // The verdict may have changed during the handshake.
   if (!guard_.verdict().allows())
-    end_link(stream, "this server is comparing the members' histories");
+    end_link(stream, "the check of the members' histories is pending or has failed");
 }
 
 void peer_actor::probe_has_ended(link_stream& stream) {

@@ -18,7 +18,8 @@ std::optional<sdk::option_problem> check_secret_file(const sdk::option_values& v
   const auto secret = contents->ok() ? parse_secret(contents->value()) : *contents;
   if (secret) return std::nullopt;
   return {{"secret_file", "secret_file: " + secret.error().message,
-           "put the members' secret into this file; a relative path starts at node.data_dir"}};
+           "put the members' secret into this file and make it readable; a relative path starts at "
+           "node.data_dir"}};
 }
 
 }  // namespace troupe::peer

@@ -191,7 +191,7 @@ std::vector<option_spec> options() {
           .not_required()
           .secret()
           .for_example("${TROUPE_SECRET}"),
-      option_spec::text("secret_file", "A file whose content, without the final line break, is the "
+      option_spec::text("secret_file", "A file whose content, without trailing line breaks, is the "
                                        "secret. A relative path starts at node.data_dir.")
           .not_required()
           .for_example("/etc/troupe/secret")};

@@ -124,7 +124,7 @@ void connection::send_clients(const client_exchange& exchange) {
 void connection::bound_output(std::size_t appended) {
   longest_ = std::max(longest_, appended);
   if (output().size() <= limits_.unsent_bytes + longest_) return;
-  fail("the other server does not read: " + std::to_string(output().size()) +
+  fail("the other server reads too slowly: " + std::to_string(output().size()) +
        " unsent bytes exceed max_unsent_bytes (" + std::to_string(limits_.unsent_bytes) + ")");
 }
 

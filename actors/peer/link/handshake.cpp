@@ -56,7 +56,7 @@ std::string told(const refusal& what, const identity& own) {
   case refusal_reason::not_a_member:
     return "the other server does not know server " + self +
            " as a member; its members differ from " + text_of(own.members) +
-           "; check the option members on both";
+           "; check the option members on both, and `troupe member list`";
   case refusal_reason::same_id:
     return "another server also has the id " + self + twins_advice;
   case refusal_reason::wrong_secret:
@@ -239,7 +239,7 @@ std::optional<handshake::objection> handshake::objection_to(const hello& greetin
   const auto self = identity_.self;
   if (greeting.from == self) {
     return objection{reason::same_id, "the other server has the same id as this server, " +
-                                          text_of(self) + "; correct node.id"};
+                                          text_of(self) + "; correct node.id or members"};
   }
   if (side_ == side::dialed && greeting.from != own_.to) {
     return objection{reason::wrong_server, "the other side is server " + text_of(greeting.from) +
@@ -255,7 +255,8 @@ std::optional<handshake::objection> handshake::objection_to(const hello& greetin
     return objection{reason::not_a_member, "the other side is server " + text_of(greeting.from) +
                                                ", but the members are " +
                                                text_of(identity_.members) +
-                                               "; check the option members on both"};
+                                               "; check the option members on both, and "
+                                               "`troupe member list`"};
   }
   if (certified_ && !certified_->contains(greeting.from)) {
     return objection{reason::wrong_certificate,
@@ -268,8 +269,8 @@ std::optional<handshake::objection> handshake::objection_to(const hello& greetin
   if (!may_dial || greeting.channel != own_.channel) {
     return objection{reason::wrong_server,
                      "server " + text_of(greeting.from) +
-                         " connected in the wrong direction or on the wrong channel; check the "
-                         "option members on both servers"};
+                         " connected in the wrong direction or on the wrong channel; check that "
+                         "only Troupe servers use the peer port"};
   }
   const bool has_secret = !identity_.secret.empty();
   if (greeting.has_secret != has_secret) {

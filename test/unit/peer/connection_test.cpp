@@ -101,15 +101,15 @@ TEST_CASE("peer link: who is not who was meant is refused, with both values") {
     pair.acceptor.own.members = {server_id{1}, server_id{2}};
     pair.begin();
     at_acceptor = "the other side is server 3, but the members are 1, 2; check the option members "
-                  "on both";
+                  "on both, and `troupe member list`";
     at_dialer =
         "the other server does not know server 3 as a member; its members differ from 1, 2, 3; "
-        "check the option members on both";
+        "check the option members on both, and `troupe member list`";
   }
   SECTION("the same id") {
     pair.acceptor.own.self = server_id{3};
     pair.begin();
-    at_acceptor = "the other server has the same id as this server, 3; correct node.id";
+    at_acceptor = "the other server has the same id as this server, 3; correct node.id or members";
     at_dialer = "another server also has the id 3; stop the wrong one, then restart the other";
   }
   SECTION("one that was followed by another process of the same id") {

@@ -71,7 +71,8 @@ TEST_CASE("peers: a new connection of the same server takes the place of the old
   const auto& heard = all.books[1].broadcast();
   CHECK(heard.events == texts{"up 2",
                               same_process ? "down 2: a new connection replaced the link"
-                                           : "down 2: server 2 has restarted",
+                                           : "down 2: server 2 has restarted, or another server "
+                                             "uses its id",
                               "up 2"});
   CHECK(heard.mistakes.empty());
 }
