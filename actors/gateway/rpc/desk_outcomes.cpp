@@ -32,8 +32,8 @@ problem names_too_large(std::uint64_t size, std::uint64_t limit) {
   why.what = problem::kind::too_large;
   why.size = size;
   why.limit = limit;
-  why.text = "the names do not fit into a reply; list children page by page, and ephemeral znodes "
-             "with a longer prefix";
+  why.text = "the names do not fit into a reply; list children page by page (up to 256MiB of "
+             "names per parent), and ephemeral znodes with a longer prefix";
   return why;
 }
 

@@ -74,8 +74,8 @@ void desk::handshake_done(gateways::session_client& holder,
   auto error = to.resumes ? ended_as(session_end::expired) : problem{};
   if (!to.resumes) error.error = reply.error;
   if (reply.error == error_code::not_read_only)
-    error.text =
-        "the server has no disk space for its log, so it cannot open sessions; free some space";
+    error.text = "no session can be opened while writes are refused; check the free disk space of "
+                 "the servers, then retry";
   remove(to);
   sink->refused(std::move(error));
 }

@@ -5,11 +5,11 @@
 namespace troupe::rpc {
 
 gateway_metrics::gateway_metrics(std::shared_ptr<sdk::metrics> all) : all_(std::move(all)) {
-  batches_ = all_->counter("troupe_rpc_batches_total", "Batches of operations that native clients "
-                                                       "submitted.");
+  batches_ = all_->counter("troupe_rpc_batches_total", "Batches of operations for native and HTTP "
+                                                       "clients.");
   const auto operations = [&](const char* kind) {
-    return all_->counter("troupe_rpc_operations_total", "Operations of native clients, by kind.",
-                         {{"kind", kind}});
+    return all_->counter("troupe_rpc_operations_total",
+                         "Operations for native and HTTP clients, by kind.", {{"kind", kind}});
   };
   reads_ = operations("read");
   writes_ = operations("write");
@@ -17,10 +17,10 @@ gateway_metrics::gateway_metrics(std::shared_ptr<sdk::metrics> all) : all_(std::
   listed_names_ = all_->counter("troupe_rpc_listed_names_total",
                                 "Child names read from the tree for paginated listings.");
   changes_ =
-      all_->counter("troupe_rpc_changes_total", "Changes sent to native clients in streams.");
+      all_->counter("troupe_rpc_changes_total", "Changes streamed to native and HTTP clients.");
   const auto begun = [&](const char* how) {
     return all_->counter("troupe_rpc_sessions_total",
-                         "Sessions opened or resumed by native clients.", {{"how", how}});
+                         "Sessions opened or resumed for native and HTTP clients.", {{"how", how}});
   };
   opened_ = begun("opened");
   resumed_ = begun("resumed");
@@ -28,17 +28,19 @@ gateway_metrics::gateway_metrics(std::shared_ptr<sdk::metrics> all) : all_(std::
       all_->counter("troupe_rpc_received_bytes_total", "Bytes received from native clients.");
   const auto rejected = [&](const char* reason) {
     return all_->counter("troupe_rpc_rejected_total",
-                         "Native connections that the server rejected or closed, by reason.",
+                         "Native connections rejected, or closed because of an error, by reason.",
                          {{"reason", reason}});
   };
   refused_ = rejected("connection_limit");
   accepts_failed_ = rejected("accept_failed");
   ended_ = rejected("ended");
   connections_ = all_->gauge("troupe_rpc_connections", "Open connections of native clients.");
-  sessions_ = all_->gauge("troupe_rpc_sessions", "Sessions of native clients on this server.");
-  streams_ = all_->gauge("troupe_rpc_streams", "Open change streams of native clients.");
-  outstanding_ =
-      all_->gauge("troupe_rpc_outstanding_operations", "Unanswered operations of native clients.");
+  sessions_ = all_->gauge("troupe_rpc_sessions",
+                          "Sessions of native clients on this server, plus HTTP requests that are "
+                          "using the tree.");
+  streams_ = all_->gauge("troupe_rpc_streams", "Open change streams of native and HTTP clients.");
+  outstanding_ = all_->gauge("troupe_rpc_outstanding_operations",
+                             "Unanswered operations of native and HTTP clients.");
   held_bytes_ = all_->gauge("troupe_rpc_held_bytes",
                             "Bytes of memory held for calls, replies and events of native "
                             "clients.");

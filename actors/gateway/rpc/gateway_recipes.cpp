@@ -86,7 +86,8 @@ void gateway_actor::note_missing(server_id from, const std::string& mount) {
          {"mount", mount},
          {"server", from.value},
          {"left_out", *left_out},
-         {"do", "add the recipe to this leader's deployment file, and run `troupe reload`"}});
+         {"do", "add the recipe to this leader's deployment file, and run `troupe reload`; if "
+                "the file has it already, look in this log for why it is down"}});
   }
 }
 

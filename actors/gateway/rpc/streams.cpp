@@ -45,7 +45,7 @@ problem overrun_of(zxid wanted, zxid oldest) {
   problem why;
   why.what = problem::kind::overrun;
   why.limit = oldest.value;
-  why.text = "the server no longer keeps the changes after " + to_string(wanted) +
+  why.text = "the server does not have all changes after " + to_string(wanted) +
              "; restart the stream with the current contents";
   return why;
 }
@@ -54,8 +54,9 @@ problem too_large(std::size_t limit) {
   problem why;
   why.what = problem::kind::too_large;
   why.limit = limit;
-  why.text = "the contents exceed max_reply_bytes (each znode counts as its data plus 512 bytes); "
-             "list them page by page, and follow the changes after the first page's zxid";
+  why.text = "the contents exceed max_reply_bytes (each znode counts as its path and data plus "
+             "512 bytes); list them page by page, and follow the changes after the first page's "
+             "zxid";
   return why;
 }
 

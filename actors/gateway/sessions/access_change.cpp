@@ -25,10 +25,10 @@ bool repeats_grant(const access_role* role, const access_grant& wanted) {
 
 const char* to_string(access_loss loss) noexcept {
   if (loss == access_loss::login)
-    return "the client's token has expired or was revoked, or its user was removed; give the "
-           "client a valid token";
-  return loss == access_loss::grant ? "the client's user has lost a grant; the client can "
-                                      "reconnect with the remaining grants"
+    return "the client's login has expired or was revoked, or its user was removed; give the "
+           "client valid credentials";
+  return loss == access_loss::grant ? "the client has lost a grant; it can reconnect with its "
+                                      "remaining grants"
                                     : "access control was enabled";
 }
 

@@ -166,7 +166,7 @@ sdk::declarations declare_port(const sdk::option_values& values, server_id /*sel
 sdk::component_type gateway_type() {
   sdk::component_type type;
   type.name = "gateway.zookeeper";
-  type.summary = "ZooKeeper's client protocol, for every existing ZooKeeper client.";
+  type.summary = "ZooKeeper's client protocol, for existing ZooKeeper clients.";
   type.gives = {role::admin::name, role::admin::version};
   type.needs = {{"broadcast", {role::broadcast::name, role::broadcast::version}},
                 {"tree", {role::tree::name, role::tree::version}},

@@ -74,8 +74,10 @@ void connection::process(monotonic_time now) {
     if (phase_ == phase::greeting && process_greeting()) return;
     const auto next = frames_.next();
     if (next.what == frame_splitter::outcome::bad_length) {
-      close("a packet of " + std::to_string(next.length) + " bytes exceeds max_packet_bytes (" +
-                std::to_string(limits_.packet_bytes) + "); send less, or raise that option",
+      close("a packet of " + std::to_string(next.length) +
+                " bytes is outside the range from 0 to max_packet_bytes (" +
+                std::to_string(limits_.packet_bytes) +
+                "); check the client's protocol and TLS settings, send less, or raise that option",
             true);
       return;
     }
