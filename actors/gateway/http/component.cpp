@@ -43,8 +43,9 @@ std::vector<option_spec> options() {
       option_spec::duration("idle_timeout", "Maximum idle time between two requests.")
           .by_default(30s)
           .between(10ms, 24h),
-      option_spec::integer("max_list_entries", "Maximum number of entries in a list of /commands. "
-                                               "A longer list is cut and marked \"truncated\".")
+      option_spec::integer("max_list_entries",
+                           "Maximum number of list entries in a response from /commands. A longer "
+                           "response is cut and marked \"truncated\".")
           .counted_in("entries")
           .by_default(1000)
           .between(1, 100'000)
@@ -67,9 +68,9 @@ std::vector<option_spec> options() {
           .reloadable(),
       option_spec::bytes(
           "max_held_bytes",
-          "Memory limit of the API: half for request bodies, which wait until memory is free, and "
-          "half for unsent output, whose slowest readers are disconnected. If left out, an eighth "
-          "of the available memory, from 16MiB to 512MiB.")
+          "Memory for the API's transfers: half for large request bodies, which wait for it up to "
+          "request_timeout, and half for unsent output, whose slowest readers are disconnected. If "
+          "left out, an eighth of the available memory, from 16MiB to 512MiB.")
           .not_required()
           .between(1 << 20, std::int64_t{1} << 40)
           .for_example("64MiB"),

@@ -83,7 +83,7 @@ http_actor::http_actor(caf::actor_config& config, sdk::reactor_unit& home,
   health_.has_broadcast = static_cast<bool>(broadcast_);
   connections_ = metrics_->gauge("troupe_http_connections", "Open connections of HTTP clients.");
   held_bytes_ = metrics_->gauge("troupe_http_held_bytes",
-                                "Bytes of request bodies and unsent output, which count towards "
+                                "Bytes of request bodies and unsent output that count towards "
                                 "max_held_bytes.");
   closed_for_room_ =
       metrics_->counter("troupe_http_connections_closed_for_room_total",
@@ -315,8 +315,9 @@ bool http_actor::make_room(const kj::AsyncIoStream& socket) {
 void http_actor::refuse(kj::AsyncIoStream& socket) {
   if (!api_) return;
   const auto response = closing_response({429, "throttled",
-                                          "all max_connections connections are busy; retry later, "
-                                          "or raise that option of gateway.http", {},
+                                          "the server has reached max_connections of gateway.http "
+                                          "or its limit of open files; retry later, or raise that "
+                                          "limit", {},
                                           most_clients_, most_clients_ + 1},
                                          date());
   const auto written = kj::evalNow([&] { return socket.write(response.data(), response.size()); });

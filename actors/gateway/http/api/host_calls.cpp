@@ -48,7 +48,7 @@ void host_calls::end_watches() {
   for (const auto& [number, request] : calls_) {
     if (!request->is_watch_) continue;
     role::api::reply stopping{number, error_code::not_leader,
-                              "this member is stopping; use another member"};
+                              "this member is stopping; retry later, or use another member"};
     on(stopping);
   }
 }

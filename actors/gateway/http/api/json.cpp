@@ -171,7 +171,7 @@ std::optional<std::int64_t> object_reader::integer(const char* name, std::int64_
 std::uint64_t object_reader::id(const char* name) {
   const auto* value = find(name);
   if (const auto number = value ? integer_of<std::uint64_t>(*value) : std::nullopt) return *number;
-  throw invalid(name, "must be a decimal string");
+  throw invalid(name, "must be a string of decimal digits, below 2^64");
 }
 
 std::optional<std::uint64_t> object_reader::optional_id(const char* name) {

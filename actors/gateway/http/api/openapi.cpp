@@ -63,12 +63,12 @@ constexpr const char* openapi_paths = R"({
   "/v1/sessions/ended": {
     "get": {
       "operationId": "list_ended_sessions",
-      "summary": "Lists the last 100 sessions that expired or were closed. Administrative.",
+      "summary": "Lists the last 100 expired or forcibly closed sessions. Administrative.",
       "responses": {"200": "EndedSessions"}}},
   "/v1/sessions/{id}": {
     "get": {
       "operationId": "describe_session",
-      "summary": "Describes a session with its ephemeral znodes and watches. Administrative.",
+      "summary": "Describes a session, with up to 1000 of its ephemeral znodes. Administrative.",
       "parameters": ["id"],
       "responses": {"200": "OpenSession"}},
     "delete": {
@@ -95,7 +95,7 @@ constexpr const char* openapi_paths = R"({
   "/v1/members": {
     "get": {
       "operationId": "list_members",
-      "summary": "Lists the members of the ensemble as the leader sees them.",
+      "summary": "Lists the members as the leader sees them. A single server lists none.",
       "responses": {"200": "Members"}}},
   "/v1/members/reports": {
     "get": {
@@ -215,7 +215,7 @@ constexpr const char* openapi_paths = R"({
   "/v1/recipes": {
     "get": {
       "operationId": "list_recipes",
-      "summary": "Lists the mounted recipes and their methods.",
+      "summary": "Lists the running recipes and their methods.",
       "responses": {"200": "Object"}}},
   "/v1/openapi.json": {
     "get": {
@@ -255,13 +255,15 @@ constexpr openapi_parameter openapi_parameters[] = {
     {"sequential", "query", "boolean", "Creates a znode whose name ends with a counter."},
     {"recursive", "query", "boolean", "Includes the znode's descendants."},
     {"czxid", "query", "string", "The czxid (creation zxid) that the znode must have."},
-    {"If-Match", "header", "string", "The ETag that the znode must have, or *."},
+    {"If-Match", "header", "string",
+     "The ETag that the znode must have for a write or a GET of data, or *."},
     {"If-None-Match", "header", "string",
      "With *, a PUT only creates. A GET of data with a listed ETag gets 304."},
     {"Last-Event-ID", "header", "string", "The zxid after which the watch resumes."},
     {"Troupe-Session", "header", "string", "The token of a session."},
     {"Idempotency-Key", "header", "string",
-     "A unique text for each request. A retry with the same key does not repeat the write."}};
+     "A unique text for each request. Within tree.retry_window, a retry with the same key does not "
+     "repeat the write."}};
 
 /// A field is `"name": "TYPE"`, where TYPE is a JSON type or a schema's name, perhaps with `[]`.
 constexpr const char* openapi_objects = R"({

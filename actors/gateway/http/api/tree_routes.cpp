@@ -76,7 +76,7 @@ api_plan plan_children(const api_request& request, const std::string& path) {
   auto limit = api_limits::page_names;
   if (const auto text = parameter(request, "limit")) {
     limit = std::min(limit, parse_integer<std::uint32_t>(*text).value_or(0));
-    if (limit == 0) throw bad_request("`limit` must be a positive number");
+    if (limit == 0) throw bad_request("`limit` must be a positive integer below 2^32");
   }
   return {
       role::api::list{path, parameter(request, "prefix").value_or(""),

@@ -107,7 +107,7 @@ bool request_framer::take(char byte) {
   case state::chunk_extension:
     return false;
   case state::chunk_end:
-    return fail("a chunk is longer than its declared size; correct the size");
+    return fail("a chunk does not end at its declared size; correct the size");
   case state::trailer:
     in_trailer_field_ = true;
     return false;
@@ -119,7 +119,7 @@ bool request_framer::take(char byte) {
 bool request_framer::take_name(char byte) {
   if (is_blank(byte)) {
     if (!token_.empty())
-      return fail("a header has white space before its colon; remove the white space");
+      return fail("a header has white space in or after its name; write it as Name: value");
     if (!may_fold_) return fail("Content-Length and Transfer-Encoding must each be on one line");
     state_ = state::other_line;  // KJ joins the lines.
     return true;
@@ -196,7 +196,7 @@ bool request_framer::end_value() {
   if (value.ends_with(' ')) value.pop_back();
   if (state_ == state::length_value) {
     has_length_ = parse_length(value, 10, remaining_);
-    if (!has_length_) return fail("Content-Length must be one decimal number");
+    if (!has_length_) return fail("Content-Length must be one decimal number below 2^64");
   } else {
     is_chunked_ = value == "chunked";
     if (!is_chunked_) {

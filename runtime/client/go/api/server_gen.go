@@ -34,7 +34,7 @@ func (c Server) Identity(ctx context.Context) (CallerType, error) {
 	return Send[CallerType](ctx, c.Caller, Call{Method: "GET", Target: "/v1/identity"}, nil)
 }
 
-// ListMembers: Lists the members of the ensemble as the leader sees them.
+// ListMembers: Lists the members as the leader sees them. A single server lists none.
 func (c Server) ListMembers(ctx context.Context) (Members, error) {
 	return Send[Members](ctx, c.Caller, Call{Method: "GET", Target: "/v1/members"}, nil)
 }
@@ -59,7 +59,7 @@ func (c Server) ResumeRecipe(ctx context.Context, p ResumeRequest) (Resumed, err
 	return Send[Resumed](ctx, c.Caller, Call{Method: "POST", Target: "/v1/quarantines/resume"}, p)
 }
 
-// ListRecipes: Lists the mounted recipes and their methods.
+// ListRecipes: Lists the running recipes and their methods.
 func (c Server) ListRecipes(ctx context.Context) (map[string]any, error) {
 	return Send[map[string]any](ctx, c.Caller, Call{Method: "GET", Target: "/v1/recipes"}, nil)
 }
@@ -94,7 +94,7 @@ func (c Server) ListSessions(ctx context.Context, p ListSessionsParams) (Session
 	return Send[Sessions](ctx, c.Caller, Call{Method: "GET", Target: "/v1/sessions"}, p)
 }
 
-// ListEndedSessions: Lists the last 100 sessions that expired or were closed. Administrative.
+// ListEndedSessions: Lists the last 100 expired or forcibly closed sessions. Administrative.
 func (c Server) ListEndedSessions(ctx context.Context) (EndedSessions, error) {
 	return Send[EndedSessions](ctx, c.Caller, Call{Method: "GET", Target: "/v1/sessions/ended"}, nil)
 }
@@ -104,7 +104,7 @@ func (c Server) CloseOtherSession(ctx context.Context, p CloseOtherSessionParams
 	return Do(ctx, c.Caller, Call{Method: "DELETE", Target: "/v1/sessions/{id}"}, p)
 }
 
-// DescribeSession: Describes a session with its ephemeral znodes and watches. Administrative.
+// DescribeSession: Describes a session, with up to 1000 of its ephemeral znodes. Administrative.
 func (c Server) DescribeSession(ctx context.Context, p DescribeSessionParams) (OpenSession, error) {
 	return Send[OpenSession](ctx, c.Caller, Call{Method: "GET", Target: "/v1/sessions/{id}"}, p)
 }

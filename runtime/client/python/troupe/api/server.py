@@ -42,7 +42,7 @@ class Server(_api.Calls[_api.CallerT]):
 
     @_api.method
     def list_members(self) -> _api.Request[Members]:
-        """Lists the members of the ensemble as the leader sees them."""
+        """Lists the members as the leader sees them. A single server lists none."""
         return _api.route("GET", "/v1/members", Members, {})
 
     @_api.method
@@ -68,7 +68,7 @@ class Server(_api.Calls[_api.CallerT]):
 
     @_api.method
     def list_recipes(self) -> _api.Request[dict[str, Any]]:
-        """Lists the mounted recipes and their methods."""
+        """Lists the running recipes and their methods."""
         return _api.route("GET", "/v1/recipes", dict[str, Any], {})
 
     @_api.method
@@ -124,7 +124,7 @@ class Server(_api.Calls[_api.CallerT]):
 
     @_api.method
     def list_ended_sessions(self) -> _api.Request[EndedSessions]:
-        """Lists the last 100 sessions that expired or were closed. Administrative."""
+        """Lists the last 100 expired or forcibly closed sessions. Administrative."""
         return _api.route("GET", "/v1/sessions/ended", EndedSessions, {})
 
     @_api.method
@@ -137,7 +137,7 @@ class Server(_api.Calls[_api.CallerT]):
 
     @_api.method
     def describe_session(self, *, id: str) -> _api.Request[OpenSession]:
-        """Describes a session with its ephemeral znodes and watches. Administrative.
+        """Describes a session, with up to 1000 of its ephemeral znodes. Administrative.
 
         id: A session's id, in decimal or in hexadecimal with 0x.
         """

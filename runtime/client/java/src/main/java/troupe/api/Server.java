@@ -32,7 +32,7 @@ public final class Server {
         CallerType.class);
   }
 
-  /** Lists the members of the ensemble as the leader sees them. */
+  /** Lists the members as the leader sees them. A single server lists none. */
   public Members listMembers() {
     return new Route("GET", "/v1/members", false, false).send(caller, new Empty(), Members.class);
   }
@@ -61,7 +61,7 @@ public final class Server {
         Resumed.class);
   }
 
-  /** Lists the mounted recipes and their methods. */
+  /** Lists the running recipes and their methods. */
   public JsonNode listRecipes() {
     return new Route("GET", "/v1/recipes", false, false).send(caller, new Empty(), JsonNode.class);
   }
@@ -96,7 +96,7 @@ public final class Server {
     return new Route("GET", "/v1/sessions", false, false).send(caller, params, Sessions.class);
   }
 
-  /** Lists the last 100 sessions that expired or were closed. Administrative. */
+  /** Lists the last 100 expired or forcibly closed sessions. Administrative. */
   public EndedSessions listEndedSessions() {
     return new Route("GET", "/v1/sessions/ended", false, false).send(caller, new Empty(),
         EndedSessions.class);
@@ -107,7 +107,7 @@ public final class Server {
     new Route("DELETE", "/v1/sessions/{id}", false, false).send(caller, params, Empty.class);
   }
 
-  /** Describes a session with its ephemeral znodes and watches. Administrative. */
+  /** Describes a session, with up to 1000 of its ephemeral znodes. Administrative. */
   public OpenSession describeSession(DescribeSessionParams params) {
     return new Route("GET", "/v1/sessions/{id}", false, false).send(caller, params,
         OpenSession.class);
