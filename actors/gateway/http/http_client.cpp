@@ -233,7 +233,7 @@ kj::Promise<void> http_client::serve_page(kj::HttpMethod method, kj::StringPtr u
   return owner_.timer()
       .timeoutAfter(answer_timeout, owner_.ask(method, url, std::move(caller)))
       .catch_([](kj::Exception&&) {
-        return error_page(504, "timed out: a component is stuck or overloaded; /health names it");
+        return error_page(504, "timed out: a component did not answer; check /health and the log");
       })
       .then([this, head](page&& what) { return send(kj::mv(what), head, *response_); });
 }

@@ -24,7 +24,7 @@ kj::Promise<page> at_once(page what) { return kj::Promise<page>{kj::mv(what)}; }
 kj::Promise<page> http_actor::ask(kj::HttpMethod method, kj::StringPtr url, identities caller) {
   auto what = parse_target({url.cStr(), url.size()});
   if (!what)
-    return at_once(error_page(400, "the path has invalid percent-encoding; write % as %25"));
+    return at_once(error_page(400, "invalid URL; begin the path with /, and write % as %25"));
   if (method != kj::HttpMethod::GET && method != kj::HttpMethod::HEAD) {
     return at_once(error_page(405, "this path allows only GET and HEAD"));
   }

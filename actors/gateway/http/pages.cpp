@@ -94,7 +94,7 @@ std::pair<std::string, std::string> judge(const role::overview::report& all,
   for (const auto& one : all.components) {
     if (!one.needed || one.ready) continue;
     return {one.restarts > 0 ? "degraded" : "starting",
-            "component '" + one.name + "' (" + one.type + ") is not ready; the log has the reason"};
+            "component '" + one.name + "' (" + one.type + ") is not ready; wait, or check the log"};
   }
   for (const auto& one : all.components) {
     if (!one.needed || one.answered) continue;
@@ -102,9 +102,7 @@ std::pair<std::string, std::string> judge(const role::overview::report& all,
                                 ") does not answer; it is stuck or overloaded, so check the log"};
   }
   if (facts.has_broadcast && !facts.serving.serving) {
-    return {
-        "starting",
-        "the server is recovering its data or has no leader; see the event no_leader in the log"};
+    return {"starting", "the server is recovering its data or has no leader; check the log"};
   }
   if (facts.has_broadcast && !facts.serving.writable) {
     return {"read_only", "no space for the log in " + all.data_dir +
@@ -157,7 +155,7 @@ page index_page(const role::overview::report& all) {
   document shown = {
       {"/metrics", "metrics in Prometheus's text format"},
       {"/metrics/zookeeper", "the metrics of mntr, with ZooKeeper's names"},
-      {"/health", "200 if the server serves and no component is down, else 503"},
+      {"/health", "200 if the server is ready and has no failure or alarm, else 503"},
       {"/health/live", "200 as long as the process answers"},
       {"/health/ready", "200 if reads and writes are served, else 503 with the reason"},
       {"/status", "the deployment, its components and versions"},

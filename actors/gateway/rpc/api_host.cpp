@@ -193,7 +193,8 @@ void api_host::on(role::api::request& message) {
   }
   if (bytes_ + message.bytes > limits_.held_bytes / 2) {
     return refuse(error_reply(error_code::throttled,
-                              "the requests in progress hold half of max_held_bytes; retry later",
+                              "this request and those in progress exceed half of max_held_bytes of "
+                              "gateway.rpc; retry later, or send less",
                               {{}, limits_.held_bytes / 2, bytes_ + message.bytes}));
   }
   const auto known = gateways::http_caller(message.address, message.verified, message.digest,
@@ -417,10 +418,10 @@ void api_host::abort_all(const char* reason) {
     const bool may_change = may_change_state(request.request.action);
     // A cancellation could reach the leader after the client's retry on another member.
     if (request.call != 0) recipes_.forget(request.call);
-    const char* const advice = may_change
-                                   ? "; the request may or may not have taken effect, so repeat it "
-                                     "with its Idempotency-Key, or read the state first"
-                                   : "; retry, or use another member";
+    const char* const advice =
+        may_change ? "; the request may or may not have taken effect; if it had an "
+                     "Idempotency-Key, repeat it with that key; otherwise read the state first"
+                   : "; retry, or use another member";
     finish(key, error_reply(may_change ? error_code::operation_timeout : error_code::not_leader,
                             std::string{reason} + advice));
   }

@@ -282,8 +282,8 @@ kj::Promise<recipe_outcome> recipe_server::call(std::uint64_t interface_id, std:
                          {mount_, most_recipe_bytes, bytes}));
   if (const auto most = link_->limits->outstanding_bytes; link_->recipe_bytes + bytes > most)
     return never(refused(error_code::throttled,
-                         "the waiting recipe calls of this connection exceed "
-                         "max_outstanding_bytes; retry when some have finished",
+                         "this call and the connection's waiting recipe calls exceed "
+                         "max_outstanding_bytes; retry later, or send less",
                          {mount_, most, link_->recipe_bytes + bytes}));
   auto promise = kj::newPromiseAndFulfiller<recipe_outcome>();
   auto sink =
@@ -296,7 +296,8 @@ kj::Promise<recipe_outcome> recipe_server::call(std::uint64_t interface_id, std:
       .then([](recipe_outcome&& with) {
         if (!with.what.capabilities.empty() && with.era != with.link->recipes->era()) {
           with.what.error = error_code::operation_timeout;
-          with.what.why = "the recipe has restarted; repeat the call";
+          with.what.why = "a recipe has restarted or moved to a new leader; repeat the call with "
+                          "the same request id";
         }
         return kj::mv(with);
       });

@@ -17,8 +17,8 @@ const char* revert_error_text(const write_result& refused) {
   switch (refused.error) {
   case error_code::no_auth:
     return is(revert_op::refusal::not_admin)
-               ? "undo bypasses ACLs, so it needs an identity from the option admins of "
-                 "gateway.http; if that option is not set, it needs the permission to take a backup"
+               ? "undo bypasses ACLs, so it needs the permission to take a backup; use an identity "
+                 "from the option admins of gateway.http"
                : "a recipe protects this znode; the leader's log has the reason";
   case error_code::unimplemented:
     return is(revert_op::refusal::older_members)
@@ -39,8 +39,8 @@ const char* revert_error_text(const write_result& refused) {
     return "the earlier ACL has a scheme that the leader does not accept; add it to acl_schemes "
            "of tree.znode";
   case error_code::bad_arguments:
-    return "undo changes only persistent znodes of its subtree, and none in a recipe's mount, "
-           "/zookeeper or /troupe";
+    return "undo changes only valid paths in its subtree, and no znode that is ephemeral or in a "
+           "recipe's mount, /zookeeper or /troupe";
   case error_code::throttled:
     return "too many undo commands are running; wait until one has ended";
   default:

@@ -302,7 +302,7 @@ kj::Promise<void> rpc_link::writeMessages(
 kj::Promise<void> rpc_link::end() {
   output_ended_ = true;
   if (!input_ended_)
-    end("the client violated the Cap'n Proto RPC protocol; check its client library", true);
+    end("the client sent an abort or violated the RPC protocol; check its library", true);
   end("closed by the client", false);
   changed();
   return kj::READY_NOW;
@@ -356,8 +356,8 @@ void rpc_link::end_if_due() {
         "leases",
         false);
   } else if (context_->dropped.lost()) {
-    end("the leader changed before the client's dropped leases were released; the client must "
-        "repeat the calls that granted them, and drop the results",
+    end("the client's dropped leases may not have been released; the client must repeat the calls "
+        "that granted them, and drop the results",
         false);
   } else if (draining_ && context_->outstanding_operations == 0 && context_->waiting.empty()) {
     end("the server is stopping", false);
