@@ -463,7 +463,7 @@ void zab_actor::prepared(role::tree::prepared& message) {
         core_->on_disk().current == message.epoch)
       core_->exclude_older_releases(message.older_releases == older_releases::excluded);
     core_->proposed(message.epoch, std::move(message.proposals));
-    if (heir != server_id{} && core_->leads()) core_->hand_over("an operator requested it", heir);
+    if (heir != server_id{} && core_->leads()) core_->hand_over("a handover was requested", heir);
   });
   admit_joins();
 }

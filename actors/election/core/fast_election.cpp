@@ -229,7 +229,7 @@ notification fast_election::own() const {
   if (stage_ == stage::settled || !abstains()) said.choice = vote_;
   const bool may_vote = voters_.is_voter(self_) && (!own_.blank || license_ != license::none);
   TROUPE_CHECK(may_vote || stage_ == stage::settled || said.choice == vote{},
-               "election 4: observers and empty servers cast no vote");
+               "election 4: a server that may not vote casts no vote");
   return said;
 }
 

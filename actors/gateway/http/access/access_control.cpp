@@ -86,9 +86,9 @@ std::vector<sdk::option_spec> access_options() {
               .for_example("/etc/troupe/tokens")
               .reloadable(),
           option_spec::list("admins",
-                            "Identities, as SCHEME:ID, that may use /status, /commands and the "
-                            "pages of recipes, and list sessions on the native port. If the "
-                            "list is empty, every client may, unless access control is on.")
+                            "Administrators, as SCHEME:ID. They may manage users and sessions, "
+                            "back up, undo and reload. If the list is empty, every client may use "
+                            "/status and /commands and list sessions, unless access control is on.")
               .by_default(std::vector<std::string>{})
               .secret()
               .reloadable(),

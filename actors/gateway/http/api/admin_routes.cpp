@@ -22,7 +22,7 @@ const std::string& leader_answer(const write_result& result) {
     return result.path;
   case error_code::no_auth:
     throw api_error{403, "no_auth",
-                    "the ACL of /zookeeper/config does not permit this; use the credentials of a "
+                    "the caller lacks permission on /zookeeper/config; use the credentials of a "
                     "super user of gateway.rpc (super_users or super_digest)",
                     std::string{config_path}};
   case error_code::bad_arguments:
@@ -117,7 +117,7 @@ api_plan plan_session_list(const api_request& request) {
   if (const auto after = parameter(request, "after")) action.session = parse_session_id(*after);
   if (const auto limit = parameter(request, "limit")) {
     action.limit = std::min(action.limit, parse_integer<std::uint32_t>(*limit).value_or(0));
-    if (action.limit == 0) throw bad_request("`limit` must be a positive number");
+    if (action.limit == 0) throw bad_request("`limit` must be an integer from 1 to 4294967295");
   }
   api_plan plan{action, nullptr};
   plan.render_sessions = [](const session_report& report, const zookeeper_clients& clients) {

@@ -19,21 +19,22 @@ struct error_mapping {
 
 constexpr error_mapping error_mappings[] = {
     {error_code::bad_arguments, 400, "bad_request",
-     "the path or another argument is invalid; check the request against /v1/openapi.json, and the "
-     "path for empty, . or .. segments"},
+     "the path or another argument is invalid, or the znode of an `add` holds no integer; check "
+     "the request against /v1/openapi.json, and the path for empty, . or .. segments"},
     {error_code::invalid_acl, 400, "invalid_acl",
-     "the ACL is empty or has an invalid identity; give each entry a valid scheme and id"},
+     "the ACL is empty, is too large or has an invalid identity; check its size, and each entry's "
+     "scheme and id"},
     {error_code::auth_failed, 401, "auth_failed",
      "the credentials are invalid; check the header Authorization"},
     {error_code::no_auth, 403, "no_auth",
-     "the ACL does not permit this for the caller; send the credentials of an identity that it "
-     "permits"},
+     "the ACL, or a recipe that guards this path, does not permit this; send the credentials of a "
+     "permitted identity, or use the recipe's methods"},
     {error_code::no_node, 404, "no_node",
      "the znode or its parent does not exist; check the path, or create the missing znode"},
     {error_code::node_exists, 409, "node_exists",
      "the znode already exists; use another path, or update the existing znode"},
     {error_code::bad_version, 409, "bad_version",
-     "the znode has a different version; read it again"},
+     "the znode has a different version or czxid; read it again"},
     {error_code::not_empty, 409, "not_empty", "the znode has children; delete them first"},
     {error_code::no_children_for_ephemerals, 409, "no_children_for_ephemerals",
      "an ephemeral znode cannot have children; use a persistent parent"},
@@ -60,10 +61,11 @@ constexpr error_mapping error_mappings[] = {
     {error_code::session_moved, 503, "session_moved",
      "the session kept moving between members; send its concurrent writes to one member"},
     {error_code::operation_timeout, 504, "outcome_unknown",
-     "the request may or may not have taken effect; if it had an Idempotency-Key, repeat it with "
-     "that key; otherwise read the state first"},
+     "the request may or may not have taken effect; read the state first, or, if it had an "
+     "Idempotency-Key, repeat it with that key within retry_window of tree.znode"},
     {error_code::quota_exceeded, 507, "quota_exceeded",
-     "the write exceeds a quota; delete znodes, or raise the quota with `troupe quota-set`"}};
+     "the write exceeds a quota or a size limit; write less, delete znodes, or raise the quota "
+     "with `troupe quota-set`"}};
 
 constexpr std::pair<unsigned, const char*> status_texts[] = {{200, "OK"},
                                                              {201, "Created"},
@@ -128,8 +130,7 @@ api_error error_of(const write_result& result, std::string path) {
                              " has reached its max_mount_bytes, or the share of max_bytes for "
                              "messages; consume or delete its data";
   } else if (result.error == error_code::throttled && result.number != 0) {
-    error.detail = "the retry records have reached max_retry_bytes of tree.znode, and this caller "
-                   "holds the most; retry later";
+    error.detail = "the retry records have reached max_retry_bytes of tree.znode; retry later";
   } else {
     return error;
   }
@@ -140,7 +141,7 @@ api_error error_of(const write_result& result, std::string path) {
 api_error error_of(const role::api::reply& reply, const std::string& path) {
   if (reply.overrun) {
     return {410, "overrun",
-            "the server no longer keeps these changes; read the znodes again, then watch after "
+            "the server does not have these changes; read the znodes again, then watch after "
             "the Troupe-Zxid of the first read",
             path};
   }
@@ -176,7 +177,9 @@ api_error creation_error(const write_result& result, std::string path) {
   // A leader of an older release answers `fenced`.
   if (result.error != error_code::bad_version && result.error != error_code::fenced)
     return error_of(result, std::move(path));
-  return {409, "bad_version", "the znode was deleted and created again; read it again",
+  return {409, "bad_version",
+          "the znode has a different czxid, so it may have been deleted and created again; read it "
+          "again",
           std::move(path)};
 }
 
