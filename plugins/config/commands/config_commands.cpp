@@ -137,7 +137,9 @@ int import_files(recipe_client& client, const arguments& given) {
   const auto files = find_value_files(given.path, skipped);
   for (const auto& file : files)
     if (file.name.find('|') != std::string::npos || !troupe::is_valid_path("/" + file.name))
-      throw cli::usage_error{file.name, "this name cannot be a key; rename the file"};
+      throw cli::usage_error{file.name,
+                             "a key cannot contain '|', control characters, invalid UTF-8 or some "
+                             "Unicode characters such as emoji; rename the file or its directory"};
   if (skipped > 0)
     client.at.err << "troupe: skipped " << skipped
                   << (skipped == 1 ? " name that starts" : " names that start") << " with a dot\n";
@@ -191,8 +193,9 @@ int export_files(recipe_client& client, const arguments& given) {
           cli::data_in(entry);
   if (files.empty())
     throw cli::recipe_refusal{troupe::error_code::no_node,
-                              "there is no readable key below '" + given.prefix +
-                                  "' to export; `troupe config list` shows the keys"};
+                              "there is no readable value to export" +
+                                  (given.prefix.empty() ? "" : " below " + given.prefix) +
+                                  "; `troupe config list` shows the keys"};
   write_value_files(given.path, files);
   return client.print_fields({{"files", files.size()}});
 }
@@ -219,9 +222,8 @@ int manage_schema(recipe_client& client, const arguments& given) {
   }
   const auto schema = given.remove ? "" : read_value_file(given.path);
   if (schema.empty() && !given.remove)
-    throw cli::usage_error{
-        given.path,
-        "the file is empty; write a schema into it, or pass --remove to remove the key's schema"};
+    throw cli::usage_error{given.path, "the file is empty; write a schema into it, or remove the "
+                                       "key's schema with `config schema KEY --remove`"};
   const auto results = client.call("set_schema", {{"key", given.key}, {"schema", schema}});
   for (const auto& warning : results.value("warnings", json_value::array()))
     client.at.err << "troupe: warning: " << cli::harmless(warning.get<std::string>()) << '\n';
@@ -411,7 +413,7 @@ void add_value_commands(cli::command_host& host) {
       .spec.footer(
           "The import skips names that start with a dot, follows links that stay inside DIR, as in "
           "a mounted ConfigMap, and deletes no key. It is atomic up to 200 files and 1 MiB. Larger "
-          "imports take several releases, in the order of their names; after an error, run it "
+          "imports take several releases, in the order of the file names. After an error, import "
           "again.");
   subcommand{host, "export", "Write the values to a new or empty directory", export_files}
       .directory();

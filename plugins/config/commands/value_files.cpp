@@ -52,8 +52,8 @@ std::vector<value_file> find_value_files(const std::string& directory, std::size
       entry.disable_recursion_pending();
       ++skipped;
     } else if (entry->is_symlink() && !leads_into(path, directory)) {
-      throw usage_error{path,
-                        "this link is broken or leaves the directory; replace it with a copy"};
+      throw usage_error{path, "this link is broken or leaves the directory; remove it, or replace "
+                              "it with a copy of its target"};
     } else if (entry.depth() >= max_depth) {
       throw usage_error{path, "a key has at most 16 levels; look for a link to a parent directory"};
     } else if (entry->is_regular_file()) {

@@ -15,7 +15,8 @@ std::int64_t parse_exponent(std::string_view text) {
   if (text.starts_with('+')) text.remove_prefix(1);
   std::int32_t exponent = 0;
   if (std::from_chars(text.data(), text.data() + text.size(), exponent).ec != std::errc{})
-    throw validation_error{"a number has the exponent " + excerpt(text) + "; write a smaller one",
+    throw validation_error{"a number has the exponent " + excerpt(text) +
+                               "; write an exponent of at most 9 digits",
                            true};
   return exponent;
 }
@@ -42,7 +43,8 @@ bool divides(std::string divisor, std::string_view dividend) {
 
 decimal::decimal(std::string_view text) {
   if (text.size() > max_number_bytes)
-    throw validation_error{"a number has more than 512 characters; write it as a string", true};
+    throw validation_error{"a number has more than 512 characters; write it with fewer digits",
+                           true};
   const auto mark = std::min(text.find_first_of("eE"), text.size());
   if (mark < text.size()) exponent_ = parse_exponent(text.substr(mark + 1));
   bool in_fraction = false;

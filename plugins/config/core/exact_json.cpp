@@ -46,6 +46,9 @@ public:
   bool parse_error(std::size_t /*position*/, const std::string& /*token*/,
                    const json::exception& error) override {
     const std::string_view reason = error.what();  // It starts with "[json.exception.NAME] ".
+    if (dynamic_cast<const json::out_of_range*>(&error) != nullptr)
+      throw validation_error{
+          subject_ + " has a number that is too large; keep numbers between -1e308 and 1e308"};
     throw validation_error{subject_ + " is not JSON: " +
                            excerpt(reason.substr(reason.find(' ') + 1)) + "; correct the syntax"};
   }

@@ -322,7 +322,7 @@ private:
   /// Makes one rule for each name, so that the reason has the name. With `condition`, the rules
   /// apply only to an object that has such a property.
   void add_required(const json& names, const std::string* condition, rule_list& rules) {
-    const std::string keyword = condition == nullptr ? "required" : "dependencies";
+    const std::string keyword = condition == nullptr ? "required" : "each array of dependencies";
     expect(names.is_array(), keyword, "an array of names");
     for (const auto& element : names) {
       expect(element.is_string(), keyword, "an array of names");
