@@ -41,7 +41,7 @@ std::string label_of(capnp::Text::Reader given, const sdk::znode& service) {
   sdk::txn::check_limit("the maximum length of a zone or tag", given.size(), max_label_bytes,
                         service);
   expect(consists_of(view_of(given), "._-:=/"),
-         "a zone or tag may contain only letters, digits and . _ - : = /");
+         "a zone or tag may contain only ASCII letters, digits and . _ - : = /");
   return given;
 }
 

@@ -51,7 +51,7 @@ instance service_store::open(std::string_view id, troupe::permission wanted) {
   }
   if (!found->valid) {
     sdk::txn::refuse(troupe::error_code::marshalling_error,
-                     node.path() + " holds no JSON with an address and a port; deregister it");
+                     node.path() + " holds no valid instance record; deregister it");
   }
   return *std::move(found);
 }

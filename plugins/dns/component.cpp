@@ -17,7 +17,7 @@ std::vector<sdk::option_problem> check_options(const sdk::option_values& options
   const auto& domain = options.text("domain");
   if (domain.size() > 60 || ("." + domain + ".").find("..") != std::string::npos ||
       domain.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789-.") != std::string::npos)
-    problems.push_back({"domain", "this is not a valid domain name",
+    problems.push_back({"domain", "this domain name is not allowed",
                         "write up to 60 lower-case letters, digits, hyphens and dots, with a dot "
                         "only between labels"});
   if (!troupe::is_valid_path(options.text("services")) || options.text("services") == "/")
@@ -44,7 +44,7 @@ void register_types(sdk::catalog& types) {
       option_spec::address("listen",
                            "Address and port on which to answer DNS queries over UDP and TCP.")
           .by_default("127.0.0.1:2153"),
-      option_spec::text("domain", "The DNS domain. Each service resolves as NAME.service.DOMAIN.")
+      option_spec::text("domain", "The DNS domain. A service's DNS name is NAME.service.DOMAIN.")
           .by_default("troupe"),
       option_spec::text(
           "services", "Mount path of the recipe.discovery component whose services are published.")

@@ -38,8 +38,9 @@ shared_settings settings_of(sdk::recipe& recipe) {
     return static_cast<std::uint64_t>(recipe.options().integer(name));
   };
   const auto events = [&](const char* event) {
-    return recipe.metrics().counter(
-        "group_events_total", "Events of members and partitions, by kind.", {{"event", event}});
+    return recipe.metrics().counter("group_events_total",
+                                    "New views, joins, departures and partition grants, by event.",
+                                    {{"event", event}});
   };
   return std::make_shared<const settings>(
       settings{.max_groups = number("max_groups"),

@@ -111,7 +111,8 @@ int join_group(recipe_client& client, const arguments& given) {
     if (joined->at("joined") == false) {
       throw cli::recipe_refusal{troupe::error_code::node_exists,
                                 "the group " + given.group + " already has a member " +
-                                    given.member + "; choose another name, or pass --wait"};
+                                    given.member +
+                                    "; choose another name, or wait longer with --wait"};
     }
     if (member.contains("incarnation"))
       client.at.err << "troupe: the member " << given.member << " has rejoined the group "

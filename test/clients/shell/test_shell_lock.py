@@ -127,7 +127,7 @@ class Locks(unittest.TestCase):
         self.assertEqual(code, 0, err)
         _, err = holder.communicate(timeout=DEADLINE_S)
         self.assertEqual(holder.returncode, 4, err)
-        self.assertIn("another client revoked the lease", err)
+        self.assertIn("the lease was revoked, transferred or released", err)
         self.assertRegex(self.server.log_tail(),
                          f"lock_taken_away mount=/locks lock=/locks/d token={token} by=0x")
         self.assertEqual(waiter.communicate(timeout=DEADLINE_S)[0], "my turn\n")

@@ -31,7 +31,8 @@ public:
     if (std::any_of(held_.begin(), held_.end(), [this](const held_lock& one) {
           return by_.lost_.contains({one.path, one.token});
         }))
-      to_.reject(KJ_EXCEPTION(FAILED, "another client revoked the lease or deleted its znode"));
+      to_.reject(KJ_EXCEPTION(
+          FAILED, "the lease was revoked, transferred or released, or its znode was deleted"));
   }
 
 private:
