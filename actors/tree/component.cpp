@@ -62,7 +62,8 @@ std::vector<sdk::option_spec> options() {
           .between(1, 100'000'000),
       sdk::option_spec::duration(
           "container_never_used",
-          "Age at which a container znode that never had a child is deleted; 0s means never.")
+          "Delete a container znode that never had a child once its data has not changed for this "
+          "long; 0s means never.")
           .must_agree()
           .by_default(0s)
           .between(0s, 8760h),
@@ -86,10 +87,10 @@ std::vector<sdk::option_spec> options() {
           .by_default(2min)
           .between(1s, 168h),
       sdk::option_spec::bytes("max_retry_bytes",
-                              "Maximum memory for the records that detect repeated requests. At "
-                              "this limit, the callers with the most records are throttled. If "
-                              "left out, an eighth of max_bytes, and at least 8MiB; 256MiB if the "
-                              "tree has no limit.")
+                              "Soft memory limit for the records that detect repeated requests. "
+                              "At this limit, the callers with the most records are throttled. "
+                              "If left out, an eighth of max_bytes, and at least 8MiB; 256MiB if "
+                              "the tree has no limit.")
           .not_required()
           .between(std::int64_t{64} << 10, std::int64_t{1} << 40)
           .for_example("256MiB")
@@ -118,7 +119,7 @@ sdk::declarations declare_tree(const sdk::option_values& values, server_id /*sel
   sdk::declarations declared{.exclusive_wires = {{"storage"}}};
   if (values.boolean("skip_acl")) {
     declared.warnings.push_back(
-        {{"skip_acl", "skip_acl is true, so every client can read and change every znode",
+        {{"skip_acl", "skip_acl is true, so ACLs restrict no client",
           "give the clients the identities that the ACLs name, then remove skip_acl"},
          true});
   }

@@ -330,7 +330,7 @@ result<txn> decode(const blob& body) {
     return failure{"cannot decode a transaction: " + std::move(why)};
   };
   if (bytes.empty() || bytes.size() % sizeof(capnp::word) != 0)
-    return refusal("its length is not a multiple of 8 bytes");
+    return refusal("it is empty, or its length is not a multiple of 8 bytes");
   // The library requires aligned words. Those of a blob are, but nothing promises it.
   const char* words = bytes.data();
   std::vector<std::uint64_t> aligned;

@@ -49,7 +49,7 @@ void decision_run::spend_bytes(std::size_t bytes) {
   if (bytes_ <= most_bytes) return;
   exceeded_ = true;
   throw decision_over_budget{"the request writes more than " + std::to_string(most_bytes) +
-                             " bytes of data and paths; split it into smaller requests"};
+                             " bytes; split it into smaller requests"};
 }
 
 std::optional<tree_view::node_facts> decision_run::node(std::string_view path) {
