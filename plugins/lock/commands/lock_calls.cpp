@@ -51,8 +51,8 @@ auto lock_calls::call(Request request) {
     return sent.attach(kj::mv(at));
   });
   if (problem_in(response).what == client::lock_fault::session_lost)
-    throw not_connected("the session is lost: no server answered within the session timeout; check "
-                        "the servers with `troupe doctor`");
+    throw not_connected("the session is lost, or another client removed it from the lock's queue; "
+                        "check the servers with `troupe doctor`, and retry");
   return response;
 }
 

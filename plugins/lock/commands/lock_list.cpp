@@ -34,9 +34,8 @@ void read_pages(workplace& at, const lock_address& address, lock_statuses& into)
       merge_status(status, into);
     const auto next = page.value("next", "");
     if (next.empty() && page.at("truncated") == true)
-      at.err << "troupe: warning: " << harmless(address.path)
-             << " has more holders and waiters than a list can hold; `troupe locks show NAME` "
-                "shows one lock\n";
+      at.err << "troupe: warning: a lock at or below " << harmless(address.path)
+             << " has too many holders and waiters to be listed; use `troupe locks show NAME`\n";
     if (next.empty()) return;
     params["after"] = next;
   }
@@ -75,7 +74,8 @@ int list_locks(workplace& at, const std::string& name, const std::string& mount)
     read_pages(at, *address, statuses);
   } else if (mount.empty() && mounts.empty()) {
     throw recipe_refusal{error_code::unimplemented,
-                         "the server has no recipe.lock; add one to its deployment file"};
+                         "the server reports no mount of recipe.lock; add one to its deployment "
+                         "file, or name it with `troupe locks list --mount`"};
   } else {
     for (const auto& each : mount.empty() ? mounts : std::vector{mount})
       read_pages(at, {each, each}, statuses);

@@ -15,7 +15,7 @@ result<lock_address> resolve_lock(const std::string& name, const std::string& ch
       if (is_at_or_below(name, mount)) return lock_address{mount, name};
     if (mounts.empty()) return lock_address{name.substr(0, name.find('/', 1)), name};
     return failure{config::quoted(name) + " is not below a lock mount; the server has " +
-                   config::all_of(mounts) + ". Write a path below it, or a relative name"};
+                   config::all_of(mounts) + ". Write the path as MOUNT/NAME"};
   }
   if (!chosen.empty()) return lock_address{chosen, child_path(chosen, name)};
   if (mounts.size() == 1) return lock_address{mounts.front(), child_path(mounts.front(), name)};

@@ -171,7 +171,8 @@ void add_mount(command_spec& command, lock_wish& wish) {
 constexpr const char* lock_footer =
     "The exit code is that of COMMAND, 128 + N if signal N kills it, 127 if it is not found, 3 if "
     "the lock is refused, and 4 if it is lost. If the mount has a signing key, COMMAND also gets "
-    "TROUPE_LOCK_SIGNED_TOKEN. COMMAND keeps the terminal, with Ctrl-C and Ctrl-Z.\n\n"
+    "TROUPE_LOCK_SIGNED_TOKEN, except for a read lock. COMMAND keeps the terminal, with Ctrl-C and "
+    "Ctrl-Z.\n\n"
     "A supervisor process tracks the descendants of COMMAND, including daemons:\n"
     "  The lock is lost: all get SIGTERM, and SIGKILL after 5 seconds.\n"
     "  troupe gets SIGHUP, SIGINT, SIGQUIT or SIGTERM: it forwards the signal and keeps the lock\n"

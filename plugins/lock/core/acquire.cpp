@@ -88,7 +88,7 @@ answer_or_refusal<plan> plan_for(troupe::decision_tree& tree, const mount_rules&
   if (!has_claim && crowd >= rules.max_claims)
     return refusal{refusal_kind::over_limit,
                    want.path + " has reached max_claims with " + std::to_string(crowd) +
-                       " holders and waiters: retry later, or raise the limit"};
+                       " holders and waiters: retry when some have left"};
   if (want.as.is_special() || is_ranked(tree, want.path)) {
     if (own != nullptr && !has_claim) return cannot_change(want, own->parsed.kind);
     return plan_to_stand(tree, want, *std::move(queue), own, std::move(next));
@@ -175,7 +175,7 @@ std::optional<refusal> check_size(std::string_view path) {
     return std::nullopt;
   constexpr std::size_t shown = 60;
   return refusal{refusal_kind::bad_path,
-                 "a lock's path may have at most " + std::to_string(most_path_bytes) +
+                 "a path in this call may have at most " + std::to_string(most_path_bytes) +
                      " bytes and " + std::to_string(most_path_components) +
                      " components; a path below \"" +
                      std::string{path.substr(0, path.rfind('/', shown) + 1)} +
@@ -233,9 +233,9 @@ std::optional<refusal> check(const wanted_lock& one) {
   if (auto wrong = check_size(one.as.eligible_if)) return wrong;
   if (one.as.is_special() && one.kind != claim_kind::leader)
     return refusal{refusal_kind::bad_request,
-                   "only election candidates can have a priority or eligible_if, but " + one.path +
-                       " is requested as kind " + std::string{to_string(one.kind)} +
-                       ": ask for kind leader, or omit both"};
+                   "only election candidates can set priority, preempt or eligible_if, but " +
+                       one.path + " is requested as kind " + std::string{to_string(one.kind)} +
+                       ": ask for kind leader, or omit these fields"};
   if (one.as.eligible_if.empty() || troupe::is_valid_path(one.as.eligible_if)) return std::nullopt;
   return refusal{refusal_kind::bad_path,
                  "eligible_if \"" + one.as.eligible_if +

@@ -87,8 +87,8 @@ std::optional<std::string> dialect_guard::objection(troupe::tree_view& tree,
     const auto node = tree.node(what.path);
     if (!node || !parse_floor(node->data.view())) return std::nullopt;
     return std::string{what.path} +
-           " holds the recipe's record of the waiters' tokens and cannot be written; the recipe "
-           "removes the record when it is no longer needed";
+           " holds the recipe's record of the waiters' tokens and cannot be written: store the "
+           "data in another znode";
   }
   if (what.what != write::kind::create) return std::nullopt;
   const auto name = troupe::base_name(what.path);

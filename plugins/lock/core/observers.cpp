@@ -22,7 +22,7 @@ void observers::observe(call_number call, observe_ask ask) {
 
 void observers::time_out(call_number call) {
   end(call, {refusal_kind::timed_out,
-             "the election did not change before the wait timed out; call again to keep waiting"});
+             "the wait timed out without a new leader or value; call again to keep waiting"});
 }
 
 void observers::cancel(call_number call) {
@@ -102,7 +102,7 @@ void observers::tell(elections_by_path::value_type& entry) {
       effects_.answers.push_back(
           {call, entry.first,
            refusal{refusal_kind::timed_out,
-                   "the election has not changed; set a timeout to wait for a change"}});
+                   "the election has no new leader or value; set a timeout to wait for one"}});
     one = calls.erase(one);
   }
 }

@@ -66,7 +66,7 @@ std::optional<refusal> cannot_rank(troupe::decision_tree& tree, const std::strin
       return refusal{refusal_kind::foreign_waits,
                      below(path, one.name) +
                          " is a waiting ZooKeeper client, which does not support priorities: call "
-                         "without a priority, or after that client has left"};
+                         "without priority, preempt and eligible_if, or after it has left"};
   }
   return cannot_note(tree, path);
 }

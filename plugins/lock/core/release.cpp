@@ -21,8 +21,8 @@ void remove(troupe::decision_tree& tree, const std::string& path) {
 
 refusal not_held(const std::string& path, troupe::zxid token) {
   return {refusal_kind::not_held,
-          "the caller does not hold " + path + " with the token " + to_string(token) +
-              ": check the token, or acquire the lock again"};
+          path + " is not held with the token " + to_string(token) +
+              ", or another session holds it: list the lock's holders to check the token"};
 }
 
 /// A holder, and the line in which it stands.

@@ -87,7 +87,8 @@ answer_or_refusal<leases> read_leases(troupe::decision_tree& tree, const mount_r
     if (!id && !refuses_foreign) continue;
     if (!id)
       return refusal{refusal_kind::foreign_node,
-                     below(folder, name) + " is not a lease in the mount's dialect: delete it"};
+                     below(folder, name) + " is not a lease in the mount's dialect: use another "
+                                           "path, or delete that znode if it is unused"};
     all.taken.push_back(name);
     if (std::find(ids.begin(), ids.end(), *id) == ids.end()) continue;
     const auto node = tree.node(below(folder, name));
@@ -177,7 +178,8 @@ answer_or_refusal<permits_taken> acquire_permits(troupe::decision_tree& tree,
   const bool free = first && ask.count <= room;
   if (!free && !ask.wait && own == nullptr)
     return refusal{refusal_kind::busy,
-                   "too few permits of " + ask.path + " are free; retry, or let the call wait"};
+                   "too few permits of " + ask.path +
+                       " are free, or other calls wait for them; retry, or let the call wait"};
   if (!free && own == nullptr)
     if (auto wrong = sites.cannot_use(line_path)) return *std::move(wrong);
   if (permits_of(tree, ask.path) == 0) {
@@ -193,7 +195,7 @@ answer_or_refusal<permits_taken> acquire_permits(troupe::decision_tree& tree,
         false, {}, {}, below(line_path, own->name), permits.value(), all.value().taken};
   if (line.value().all().size() >= rules.max_claims)
     return refusal{refusal_kind::over_limit, "too many calls wait for permits of " + ask.path +
-                                                 ": retry later, or raise max_claims"};
+                                                 " (max_claims): retry later"};
   tree.let_linger();  // until others have given back
   ensure_path(tree, line_path, troupe::node_kind::container);
   const auto prefix = claim_prefix(rules.how, claim_kind::mutex, claim_id(ask.who, ask.request));
