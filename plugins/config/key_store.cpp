@@ -388,8 +388,7 @@ schema_info key_store::set_schema(std::string_view text) {
   // An older leader would refuse every value of the key.
   if (txn_.has_older_members() && !is_usable_by_release_0_2(text))
     sdk::txn::refuse(error_code::unimplemented,
-                     key_ + ": a schema with a pattern, recursion, an unknown keyword or over 5000 "
-                            "elements needs release 0.3.0 on all members, without "
+                     key_ + ": this schema needs release 0.3.0 on all members, without "
                             "allow_downgrade; finish the upgrade first");
   for (const auto revision : {state_.current, state_.staged}) {
     work_budget budget;

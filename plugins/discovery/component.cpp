@@ -31,7 +31,7 @@ std::vector<sdk::option_spec> option_specs() {
           .must_agree()
           .by_default(std::vector<std::string>{"127.0.0.0/8", "::1/128"}),
       option_spec::duration("check_timeout",
-                            "A health check without an answer fails after this time.")
+                            "A TCP or HTTP health check without an answer fails after this time.")
           .by_default(2s)
           .between(10ms, 1min),
       option_spec::integer("check_fall",

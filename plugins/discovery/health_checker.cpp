@@ -41,8 +41,8 @@ std::optional<std::string> check_objection(const settings& options, const instan
   if (check != "tcp" &&
       !(check.starts_with("http:/") && !check.starts_with("http://") &&
         check.size() <= max_check_bytes && std::ranges::all_of(check, is_visible)))
-    return "a check must be tcp, ttl, or http: followed by a path without spaces, such as "
-           "http:/health";
+    return "a check must be tcp, ttl or http:/PATH, such as http:/health, with at most 1024 "
+           "printable ASCII characters and no spaces";
   const auto address = parse_ip(checked.endpoint.address);
   if (!address) return "a tcp or http check needs an IP address; register one, or use a ttl check";
   if (std::ranges::any_of(options.check_ranges,

@@ -49,7 +49,7 @@ std::string instance::reason() const {
     if (out_of_service) return "Spring's instance_status is not UP";
     return "a ZooKeeper client has disabled the instance";
   case state::invalid:
-    return "the znode holds no JSON object with a valid address and port";
+    return "the znode holds no JSON object of at most 64 KiB with a valid address and port";
   }
   return {};
 }

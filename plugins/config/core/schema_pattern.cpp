@@ -131,14 +131,15 @@ schema_pattern::schema_pattern(std::string_view pattern, work_budget& budget) {
   options.set_max_mem(max_pattern_memory);
   compiled_ = std::make_shared<const re2::RE2>(translated, options);
   if (compiled_->error_code() == re2::RE2::ErrorPatternTooLarge)
-    throw validation_error{
-        "the pattern " + excerpt(pattern) +
-            " is too large; replace its repetition counts with minLength and maxLength",
-        true};
+    throw validation_error{"the pattern " + excerpt(pattern) +
+                               " is too large; shorten it, or replace its repetition counts with "
+                               "minLength and maxLength",
+                           true};
   if (!compiled_->ok())
     throw validation_error{"the pattern " + excerpt(pattern) + " is not supported (" +
                            excerpt(compiled_->error()) +
-                           "); write it without lookarounds, backreferences and counts above 1000"};
+                           "); check its syntax, and write it without lookarounds, backreferences "
+                           "and counts above 1000"};
   budget.spend(steps_per_instruction * static_cast<std::uint64_t>(compiled_->ProgramSize()));
 }
 

@@ -48,7 +48,8 @@ std::string percent_decoded(std::string_view text) {
 std::string checked_uri(const std::string& base, const json& reference, work_budget& budget) {
   const auto& text = reference.get_ref<const std::string&>();
   if (base.size() + text.size() > max_uri_bytes)
-    throw validation_error{"a $id or $ref has more than 2048 bytes; shorten it", true};
+    throw validation_error{
+        "a $id or $ref, together with its base URI, has more than 2048 bytes; shorten it", true};
   budget.spend(1 + (base.size() + text.size()) / 4);
   auto uri = resolve_uri(base, text);
   if (uri.ends_with('#')) uri.pop_back();
@@ -152,7 +153,7 @@ const json& schema_references::target_of(const json& schema) const {
   const auto document = by_id_.find(uri.substr(0, hash));
   if (document == by_id_.end())
     throw validation_error{name + " leads to another document, and Troupe fetches none; copy its "
-                                  "target into definitions"};
+                                  "target into definitions, and refer to the copy"};
   if (!fragment.starts_with("#/")) {
     if (const auto named = by_id_.find(uri); named != by_id_.end()) return *named->second;
     throw validation_error{name +

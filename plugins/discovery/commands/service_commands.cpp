@@ -205,8 +205,8 @@ int list_command(recipe_client& client, const arguments& given) {
   const auto results = client.call("list", {{"service", given.service}});
   if (results.at("instances").empty())
     client.at.err << "troupe: the service " << cli::harmless(given.service)
-                  << " does not exist, or has no instances; `troupe service list` shows the "
-                     "services\n";
+                  << " does not exist, or has no instances that you may read; `troupe service "
+                     "list` shows the services\n";
   return client.print_table("instances", results.at("instances"),
                             {"id", "address", "port", "state", "weight", "load", "zone", "tags"});
 }
@@ -250,7 +250,7 @@ void declare_register(declared added) {
   command.add_option("--tag", given.tags, "A tag; may be repeated");
   command.add_option("--check", given.check, "The health check: tcp, http:/PATH or ttl");
   cli::add_duration(command, "--interval", given.interval_s,
-                    "The time between checks (default: 5s)");
+                    "The time between checks, or between heartbeats for a ttl check (default: 5s)");
   cli::add_duration(command, "--ttl", given.ttl_s,
                     "Without a command: stay registered for this long after each heartbeat");
   command.add_program("COMMAND", given.command, "Stay registered while this command runs");
