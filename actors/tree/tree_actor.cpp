@@ -29,7 +29,7 @@ tree_options options_of(const sdk::option_values& values, sdk::disk& disk) {
   options.enforce_quota = values.boolean("enforce_quota");
   options.skip_acl = values.boolean("skip_acl");
   if (options.skip_acl) {
-    log::warning("acls_not_enforced", {{"reason", "every client can read and change every znode"},
+    log::warning("acls_not_enforced", {{"reason", "the ACLs of znodes restrict no client"},
                                        {"do", "remove skip_acl (skipACL in zoo.cfg) once the "
                                               "clients have the identities that the ACLs name"}});
   }

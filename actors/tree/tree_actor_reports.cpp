@@ -61,7 +61,8 @@ void tree_actor::tell_complaints() {
                                              {"session", to_string(one.session)},
                                              {"path", one.path},
                                              {"reason", one.reason},
-                                             {"do", "report a bug in the recipe"},
+                                             {"do", "if the reason names no remedy, "
+                                                    "report a bug in the recipe"},
                                              {"not_told", *left_out}});
       break;
     case complaint::kind::guard_objected:
@@ -75,7 +76,8 @@ void tree_actor::tell_complaints() {
     case complaint::kind::too_slow:
       sdk::log::warning("write_too_slow",
                         {{"session", to_string(one.session)},
-                         {"reason", "preparing the write takes over three quarters of sync_limit"},
+                         {"reason", "preparing the write and those batched with it took over "
+                                    "three quarters of sync_limit"},
                          {"do", "write less at once, or raise sync_limit"},
                          {"not_told", *left_out}});
       break;
@@ -95,7 +97,7 @@ void tree_actor::tell_complaints() {
       sdk::log::warning("retry_store_full",
                         {{"session", to_string(one.session)},
                          {"max_retry_bytes", std::uint64_t{tree_.options().max_retry_bytes}},
-                         {"effect", "the callers that hold the most records are throttled"},
+                         {"effect", "requests that need a new retry record may be throttled"},
                          {"do", "raise max_retry_bytes, or shorten retry_window"},
                          {"not_told", *left_out}});
       break;

@@ -40,8 +40,8 @@ const char* backup_denial(const acl& root, const role::backup::open& request) {
   if (!meets(root_requirement::all, root, request.caller))
     return "a backup needs all permissions on /, because it contains every znode";
   return "a backup bypasses ACLs, so the open ACL of / permits it only to a local client of the "
-         "native port or the HTTP API. Set the option admins of gateway.http, or restrict / to "
-         "your identity";
+         "native port or the HTTP API. Set the option admins of gateway.http to your "
+         "identity, or, if skip_acl is false, restrict / to that identity";
 }
 
 }  // namespace
@@ -109,8 +109,8 @@ std::string tree_actor::load_piece(const storage::recovery::committed& piece) {
 void tree_actor::load_finished(const role::tree::load_finished& message) {
   if (loader_ && !loader_->complete()) {
     fail("the recovered snapshot ends too early: it was truncated, or written incompletely; "
-         "start a member of an ensemble with an empty data directory, or restore a single server "
-         "from a backup");
+         "if the other members have a leader, start this one with an empty data directory; "
+         "restore a single server from a backup");
     return;
   }
   loader_.reset();
@@ -150,7 +150,8 @@ void tree_actor::snapshot_progress(const storage::snapshot_progress& message) {
     sdk::log::warning("snapshot_given_up", {{"zxid", to_string(snapshot_->source().at())},
                                             {"reason", "the storage component aborted the "
                                                        "snapshot"},
-                                            {"do", "if this recurs, check the free disk space"}});
+                                            {"do", "if this recurs, check the storage component's "
+                                                   "warnings for the cause"}});
     snapshot_.reset();
   } else if (snapshot_ending_ || message.finished) {
     last_snapshot_ = snapshot_->source().at();

@@ -24,10 +24,10 @@ std::string size_budget::excess::message() const {
     return "the tree has reached its limit of " + bytes +
            " (max_bytes of tree.znode); delete znodes, or raise the option";
   if (of == kind::mount) {
-    return "the mount " + mount + " has reached its limit of " + bytes +
-           " (max_mount_bytes); consume or delete its data";
+    return "the mount " + mount + " would exceed its limit of " + bytes +
+           " (max_mount_bytes); consume or delete its data, or raise the option";
   }
-  return "the mount " + mount + " cannot grow, because messages have reached their share of " +
+  return "the mount " + mount + " cannot grow, because messages would exceed their share of " +
          bytes +
          " (three quarters of the memory left below max_bytes of tree.znode); consume or delete "
          "them";

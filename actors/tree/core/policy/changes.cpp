@@ -26,8 +26,8 @@ write_result invalid_argument(std::string reason) {
 
 write_result invalid_name(const std::string& kind) {
   return invalid_argument("the name of a " + kind +
-                          " must have 1 to 64 letters, digits or the characters `_.@-`, and start "
-                          "with a letter or digit");
+                          " must have 1 to 64 ASCII letters, digits or the characters `_.@-`, and "
+                          "start with a letter or digit");
 }
 
 write_result over_limit(std::size_t limit, const std::string& things) {
@@ -137,9 +137,10 @@ private:
     for (const auto& given : op_.subjects) {
       const auto subject = login_identity(given);
       if (!subject) {
-        return invalid_argument("an identity must be x509:SUBJECT, sasl:NAME, digest:NAME:HASH, "
-                                "ip:ADDRESS or world:anyone, with at most " +
-                                std::to_string(access_limits::identity_bytes) + " bytes");
+        return invalid_argument(
+            "an identity must be x509:SUBJECT (such as x509:CN=ann), sasl:NAME, digest:NAME:HASH, "
+            "ip:ADDRESS or world:anyone, with at most " +
+            std::to_string(access_limits::identity_bytes) + " bytes");
       }
       if (subject->scheme == "digest" && !has_digest_hash(subject->id)) {
         return invalid_argument("digest:NAME:HASH takes a hash, not the password; `printf %s "
@@ -307,8 +308,8 @@ result<record_change, write_result> plan_change(const access_policy& policy, con
         policy.mode() == access_mode::on && policy.admins().empty() && is_withdrawal(op);
     if (!change || !may_lock_out || keeps_admin(policy, *change, caller)) return change;
     return invalid_argument(
-        "this would lock out the last administrator; first create another "
-        "token for that user, or give another user a login and the grant admin on /");
+        "this would lock out the last administrator; first give another user a login and a "
+        "separate role with the grant admin on /. To replace a token, create the new one first");
   }
   if (op.mode == access_mode::on && !policy.is_admin(caller)) {
     return invalid_argument("access control would lock out " + policy.describe(caller) +

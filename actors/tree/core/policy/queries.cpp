@@ -138,8 +138,9 @@ policy_json explain_access(const overlay& tree, const access_op& op, const acces
     reason = "role " + std::string{match.role} + " grants " +
              grant_permissions_text(match.grant->permissions) + " on " + match.grant->path;
   } else if (is_granted) {
-    reason = policy.is_admin(logins) ? "the option admins names user " + op.user
-                                     : "every user may read " + op.path;
+    reason = policy.is_admin(logins)
+                 ? "the option admins of gateway.http names an identity of user " + op.user
+                 : "every user may read " + op.path;
   }
   if (!passes_acl) {
     reason += std::string{is_granted ? ", but" : ", and"} + " the ACL of " +

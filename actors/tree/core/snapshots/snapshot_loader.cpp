@@ -102,7 +102,8 @@ std::string snapshot_loader::add_one(const snapshot::znode& r) {
     return "the snapshot's node " + std::string{r.path} + " belongs to an unknown session";
   node* made = place_for(r);
   if (!made)
-    return "the snapshot's node " + std::string{r.path} + " has no parent or is a duplicate";
+    return "the snapshot's node " + std::string{r.path} +
+           " is invalid, has no parent or is a duplicate";
   made->czxid = r.czxid;
   made->mzxid = r.mzxid;
   made->ctime_ms = r.ctime_ms;
