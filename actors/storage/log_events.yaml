@@ -14,7 +14,7 @@ sections:
       action: Go on with the [downgrade](../operate/operations.md#downgrade).
     downgrade_blocked:
       meaning: >-
-        The data directory has its first retry record that older releases cannot read. They refuse it from now on.
+        Access control or new retry records are in use, so releases before 0.3.0 refuse the data directory.
     encryption_complete:
       meaning: Every segment and snapshot is encrypted with the key `key_id`.
       action: Retire older keys.
@@ -83,7 +83,9 @@ sections:
       action: Check `node.data_dir`.
   Ensemble:
     history_cut:
-      meaning: This member removed transactions that were never committed.
+      meaning: >-
+        This member truncates its log to synchronise with the leader, or to resume after a full disk. It removes any
+        transactions after `after` or `last_zxid`.
     history_replaced:
       meaning: The leader's snapshot replaced this member's log and snapshots.
       action: >-

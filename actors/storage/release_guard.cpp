@@ -10,10 +10,14 @@ sdk::io_status release_guard::store(bool excluded) {
   if (auto bad = write_identity(disk_, next)) return bad->may_pass() ? sdk::io_status{} : bad;
   stored_ = next;
   if (excluded)
-    sdk::log::info("downgrade_blocked", {{"reason", "releases before 0.3.0 would ignore the new "
-                                                    "retry records and repeat requests"}});
+    sdk::log::info(
+        "downgrade_blocked",
+        {{"reason",
+          "releases before 0.3.0 cannot use the new retry records or enforce access control"}});
   else
-    sdk::log::info("downgrade_allowed", {{"reason", "the new retry records have expired"}});
+    sdk::log::info(
+        "downgrade_allowed",
+        {{"reason", "no retry record needs release 0.3.0, and access control is not on"}});
   return {};
 }
 

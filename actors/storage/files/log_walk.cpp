@@ -41,7 +41,7 @@ sdk::io_status log_walk::enter() {
   if (!found) return found.error();
   const auto& header = found->header;
   if (!header || history_point{header->previous, header->history_hash} != known.before)
-    return lost("the segment has been replaced");
+    return lost("the segment has a corrupt header or was replaced; reading stopped");
   return {};
 }
 

@@ -172,8 +172,8 @@ problem recovery::check_emptiness() {
       if (std::none_of(endings.begin(), endings.end(), ends)) continue;
       return failure{disk_.full_path(identity_file) + " is missing, although " +
                      disk_.full_path(directory.empty() ? name : directory + "/" + name) +
-                     " exists; that file identifies the server that owns this history. Choices: "
-                     "put it back, or name an empty data_dir; " +
+                     " exists; the missing file identifies the server that owns this history. "
+                     "Choices: put it back, or name an empty data_dir; " +
                      usual_choices};
     }
   }
@@ -247,8 +247,9 @@ problem recovery::check_epochs() {
     const auto lost = read_loss(disk_);
     if (!lost) return lost.error();
     if (last == zxid{} && !*lost) return {};
-    return failure{path + " is missing, although there is a history up to " + to_text(last) +
-                   "; the epoch that this server has promised is unknown. Choices: put it back; " +
+    return failure{path +
+                   " is missing, although this server has had a history; the epoch that it has "
+                   "promised is unknown. Choices: put the file back; " +
                    usual_choices};
   }
   facts_.epochs = **found;

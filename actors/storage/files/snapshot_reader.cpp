@@ -108,7 +108,7 @@ result<std::optional<std::string_view>> snapshot_reader::next_block() {
   if (*got < block_header_size) return broken("the file shrank while it was read");
   const auto header = block_codec::announced(block_);
   if (header.packed_size > size_ - offset_ - block_header_size)
-    return broken("a block is truncated");
+    return broken("a block extends beyond the end of the file");
   block_.resize(block_header_size + header.packed_size);
   got = file_->read_at(offset_, std::as_writable_bytes(std::span{block_}));
   if (!got) return failure{got.error().message};

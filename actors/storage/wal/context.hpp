@@ -53,8 +53,7 @@ struct wal_context {
 
   void fail_on_disk_error(const std::string& what, const sdk::io_error& error) const {
     fail(what + ": " + message_with_advice(error) +
-         "; the server stops, because it cannot know which part of a failed write the system kept. "
-         "No acknowledged write is lost. Start the server again when the cause is fixed");
+         "; the server stops to protect its data. Start the server again when the cause is fixed");
   }
   void fail_on_bug(const std::string& what) const {
     fail(what + "; this is a bug in Troupe, please report it");
@@ -93,7 +92,7 @@ struct data_directory {
         lane::files, [files = keeper] { return files->yield_history(); },
         [&context](const sdk::io_result<bool>& done) {
           if (!done && !done.error().may_pass())
-            context.fail_on_disk_error("old history cannot be removed", done.error());
+            context.fail_on_disk_error("old history cannot be checked or removed", done.error());
         });
   }
 

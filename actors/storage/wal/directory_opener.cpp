@@ -139,7 +139,7 @@ void directory_opener::watch(directory_watch::segment_source segment) {
     context_.jobs.post([this, loss] {
       context_.fail("the data directory " + context_.ports.disk.full_path("") +
                     " was changed while the server was using it: " + loss +
-                    ". The server stops, because a later start would not find its writes. Choices: "
+                    ". The server stops, because a later start might not find its writes. Choices: "
                     "if the files were only moved, move the originals back; " +
                     usual_choices);
     });

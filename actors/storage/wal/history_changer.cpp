@@ -93,7 +93,7 @@ void history_changer::abandon_if_stalled() {
   // The change may be half done, so the end of the log is unknown and cannot be marked.
   sdk::log::warning("unclean_shutdown",
                     {{"reason", "the server stopped while a change of its history waited for disk "
-                                "space; free space before the next start"}});
+                                "space or file descriptors; free them before the next start"}});
   appender_.abandon();
 }
 

@@ -18,7 +18,8 @@ void history_trimmer::review(bool may_remove) {
        may_remove] { return keeper->review(segment, now, may_remove); },
       [this](const sdk::io_result<retention_review>& done) {
         if (!done && !done.error().may_pass())
-          return context_.fail_on_disk_error("old history cannot be removed", done.error());
+          return context_.fail_on_disk_error("old history cannot be checked or removed",
+                                             done.error());
         if (context_.stopping) return;
         if (done) directory_.log.forget_segments_before(done->oldest_needed);
         if (done && done->has_changed) monitor_.refresh_usage();
