@@ -48,8 +48,8 @@ void session_actor::held_up(nanoseconds late) {
   log::warning(
       "sessions_held",
       {{"held_ms", held.count()},
-       {"reason", "the server was paused; all session deadlines are extended by held_ms; check the "
-                  "machine's load and swapping"}});
+       {"reason", "the server was paused or overloaded; session deadlines are extended by at least "
+                  "held_ms; check the machine's load and swapping"}});
   deadlines_.postpone(timer_due_, late + tick_);
 }
 

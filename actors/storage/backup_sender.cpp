@@ -180,11 +180,11 @@ void backup_sender::read(role::backup::read& message) {
     return message.from.send(role::backup::reply{message.token, error_code::system_error,
                                                  is_newest && !abort_reason_.empty()
                                                      ? abort_reason_
-                                                     : "this backup has ended; start another"});
+                                                     : "this transfer has ended; try again"});
   }
   if (client_) {
     return message.from.send(role::backup::reply{message.token, error_code::bad_arguments,
-                                                 "a read of this backup is already pending; wait "
+                                                 "a read of this transfer is already pending; wait "
                                                  "for its chunk before you request the next"});
   }
   client_ = std::move(message.from);
@@ -219,14 +219,13 @@ void backup_sender::close(const role::backup::close& message) {
 void backup_sender::abort(const std::string& reason) {
   if (stage_ == stage::idle) return;
   sdk::log::warning("backup_aborted", {{"reason", reason}});
-  abort_reason_ = "the backup was aborted: " + reason;
+  abort_reason_ = "the transfer was aborted: " + reason;
   end();
 }
 
 void backup_sender::end() {
-  answer(
-      {.error = error_code::system_error,
-       .reason = abort_reason_.empty() ? "this backup has ended; start another" : abort_reason_});
+  answer({.error = error_code::system_error,
+          .reason = abort_reason_.empty() ? "this transfer has ended; try again" : abort_reason_});
   stage_ = stage::idle;
   timer_.reset();
   host_.run([file = std::exchange(file_, nullptr)] { file->release(); }, [] {});

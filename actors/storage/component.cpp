@@ -25,21 +25,22 @@ std::vector<sdk::option_spec> wal_options() {
           .by_default(64 * mebibyte)
           .between(4 * kibibyte, 4 * gibibyte),
       spec::bytes("first_segment_bytes",
-                  "Size of the first segment after a start; the next ones grow to segment_bytes.")
+                  "Usual size of the first segment after a start; the next ones grow to "
+                  "segment_bytes.")
           .by_default(1 * mebibyte)
           .between(4 * kibibyte, 1 * gibibyte),
       spec::bytes(
           "snapshot_log_bytes",
           "Log size between snapshots. A snapshot is due at a random point between half and all "
           "of it, or earlier by snapshot_transactions, but not before the new log has half the "
-          "size of the last snapshot.")
+          "uncompressed size of the last snapshot.")
           .by_default(128 * mebibyte)
           .between(4 * kibibyte, 1024 * gibibyte),
       spec::integer(
           "snapshot_transactions",
           "Transactions between snapshots. A snapshot is due at a random point between half and "
           "all of them, or earlier by snapshot_log_bytes, but not before the new log has half the "
-          "size of the last snapshot.")
+          "uncompressed size of the last snapshot.")
           .by_default(1'000'000)
           .between(2, 1'000'000'000)
           .counted_in("transactions"),
@@ -57,7 +58,7 @@ std::vector<sdk::option_spec> wal_options() {
       spec::bytes(
           "retain_bytes",
           "Maximum disk space for the extra history that the option retain keeps. That history "
-          "also never takes more than half of the free space.")
+          "also takes at most half of the space that would be free without it.")
           .by_default(1 * gibibyte)
           .between(0, 1024 * gibibyte),
       spec::duration("slow_sync", "A log write that takes longer than this is logged as a warning.")

@@ -39,6 +39,14 @@ private:
     return log_damage(disk_, where, log_.last.zxid, what);
   }
 
+  /// Omits the advice to truncate: the remaining log would not reach the snapshot.
+  start_failure damage_at_snapshot(position where, const std::string& what) const {
+    return start_failure::of_damage(
+        log_damage(disk_, where, snapshot_.zxid, what).damage,
+        std::string{". Nothing was changed. Choices: put the original files back; "} +
+            usual_choices);
+  }
+
   problem read_headers() {
     const auto names = disk_.list(log_directory);
     if (!names) return failure{names.error().message};
@@ -88,7 +96,7 @@ private:
       const auto synced = synced_through({number, 0}, number);
       if (!synced) return failure{synced.error().message};
       if (*synced > position{number, 0}) {
-        return log_damage(disk_, {number, 0}, snapshot_.zxid, "the segment's header is corrupt");
+        return damage_at_snapshot({number, 0}, "the segment's header is corrupt");
       }
     }
     if (snapshot_.zxid == zxid{}) return {};
@@ -103,8 +111,8 @@ private:
   start_failure missing_begin(std::uint64_t number, zxid begin) const {
     const auto what = "the log begins after transaction " + to_text(begin);
     if (snapshot_.zxid != zxid{}) {
-      return log_damage(disk_, {number, 0}, snapshot_.zxid,
-                        what + ", and no older segment has the transactions before it");
+      return damage_at_snapshot({number, 0},
+                                what + ", and no older segment has the transactions before it");
     }
     return start_failure::of_damage(
         disk_.full_path(segment_path(number)) + ": " + what +
@@ -203,9 +211,8 @@ private:
     if (point.zxid != snapshot_.zxid) return {};
     compared_ = true;
     if (point.hash == snapshot_.hash) return {};
-    return damage(where, "its history differs from the one in " +
-                             disk_.full_path(snapshot_path(snapshot_.zxid)) +
-                             "; the log or that snapshot comes from another server");
+    return damage_at_snapshot(where, "the log's history differs from the one in " +
+                                         disk_.full_path(snapshot_path(snapshot_.zxid)));
   }
 
   problem check_joint(const segment_header& next) const {
