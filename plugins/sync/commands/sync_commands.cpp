@@ -92,7 +92,7 @@ int barrier_enter(recipe_client& client, const arguments& given) {
   if (results.at("broken") == true)
     return conclude(
         client, results, false,
-        "a member has failed while inside the barrier; all members must enter the barrier again");
+        "a member failed or withdrew inside the barrier; all members must enter it again");
   return print_number(client, results, "generation");
 }
 
@@ -267,7 +267,7 @@ void add_barrier_commands(cli::command_host& host) {
   const auto enter =
       declare(barrier, "enter", "Enter and leave a double barrier, and print the generation",
               barrier_enter);
-  with_wait(with_amount(enter, "--parties", "The number of members to wait for"),
+  with_wait(with_amount(enter, "--parties", "The number of members, including this one"),
             "Exit with 3 if entering or leaving takes longer than this (default: no limit)");
   barrier.add("list", "List the closed barriers and the double barriers", barrier_list);
   declare(barrier, "show", "Show a barrier, and the double barrier of that name", barrier_status)
@@ -293,8 +293,8 @@ void add_counter_commands(cli::command_host& host) {
   const cli::recipe_commands counter{host, "counter", "recipe.sync",
                                      "Count atomically, and reserve blocks of ids"};
   with_encoding(declare(counter, "get", "Print a counter's value", counter_get));
-  const auto add =
-      with_encoding(declare(counter, "add", "Add to a counter, and print the sum", counter_add));
+  const auto add = with_encoding(
+      declare(counter, "add", "Add to a counter, and print its new value", counter_add));
   with_amount(add, "DELTA", "The number to add (default: 1)", false);
   add.command.add_option("--min", add.given.min, "The lowest allowed sum");
   add.command.add_option("--max", add.given.max, "The highest allowed sum");

@@ -124,7 +124,8 @@ private:
     if (page->at("missed") != 0)
       client_.at.err << "troupe: the retention has deleted " << page->at("missed") << " unread "
                      << (page->at("missed") == 1 ? "message" : "messages")
-                     << "; consume faster, or raise the retention with `troupe topic configure`\n";
+                     << "; consume faster, or raise the mount's retention limits and any set with "
+                        "`troupe topic configure`\n";
     else if (page->at("messages").empty())
       return cli::exit_ok;
     if (has_group() && options_.command.empty()) return print_and_commit(*page);
@@ -191,7 +192,8 @@ private:
     if (*code == 0) return std::nullopt;
     client_.at.err << "troupe: the command exited with " << *code << " for the offset " << offset
                    << "; that message is not committed, and the consumer stops; fix the cause, and "
-                      "start it again\n";
+                      "resume with the same --group, or else with --from "
+                   << offset << '\n';
     return code;
   }
 
@@ -258,7 +260,7 @@ void add_consume_command(const cli::recipe_commands& commands) {
                   "Where to start: earliest, latest or (without --group) an offset; an existing "
                   "group continues at its cursor")
       ->show_default();
-  command.add_option("-n,--count", given.count, "Exit after this many messages");
+  command.add_option("-n,--count", given.count, "Exit after this many messages (0: no limit)");
   cli::add_duration(command, "--wait", given.wait_s,
                     "Exit when no message arrives for this long (default: 3s with -n, else never)");
   command.add_flag("--takeover", given.takeover,
