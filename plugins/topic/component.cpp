@@ -73,8 +73,9 @@ void define_gauges(sdk::recipe& recipe, const shared_settings& options) {
       {metrics.gauge("topic_messages", "Messages that all topics keep."),
        metrics.gauge("topic_bytes", "Bytes of data that all topics keep."),
        metrics.gauge("topic_max_lag", "The highest lag of a consumer group, in messages."),
-       metrics.gauge("topic_groups_behind_retention",
-                     "Consumer groups whose next unread message was deleted by the retention.")},
+       metrics.gauge(
+           "topic_groups_behind_retention",
+           "Consumer groups whose first uncommitted message was deleted by the retention.")},
       [options](sdk::txn& txn, const std::string& name, std::span<double> values) {
         topic_store topic{txn, *options, name};
         values[0] += static_cast<double>(topic.next() - topic.first());

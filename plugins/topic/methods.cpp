@@ -147,8 +147,8 @@ std::int64_t require_active(sdk::txn& txn, topic_store& topic, std::string_view 
   if (is_active(txn, topic, group, token)) return topic.cursor(group).value();
   sdk::txn::refuse(error_code::fenced,
                    "this consumer is not active in the group " + std::string{group} +
-                       ": its session has ended, another consumer has taken over, "
-                       "or the cursor was moved; join again");
+                       ", for example because its session has ended, another consumer has taken "
+                       "over, or the cursor was moved; join again");
 }
 
 /// Also ends the consumer's waiting `fetch`.
@@ -215,7 +215,8 @@ std::int64_t seek_target(topic_store& topic, std::string_view to, std::int64_t t
   const auto [end, error] = std::from_chars(to.begin(), to.end(), offset);
   if (error != std::errc{} || end != to.end())
     sdk::txn::refuse(error_code::bad_arguments,
-                     "the position must be earliest, latest, an offset or a valid time");
+                     "the position must be earliest, latest, an offset or a time; a method call "
+                     "gives a time in `time_ms`");
   check_offset(topic, offset);
   return offset;
 }

@@ -41,9 +41,9 @@ public:
     if (txn_.child_count(pending_events(txn_, fired)) >= options_.max_pending)
       return drop(fired, change, "max_pending was reached");
     if (!txn_.has_room(event_overhead_bytes + std::min(change.data.size(), max_event_bytes)))
-      return drop(
-          fired, change,
-          "the mount was full, or messages had reached their share of the tree's max_bytes");
+      return drop(fired, change,
+                  "the mount or the tree was full, or messages had reached their share of the "
+                  "tree's max_bytes");
     auto event = begin(fired, change.what == change_kind::created   ? "created"
                               : change.what == change_kind::deleted ? "deleted"
                                                                     : "changed");

@@ -20,8 +20,8 @@ namespace {
 using namespace std::chrono_literals;
 
 constexpr const char* secret_option = "webhook_secret_file";
-constexpr const char* secret_hint =
-    "`echo whsec_$(openssl rand -base64 32)` makes a secret; write one on each line";
+constexpr const char* secret_hint = "`echo whsec_$(openssl rand -base64 32)` makes a secret; write "
+                                    "one on each line of a file that the server can read";
 constexpr std::size_t max_secret_file_bytes = 64 << 10;
 
 std::vector<sdk::option_spec> option_specs() {

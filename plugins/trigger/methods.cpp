@@ -48,8 +48,8 @@ void check_definition(sdk::txn& txn, const settings& options, const rule& define
   if (troupe::is_at_or_below(pattern->prefix(), txn.mount().path()) ||
       could_loop(options, defined.kind, pattern->prefix())) {
     sdk::txn::refuse(error_code::bad_arguments,
-                     "this rule could loop, because the actions of rules write below " +
-                         pattern->prefix() + "; choose a pattern outside the recipes' mounts");
+                     "this rule could loop, because " + pattern->prefix() +
+                         " is in a mount that rules write to; choose a pattern outside that mount");
   }
   if (!txn.policy().has_grant_below(txn.caller(), troupe::grant_read, pattern->prefix()))
     txn.require_grant(sdk::znode{pattern->prefix()}, troupe::grant_read);

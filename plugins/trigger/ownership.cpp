@@ -55,8 +55,8 @@ std::string owner_name(const rule& of) {
 std::string owner_objection(const sdk::txn& txn, const rule& of) {
   const auto owner = of.identities();
   if (txn.policy().is_revoked(owner))
-    return "the credentials of its owner are revoked or have expired; resume or define the rule "
-           "as its owner, with valid ones";
+    return "the credentials of its owner are revoked or have expired; resume the rule as its "
+           "owner, with valid ones";
   const auto path = (txn.mount() / of.name).path();
   if (txn.policy().grants(owner, troupe::grant_write, path)) return {};
   return txn.policy().denial(owner, troupe::grant_write, path);

@@ -44,7 +44,8 @@ std::optional<std::string> webhook_objection(const settings& options, const std:
     return "the host " + host +
            " is not allowed; add it to webhook_hosts of recipe.trigger in the deployment file";
   }
-  return "a webhook must be a URL such as http://hooks.example.com:8080/path, without a user name";
+  return "a webhook must be a URL such as http://hooks.example.com:8080/path, without a user name "
+         "or a #fragment";
 }
 
 std::string webhook_origin(const std::string& url) {

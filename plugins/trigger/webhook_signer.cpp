@@ -44,7 +44,7 @@ std::string webhook_signer::sign(const std::string& id, const std::string& times
              reinterpret_cast<const unsigned char*>(content.data()), content.size(), mac.data(),
              &size) == nullptr)
       throw std::runtime_error{
-          "OpenSSL cannot compute HMAC-SHA256; check the providers in its configuration"};
+          "OpenSSL cannot compute HMAC-SHA256, so check the providers in its configuration"};
     header.append(header.empty() ? "v1," : " v1,")
         .append(kj::encodeBase64(kj::arrayPtr(mac.data(), size)).cStr());
   }

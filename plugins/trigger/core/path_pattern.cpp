@@ -28,8 +28,8 @@ troupe::result<path_pattern> path_pattern::parse(std::string_view text) {
     return troupe::failure{"the path pattern is longer than " + std::to_string(max_bytes) +
                            " bytes; shorten it"};
   if (!troupe::is_valid_path(text)) {
-    return troupe::failure{"a path pattern must begin with a slash, and must not have an empty "
-                           "name or end with a slash; write one such as /config/* or /config/**"};
+    return troupe::failure{"a path pattern must be a valid znode path, which may contain "
+                           "wildcards; write one such as /config/* or /config/**"};
   }
   path_pattern pattern;
   pattern.names_ = names_of(text);
