@@ -15,8 +15,8 @@ void lock_actor::await_loss(const troupe::sdk::recipe_call& call) {
     losses_.drop(number);
     answer(number, write_refused(method::await_loss,
                                  {refusal_kind::timed_out,
-                                  "the session lost no lock before the wait timed out; call again "
-                                  "to keep waiting"}));
+                                  "no new loss of a lock was reported before the wait timed out; "
+                                  "call again to keep waiting"}));
   };
   if (read.timeout_ms == 0) return give_up();
   losses_.listen(call.number, call.session);

@@ -74,7 +74,7 @@ message checked_message(sdk::txn& txn, const settings& options, const queue_stor
                      "ttl_ms counts from the put, so it must exceed delay_ms");
   return {.id = {},
           .data = std::string{sdk::view_of(given.getData())},
-          .group = checked_text("the maximum length of a group", given.getGroup(), queue),
+          .group = checked_text("the maximum length of a group's name", given.getGroup(), queue),
           .put_at_ms = now,
           .due_at_ms = now + checked_ms("delay_ms", given.getDelayMs()),
           .expires_at_ms = ttl == 0 ? 0 : now + ttl};
@@ -289,9 +289,9 @@ std::optional<message> find_delivery(queue_store& queue, capnp::Text::Reader rec
 
 message require_delivery(queue_store& queue, capnp::Text::Reader receipt) {
   if (auto held = find_delivery(queue, receipt)) return *std::move(held);
-  sdk::txn::refuse(error_code::fenced, "the receipt is stale: the message was acknowledged, or has "
-                                       "returned to the queue " +
-                                           queue.name() + "; stop the work on it");
+  sdk::txn::refuse(error_code::fenced,
+                   "the receipt is stale: its delivery is not in flight in the queue " +
+                       queue.name() + "; stop the work on the message");
 }
 
 void ack(sdk::txn& txn, const settings& options, Queues::AckParams::Reader params,
@@ -417,7 +417,8 @@ void erase(sdk::txn& txn, const settings& options, Queues::DeleteParams::Reader 
         error_code::not_empty,
         "the queue " + queue.name() + " has " + std::to_string(queue.size()) +
             (queue.size() == 1 ? " message or dead letter" : " messages or dead letters") +
-            "; first acknowledge any in-flight messages, and purge the rest");
+            "; first acknowledge any in-flight messages, then purge with and without the option "
+            "`dead`");
   }
   if (!queue.erase()) txn.run_again();
 }

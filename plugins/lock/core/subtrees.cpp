@@ -21,7 +21,7 @@ troupe::result<guarded_subtree> parse_subtree(std::string_view mount, std::strin
     return failure{"\"" + what.path + "\" is not the path of a subtree that a lock can guard"};
   if (troupe::is_at_or_below(what.path, mount) || troupe::is_at_or_below(mount, what.path))
     return failure{what.path + " overlaps the lock mount " + std::string{mount} +
-                   ", so no client could acquire the lock that guards it"};
+                   ", but a guarded subtree must be separate from it"};
   return what;
 }
 

@@ -159,8 +159,8 @@ std::optional<refusal> cannot_pass(troupe::decision_tree& tree, const std::strin
     if (!one.holds && !is_native(one.parsed.id))
       return refusal{refusal_kind::foreign_waits,
                      below(path, one.name) +
-                         " is a waiting ZooKeeper client, whose token would be older than that of "
-                         "the receiver: release the lock instead of transferring it"};
+                         " is a waiting ZooKeeper client, whose token would be older than the one "
+                         "that this call grants: release the lock instead"};
   return cannot_note(tree, path);
 }
 

@@ -159,8 +159,8 @@ int consume(cli::recipe_client& client, const consumer_options& options) {
       if (is_stdout_closed()) return cli::exit_failure;
       if (code != cannot_execute && code != not_found) continue;
       // A mistyped command would otherwise turn the whole queue into dead letters.
-      client.at.err << "troupe: the command cannot be run, so this consumer stops; check the "
-                       "command's path and permissions\n";
+      client.at.err << "troupe: the command, or a program that it calls, cannot be run, so this "
+                       "consumer stops; check their paths and permissions\n";
       return code;
     }
   }

@@ -58,7 +58,7 @@ int take_messages(recipe_client& client, const arguments& given) {
                            {"visibility_ms", cli::to_milliseconds(given.visibility_s)}});
   if (results.at("messages").empty()) {
     client.at.err << "troupe: the queue " << cli::harmless(given.queue)
-                  << " has no ready message\n";
+                  << " has no ready message that you can take\n";
     return cli::exit_refused;
   }
   for (const auto& message : results.at("messages")) {
@@ -71,7 +71,7 @@ int take_messages(recipe_client& client, const arguments& given) {
       client.call("ack", {{"queue", given.queue}, {"receipt", receipt}});
     } else {
       client.at.err << "troupe: cannot write to stdout; check for a full disk or a closed pipe. "
-                       "The unread messages return to the queue after their visibility timeout\n";
+                       "The unread messages stay in flight until their visibility timeout\n";
       return cli::exit_failure;
     }
   }
@@ -160,8 +160,9 @@ void add_put(const cli::recipe_commands& commands) {
   cli::add_duration(command, "--delay", given.delay_s, "Deliver the message only after this time");
   cli::add_duration(command, "--ttl", given.ttl_s,
                     "Drop the message if it is still waiting after this time");
-  command.add_option("--dedup-id", given.dedup_id,
-                     "A second put with this id within the mount's dedup_window adds nothing");
+  command.add_option(
+      "--dedup-id", given.dedup_id,
+      "A second put of this id to the queue within the mount's dedup_window adds nothing");
   command.add_option("--group", given.group,
                      "Deliver this group's messages one at a time, in order");
 }
