@@ -89,7 +89,8 @@ std::vector<std::string> schedule_warnings(std::string_view text, const schedule
     warnings.push_back(start +
                        "no date in the next twelve years matches it; check the day and the month");
   else if (once->at < year_1973)
-    warnings.push_back(start + "@at takes milliseconds since 1970, not seconds; write @at " +
+    warnings.push_back(start +
+                       "@at takes milliseconds since 1970; if you meant seconds, write @at " +
                        std::to_string(once->at) + "000");
   else
     warnings.push_back(start + "its time is in the past; write a future time");

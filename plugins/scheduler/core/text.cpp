@@ -32,7 +32,7 @@ std::string in_one_line(std::string text) {
 
 failure not_a_number(std::string_view what) {
   return {"a numeric field of this " + std::string{what} +
-      " is not a number; write a whole number"};
+      " is not a whole number or is out of range; correct it"};
 }
 
 bool take(std::string_view& from, std::uint64_t bytes, std::string& to) {
@@ -227,7 +227,8 @@ troupe::result<worker_record> read_worker(std::string_view text) {
   }
   for (const auto pattern : split_list(fields->text("jobs"))) {
     if (!is_job_pattern(pattern) || what.jobs.size() == max_job_patterns)
-      return invalid_field(*fields, "jobs", "up to 64 names of jobs, each of which may end in *");
+      return invalid_field(*fields, "jobs",
+                           "up to 64 job names, separated by commas; each may end in *");
     what.jobs.emplace_back(pattern);
   }
   auto capacity = read_resources(*fields);

@@ -19,7 +19,8 @@ task_record& existing(book& with, const task_name& name) {
   auto* task = with.task(name);
   if (task == nullptr) {
     refuse(error_code::no_node,
-           "there is no task " + entry_of(name) + "; `troupe tasks explain` lists the tasks");
+           "there is no task " + entry_of(name) +
+               ", or its run has moved to the history; `troupe tasks explain` lists the tasks");
   }
   return *task;
 }
@@ -131,7 +132,8 @@ void cancel_task(book& with, const task_name& name) {
 void cancel_all(book& with, const std::string& job, const std::string& run) {
   if (with.run(job, run) == nullptr) {
     refuse(error_code::no_node,
-           "there is no run " + run + "; `troupe tasks runs` lists the runs");
+           "there is no run " + run +
+               ", or it has moved to the history; `troupe tasks runs` lists the runs");
   }
   cancel_run(with, job, run, reason::cancel_requested);
 }

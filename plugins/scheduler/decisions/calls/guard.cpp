@@ -66,7 +66,7 @@ std::optional<std::string> nodes_guard::about_report(troupe::tree_view& tree, co
                                                      std::string_view worker) const {
   if (is_worker(tree, paths_.worker(worker), what.session)) return std::nullopt;
   return std::string{what.path} + " can be written only by the session that owns " +
-         paths_.worker(worker) + "; create that znode first";
+         paths_.worker(worker) + "; use that session, or create that znode if it is missing";
 }
 
 std::optional<std::string> nodes_guard::about_event(troupe::tree_view& tree, const write& what,
@@ -161,7 +161,8 @@ std::optional<std::string> nodes_guard::objection(troupe::tree_view& tree,
   }
   return std::string{what.path} +
          " belongs to the scheduler: clients may write only workers/ID, inbox/ID/ASSIGNMENT/report "
-         "and events/JOB/KEY; use `troupe tasks` for the rest";
+         "and events/JOB/KEY, where KEY is 1 to 64 of the characters a-z A-Z 0-9 _ -; use "
+         "`troupe tasks` for the rest";
 }
 
 std::optional<bool> nodes_guard::is_holder(troupe::tree_view& tree, std::string_view path,

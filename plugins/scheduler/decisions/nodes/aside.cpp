@@ -29,7 +29,9 @@ std::vector<std::string_view> parts_of(std::string_view path) {
 void refuse_unreadable(const std::string& path) {
   throw troupe::decision_refused(
       troupe::error_code::marshalling_error,
-      path + ": this znode is corrupt or missing; restore it, or delete its job or run", {path});
+      path + ": this znode is corrupt or missing; delete its run if it is part of one, or restore "
+             "it (to create a missing znode, set the option protect to false)",
+      {path});
 }
 
 void on_behalf_of(const std::string& path, const std::function<void()>& what) {

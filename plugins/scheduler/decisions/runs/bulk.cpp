@@ -165,7 +165,8 @@ std::size_t rerun(book& with, const std::string& job, const std::string& run) {
   auto* record = with.run(job, run);
   if (record == nullptr) {
     refuse(troupe::error_code::no_node,
-           "there is no run " + run + "; `troupe tasks runs` lists the runs");
+           "there is no run " + run +
+               ", or it has moved to the history; `troupe tasks runs` lists the runs");
   }
   refuse_during_bulk(with, job, run);
   if (is_being_deleted(with, job, run))

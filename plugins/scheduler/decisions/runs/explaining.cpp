@@ -23,19 +23,19 @@ const dropped_range* series_of(const dropped_record* dropped, instant due) {
 std::string why_not_yet(book& with, const std::string& job, instant due) {
   if (due > with.now()) return "it is not due yet";
   if (with.job(job)->paused) {
-    return "the job is paused; the fire time counts as late when it is resumed";
+    return "the job is paused; the fire time may count as missed when the job is resumed";
   }
   if (all_are_paused(with)) {
-    return "all jobs are paused; the fire time counts as late when they are resumed";
+    return "all jobs are paused; the fire time may count as missed when they are resumed";
   }
-  return "it is due, and starts when the job's limits allow it";
+  return "it is due but has not started yet; jitter or the job's limits may delay it";
 }
 
 std::string why_none(book& with, const std::string& job, instant due) {
   const auto& definition = newest_definition(with, job);
   const auto& trigger = trigger_of(with, job);
   if (due < with.now() - static_cast<duration>(definition.days_kept) * day) {
-    return "runs of that time are no longer in the history (history_days)";
+    return "that time is older than the history that the job keeps (history_days)";
   }
   const auto* series = series_of(with.dropped(job), due);
   if (series != nullptr && (due == series->first || due == series->last))

@@ -61,8 +61,8 @@ bool leads_to(book& with, const std::string& job, const std::string& wanted, std
   if (job == wanted) return true;
   if (depth == 0) {
     refuse(error_code::bad_arguments,
-           "a chain of `follows` is limited to " + std::to_string(most_follow_depth) +
-               " jobs; shorten it");
+           "a job can come after at most " + std::to_string(most_follow_depth) +
+               " jobs in a chain of `follows`; shorten the chain");
   }
   const auto* record = with.job(job);
   if (record == nullptr || record->revision == 0) return false;
@@ -88,8 +88,9 @@ void follow(book& with, const job_definition& job) {
     auto* record = with.job(before);
     if (before == job.name || record == nullptr || record->deleted) {
       refuse(error_code::bad_arguments, "job \"" + job.name + "\" follows \"" + before +
-                                            "\", which is this job itself or does not exist"
-                                            "; define that job first, or correct `follows`");
+                                            "\", which is this job itself, does not exist or is "
+                                            "being deleted; define that job first, or correct "
+                                            "`follows`");
     }
     if (leads_to(with, before, job.name, most_follow_depth)) {
       refuse(error_code::bad_arguments,
