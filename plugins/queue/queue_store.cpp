@@ -119,11 +119,11 @@ void queue_store::require_one_format() {
   if (has_child_with_prefix("entry-")) {
     sdk::txn::refuse(troupe::error_code::bad_arguments,
                      root_.path() + " holds messages of kazoo's plain Queue, which this recipe "
-                                    "cannot share; consume them with kazoo, and use LockingQueue");
+                                    "cannot share; consume them with kazoo, and use another path");
   }
   if (options_.curator ? txn_.find(entries_).has_value() : has_curator_messages()) {
     sdk::txn::refuse(troupe::error_code::bad_arguments,
-                     root_.path() + " does not have the format of its mount; restore the option "
+                     root_.path() + " does not have the format of its mount; correct the option "
                                     "`format`, or delete the queue's znodes");
   }
 }

@@ -79,7 +79,7 @@ ROWS = [
     Row("observe", Election, "observe NAME", **FOLLOWER),
     Row("watch", ZnodeWithoutData, "watch /NAME", **FOLLOWER),
     Row("stream", Znode, "watch -r /NAME", **FOLLOWER),
-    Row("run", Run, "tasks run NAME --key 1 --wait", ends_in_outage=(4, "the run goes on"),
+    Row("run", Run, "tasks run NAME --key 1 --wait", ends_in_outage=(4, "not stop the run"),
         **FOLLOWER),
     Row("logs", TaskLog, "tasks logs NAME 1 only --follow", **FOLLOWER),
 

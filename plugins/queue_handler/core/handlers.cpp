@@ -26,7 +26,7 @@ outcome sum(std::string_view item) {
     const auto [rest, error] = std::from_chars(word.data(), word.data() + word.size(), number);
     if (error != std::errc{} || rest != word.data() + word.size()) {
       return troupe::failure{"\"" + std::string{word} +
-                             "\" is not a whole number; write integers separated by single spaces"};
+                             "\" is not a 64-bit integer; write such integers, one space apart"};
     }
     if (__builtin_add_overflow(total, number, &total)) {
       return troupe::failure{"the sum does not fit in 64 bits; use smaller numbers"};

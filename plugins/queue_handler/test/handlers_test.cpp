@@ -18,9 +18,9 @@ TEST_CASE("sum adds whole numbers and refuses everything else", "[handlers]") {
   CHECK(said("sum", "1 2 -4") == "-1");
   CHECK(said("sum", "") == "0");
   CHECK(said("sum", "1 two") ==
-        "failed: \"two\" is not a whole number; write integers separated by single spaces");
+        "failed: \"two\" is not a 64-bit integer; write such integers, one space apart");
   CHECK(said("sum", "1  2") ==
-        "failed: \"\" is not a whole number; write integers separated by single spaces");
+        "failed: \"\" is not a 64-bit integer; write such integers, one space apart");
   CHECK(said("sum", "9223372036854775807 1") ==
         "failed: the sum does not fit in 64 bits; use smaller numbers");
 }

@@ -108,7 +108,8 @@ void print_job(const std::string& name, const scheduler::job_definition& job,
   auto text = name + ": ok, job " + job.name + " with " + std::to_string(job.tasks.size()) +
               (job.tasks.size() == 1 ? " task\n" : " tasks\n");
   if (job.schedule.empty())
-    text += "the job has no schedule; `troupe tasks run " + job.name + "` starts a run\n";
+    text += "the job has no schedule; once it is defined, `troupe tasks run " + job.name +
+            "` starts a run\n";
   json_value object{{"file", name},
                     {"job", job.name},
                     {"tasks", job.tasks.size()},

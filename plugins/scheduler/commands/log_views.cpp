@@ -45,11 +45,11 @@ void explain_empty_log(const task_target& task, const scheduler::log_page& page,
     at.err << "the task " << task.task << " has had no attempt; `troupe tasks explain " << task.job
            << ' ' << task.run << "` shows why, and names the tasks of a fan-out\n";
   else if (!page.complete)
-    at.err << "attempt " << page.attempt << " has sent no output yet; --follow waits for it\n";
+    at.err << "no output of attempt " << page.attempt << " is stored yet; --follow waits for it\n";
   else
     at.err << "no output of attempt " << page.attempt
-           << " is stored: it printed nothing, its worker sent nothing, or newer logs have "
-              "replaced it\n";
+           << " is stored: it printed nothing, its worker sent nothing, or the scheduler dropped "
+              "it (see its option max_log_bytes)\n";
 }
 
 /// Without this message, the end of an attempt's log would look like the end of the task.

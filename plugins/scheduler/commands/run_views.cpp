@@ -225,8 +225,9 @@ int wait_for_run(const task_wish& wish, task_door& door, workplace& at) {
     in_time = run_follower{wish, at}.follow();
   } catch (const not_connected&) {
     // A user who takes this for a failed run would start the job a second time.
-    at.err << "troupe: the wait has ended, but the run goes on; see `troupe tasks explain "
-           << wish.on.job << ' ' << wish.on.run << "`\n";
+    at.err
+        << "troupe: the wait has ended, but that does not stop the run; see `troupe tasks explain "
+        << wish.on.job << ' ' << wish.on.run << "`\n";
     throw;
   }
   explanation lines;

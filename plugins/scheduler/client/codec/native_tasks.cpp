@@ -20,7 +20,7 @@ using scheduler::wire::Scheduler;
   if (text.find("the session is lost") != std::string::npos) throw not_connected(text);
   if (why.getType() == kj::Exception::Type::OVERLOADED ||
       why.getType() == kj::Exception::Type::DISCONNECTED)
-    throw not_connected("the scheduler at " + mount + " did not answer: " + text +
+    throw not_connected("the scheduler at " + mount + " is unavailable: " + text +
                         "; if this recurs, check the servers with `troupe doctor`");
   if (why.getType() == kj::Exception::Type::UNIMPLEMENTED)
     text += "; name the scheduler's mount with --mount";
@@ -61,7 +61,7 @@ std::uint32_t native_tasks::define(const std::string& mount, const std::string& 
                                          "its commands; upgrade it, and define the job again")});
       if (has_result_modes && !response.getKeepsResultModes())
         kj::throwFatalException({kj::Exception::Type::FAILED, __FILE__, __LINE__,
-                                 kj::str("the leader runs release 0.2.0 and stored the job without "
+                                 kj::str("the leader predates 0.3.0 and stored the job without "
                                          "`result: none`; upgrade it, and define the job again")});
       return response.getRevision();
     });
@@ -180,8 +180,8 @@ scheduler::log_page native_tasks::read_log(const std::string& mount, const task_
           if (error.getType() != kj::Exception::Type::UNIMPLEMENTED)
             kj::throwFatalException(kj::mv(error));
           kj::throwFatalException({kj::Exception::Type::FAILED, __FILE__, __LINE__,
-                                   kj::str("the leader keeps no task logs; upgrade the servers "
-                                           "to release 0.3.0 or later")});
+                                   kj::str("this mount serves no task logs; check --mount, or "
+                                           "upgrade the servers to release 0.3.0 or later")});
         });
   });
 }

@@ -96,7 +96,7 @@ private:
       } else if (const auto [first, is_new] = seen.emplace(name_of(*field), entry.key.text);
                  !is_new) {
         errors_.error(entry.key.where,
-                      config::quoted(entry.key.text) + " sets the same as " +
+                      config::quoted(entry.key.text) + " sets the same field as " +
                           config::quoted(first->second) + " above",
                       "remove one of them");
       } else if (entry.value.is_null()) {
