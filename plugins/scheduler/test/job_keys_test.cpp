@@ -83,8 +83,9 @@ TEST_CASE("job keys: ambiguous input is refused with its cause", "[commands]") {
   using Catch::Contains;
   CHECK_THAT(job_errors("tasks: [ { timeout: 30 } ]"), Contains("\"30\" has no unit"));
   CHECK_THAT(job_errors("zone: UTC\ntimezone: UTC"),
-             Contains("job:2:1") && Contains("the same as"));
-  CHECK_THAT(job_errors("tasks: [ { pool: a, demand: { pool: b } } ]"), Contains("the same as"));
+             Contains("job:2:1") && Contains("the same field as"));
+  CHECK_THAT(job_errors("tasks: [ { pool: a, demand: { pool: b } } ]"),
+             Contains("the same field as"));
   CHECK_THAT(job_errors("tasks: [ { depends-on: a } ]"), Contains("did you mean \"depends_on\""));
   CHECK_THAT(job_errors("history_days: x"), !Contains("\"x\" \"x\""));
 }
