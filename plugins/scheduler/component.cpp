@@ -23,8 +23,9 @@ bool is_http_url(const std::string& text) {
 std::vector<troupe::sdk::option_problem> check_options(const troupe::sdk::option_values& options) {
   auto problems = troupe::sdk::check_recipe_options(options);
   if (options.has("alerts") && !is_http_url(options.text("alerts")))
-    problems.push_back({"alerts", "this is not an http:// or https:// URL",
-                        "write one such as http://alertmanager:9093/api/v2/alerts"});
+    problems.push_back({"alerts", "this is not a supported http:// or https:// URL",
+                        "write one without USER@ or #FRAGMENT, such as "
+                        "http://alertmanager:9093/api/v2/alerts"});
   if (const auto problem = troupe::sdk::check_trusted_cas(options, "alerts_ca_file"))
     problems.push_back(*problem);
   return problems;

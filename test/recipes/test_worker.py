@@ -278,7 +278,7 @@ class OneServer(WorkerCase):
                                (["worker", "--shell", "--resource", "cpu"], "NAME=AMOUNT"),
                                (["worker", "--shell", "--label", "a b"], "is not a name")):
             self.assertIn(message, self.troupe(*words, code=2).stderr)
-        self.assertIn("refuses this worker",
+        self.assertIn("cannot register this worker",
                       self.troupe("worker", "--shell", "--mount", "/none", code=3).stderr)
         self.troupe("worker", "--shell", "--server", "127.0.0.1:1", "--timeout", "200ms", code=4)
 

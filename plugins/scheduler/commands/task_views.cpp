@@ -176,7 +176,7 @@ int show_definition(const task_wish& wish, task_door&, workplace& at) {
       state ? node_at(at, path + "/" + std::to_string(state->revision)) : std::nullopt;
   const auto shown = definition ? show_job(definition->data.view()) : nullptr;
   if (shown.is_null()) {
-    at.err << "troupe: there is no definition of a job at " << path
+    at.err << "troupe: there is no readable job definition at " << path
            << "; `troupe tasks jobs` lists the jobs\n";
     return exit_refused;
   }

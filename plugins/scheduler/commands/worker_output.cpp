@@ -47,11 +47,12 @@ void worker_output::mount_is_open(const std::vector<std::string>& paths) {
     named.push_back(std::to_string(paths.size() - max_named) + " more");
   }
   const bool can_define = paths.front().ends_with("/jobs") && is_shell_;
-  log_.error(
-      "troupe: warning: every client that reaches the server may write to " +
-      config::all_of(named) + ", and so can " + (can_define ? "run any command" : "start tasks") +
-      " on this worker. To restrict access, run: troupe --auth digest:USER:PASSWORD setacl -R " +
-      settings_.mount + " auth::cdrwa\n");
+  log_.error("troupe: warning: every client that reaches the server may write to " +
+             config::all_of(named) + ", and so can " +
+             (can_define ? "run any command" : "start tasks") +
+             " on this worker. To restrict access, restart the workers with --auth "
+             "digest:USER:PASSWORD, and run: troupe --auth digest:USER:PASSWORD setacl -R " +
+             settings_.mount + " auth::cdrwa\n");
 }
 
 void worker_output::output_dropped(const std::string& reason) {

@@ -93,8 +93,10 @@ scheduler::worker_record record_of(const worker_options& options) {
       std::int64_t amount = -1;
       const auto end = std::from_chars(std::min(resource.data() + equals + 1, last), last, amount);
       if (end.ptr != last || amount < 0)
-        throw usage_error("--resource", config::quoted(resource) +
-                                            " is not NAME=AMOUNT; write one such as cpu=8");
+        throw usage_error(
+            "--resource",
+            config::quoted(resource) +
+                " is not NAME=AMOUNT; write a name and a whole number, such as cpu=8");
       require_name("--resource", resource.substr(0, equals));
       record.capacity[resource.substr(0, equals)] = amount;
     }
@@ -232,14 +234,13 @@ int run_worker(const worker_options& options, workers::worker_settings settings,
     }
     if (unreported == 0) return code;
     log.error("troupe: no server was reachable, so the outcome of " + std::to_string(unreported) +
-              (unreported == 1 ? " task is unreported; the scheduler will run it again"
-                               : " tasks is unreported; the scheduler will run them again") +
+              (unreported == 1 ? " task is unreported; the scheduler may run it again"
+                               : " tasks is unreported; the scheduler may run them again") +
               ". Check the servers with `troupe doctor`\n");
     return exit_unreachable;
   } catch (const kj::Exception& error) {
-    log.error("troupe: the scheduler at " + settings.mount +
-              " refuses this worker: " + harmless(client::problem_of(error).text) +
-              "; check --mount, --name and the credentials\n");
+    log.error("troupe: cannot register this worker at " + settings.mount + ": " +
+              harmless(client::problem_of(error).text) + "; check --mount and the credentials\n");
     return exit_refused;
   }
 }

@@ -39,7 +39,7 @@ bool remember(dropped_record& record, dropped_range more) {
 
 std::string why_dropped(const dropped_range& what) {
   const auto missed = "it was noticed only at " + run_of(what.noticed) +
-                      ", because there was no leader or the job was paused, and ";
+                      ", for example because there was no leader or the job was paused, and ";
   const auto active = "another run was active, most recently " + what.active + ", ";
   switch (what.why) {
   case drop_reason::missed_but_newest:
@@ -50,7 +50,7 @@ std::string why_dropped(const dropped_range& what) {
     return missed + "missed fire times start no run (misfire: skip)";
   case drop_reason::too_late:
     if (what.waited) {
-      return "it waited for other runs to end until " + run_of(what.noticed) +
+      return "it waited for other runs to end, and was still queued at " + run_of(what.noticed) +
              ", which is past its start deadline (overlap: queue, start_deadline)";
     }
     return missed + "its start deadline had passed (start_deadline)";
