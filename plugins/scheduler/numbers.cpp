@@ -30,7 +30,8 @@ numbers::numbers(troupe::sdk::component_context& context)
                                          "Tasks assigned to workers.")),
       reports(context.metrics->counter("scheduler_reports_total", "Task reports from workers.")),
       set_aside(
-          context.metrics->gauge("scheduler_set_aside", "Quarantined jobs, runs and workers.")),
+          context.metrics->gauge("scheduler_set_aside",
+                                 "Quarantined jobs, runs, workers, pools and task groups.")),
       oldest(context.metrics->gauge("scheduler_queue_age_seconds",
                                     "The age of the oldest READY task.")),
       succeeded_(tasks(context, "succeeded")), retried_(tasks(context, "retried")),
@@ -58,10 +59,11 @@ numbers::numbers(troupe::sdk::component_context& context)
       classes_(
           context.metrics->gauge(
               "scheduler_waiting_kinds",
-              "Groups of waiting tasks that have the same job, labels, resources and pool. "
+              "Groups of similar waiting tasks, not counting paused jobs. "
               "Not updated above 256 workers or task groups.")),
       stuck_(context.metrics->gauge("scheduler_unschedulable_kinds",
-                                    "Groups of similar waiting tasks that cannot start now. "
+                                    "Groups of similar waiting tasks that cannot start now, not "
+                                    "counting paused jobs. "
                                     "Not updated above 256 workers or task groups.")),
       slots_(context.metrics->gauge("scheduler_slots",
                                     "Task slots of non-draining workers. "

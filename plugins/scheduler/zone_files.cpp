@@ -18,7 +18,7 @@ troupe::result<time_zone> read_zone(const std::string& name) {
   std::error_code unreadable;
   if (std::filesystem::is_directory(folder + name, unreadable)) {
     return troupe::failure{"\"" + name + "\" is a group of time zones; name one of those in " +
-                           folder + name + ", such as Europe/Berlin or Canada/Eastern"};
+                           folder + name + ", in the form " + name + "/NAME"};
   }
   // Abseil caches failures, so it must not look for a zone that may be installed later.
   if (!std::ifstream{folder + name}) {

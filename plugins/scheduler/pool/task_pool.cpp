@@ -48,7 +48,8 @@ report_text report_of(const result<work_result>& answer) {
         "result-too-large", "the answer is too large; return a result of at most " +
                                 std::to_string(::scheduler::most_result) +
                                 " bytes, and items of at most " +
-                                std::to_string(attempts::max_items_bytes) + " bytes in all");
+                                std::to_string(attempts::max_items_bytes) +
+                                " bytes in all, counting 8 extra bytes for each item");
     report.retry = false;
     return report;
   }

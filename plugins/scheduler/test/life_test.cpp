@@ -436,7 +436,7 @@ TEST_CASE("who is refused hears what to do", "[life]") {
   const auto skip = [&](book& with) { skip_task(with, f.name("a")); };
   f.worker("w", 7);
   f.assign();
-  CHECK(refusal(skip).ends_with("wait for its end, or cancel it"));
+  CHECK(refusal(skip).ends_with("It is assigned to a worker; wait for its end"));
   f.complete("a", {"w", 1, 1});
   CHECK(refusal(skip).find("It has ended; `troupe tasks rerun`") != std::string::npos);
   f.tree.open({8});

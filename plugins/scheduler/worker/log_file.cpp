@@ -23,7 +23,8 @@ log_file::log_file(log_writer* writer, const std::string& directory, const assig
 void log_file::append(std::string_view bytes) {
   if (!file_) return;
   writer_->append(file_, bytes);
-  if (const auto reason = writer_->error(file_)) fail(*reason);
+  if (const auto reason = writer_->error(file_))
+    fail(*reason + "; check the log directory and its disk");
 }
 
 bool log_file::is_writing() const {

@@ -348,7 +348,8 @@ void backfill(book& with, const std::string& job, instant from, instant until,
                    "\" has no schedule, so it has no fire times to backfill; use `troupe tasks run`"
            : at_a_time == 0
                ? "a backfill needs at least one run at a time; set --at-a-time to 1 or more"
-               : "the range of a backfill must start in the past, and not after its end");
+               : "a backfill's range must start after 1970-01-01T00:00Z, in the past, and not "
+                 "after its end");
   }
   if (trigger.backfill_from != 0) {
     refuse(error_code::node_exists,
@@ -365,7 +366,7 @@ void stop_backfill(book& with, const std::string& job) {
   auto& trigger = trigger_of(with, job);
   if (trigger.backfill_from == 0) {
     refuse(error_code::no_node,
-           "no backfill of job \"" + job + "\" is in progress, so there is nothing to stop");
+           "job \"" + job + "\" has no backfill runs left to start, so there is nothing to stop");
   }
   trigger.backfill_from = trigger.backfill_until = 0;
 }

@@ -114,7 +114,7 @@ void move(book& with, const task_name& name, task_record& task, task_state to, r
            "the task " + entry_of(name) + " is " + std::string{to_string(from)} +
                " and cannot become " + std::string{to_string(to)} + " (" +
                std::string{to_string(why)} + ")" +
-               (is_held(from)   ? ". It is assigned to a worker; wait for its end, or cancel it"
+               (is_held(from)   ? ". It is assigned to a worker; wait for its end"
                 : is_over(from) ? ". It has ended; `troupe tasks rerun` repeats unsuccessful tasks"
                                 : ". Check the task with `troupe tasks explain`"));
   }

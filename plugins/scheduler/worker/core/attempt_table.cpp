@@ -85,11 +85,9 @@ void attempt_table::prepared(attempt_id id, task_inputs inputs) {
     // After the grace period the scheduler counts the loss, and issues a new fence.
     one.state = phase::done;
   } else {
-    finish(
-        one,
-        failure_report(
-            "worker-restarted",
-            "the worker restarted during this attempt; look for the cause in the worker's output"));
+    finish(one, failure_report("worker-restarted",
+                               "the worker restarted or lost its session during this attempt; look "
+                               "for the cause in the worker's output"));
   }
 }
 
