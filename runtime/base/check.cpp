@@ -19,8 +19,8 @@ void check_failed(std::string_view condition, std::string_view explanation, std:
                   int line) noexcept {
   std::fprintf(stderr,
                "troupe: broken invariant: %.*s\n  condition: %.*s\n  at: %.*s:%d\n  This is a bug "
-               "in Troupe. The process stops, because continuing could\n  acknowledge incorrect "
-               "results. Please report it with the lines above.\n",
+               "in Troupe, or in code that uses it. The process stops, because continuing could\n"
+               "  acknowledge incorrect results. Please report it with the lines above.\n",
                static_cast<int>(explanation.size()), explanation.data(),
                static_cast<int>(condition.size()), condition.data(), static_cast<int>(file.size()),
                file.data(), line);

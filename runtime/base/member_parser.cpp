@@ -129,7 +129,7 @@ void read_member_entry(std::string_view value, bool second_pass, member_list& li
     const auto group = static_cast<std::uint32_t>(number_field(id, "a group", 1, max_server_id));
     while (!value.empty()) {
       if (std::exchange(listed_voter(list, take_field(value, ":")).group, group) != 0)
-        throw invalid_entry{"a server can be in only one group"};
+        throw invalid_entry{"a server can be in only one group, and only once"};
     }
   }
 }

@@ -71,7 +71,8 @@ std::string with_version(std::string lines, zxid version) {
 }
 
 std::optional<std::string> find_problem(const member_list& list) {
-  if (list.voters().voters().empty()) return "the list has no voter; keep at least one participant";
+  if (list.voters().voters().empty())
+    return "the list has no voter; keep at least one participant with a weight above 0";
   const bool has_groups = std::any_of(list.members.begin(), list.members.end(),
                                       [](const auto& member) { return member.second.group != 0; });
   std::map<std::string, server_id> owners;
@@ -79,7 +80,8 @@ std::optional<std::string> find_problem(const member_list& list) {
     const auto name = "server " + std::to_string(id.value);
     if (entry.host == "0.0.0.0" || entry.host == "::") {
       return name + " has the address " + entry.address() +
-             ", which other members cannot reach; give the whole list with reconfig -members";
+             ", which other members cannot reach; give the whole list with reconfig -members, and "
+             "name a reachable host for each server";
     }
     if (const auto [owner, is_new] = owners.emplace(entry.address(), id); !is_new) {
       return name + " and server " + std::to_string(owner->second.value) +

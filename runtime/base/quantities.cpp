@@ -119,7 +119,7 @@ quantity add_terms(std::string_view text, const quantity_syntax& syntax) {
 /// @param bare_factor the unit of a number that has none.
 quantity read_quantity(std::string_view text, const quantity_syntax& syntax, bare_number bare,
                        std::int64_t bare_factor) {
-  if (text.size() > max_quantity_bytes) return invalid_quantity(syntax, "it is too long");
+  if (text.size() > max_quantity_bytes) return invalid_quantity(syntax, "the text is too long");
   if (bare == bare_number::only_zero && text == "0") return std::int64_t{0};
   const auto negative = [&] { return invalid_quantity(syntax, "it is negative"); };
   if (text.size() > 1 && text[0] == '-' && text[1] >= '0' && text[1] <= '9') return negative();

@@ -128,8 +128,7 @@ history_verdict explain_conflict(const conflict_side& a, const conflict_side& b)
     if (supersedes(newer.info, older.info)) {
       return {history_action::wait, "superseded_member",
               "The older ensemble was superseded: " + rejoin_advice(older.server) +
-                  " and the deployment file of " + server_name(newer.server) + ". " +
-                  later_writes_note(newer.info)};
+                  " and the new ensemble's deployment file. " + later_writes_note(newer.info)};
     }
     if (is_leftover(older.info, newer.info)) {
       return {history_action::wait, "leftover_import",
@@ -137,8 +136,8 @@ history_verdict explain_conflict(const conflict_side& a, const conflict_side& b)
                   "migration, and " + server_name(newer.server) +
                   " has imported ZooKeeper's later data: stop " + server_name(older.server) +
                   ", move its data directory and ZooKeeper's version-2 directories away, and "
-                  "start it again. Keep that directory: the later import lacks every write that "
-                  "Troupe accepted after the earlier one"};
+                  "start it again. Keep the old data directory: the later import lacks every write "
+                  "that Troupe accepted after the earlier one"};
     }
   }
   if (a.info.founder && b.info.founder) {
@@ -163,10 +162,9 @@ history_verdict explain_conflict(const conflict_side& a, const conflict_side& b)
                 "it again"};
   }
   return {history_action::wait, "two_ensembles",
-          "The servers have two histories, and both may accept writes. Change no data "
-          "directory. Stop "
-          "the servers that clients should not use, and correct their members or node.data_dir; "
-          "see docs/internals/history-checks.md"};
+          "The servers have two histories, and both may accept writes. Change no data directory. "
+          "Stop the servers that clients should not use, and correct their member list or "
+          "node.data_dir; see docs/internals/history-checks.md"};
 }
 
 history_verdict conflict(history_action action, server_id self, const conflict_side& a,
@@ -326,8 +324,8 @@ history_verdict judge(const evidence::ensemble& found) {
 history_verdict judge(const evidence::election& found) {
   if (!found.has_data && !found.all_reachable) {
     return {history_action::wait, "first_start",
-            "no reachable member has data, and a new ensemble begins with all its members; start "
-            "the missing members, or check the network"};
+            "no reachable voter has data, and a new ensemble begins with all its voters; start the "
+            "missing members, or check the network"};
   }
   if (!found.quorum_reachable)
     return {history_action::wait, "no_quorum",

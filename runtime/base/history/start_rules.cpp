@@ -19,10 +19,10 @@ history_verdict lost_directory(const evidence::migration& found) {
       "ZooKeeper's data was imported before, but " + found.data_dir + " holds no data";
   if (!found.missing_log_dir.empty()) {
     return {history_action::refuse, "missing_log_disk",
-            finding + ", and " + found.missing_log_dir +
-                " does not exist, so the server would serve an empty tree. Nothing was changed. "
-                "Mount the disk, or correct dataLogDir. If the disk was replaced, create that "
-                "directory"};
+            finding + ", and " + found.missing_log_dir + " does not exist" +
+                (found.standalone ? ", so the server would serve an empty tree" : "") +
+                ". Nothing was changed. Mount the disk, or correct dataLogDir. If the disk was "
+                "replaced, create that directory"};
   }
   if (found.standalone) {
     return {history_action::refuse, "lost_directory",
@@ -39,10 +39,9 @@ history_verdict lost_directory(const evidence::migration& found) {
 
 /// The marker is lost too if ZooKeeper's `dataDir` is on the missing disk.
 history_verdict missing_data(const evidence::migration& found) {
-  const auto finding = "node.zookeeper_has_data is true, but " +
-                       (found.zookeeper_dirs.empty() ? found.data_dir + " holds no data"
-                                                     : "neither " + found.zookeeper_dirs + " nor " +
-                                                           found.data_dir + " holds data");
+  const auto finding =
+      "node.zookeeper_has_data is true, but " + found.data_dir + " holds no data" +
+      (found.zookeeper_dirs.empty() ? "" : ", and there is none in " + found.zookeeper_dirs);
   if (!found.standalone) {
     return {history_action::wait, "must_join",
             finding + ". The server starts empty, and serves only with data from another member. "
@@ -64,7 +63,7 @@ history_verdict zookeeper_has_run(const evidence::migration& found) {
   if (at_import && at_import->newest == found.files->newest) {
     reason += ". ZooKeeper has logged no write since the import, so this loses nothing";
   } else {
-    reason += "; ZooKeeper's later writes are then missing. Only to discard every write that "
+    reason += "; any later writes of ZooKeeper are then missing. Only to discard every write that "
               "Troupe has accepted, stop all members, and move " +
               found.data_dir + " away on each";
   }
@@ -169,7 +168,8 @@ history_verdict judge(const evidence::single_server& found) {
   if (!found.is_member) return {};
   if (found.leave_ensemble || found.supersede != 0) {
     return {history_action::warn, "leaving_ensemble",
-            "move the other members' data directories away, and start them empty"};
+            "if the other members should join this server, move their data directories away, and "
+            "start them empty"};
   }
   return {history_action::refuse, "member_alone",
           "the data directory " + found.path +

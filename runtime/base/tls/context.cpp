@@ -75,7 +75,8 @@ public:
     if (auto* own = SSL_CTX_get0_certificate(ssl());
         own && !is_client && X509_check_purpose(own, X509_PURPOSE_SSL_SERVER, 0) != 1)
       return file_failure("certificate", names_.certificate,
-                          "is not for servers; use one whose extended key usage has serverAuth");
+                          "is not for servers; use one whose extended key usage has serverAuth, "
+                          "and whose key usage has digitalSignature");
     if (auto error = load_authorities()) return *error;
     if (auto error = load_chain()) return *error;
     if (!is_client) announce_authorities();
@@ -100,7 +101,7 @@ private:
     for (const auto& name : names_.cipher_suites) {
       const auto found = cipher_suites().find(name);
       if (found == cipher_suites().end())
-        return failure{"unknown cipher suite '" + name +
+        return failure{"unknown or weak cipher suite '" + name +
                        "'; use a standard name such as TLS_AES_256_GCM_SHA384"};
       auto& list = found->second.is_tls13 ? tls13 : tls12;
       list += (list.empty() ? "" : ":") + found->second.openssl_name;
@@ -297,7 +298,8 @@ std::optional<std::string> context::member_error(const std::string& host, bool a
            "with that subject alternative name";
   if (as_client && X509_check_purpose(own, X509_PURPOSE_SSL_CLIENT, 0) != 1)
     return name + "is not for clients, but a member also connects to the others; issue one " +
-           "whose extended key usage has serverAuth and clientAuth";
+           "whose extended key usage has serverAuth and clientAuth, and whose key usage has "
+           "digitalSignature";
   return std::nullopt;
 }
 

@@ -164,7 +164,7 @@ class Alone(unittest.TestCase):
         log = ensemble.log_path(2)
         wait_until(lambda: " no_leader " in log.read_text(), "its complaint")
         self.assertRegex(log.read_text(), r'no_leader for_ms=\d+ reason="[^"]*begins with all its '
-                                          r'members; start the missing members, or check the '
+                                          r'voters; start the missing members, or check the '
                                           r'network" missing="1, 3"')
         asked = subprocess.run(
             [servers.troupe_program(), "status", "--timeout", "2", "--server",

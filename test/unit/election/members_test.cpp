@@ -260,5 +260,5 @@ TEST_CASE("election: it says who is missing, and why nobody leads", "[election]"
   first.link_down(3);
   first.look({0, {}, true, true});
   first.hear(1, blank(1));
-  CHECK_THAT(first.core.obstacle(), Contains("begins with all its members"));
+  CHECK_THAT(first.core.obstacle(), Contains("begins with all its voters"));
 }
