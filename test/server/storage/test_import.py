@@ -334,7 +334,7 @@ class FirstStart(ImportCase):
         self.assertIn("/kept", self.served_tree({"node.zookeeper_data_dir": self.source}))
 
     def test_a_server_that_expects_data_does_not_start_empty(self):
-        with self.assertRaisesRegex(servers.ServerError, "has_data is true, but .* there is none in"):
+        with self.assertRaisesRegex(servers.ServerError, "has_data is true, but .* is none in"):
             self.importing_server({"node.zookeeper_has_data": "true"}).start()
         with self.assertRaisesRegex(servers.ServerError, "has_data is true, but .* holds no data"):
             self.served_tree({"node.zookeeper_has_data": "true"})
