@@ -95,7 +95,7 @@ result<key_ptr> decode_key(std::string_view bytes, const optional_password& pass
   key_ptr key{PEM_read_bio_PrivateKey(bio_over(bytes).get(), nullptr, supply_password, &request)};
   if (key) return key;
   if (request.made) return password_failure(password);
-  return failure{"contains no private key in PEM format; name a file that has one"};
+  return failure{"cannot be read as a private key in PEM format; name a file that has one"};
 }
 
 result<std::vector<crl_ptr>> decode_crls(std::string_view bytes) {

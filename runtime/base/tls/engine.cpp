@@ -138,7 +138,7 @@ std::string verification_error(const engine::state& of, long code) {
            "is not signed by a trusted CA; add its issuer to the CA file if you trust it";
   default:
     return certificate + "was rejected: " + X509_verify_cert_error_string(code) +
-           "; check the certificate and its chain";
+           "; check the certificate, its chain, the clock, and any tls_crl";
   }
 }
 

@@ -133,8 +133,8 @@ int enable_access_control(const access_arguments& given, workplace& at) {
   if (given.audit_only) {
     const auto warn = [&at](const std::string& status) {
       if (json::parse(status).at("mode") != "on") return;
-      at.err << "troupe: warning: access control was on, and --audit-only denies nothing; run "
-                "`troupe auth enable` to enforce the grants again\n";
+      at.err << "troupe: warning: access control was on, and --audit-only enforces no grants; run "
+                "`troupe auth enable` to enforce them again\n";
     };
     if (const int code = ask_leader(at, given.request(action::status), warn); code != exit_ok)
       return code;
@@ -264,7 +264,7 @@ void declare_user(const access_group& group) {
       .user()
       .role();
   group
-      .add("remove", "Remove a user, with its tokens and connections", "user remove ann",
+      .add("remove", "Remove a user, with its tokens and identities", "user remove ann",
            remove_user_or_identities)
       .user()
       .identities("Remove only this identity, and keep the user");
@@ -319,7 +319,7 @@ void declare_auth(const access_group& group) {
   group.add("status", "Show the mode, and count users, roles, grants and tokens", "auth status",
             showing(action::status, backup::summary_text));
   group
-      .add("explain", "Show the grant or ACL entry that decides a request",
+      .add("explain", "Show why a user's request is allowed or denied",
            "auth explain ann write /apps/shop/cart", showing(action::explain, explanation_text))
       .user()
       .permission_and_path();

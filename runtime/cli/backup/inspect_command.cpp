@@ -45,7 +45,7 @@ int print_transactions(const offline::stored_history& history, const inspect_opt
   const auto from = read_zxid(options.from).value_or(zxid{});
   const auto to = read_zxid(options.to).value_or(history.log().last.zxid);
   if (!options.from.empty() && history.log_after() != zxid{} && from <= history.log_after())
-    at.err << "troupe: earlier transactions are no longer kept; the log begins after "
+    at.err << "troupe: earlier transactions are not in the log, which begins after "
            << to_string(history.log_after()) << '\n';
   const auto print = [&](const txn& decided) -> result<bool> {
     if (decided.zxid > to) return false;

@@ -121,10 +121,9 @@ int save_to_file(const save_request& request, workplace& at) {
   if (code != exit_ok) return code;
   const auto info = offline::verify_backup_checksums(output.readable_path());
   if (!info) {
-    throw_failure(
-        {"cannot verify the backup that the server sent: " + info.error().message + ". " +
-         request.file +
-         " was not changed. If the backup is corrupt, check the server's disk and retry"});
+    throw_failure({"cannot verify the new backup: " + info.error().message + ". " + request.file +
+                   " was not changed. If the new backup is corrupt, check this disk and the "
+                   "server's, and retry"});
   }
   auto summary = save_summary(request.file, *info, fs::file_size(output.readable_path()));
   if (const auto kept = keep_old_backup(target, *info, at.err); !kept.empty())

@@ -193,7 +193,7 @@ class Modes(unittest.TestCase):
 
     def test_audit_only_warns_when_it_opens_a_closed_server(self):
         _, access = self.enterContext(closed_server())
-        self.assertIn("denies nothing", access.troupe("auth", "enable", "--audit-only").stderr)
+        self.assertIn("enforces no grants", access.troupe("auth", "enable", "--audit-only").stderr)
 
     def test_the_last_administrator_stays(self):
         _, access = self.enterContext(closed_server())
