@@ -82,8 +82,8 @@ void check_mode(const compose::plan& deployment, assessment& result) {
   if (!result.live || result.live->mode == "standalone" || deployment.find("peers") != nullptr)
     return;
   result.findings.push_back({severity::error, "ensemble_member",
-                             "ZooKeeper runs as " + result.live->mode +
-                                 " of an ensemble, but this zoo.cfg describes a single server",
+                             "ZooKeeper is a member of an ensemble (mode: " + result.live->mode +
+                                 "), but this zoo.cfg describes a single server",
                              "add the ensemble's server.N lines to zoo.cfg"});
 }
 
@@ -96,7 +96,7 @@ bool check_earlier_import(const compose::plan& deployment, assessment& result) {
     result.findings.push_back(
         {severity::error, "already_imported", message + ", although ZooKeeper is running",
          "if ZooKeeper has the data that you want to keep, move that directory away on every "
-         "member"});
+         "member, and run this command again"});
   } else {
     result.findings.push_back(
         {severity::warning, "already_imported", message,
@@ -159,9 +159,9 @@ bool rehearse(const compose::plan& deployment, assessment& result) {
         options ? offline::zookeeper::rehearse_import(*options, report) : options.error();
     if (!outcome) {
       result.rehearsed.reset();
-      result.findings.push_back(
-          {severity::error, "import_refused", outcome.error().message,
-           "leave ZooKeeper running, because it may hold the only complete copy of the data"});
+      result.findings.push_back({severity::error, "import_refused", outcome.error().message,
+                                 "if ZooKeeper is running, do not stop it: it may hold the only "
+                                 "complete copy of the data"});
       return false;
     }
     result.rehearsed = std::move(*outcome);
@@ -182,8 +182,7 @@ void check_completeness(const compose::plan& deployment, assessment& result) {
   } else if (!result.rehearsed) {
     result.findings.push_back(
         {severity::warning, "no_data",
-         deployment.zookeeper_data_dir +
-             " holds no ZooKeeper data, so this server must get the data from another member",
+         deployment.zookeeper_data_dir + " holds no ZooKeeper data, so there is nothing to import",
          std::string{"if it should have data, "} + log_dir_advice});
   }
 }
@@ -200,9 +199,9 @@ void check_pause(assessment& result) {
   if (!shortest || result.pause < *shortest) return;
   result.findings.push_back(
       {severity::warning, "pause_exceeds_timeout",
-       "the pause of about " + config::format_duration(result.pause) +
-           " reaches the shortest session timeout, " + config::format_duration(*shortest) +
-           "; Troupe keeps the session, but a client such as Curator abandons it and its locks",
+       "the switch pauses the service for about " + config::format_duration(result.pause) +
+           ", which reaches the shortest session timeout, " + config::format_duration(*shortest) +
+           "; Troupe keeps the session, but a client such as Curator may abandon it and its locks",
        "raise the timeout of those clients, or switch at a time when losing their locks is "
        "acceptable"});
 }

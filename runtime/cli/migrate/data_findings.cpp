@@ -69,11 +69,10 @@ bool offers_login(const compose::plan& deployment, const std::string& scheme) {
 
 std::string login_advice(const std::string& scheme) {
   if (scheme == "sasl")
-    return "pass ZooKeeper's -Djava.security.auth.login.config=FILE in SERVER_JVMFLAGS, or set "
-           "sasl_users_file or sasl_keytab on the client port";
+    return "set sasl_users_file or sasl_keytab on the client port; or, if no ZooKeeper process was "
+           "found, pass its -Djava.security.auth.login.config=FILE in SERVER_JVMFLAGS";
   if (scheme == "x509")
-    return "set secureClientPort and the ssl.* stores in zoo.cfg, or tls and tls_ca on the client "
-           "port";
+    return "set secureClientPort, the ssl.* stores and ssl.clientAuth=want in zoo.cfg";
   return "if clients rely on these entries, add entries with digest, ip, sasl or x509";
 }
 
@@ -106,7 +105,7 @@ void compare_memory(std::uint64_t size, const compose::planned_component& tree,
   findings.push_back(
       {is_full ? severity::error : severity::warning, is_full ? "tree_full" : "tree_nearly_full",
        "the tree takes " + std::to_string(size) + " bytes, and beyond " + std::to_string(limit) +
-           " (" + option + ") the server refuses every write that makes it grow",
+           " (" + option + ") the server refuses client writes that make it grow",
        (tree.options.has("max_bytes")
             ? "raise " + option + " to " + std::to_string(whole_mib(size + size / 2)) + "MiB"
             : "give the server " + std::to_string(whole_mib(3 * size) + 64) + " MiB of memory") +

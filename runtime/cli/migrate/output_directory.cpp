@@ -97,8 +97,8 @@ result<std::vector<output_file>> write_output(const configuration& config, const
       different.push_back(file.name);
   }
   if (!different.empty()) {
-    return failure{unit.directory + " already has another version of " + config::all_of(different) +
-                   ", so nothing was written"};
+    return failure{unit.directory + " already has a different or unreadable version of " +
+                   config::all_of(different) + ", so nothing was written"};
   }
   create_open_directory(unit.directory);
   security::create_files(unit.directory, missing);

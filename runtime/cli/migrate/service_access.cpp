@@ -59,7 +59,7 @@ void check_service_files(const service& unit, std::vector<finding>& findings) {
   if (const auto closed = closed_part(unit.directory, unit); !closed.empty()) {
     findings.push_back({severity::error, "output_unreachable",
                         user_may_not(unit) + "enter " + closed.string(),
-                        "name another directory with --out, such as /etc/troupe"});
+                        "give that user access, or name another directory with --out"});
   }
   if (const auto closed = closed_part(unit.program, unit); !closed.empty()) {
     findings.push_back(

@@ -71,7 +71,7 @@ std::vector<step> switch_steps(const step_context& context) {
   if (has_members(context)) {
     steps.push_back({std::string{"Run `troupe migrate` on every other member. Each gets its own "
                                  "password, unless you first copy "} +
-                         login_file + " into its directory.",
+                         login_file + " into its --out directory.",
                      {}});
   }
   steps.push_back(install_step(context));
