@@ -24,8 +24,7 @@ std::string describe_broadcast(const compose::component_status& broadcast) {
   if (!broadcast.answered) return "Not serving";
   const std::string mode{reported(broadcast, "mode")};
   if (reported(broadcast, "serving") == "false") {
-    return "Not serving: waiting for a quorum and a leader; start the other members, or see "
-           "no_leader in the log";
+    return "Not serving: waiting for a quorum or loading data; check the log and the other members";
   }
   if (reported(broadcast, "space_available") == "false")
     return "Read-only: the disk is full; free up space";

@@ -35,8 +35,8 @@ std::string ask_leader(workplace& at, const member_request& request) {
   if (result.error == error_code::ok) return result.path;
   const auto reason = at.with.why_refused();
   throw member_error{reason.empty()
-                         ? "the leader rejects the request (" +
-                               std::string{to_string(result.error)} + "); see `troupe member list`"
+                         ? "the request failed (" + std::string{to_string(result.error)} +
+                               "); run `troupe doctor`"
                          : reason};
 }
 
@@ -156,7 +156,8 @@ member_request reconfig_request(const std::vector<std::string>& words) {
     const auto& flag = *word;
     if (flag == "-s") continue;
     if (++word == words.end())
-      throw usage_error{"reconfig", flag + " needs a value; write one after it"};
+      throw usage_error{"reconfig", "cannot use " + flag +
+                                        " alone; write an option and its value, such as -remove 3"};
     if (flag == "-add" || flag == "-members") {
       request.members = *word;
     } else if (flag == "-remove") {
@@ -178,8 +179,8 @@ member_request reconfig_request(const std::vector<std::string>& words) {
   const bool is_whole = request.what == member_request::kind::replace;
   if ((request.members.empty() && request.leaving.empty()) ||
       (is_whole && (!request.leaving.empty() || std::ranges::count(words, "-add") > 0))) {
-    throw usage_error{"reconfig", "write [-v VERSION] with -add SERVERS and -remove IDS, with "
-                                  "-members SERVERS, or with -file FILE"};
+    throw usage_error{"reconfig", "name the servers in exactly one way: with -add and/or -remove, "
+                                  "with -members, or in a non-empty -file"};
   }
   return request;
 }

@@ -75,10 +75,10 @@ int refuse_step(workplace& at, const add_op& op, const write_result& result) {
   if (result.error == error_code::limit_exceeded &&
       __builtin_add_overflow(result.number, op.amount, &sum))
     return refused(at, op.path, result.error,
-                   "the sum does not fit into 64 bits; add a smaller amount");
+                   "the sum does not fit into 64 bits; use an amount closer to 0");
   const bool no_number = result.error == error_code::bad_arguments;
   return refused(at, op.path, result.error,
-                 no_number ? "the znode's data is not a decimal number; set it to one, such as 0"
+                 no_number ? "the znode's data is not a 64-bit integer; set it to one, such as 0"
                            : "");
 }
 

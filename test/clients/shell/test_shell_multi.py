@@ -86,7 +86,7 @@ class MultiAndObserve(unittest.TestCase):
                           ("create --if-absent /none/a", "/none: there is no such znode"),
                           ("deleteall --most 1 /r",
                            "/r: the subtree has more znodes than --most 1"),
-                          ("add /r 1", "/r: the znode's data is not a decimal number"),
+                          ("add /r 1", "/r: the znode's data is not a 64-bit integer"),
                           ("add /r/n 1", "/r/n: the sum does not fit"),
                           ("create -p " + "/deep" * 300, "decision_accesses"),
                           ("if check --absent r , then delete /r , end", "path of a condition"),

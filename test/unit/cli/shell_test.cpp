@@ -494,7 +494,7 @@ TEST_CASE("shell: who may do what, with a whole subtree", "[cli][shell]") {
 TEST_CASE("shell: reconfig checks its arguments; config may be empty", "[cli][shell]") {
   terminal run;
   CHECK(run("reconfig -remove") == exit_usage);
-  CHECK(run.err.str().find("-remove needs a value") != std::string::npos);
+  CHECK(run.err.str().find("cannot use -remove alone") != std::string::npos);
   run.tree.nodes["/zookeeper/config"] = {};
   CHECK(run.said("config").find("deployment file") != std::string::npos);
 }
