@@ -103,8 +103,8 @@ void add_top_verb(command_spec& app, const take_job& take) {
   command.add_option("--limit", options->limit, "The maximum number of clients to show")
       ->between(1, 50)
       ->show_default();
-  command.footer(
-      "On a terminal, the tables refresh until Ctrl-C. Choose the member with --server.");
+  command.footer("On a terminal, the tables refresh until Ctrl-C. Choose the member with --server, "
+                 "or with `connect` in the shell.");
   command.callback(
       [take, options] { take([options](workplace& at) { return run_top(*options, at); }); });
 }

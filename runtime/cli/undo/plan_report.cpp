@@ -108,7 +108,7 @@ void plan_report::print_outcome(printer& show, bool applied) const {
                     {"skipped", skips}};
   std::string text = "Nothing was changed. To apply this, " + how_to_apply();
   if (applied) text = "Applied. The state before this undo is zxid " + to_string(newest) + ".";
-  if (plan.steps.empty()) text = "There is nothing to undo.";
+  if (plan.steps.empty()) text = "There is nothing that undo can change.";
   show.record(backup::json_line(object), text + '\n');
 }
 

@@ -95,7 +95,7 @@ int apply_plan(const plan_report& report, history::progress_reporter& progress, 
     return exit_ok;
   }
   at.err << "troupe: undo stopped after " << sender.applied() << " of " << total
-         << " changes. To continue, " << report.how_to_apply() << '\n';
+         << " changes were confirmed. To continue, " << report.how_to_apply() << '\n';
   if (error.what == client::fault::none) return exit_interrupted;
   return report_refusal(at, report.path, error);
 }

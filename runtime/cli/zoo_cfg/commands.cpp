@@ -52,9 +52,9 @@ void warn_without_administrator(const compose::plan& plan, std::ostream& err) {
   });
   if (has_admins) return;
   err << harmless(plan.source)
-      << ": warning: no administrator is configured, so while the ACL of / is open, every user of "
-         "this machine can take a backup, which ignores ACLs; configure an administrator with "
-         "`troupe migrate --out`, or run `troupe auth enable`\n";
+      << ": warning: while access control is off and the ACL of / is open, every user of this "
+         "machine can take a backup, which ignores ACLs; configure an administrator with `troupe "
+         "migrate --out`, or see docs/operate/access-control.md\n";
 }
 
 /// Creates the files that do not yet exist with the same contents.
@@ -94,8 +94,8 @@ command_spec& declare_convert(command_spec& program, convert_request& request) {
       ->required();
   command
       .add_option("--secrets-dir", request.secrets_dir,
-                  "Write the deployment's password files to this directory; existing files are not "
-                  "overwritten")
+                  "Write the deployment's password and certificate files to this directory; "
+                  "existing files are not overwritten")
       ->type_name("DIR")
       ->check([](const std::string& word) {
         return word.empty() ? "the name is empty; name a directory" : "";
@@ -110,8 +110,7 @@ int convert(const convert_request& request, standalone_workplace& at, const surr
   const auto contents = host.read(path);
   if (!contents || !is_zookeeper_file(path, *contents)) {
     at.err << "troupe: "
-           << (contents ? path + " is not a zoo.cfg: it has no setting such as dataDir; name "
-                                 "ZooKeeper's configuration file"
+           << (contents ? path + " is not a zoo.cfg; name the file with ZooKeeper's dataDir"
                         : contents.error().message)
            << '\n';
     return exit_usage;
@@ -130,11 +129,12 @@ int convert(const convert_request& request, standalone_workplace& at, const surr
   try {
     if (request.secrets_dir) write_secret_files(host, directory);
   } catch (const std::invalid_argument& conflict) {
-    at.err << "troupe: " << conflict.what() << " with other contents; remove it first\n";
+    at.err << "troupe: " << conflict.what()
+           << ", and differs or cannot be read; move it away first\n";
     return exit_usage;
   }
   if (!request.secrets_dir && !host.secrets().empty()) {
-    at.err << "troupe: warning: the deployment names password files in " << directory
+    at.err << "troupe: warning: the deployment names password or certificate files in " << directory
            << ", which were not written; add --secrets-dir " << directory << '\n';
   }
   at.show.text("yaml", "# Written by `troupe convert` from " + harmless(host.absolute(path)) +

@@ -47,8 +47,8 @@ public:
     if (secure) add_client_port(plain ? "secure_clients" : "clients", *secure, "required", shared);
     has_two_client_ports_ = plain && secure;
     if (!plain && !secure && !from_.report().has_errors()) {
-      from_.report().error(from_.whole_file(), "clientPort is not set",
-                           "add clientPort=2181, or ;2181 to this server's line");
+      from_.report().error(from_.whole_file(), "clientPort is not set, or is 0",
+                           "set clientPort=2181, or add ;2181 to this server's line");
     }
     add_admin_server();
     add_prometheus_port();
@@ -88,9 +88,9 @@ private:
                        (!is_wildcard(configured->value.host) && !is_wildcard(listed->host) &&
                         configured->value.host != listed->host))) {
       from_.report().error(configured->where,
-                           key + " differs from " + sdk::to_string(*listed) +
+                           key + " or its address differs from " + sdk::to_string(*listed) +
                                " in this server's line",
-                           "remove one of the two");
+                           "use the same address and port in both places");
     }
     if (configured && is_wildcard(listed->host)) return configured;
     return endpoint{*listed, own->where};

@@ -166,7 +166,7 @@ class Undo(BackupCase):
         self.assertRegex(errors, rf"stopped after \d+ of \d+ changes.*--to {point} --apply")
         self.assertEqual(self.json(*words)["totals"]["create"], ITEMS + 1 - restored)
         self.assertEqual(contents(link, "/shop"), original)
-        self.assertIn("nothing to undo", self.troupe(*words).stdout)
+        self.assertIn("nothing that undo can change", self.troupe(*words).stdout)
 
     @staticmethod
     def count_items(link):
