@@ -28,12 +28,11 @@ client::stream_wish stream_of(const feed_wish& wish) {
 
 std::string words_of(const client::stream_end& why) {
   if (why.overrun)
-    return "changes after " + to_string(why.through) +
-           " are no longer kept; start again with --contents, or with --after " +
+    return "the next changes are no longer kept; start again with --contents, or with --after " +
            to_string(why.oldest);
   if (why.why.what == client::fault::too_large)
-    return "the subtree is too large for --contents; list it with `ls -R`, and watch with --after "
-           "ZXID";
+    return "the subtree is too large for --contents; list it with `ls -R`, and watch it without "
+           "--contents";
   return why.why.text.empty() ? std::string{to_string(client::to_error_code(why.why.what))}
                               : why.why.text;
 }
@@ -74,7 +73,7 @@ public:
       if (got.batch) put(std::move(*got.batch));
       if (got.end && got.end->through.value != 0) position_ = got.end->through;
       if (got.end && got.end->why.what == client::fault::session_lost)
-        throw not_connected("the session is lost: no server answered within the session timeout; "
+        throw not_connected("the session is lost: it timed out, or a server ended it; "
                             "check the servers with `troupe doctor`");
       if (got.end) throw feed_ended(words_of(*got.end));
     }

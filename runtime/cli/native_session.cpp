@@ -101,7 +101,8 @@ public:
     auto facts = client_.server_facts();
     if (const auto awaited = waiting_for(facts); !awaited.empty()) {
       throw not_serving(failure + ". It waits for " + awaited +
-                            ". Start the missing members, or see docs/operate/troubleshooting.md",
+                            ". Start any members that are down and try again, or see "
+                            "docs/operate/troubleshooting.md",
                         std::move(facts));
     }
     throw not_connected(failure + ". Check that a server with `gateway.rpc` runs there, or name "
@@ -188,7 +189,7 @@ private:
   }
 
   static constexpr const char* lost_words =
-      "the session is lost: no server answered within the session timeout; check the servers with "
+      "the session is lost: it timed out, or a server ended it; check the servers with "
       "`troupe doctor`";
 
   void state_changed(client::session_state now) {
@@ -205,8 +206,8 @@ private:
   static error_code error_of(const client::problem& why) {
     if (why.what == client::fault::session_lost) throw not_connected(lost_words);
     if (why.what == client::fault::connection_lost)
-      throw not_connected("the connection was lost, so the write may or may not have been applied; "
-                          "check before you repeat it");
+      throw not_connected("the connection was lost, so the request may or may not have been "
+                          "applied; check before you repeat it");
     return why.what == client::fault::none ? error_code::ok : client::to_error_code(why.what);
   }
 

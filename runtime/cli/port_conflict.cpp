@@ -91,7 +91,7 @@ std::optional<failure> check_port_conflict(const compose::plan& deployment) {
                           : "")};
     }
     if (!imports && address.port == recorded_port)
-      return failure{problem + "another server had this port at an earlier start" +
+      return failure{problem + "another server has used this port before" +
                      conflict_advice(record)};
   }
   return std::nullopt;

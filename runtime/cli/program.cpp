@@ -96,7 +96,7 @@ void refuse_tree_options(command_spec& app, const std::string& command, bool all
   for (const auto& option : options)
     if (app.get_option(option)->given() && !(allows_json && option == "--json"))
       throw usage_error("The following argument was not expected: " + option + " (" + command +
-                        " does not connect to a server; leave the option out)");
+                        " does not use this option; leave it out)");
 }
 
 void add_describe(command_spec& app, describe_request& request, const surroundings& around,
@@ -292,8 +292,8 @@ int parse_and_do(int argc, const char* const* argv, const surroundings& around) 
 
 void add_deployment_options(command_spec& command, deployment_request& request) {
   add_repeated(command, "--set", "PATH=VALUE", request.settings,
-               "Override one value of the file: COMPONENT.OPTION=VALUE, node.id=..., "
-               "node.data_dir=... or runtime.reactors=...; may be repeated");
+               "Override one value of the file: COMPONENT.OPTION=VALUE, node.KEY=VALUE or "
+               "runtime.KEY=VALUE; may be repeated");
   add_plugin_path(command, request.plugin_path);
 }
 

@@ -101,7 +101,8 @@ std::string read_authority_file(const std::filesystem::path& file) {
   const std::ifstream input(file, std::ios::binary);
   if (!input)
     throw std::invalid_argument("cannot read " + file.string() + ": " + std::strerror(errno) +
-                                "; name a directory that `troupe init-security DIR` has filled");
+                                "; name a directory that `troupe init-security DIR` has filled, "
+                                "and check the permissions");
   std::ostringstream contents;
   contents << input.rdbuf();
   return contents.str();
