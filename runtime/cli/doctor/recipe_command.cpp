@@ -95,8 +95,8 @@ int check_quorum_for_resume(const std::string& name, workplace& at) {
   const auto risk = state.members_gap ? state.members_gap->reason : state.quorum_risk;
   if (risk.empty()) return exit_ok;
   at.err << "troupe: " << harmless(name) << " is not resumed: " << harmless(risk)
-         << ". A resumed handler can crash or stall another member. Start or replace the missing "
-            "members first, or accept that risk with --force\n";
+         << ". A resumed handler can crash or stall another member. Start or replace any missing "
+            "members and try again, or accept that risk with --force\n";
   return exit_refused;
 }
 

@@ -76,9 +76,10 @@ private:
 
   void add_no_leader() {
     add(severity::critical, check::quorum, {state_.asked->id},
-        "serves no client, and waits for " + state_.asked->waiting_for,
-        "start the members that are down. If all run, ask each with --server, and read `no_leader` "
-        "in their logs. Do not delete any data directory. See "
+        "accepts no writes, and waits for " + state_.asked->waiting_for,
+        "if it is still starting, wait. Otherwise start the members that are down. If all run, ask "
+        "each with --server, and look for `no_leader` in their logs. Do not delete any data "
+        "directory. See "
         "docs/operate/troubleshooting.md#no-leader");
   }
 
@@ -97,7 +98,7 @@ private:
       return member.status("broadcast", "logging") != "false";
     const auto awaited = member.status("broadcast", "waiting_for");
     add(severity::warning, check::member, {member.id},
-        "runs, but does not serve clients" + (awaited.empty() ? "" : ", and waits for " + awaited),
+        "runs, but accepts no writes" + (awaited.empty() ? "" : ", and waits for " + awaited),
         "let it catch up. If this lasts, read its log");
     return false;
   }
@@ -124,8 +125,9 @@ private:
     }
     add(severity::warning, check::member, {member.id}, "is down or cut off: " + link,
         "start it with its own data directory. If it runs, check the network, and look for "
-        "`peer_not_reached` and `peer_refused` in its log. A member with an empty data directory "
-        "also has no links while it waits for data; its log then says what to do");
+        "`peer_not_reached` and `peer_refused` in the logs of both members. A member with an empty "
+        "data directory may also have no links while it waits for data; its log then says what to "
+        "do");
   }
 
   void check_lag(const member_state& member) {
@@ -175,7 +177,8 @@ private:
     if (auto needed = indispensable(quorum, voters); !needed.empty()) {
       add(severity::warning, check::voters, std::move(needed),
           "the ensemble stops if any member named here fails, although it has " + count + " voters",
-          "add a voter, so that the others are a quorum" + procedure);
+          "add voters, or change weights or groups, until a quorum remains after any one failure" +
+              procedure);
     } else if (voters.size() % 2 == 0 && quorum == quorum_system::majority(voters)) {
       add(severity::warning, check::voters, {},
           count + " voters tolerate no more failures than " + std::to_string(voters.size() - 1) +

@@ -95,8 +95,7 @@ private:
       return;
     }
     check_share(check::memory, "the process uses", resident, limit, "it is killed or stalls",
-                "raise its memory limit. `troupe top` shows the busiest clients and the largest "
-                "mounts");
+                "give it more memory. `troupe top` shows the busiest clients and mounts");
   }
 
   void check_budgets() {
@@ -119,7 +118,7 @@ private:
       check_share(check::budget, "the mount " + mount + " takes",
                   bytes_in(status, "mount_bytes:" + mount),
                   bytes_in(status, "mount_max_bytes:" + mount), "new work is refused",
-                  "check the mount's consumers, or raise `" + component.name +
+                  "consume or delete data in the mount, or raise `" + component.name +
                       ".max_mount_bytes` on all members and run `troupe reload` on each");
     }
   }
@@ -207,8 +206,10 @@ finding unwritable_log(server_id member) {
   return {severity::critical,
           check::disk,
           {member},
-          "cannot write its log, because the disk is full or hangs",
-          std::string{"if there is space, read the kernel's log. Otherwise "} + free_space_advice};
+          "cannot write its transaction log",
+          std::string{"look for `no_space` or `disk_lags` in its log, which give the cause. If the "
+                      "disk is full, "} +
+              free_space_advice};
 }
 
 }  // namespace troupe::cli::doctor
