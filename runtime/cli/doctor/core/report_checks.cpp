@@ -207,7 +207,7 @@ finding unwritable_log(server_id member) {
           check::disk,
           {member},
           "cannot write its transaction log",
-          std::string{"look for `no_space` or `disk_lags` in its log, which give the cause. If the "
+          std::string{"its log event `no_space` or `disk_lags` gives the cause. If the "
                       "disk is full, "} +
               free_space_advice};
 }
