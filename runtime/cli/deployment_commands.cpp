@@ -101,7 +101,8 @@ int check(const deployment_request& request, const std::optional<compose::plan>&
     show.lines("components", {"name", "type"}, components);
     return exit_ok;
   }
-  around.out << request.path << ": ok, " << deployment->components.size() << " components"
+  around.out << request.path << ": ok, " << deployment->components.size()
+             << (deployment->components.size() == 1 ? " component" : " components")
              << (unchecked.empty() ? "" : ", but " + unchecked) << '\n';
   for (const auto& plugin : deployment->plugins) {
     around.out << "  plugin " << plugin.name << ' ' << plugin.version << " from " << plugin.path

@@ -47,7 +47,10 @@ argument_spec* add_key_file(command_spec& command, std::string& into) {
 }
 
 std::string znode_path_problem(const std::string& word) {
-  return is_valid_path(word) ? "" : "write a znode path that begins with / and does not end with /";
+  return is_valid_path(word)
+             ? ""
+             : "write a znode path that begins with / and does not end with /, without //, the "
+               "names . and .., or characters that ZooKeeper forbids, such as emoji";
 }
 
 void throw_failure(const failure& error) { throw std::runtime_error(harmless(error.message)); }

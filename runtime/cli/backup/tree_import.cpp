@@ -122,7 +122,7 @@ acl_entry importer_entry(workplace& at) {
   const auto logged_in = std::ranges::find_if(
       all, [](const identity& one) { return one.scheme != "ip" && one.scheme != "super"; });
   if (all.empty())
-    throw not_connected("the session was lost; check the servers with `troupe doctor`");
+    throw not_connected("the server reported no identity for this session; report this as a bug");
   return {permission_create | permission_admin, logged_in != all.end() ? *logged_in : all.front()};
 }
 
@@ -161,10 +161,9 @@ int import_subtree(const std::vector<tree_line>& lines, workplace& at) {
     return code;
   }
   at.err << "troupe: warning: sequence counters were not imported, so new sequential znodes can "
-            "repeat old numbers ("
+            "repeat old numbers (imported names that end in such a number: "
          << std::ranges::count_if(lines, has_sequence_suffix)
-         << " imported names end in such a number). 'troupe backup' and 'troupe import' keep the "
-            "counters\n";
+         << "). 'troupe backup' and 'troupe import' keep the counters\n";
   print_summary(at.show, {{"path", top}, {"znodes", created}});
   return exit_ok;
 }

@@ -110,7 +110,8 @@ create_op parse_tree_line(const std::string& line) {
   create_op znode;
   znode.path = string_member(object, "path");
   if (!is_valid_path(znode.path))
-    reject_line("\"path\" must be a znode path that begins with / and does not end with /");
+    reject_line("\"path\" must be a znode path that begins with / and does not end with /, without "
+                "//, the names . and .., or characters that ZooKeeper forbids, such as emoji");
   if (object.contains("data_base64") || (object.contains("data") && !object.at("data").is_null()))
     znode.data = blob{std::string_view{bytes_member(object, "data")}};
   znode.acl = acl_member(object);
