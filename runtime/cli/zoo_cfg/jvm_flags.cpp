@@ -143,8 +143,9 @@ private:
     } else if (is_any({"fi", "esac", "done", "}"})) {
       depth_ = std::max(depth_ - 1, 0);
     } else if (is_any({".", "source"})) {
-      owner_.report_.error(where, "this line includes a file that may hold security settings",
-                           "Troupe never runs this file; copy the included assignments here");
+      owner_.report_.error(
+          where, "this line includes a file that may hold security settings",
+          "Troupe never runs this file; replace this line with the included assignments");
     } else if (!is_any({"export", "readonly", "declare", "local", "-x", "then", "else", "do"})) {
       in_arguments_ = true;
     }
@@ -369,8 +370,8 @@ void jvm_flags::add_option(const shell_value& option, const std::string& variabl
   where.length = static_cast<std::uint32_t>(name_size);
   if (known == 0 || ((prefix_size > 0 || word.starts_with("-D")) && known < name_size)) {
     report_.error(where,
-                  "these JVM flags come from a command or an unset variable, and may hold "
-                  "security settings",
+                  "these JVM flags depend on a condition, a command or a variable that Troupe "
+                  "cannot evaluate, and may hold security settings",
                   evaluation_hint);
   } else if (prefix_size > 0) {
     const auto options = read_options_file(option, prefix_size);

@@ -128,8 +128,8 @@ located_value sasl_options(settings& from, const std::optional<jaas_file>& jaas)
   if (modules == nullptr || modules->empty()) {
     if (!from.report().has_errors())
       from.report().warning(jaas->named_at,
-                            "the JAAS file has no section Server, so clients cannot log in with "
-                            "SASL; add that section if they need to");
+                            "the JAAS file has no login module for the server, so clients cannot "
+                            "log in with SASL; if they need to, add a section Server with one");
     return options;
   }
   auto users = users_of(*modules, from.report());
@@ -205,10 +205,9 @@ std::optional<located<std::set<std::string>>> read_required_schemes(settings& fr
   if (sasl != nullptr) return {{{"sasl"}, sasl->where}};
   if (enforced == nullptr) {
     if (schemes != nullptr)
-      from.report().warning(
-          schemes->where,
-          "enforce.auth.schemes has no effect without "
-          "enforce.auth.enabled=true, so clients need no login; add that setting to require one");
+      from.report().warning(schemes->where,
+                            "enforce.auth.schemes has no effect without "
+                            "enforce.auth.enabled=true; add that setting to require a login");
     return std::nullopt;
   }
   if (schemes == nullptr) {
@@ -280,13 +279,15 @@ void check_required_schemes(const logins& access, bool has_client_certificates,
   const bool has_sasl = !access.sasl.entries.empty();
   if (has_client_certificates && !schemes.contains("x509")) {
     report.error(where, "Troupe would also serve a client that has a certificate but no SASL login",
-                 "set ssl.clientAuth=none, or require either with enforce.auth.schemes=sasl,x509");
+                 "set ssl.clientAuth=none; or, to accept either, set enforce.auth.enabled=true and "
+                 "enforce.auth.schemes=sasl,x509, without sessionRequireClientSASLAuth");
   } else if (has_sasl && !schemes.contains("sasl")) {
     report.error(where, "Troupe would also serve a client that has a SASL login but no certificate",
                  "remove the JAAS section Server, or set enforce.auth.schemes=sasl,x509");
   } else if (!has_sasl && !has_client_certificates) {
     report.error(where, "clients must log in, but neither SASL nor client certificates are set up",
-                 "pass -Djava.security.auth.login.config=FILE in SERVER_JVMFLAGS");
+                 "for sasl, pass -Djava.security.auth.login.config=FILE in SERVER_JVMFLAGS, with a "
+                 "section Server in FILE; for x509, set secureClientPort and ssl.clientAuth=need");
   }
 }
 

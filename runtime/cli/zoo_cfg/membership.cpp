@@ -18,7 +18,7 @@ constexpr std::int64_t max_server_id = 254;
 result<sdk::address> parse_endpoint(std::string_view text) {
   auto parsed = config::parse_address(text);
   if (!parsed.value) return failure{parsed.problem.message};
-  if (parsed.value->port == 0) return failure{"other members cannot connect to port 0"};
+  if (parsed.value->port == 0) return failure{"a port cannot be 0"};
   return std::move(*parsed.value);
 }
 
@@ -112,9 +112,9 @@ void read_own_id(settings& from, const located<std::string>& data_dir, membershi
   const auto path = data_dir.value + "/myid";
   if (!from.host().exists(path)) {
     if (members.is_ensemble) {
-      from.report().error(
-          data_dir.where, path + " does not exist",
-          "create it with this server's id (the N of its server.N line), or add --set node.id=N");
+      from.report().error(data_dir.where, path + " does not exist",
+                          "create it with this server's id (the N of its server.N line), or, "
+                          "except with `troupe convert`, add --set node.id=N");
     }
     return;
   }

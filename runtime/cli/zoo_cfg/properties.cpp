@@ -84,7 +84,8 @@ void add_property(std::string_view line, place where, std::vector<property>& pro
   auto value = unescape_property(rest);
   if (!key || !value) {
     report.error(where, "this line has an invalid \\u escape",
-                 "write four hexadecimal digits after \\u, or \\\\ for a backslash");
+                 "write the four hexadecimal digits of a character other than NUL after \\u, or "
+                 "\\\\ for a backslash");
     return;
   }
   if (!is_ascii(line)) {

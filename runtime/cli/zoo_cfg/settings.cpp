@@ -117,9 +117,9 @@ void settings::add_flags(jvm_flags flags) {
     const auto key = key_of_system_property(definition.key);
     if (key.empty()) continue;
     if (is_membership_key(key)) {
-      report_.warning(definition.where, quoted(definition.key) +
-                                            " has no effect as a JVM flag; remove it, and list "
-                                            "the members in zoo.cfg");
+      report_.warning(definition.where,
+                      quoted(definition.key) + " has no effect on Troupe as a JVM flag; if it "
+                                               "describes a member, move it to zoo.cfg");
       continue;
     }
     definition.key = key;
@@ -144,11 +144,12 @@ void settings::warn_about_inactive_flags(const std::string& directory) {
     if (running != entries_.end() &&
         (!flag.is_certain || running->second.definition.value == flag.definition.value))
       continue;
-    report_.warning(whole_file(),
-                    quoted(flag.definition.key) + " in " +
-                        of_files.errors().source_at(flag.definition.where.source).name +
-                        " is not applied, because the running ZooKeeper was started without it; if "
-                        "Troupe needs the setting, add it to zoo.cfg");
+    report_.warning(
+        whole_file(),
+        quoted(flag.definition.key) + " in " +
+            of_files.errors().source_at(flag.definition.where.source).name +
+            " is not applied, because the running ZooKeeper was not started with that value; if "
+            "Troupe needs the setting, add it to zoo.cfg");
   }
 }
 
@@ -172,7 +173,7 @@ void settings::add_dynamic_file() {
   for (auto& [key, found] : entries_) {
     if (!is_membership_key(key)) continue;
     report_.error(found.definition.where, quoted(key) + " conflicts with dynamicConfigFile",
-                  "keep all server, group and weight lines in one of the two files");
+                  "keep all server, group and weight lines in the dynamic file");
   }
   const auto file = read_file(dynamic->value, dynamic->where);
   if (!file) return;
@@ -188,10 +189,12 @@ void settings::add_dynamic_file() {
 
 const property* settings::use(entry& found) {
   if (!found.is_certain && !found.is_used) {
-    report_.error(found.definition.where,
-                  quoted(found.definition.key) +
-                      " depends on a condition, a command or an unset variable",
-                  "Troupe never runs this file; write the flag literally, or set it in zoo.cfg");
+    report_.error(
+        found.definition.where,
+        quoted(found.definition.key) +
+            " depends on a condition, a command or a variable that Troupe cannot evaluate",
+        "Troupe never runs this file; write the flag literally and unconditionally, or set it in "
+        "zoo.cfg");
   }
   found.is_used = true;
   return found.is_certain ? &found.definition : nullptr;

@@ -65,8 +65,9 @@ void add_skip_acl(settings& from, located_value& tree) {
   if (setting == nullptr) return;
   if (setting->value == "yes") {
     put(tree, "skip_acl", scalar("true", setting->where));
-    from.report().warning(setting->where, "skipACL is yes, so every client can read and change "
-                                          "every znode; remove this setting to enforce ACLs");
+    from.report().warning(
+        setting->where,
+        "skipACL is yes, so ACLs are not enforced; remove this setting to enforce them");
   } else if (const auto value = lower_case(setting->value); value != "no" && value != "false") {
     from.report().warning(setting->where,
                           "ACLs are enforced, as in ZooKeeper, because skipACL is " +

@@ -31,9 +31,9 @@ constexpr ignorable_keys ignorable[] = {
     {"allowSaslFailedClients", "Troupe closes a connection whose login fails"},
     {"admin.commandURL", "the commands are always at /commands"},
     {"emulate353TTLNodes", "Troupe has only the TTL encoding of ZooKeeper 3.5.4 and later"},
-    {"sslQuorumReloadCertFiles client.certReload", "Troupe always reloads the TLS files"},
+    {"sslQuorumReloadCertFiles client.certReload", "Troupe has no switch for reloading TLS files"},
     {"log.* root.logger console.threshold tracelog.* jmx.* audit.impl.class",
-     "Troupe logs to standard error and has no JMX"},
+     "Troupe uses neither Java logging nor JMX"},
     {client_keys, "it is a setting for clients"},
     {"requireClientAuthScheme",
      "ZooKeeper ignores it too (to require a login, add sessionRequireClientSASLAuth=true)"},
@@ -44,7 +44,8 @@ constexpr ignorable_keys ignorable[] = {
      "group.* weight.*",
      "a standalone server has no other members"},
     {"clientPortAddress secureClientPortAddress metricsProvider.httpPort metricsProvider.httpHost",
-     "that port is not enabled"},
+     "the setting that it belongs to (clientPort, secureClientPort or metricsProvider.className) "
+     "opens no port"},
     {"quorum.auth.learner.saslLoginContext quorum.auth.server.saslLoginContext "
      "quorum.auth.kerberos.servicePrincipal security.auth_to_local java.security.krb5.conf "
      "kerberos.removeHostFromPrincipal kerberos.removeRealmFromPrincipal "
@@ -89,7 +90,7 @@ const char* reason_to_ignore(std::string_view key) {
   for (const std::string_view prefix : {"ssl.", "ssl.quorum."})
     if (key.starts_with(prefix) && matches_any(key.substr(prefix.size()), tls_suffixes))
       return prefix == "ssl." ? "no client port has TLS, because secureClientPort is not set"
-                              : "members do not use TLS, because sslQuorum is not true";
+                              : "TLS between members needs an ensemble with sslQuorum=true";
   return nullptr;
 }
 
@@ -132,7 +133,8 @@ void report_unknown_key(const property& setting, const std::vector<std::string>&
                         diagnostics& report) {
   const auto name = quoted(setting.key);
   if (setting.key == "oraclePath") {
-    report.error(setting.where, "Troupe has no oracle quorum", "add a third voting member");
+    report.error(setting.where, "Troupe has no oracle quorum",
+                 "remove this setting, and use at least three voting members");
     return;
   }
   const auto intended = intended_key(setting.key, known);
@@ -155,16 +157,16 @@ void report_stray_flag(const jvm_flag& flag, diagnostics& report) {
   const auto where = flag.definition.where;
   const auto subject = quoted(key) + " in " + flag.stray_in;
   if (flag.stray_in == "CLIENT_JVMFLAGS" || matches_any(key, client_keys)) {
-    report.warning(
-        where,
-        subject + " has no effect: it is a setting for clients, so the server does not need it");
+    report.warning(where,
+                   subject + " has no effect on the server; only clients read it, so it can stay");
   } else if (concerns_security(key) || is_essential(key)) {
     report.error(where, "Troupe cannot tell whether ZooKeeper receives the setting " + subject,
                  "if ZooKeeper does, add the flag to SERVER_JVMFLAGS, without inner quotes; if "
                  "not, remove it from " +
                      flag.stray_in + ". `troupe migrate` reads the flags of the running ZooKeeper");
   } else {
-    report.warning(where, subject + " has no effect; to apply it, add it to SERVER_JVMFLAGS");
+    report.warning(where,
+                   subject + " has no effect; for Troupe to read it, add it to SERVER_JVMFLAGS");
   }
 }
 

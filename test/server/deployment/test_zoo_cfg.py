@@ -154,7 +154,7 @@ class Running(ZooCfgCase):
         file = self.write(f"clientPort={port}\nclientPortAddress=127.0.0.1\nskipACL=yes\n")
         converted = self.home / "converted.yaml"
         converted.write_text(troupe("convert", file).stdout)
-        self.assertIn("every client can read and change", troupe("check", file).stderr)
+        self.assertIn("skipACL is yes, so ACLs are not enforced", troupe("check", file).stderr)
         self.assertIn("ACLs restrict no client", troupe("check", converted).stderr)
         private = [make_digest_acl("ann", "secret", all=True)]
         with Member(file, port) as server:
