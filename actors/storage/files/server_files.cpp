@@ -59,6 +59,9 @@ result<std::optional<directory_identity>> read_identity(sdk::disk& disk) {
   auto facts = facts_of(directory_identity{});
   const auto newer = read_facts(disk, identity_file, identity_title, facts, identity_version_2);
   const auto found = newer ? newer : read_facts(disk, identity_file, identity_title, facts);
+  // The error for version 1 would quote the title of version 2, which denies any damage.
+  if (!found && found.error().message.find(identity_version_2) != std::string::npos)
+    return newer.error();
   if (!found) return found.error();
   if (!*found) return std::optional<directory_identity>{};
   return std::optional{directory_identity{{narrow(facts[0])}, facts[1].value, !!newer}};
