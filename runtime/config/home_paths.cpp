@@ -47,7 +47,8 @@ void expand_path(located_entry* entry, const environment& variables, report& err
     return refuse(" starts with ~, which is expanded only as ~/", "write the absolute path");
   const auto home = variables("HOME").value_or("");
   if (home.empty())
-    return refuse(" starts with ~, but HOME is not set", "set HOME, or write the absolute path");
+    return refuse(" starts with ~, but HOME is not set or is empty",
+                  "set HOME, or write the absolute path");
   path.replace(0, 1, home);
 }
 

@@ -77,7 +77,7 @@ parsed<std::int64_t> parse_integer(std::string_view text) {
   if (digits.size() > 1 && digits.front() == '0') {
     digits.remove_prefix(std::min(digits.find_first_not_of('0'), digits.size() - 1));
     return complaint{quoted(text) + " begins with a zero, which could be read as octal",
-                     "write " + std::string(digits)};
+                     (negative ? "write -" : "write ") + std::string(digits)};
   }
   std::int64_t number = 0;
   const auto result = std::from_chars(text.data(), text.data() + text.size(), number);

@@ -82,8 +82,7 @@ void tls_options::check(const option_values& values, std::vector<option_problem>
   for (const auto& suite : options.files.cipher_suites) {
     if (tls::cipher_suites().contains(suite)) continue;
     problems.push_back({"tls_cipher_suites", "unknown or weak cipher suite '" + suite + "'",
-                        "write a name from the first column of `openssl ciphers -stdname HIGH`, "
-                        "such as TLS_AES_256_GCM_SHA384"});
+                        "write the IANA name of a strong suite, such as TLS_AES_256_GCM_SHA384"});
   }
   if (!values.has("tls_certificate")) {
     problems.push_back({"tls", "TLS needs a certificate",

@@ -12,7 +12,7 @@ std::optional<place> tree_builder::unfinished() const {
 void tree_builder::OnDocumentStart(const YAML::Mark& mark) {
   if (!finished_) return;
   errors_.error(lines_.at(mark), "a second YAML document begins here",
-                "a deployment is a single document; remove the line with ---");
+                "keep one document; look for a line with --- or ..., or for wrong indentation");
   throw gave_up{};
 }
 
@@ -69,12 +69,12 @@ void tree_builder::check(const YAML::Mark& mark, const std::string& tag) {
   if (++values_ > limits_.max_values) {
     errors_.error(lines_.at(mark),
                   "the file has more than " + std::to_string(limits_.max_values) + " values",
-                  "check that this is a deployment file");
+                  "check that this is the right file, or shorten it");
     throw gave_up{};
   }
   // The parser's own tags: `?` for plain scalars, `!` for quoted ones, none for collections.
   if (!tag.empty() && tag != "?" && tag != "!") {
-    errors_.error(lines_.at(mark), "tags (!name) are not part of the deployment format",
+    errors_.error(lines_.at(mark), "YAML tags (!name) are not supported",
                   "remove the tag");
   }
 }

@@ -61,9 +61,9 @@ void report_syntax(const YAML::Exception& problem, const tree_builder& builder,
   if (lines.indented_with_tab(problem.mark)) {
     hint = "the line begins with a tab; indent with spaces";
   } else if (said == YAML::ErrorMsg::MAP_VALUE) {
-    hint = "there is an extra colon; text with a colon and a space needs quotes";
+    hint = "check the indentation and the colons; text with a colon and a space needs quotes";
   } else if (said == YAML::ErrorMsg::END_OF_MAP || said == YAML::ErrorMsg::END_OF_SEQ) {
-    hint = "indent the line like the other entries of its block";
+    hint = "indent the line like the other entries of its block, or remove stray text";
   }
   errors.error(where, "this is not valid YAML: " + problem.msg, hint);
 }
@@ -77,7 +77,7 @@ std::optional<located_value> read_yaml(std::uint32_t source, report& errors,
   if (text.size() > limits.max_bytes) {
     errors.error({source, 0, 0, 0},
                  "the file is larger than " + std::to_string(limits.max_bytes) + " bytes",
-                 "check that this is a deployment file");
+                 "check that this is the right file, or shorten it");
     return std::nullopt;
   }
   if (!is_text(text, lines, errors)) return std::nullopt;
@@ -91,8 +91,8 @@ std::optional<located_value> read_yaml(std::uint32_t source, report& errors,
     std::istringstream stream(repair_for_parser(text));
     YAML::Parser parser(stream);
     if (!parser.HandleNextDocument(builder)) {
-      errors.error({source, 0, 0, 0}, "the file is empty",
-                   "a deployment begins with the line `troupe: 1`");
+      errors.error({source, 0, 0, 0}, "the file is empty or has only comments",
+                   "check that this is the right file; a deployment begins with `troupe: 1`");
       return std::nullopt;
     }
     parser.HandleNextDocument(builder);  // refuses a second document
