@@ -95,8 +95,8 @@ void client_core::on_event(const troupe::client::event& fired) {
   if (notifier_.push([self = shared_from_this(), message] { self->how_.on_event(message); }))
     return;
   const std::lock_guard guard{mutex_};
-  end({std::nullopt, "too many events are queued, because on_event handles them too slowly; "
-                     "move slow work to another thread"});
+  end({std::nullopt, "the client has stopped, because too many events were queued for on_event; "
+                     "move slow work to another thread, and open a new client"});
 }
 
 void client_core::on_lost(const call_error& reason) {

@@ -63,8 +63,8 @@ answer<Reply> ask_host(engine& deployment, const role::recipe::local_host& host,
   });
   auto reply = spawned ? future.get() : std::nullopt;
   if (!reply)
-    return error{std::nullopt, "the recipe's host ended before it answered; the call may have "
-                               "taken effect, so check that before you repeat it"};
+    return error{std::nullopt, "the call was not sent, because the recipe's host has ended; see "
+                               "the deployment's log for the reason"};
   return *std::move(reply);
 }
 

@@ -118,7 +118,7 @@ void local_transport::check_liveness() {
     return lose(session_lost_error("this member has had no leader, or was paused, for the "
                                    "session's timeout of " +
                                    std::to_string(timeout_.count()) +
-                                   " ms; check `troupe status`, and spawn a new session"));
+                                   " ms; check the deployment's log, and spawn a new session"));
   }
   coordinator::liveness{options_.gateway.pointer()}.send(
       coordinator::heartbeat{client_number_, session_, now});

@@ -32,8 +32,8 @@ caf::behavior session_actor::make_behavior() {
   subscriptions_.emplace(*this, timers_, *transport_, monitors_, [this] { return next_id_++; });
   adapter::set_fallback(*this, [this](const auto& message) { return on_request(message); });
   set_exception_handler([this](std::exception_ptr&) {
-    const auto reason =
-        session_lost_error("the codec of a request has thrown an exception; report this as a bug");
+    const auto reason = session_lost_error(
+        "a request's codec or the session has thrown an exception; report this as a bug");
     on_lost(reason);
     return to_caf_error(reason);
   });
