@@ -71,7 +71,7 @@ std::vector<component_difference> differences_of(const planned_component& from,
       found.push_back({spec.name, spec.is_secret ? "a new value" : transition(before, after),
                        spec.is_reloadable});
     } else if (value_in(from.file_hashes, spec.name) != value_in(to.file_hashes, spec.name)) {
-      found.push_back({spec.name, "the file has new contents", spec.is_reloadable});
+      found.push_back({spec.name, "the file has changed", spec.is_reloadable});
     }
   }
   return found;

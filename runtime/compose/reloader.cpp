@@ -18,7 +18,7 @@ namespace {
 constexpr std::size_t max_waiting_reloads = 16;
 /// For all recipes of a reload to stop, and again for all to start.
 constexpr std::chrono::seconds reload_stage_deadline{10};
-constexpr const char* server_is_stopping = "the server is stopping; its next start reads the file";
+constexpr const char* server_is_stopping = "the server is stopping; start it again to apply edits";
 
 load_result read_edited_plan(const plan_source& source,
                              const std::vector<plugin::loaded_plugin>& loaded) {

@@ -297,7 +297,8 @@ void supervisor::dismiss(member& retired, bool unmounts) {
   if (!std::exchange(retired.stopped, true)) {
     log::error("component_stuck", {{"component", planned.name},
                                    {"type", planned.type->name},
-                                   {"do", "report this as a bug"}});
+                                   {"do", "unless the disk or the machine was stalled, "
+                                          "report this as a bug"}});
     caf::anon_send_exit(retired.actor.pointer(), caf::exit_reason::kill);
   }
   expect_no_status(retired.number);
@@ -387,7 +388,8 @@ void supervisor::stop_next() {
     const auto& stuck = *members_[index].planned;
     log::error("component_stuck", {{"component", stuck.name},
                                    {"type", stuck.type->name},
-                                   {"do", "report this as a bug"}});
+                                   {"do", "unless the disk or the machine was stalled, "
+                                          "report this as a bug"}});
     outcome_.stuck = true;
     // One that only waits ends by this; one whose thread is blocked never hears it.
     caf::anon_send_exit(members_[index].actor.pointer(), caf::exit_reason::kill);

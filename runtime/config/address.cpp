@@ -37,15 +37,16 @@ bool is_v6_literal(std::string_view host) {
 
 complaint no_address(std::string_view text) {
   if (is_v6_literal(text) && text.find('.') == std::string_view::npos) {
-    return {quoted(text) + " is not an address", "write IPv6 addresses in brackets: [::1]:2181"};
+    return {quoted(text) + " is not an address",
+            "write IPv6 addresses in brackets and quotes: \"[::1]:2181\""};
   }
   if (!text.empty() && std::all_of(text.begin(), text.end(), is_digit)) {
     return {quoted(text) + " is not an address: the host is missing",
-            "write 0.0.0.0:" + std::string(text) + " for all interfaces"};
+            "write host:port; to listen on all interfaces, use the host 0.0.0.0"};
   }
   if (text.starts_with(':') || text.starts_with("*:")) {
     return {quoted(text) + " is not an address: the host is missing",
-            "write 0.0.0.0" + std::string(text.substr(text.find(':'))) + " for all interfaces"};
+            "write host:port; to listen on all interfaces, use the host 0.0.0.0"};
   }
   if (is_host(text) || (text.starts_with('[') && text.ends_with(']'))) {
     return {quoted(text) + " is not an address: the port is missing",
@@ -69,7 +70,8 @@ parsed<sdk::address> parse_address(std::string_view text) {
   }
   const auto number = parse_integer(port);
   if (!number.value || *number.value < 0 || *number.value > 65535) {
-    return complaint{quoted(port) + " is not a port", "ports go from 0 to 65535"};
+    return complaint{quoted(port) + " is not a port",
+                     "write a number from 0 to 65535, without leading zeros"};
   }
   return sdk::address{std::string(host), static_cast<std::uint16_t>(*number.value)};
 }

@@ -38,7 +38,7 @@ private:
         errors_.error(root_.where,
                       std::string{"a deployment must be a mapping, but this is "} +
                           describe(root_.kind),
-                      "begin the file with the line `troupe: 1`");
+                      "write `key: value` lines, beginning with `troupe: 1`");
       }
       return false;
     }

@@ -61,8 +61,8 @@ public:
       if (++references > max_references) {
         value.broken = true;
         errors_.error(value.where,
-                      "the value names more than " + std::to_string(max_references) +
-                          " environment variables",
+                      "the value has more than " + std::to_string(max_references) +
+                          " references to variables",
                       "use fewer variables");
         return;
       }

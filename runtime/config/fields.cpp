@@ -12,8 +12,8 @@ namespace {
 
 /// How a shape is written.
 std::string form_of(located_value::shape shape) {
-  if (shape == located_value::shape::mapping) return "write { key: value, ... }";
-  if (shape == located_value::shape::sequence) return "write [ first, second, ... ]";
+  if (shape == located_value::shape::mapping) return "write { key: value, ... } in the file";
+  if (shape == located_value::shape::sequence) return "write [ first, second, ... ] in the file";
   return {};
 }
 
@@ -24,7 +24,7 @@ bool expect_shape(const located_value& value, located_value::shape shape, const 
   if (value.broken) return false;
   if (value.kind == shape) return true;
   if (value.is_null()) {
-    errors.error(value.where, key + " has no value", "give it one, or remove it");
+    errors.error(value.where, key + " has no value", "give it one, or remove it if it is optional");
   } else {
     errors.error(value.where,
                  key + " must be " + describe(shape) + ", but this is " + describe(value.kind),

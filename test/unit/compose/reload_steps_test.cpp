@@ -122,7 +122,7 @@ TEST_CASE("reload steps: other components take only their reloadable options", "
   const lines deferred{"needs_restart runtime.reactors: 1 -> 2", "needs_restart p.size: 10 -> 20"};
   CHECK(changes_of(steps) == lines{deferred[0], deferred[1], "changed p.limit: 1 -> 5",
                                    "changed p.password: a new value",
-                                   "changed p.users_file: the file has new contents"});
+                                   "changed p.users_file: the file has changed"});
   CHECK(steps.stop.empty());
   CHECK(changes_of(compose::plan_reload(steps.next, edited)) == deferred);
 

@@ -72,7 +72,7 @@ TEST_CASE("malformed and excessive references are reported", "[config]") {
   for (int i = 0; i < 101; ++i)
     many += "${HOST}";
   CHECK(expand(many).errors ==
-        std::vector<std::string>{"the value names more than 100 environment variables"});
+        std::vector<std::string>{"the value has more than 100 references to variables"});
   CHECK(expand("${BIG}${BIG}${BIG}${BIG}${BIG}${BIG}${BIG}").errors ==
         std::vector<std::string>{
             "the value is longer than 65536 bytes after its variables are replaced"});
