@@ -17,16 +17,19 @@ struct fault_text {
 
 /// The first fault with a given `error_code` is the one that the code converts to.
 constexpr fault_text fault_texts[] = {
-    {fault::system_error, "system_error", "the server has failed; see its log"},
+    {fault::system_error, "system_error",
+     "the server could not complete the request; check its log"},
     {fault::bad_arguments, "bad_arguments",
      "the path or another argument is invalid; a path looks like /app/mode, without // or a final "
      "/"},
     {fault::unimplemented, "unimplemented",
-     "the server does not support this request; upgrade the server"},
+     "the server does not support this request; check its release, and for a TTL the option "
+     "`extended_types` of tree.znode"},
     {fault::no_node, "no_node",
      "the znode or its parent does not exist; check the path, or create the missing znode"},
     {fault::no_auth, "no_auth",
-     "the ACL does not permit this request; log in with an identity that it allows"},
+     "permission denied; check your login, the ACL and your grants, and that no recipe owns the "
+     "znode"},
     {fault::bad_version, "bad_version",
      "the znode's version is not the expected one; read the znode again"},
     {fault::no_children_for_ephemerals, "no_children_for_ephemerals",
@@ -38,23 +41,27 @@ constexpr fault_text fault_texts[] = {
     {fault::session_moved, "session_moved",
      "the session continues on another connection; use that one"},
     {fault::invalid_acl, "invalid_acl",
-     "the ACL is empty or invalid; give at least one entry, with a scheme that the server accepts"},
+     "the ACL is empty, too large or invalid; check each entry's scheme and id (`auth` needs a "
+     "login)"},
     {fault::auth_failed, "auth_failed",
      "the server has rejected the credentials; check the password or the token"},
     {fault::no_watcher, "no_watcher",
      "the session has no watch on this path; check the path and the kind of watch"},
     {fault::quota_exceeded, "quota_exceeded",
-     "the request exceeds a quota; delete znodes, or raise the quota"},
+     "the write exceeds a quota or a size limit; write less, delete znodes, or raise the quota"},
     {fault::throttled, "throttled", "the server is overloaded; try again later"},
     {fault::not_writable, "not_writable",
-     "the server accepts no writes now; check its disk and the tree's size with `troupe doctor`"},
+     "the server cannot accept this request now; check its disk and the tree's size with `troupe "
+     "doctor`"},
     {fault::too_large, "too_large", "the request is too large; send less data at once"},
     {fault::too_many, "too_many", "the request has too many operations; split it"},
-    {fault::behind, "behind", "the server has not applied the requested zxid yet; try again"},
+    {fault::behind, "behind",
+     "the requested zxid is newer than the server's last transaction; read the current state "
+     "again"},
     {fault::not_tried, "not_tried",
      "an earlier step has failed, so this step was not tried; see that step's error"},
     {fault::limit_exceeded, "limit_exceeded",
-     "the request exceeds a limit of the server or the recipe; ask for less in one request"},
+     "the request exceeds a limit, such as `max_znodes` or a counter's range; ask for less"},
     {fault::fenced, "fenced",
      "the fencing token is stale; stop the work that it protects, and acquire a new token"},
     {fault::not_leader, "not_leader", "the server is not the leader; try again"},

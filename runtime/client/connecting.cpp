@@ -27,8 +27,8 @@ kj::Duration to_kj(nanoseconds length) { return length.count() * kj::NANOSECONDS
 /// not know this protocol.
 std::string reason_of(const kj::Exception& error, bool is_reached) {
   if (is_reached && error.getType() == kj::Exception::Type::OVERLOADED)
-    return "the server accepts connections but does not answer: it has no leader, or this is not "
-           "its native port";
+    return "the server accepts connections but does not answer: it may have no leader, or this may "
+           "not be its native port";
   if (error.getDescription().startsWith("TLS: ")) return error.getDescription().cStr();
   return sdk::reason_of(error);
 }
@@ -238,7 +238,7 @@ void session::state_machine::look() {
     return disconnect();
   case liveness::advice::lost:
     return lose({fault::session_lost, {}, 0, 0,
-                 "no server answered within the session timeout; check the servers and the "
+                 "no server confirmed the session within its timeout; check the servers and the "
                  "network"});
   }
 }

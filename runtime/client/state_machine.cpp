@@ -371,7 +371,8 @@ void session::state_machine::closed(const problem& refused) {
   if (refused.what != fault::none && refused.what != fault::session_expired)
     for (auto& one : std::exchange(close_wishes_, {}))
       one->fulfill(problem{refused});
-  finish(session_state::closed, {fault::session_lost, {}, 0, 0, "closed"});
+  finish(session_state::closed,
+         {fault::session_lost, {}, 0, 0, "the client has closed the session; open a new one"});
 }
 
 }  // namespace troupe::client

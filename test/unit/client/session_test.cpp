@@ -161,7 +161,7 @@ TEST_CASE("client session: what fails after it is lost is not the reason") {
   REQUIRE(world.sim.run_until(is_lost, 60s));
   world.sim.run_for(2s);  // it was just trying to connect again
   CHECK(world.session->last_failure() ==
-        "no server answered within the session timeout; check the servers and the network");
+        "no server confirmed the session within its timeout; check the servers and the network");
 }
 
 TEST_CASE("client session: closed while it connects, it leaves none behind") {
