@@ -100,7 +100,7 @@ public:
       begin += file.size;
     }
     return sdk::io_error{ENOENT,
-                         "the server has not sent " + full_path(path) + "; use another member"};
+                         "the server has not sent its file " + path + "; use another member"};
   }
   sdk::io_result<std::vector<std::string>> list(const std::string& path) override {
     std::vector<std::string> names;

@@ -221,7 +221,7 @@ void record_start(const import_options& options, const evidence::migration& foun
     bad = sdk::replace_file(*zookeeper, location_file, location + "\n");
   if (!bad || bad->code == ENOENT) return;
   report.warning(bad->message + ". Without this file, a server that loses its data directory "
-                                "starts with old or no data. Correct this error, or "
+                                "can start with old or no data. Correct this error, or "
                                 "remove node.zookeeper_data_dir when the migration is over");
 }
 

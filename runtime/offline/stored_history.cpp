@@ -51,7 +51,7 @@ result<storage::shared_keys> read_keys(const std::string& path) {
   storage::wipe(*text);
   if (keys) return keys;
   return failure{"the key file " + path + " is unusable: " + keys.error().message +
-                 "; name the file of the server's option encryption_key_file"};
+                 "; name an intact copy of the server's encryption_key_file"};
 }
 
 bool is_in_use(const std::string& directory) {
@@ -78,7 +78,8 @@ result<stored_history> stored_history::open(const std::string& directory,
                                             storage::shared_keys keys) {
   std::error_code ignored;
   if (!std::filesystem::is_directory(directory, ignored))
-    return failure{directory + " is not a directory; name a server's node.data_dir"};
+    return failure{directory +
+                   " is not a directory, or is not accessible; name a server's node.data_dir"};
   stored_history history;
   history.disk_ = std::make_unique<reactor::posix_disk>(directory);
   history.keys_ = std::move(keys);

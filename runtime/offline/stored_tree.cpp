@@ -28,7 +28,7 @@ result<storage::snapshot_header> read_backup_header(sdk::disk& disk, const std::
   const auto found = storage::decode_snapshot_header(bytes);
   if (found.header) return *found.header;
   return failure{disk.full_path(name) + ": not a valid backup at offset 0: " + found.problem +
-                 "; name a file that 'troupe backup save' wrote"};
+                 "; name an intact file from 'troupe backup save'"};
 }
 
 /// An offline tree has no watches and no readers, so these stay empty.

@@ -58,12 +58,13 @@ void check_missing_log(const std::string& finding, const import_options& options
   if (options.allow_missing_log)
     return report.warning(finding + ". You have allowed a missing log, so the import continues; "
                                     "check that the data is complete");
-  throw read_error{finding + ". Nothing was imported. Name the directory of ZooKeeper's newest " +
-                   "log files with " + names.log_dir +
-                   ", and mount its disk. If only this member of an ensemble lacks its log, move "
-                   "its version-2 directories away, so that it gets the data from the others. If "
-                   "you have checked that no such writes exist, or accept their loss, add " +
-                   names.allow_missing_log};
+  throw read_error{
+      finding + ". Nothing was imported. Name the directory of ZooKeeper's newest " +
+      "log files with " + names.log_dir +
+      ", mount its disk, or restore the missing files. If only this member of an ensemble lacks "
+      "its log, move its version-2 directories away, so that it gets the data from the others. If "
+      "you have checked that no writes are missing, or accept their loss, add " +
+      names.allow_missing_log};
 }
 
 recovered_tree recover_with_advice(const import_options& options, const data_files& files,
@@ -72,9 +73,9 @@ recovered_tree recover_with_advice(const import_options& options, const data_fil
     return recover(files, options.ignore_digest, report);
   } catch (const read_error& problem) {
     throw read_error{std::string{problem.what()} +
-                     ". Nothing was imported. Restore ZooKeeper's files; or, on one member of an "
-                     "ensemble, move its version-2 directories away, so that it starts empty and "
-                     "gets the data from the others"};
+                     ". Nothing was imported. Make ZooKeeper's files readable, or restore them; "
+                     "or, on one member of an ensemble, move its version-2 directories away, so "
+                     "that it starts empty and gets the data from the others"};
   }
 }
 

@@ -111,7 +111,7 @@ private:
                              result_.snapshot.empty() && !files_.current_epoch;
     if (follows(result_.last, next) && !lacks_start) return;
     throw read_error{"the transactions between " + to_string(result_.last) + " and " +
-                     to_string(next) + " are missing; a log file or a snapshot was removed"};
+                     to_string(next) + " are missing"};
   }
 
   void replay(const std::string& path) {
@@ -145,9 +145,9 @@ private:
 
   void check_log_is_complete() const {
     if (snapshot_.newest <= result_.last) return;
-    throw read_error{(log_end_.empty() ? files_.log_dir : log_end_) + ": the log ends with " +
-                     to_string(result_.last) + ", but " + result_.snapshot +
-                     " holds changes up to " + to_string(snapshot_.newest) +
+    throw read_error{(log_end_.empty() ? files_.log_dir : log_end_) +
+                     ": the log has no transaction after " + to_string(result_.last) + ", but " +
+                     result_.snapshot + " holds changes up to " + to_string(snapshot_.newest) +
                      "; the end of the log is missing"};
   }
 
