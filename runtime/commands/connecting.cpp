@@ -25,9 +25,12 @@ const char* tls_remedy(const std::string& reason, const client::settings& connec
   if (!connection.tls) return "Set TROUPE_SECURITY_DIR, or use --tls and --tls-ca";
   if (has("trusted CA")) return "Name the server's CA with --tls-ca or TROUPE_SECURITY_DIR";
   if (has("is not valid for"))
-    return "Connect by a name in the certificate, or issue one with `troupe init-security --host`";
-  if (has("peer's certificate")) return "Replace the server's certificate";
-  if (has("does not use TLS")) return "Omit the --tls options, or set TROUPE_TLS=false";
+    return "Connect by a name in the certificate, or issue a new one with `troupe init-security "
+           "DIR --issue-server NAME`";
+  if (has("peer's certificate"))
+    return "Check the server's certificate, its chain and this host's clock; replace the "
+           "certificate if it is invalid";
+  if (has("does not use TLS")) return "Omit any --tls options, and set TROUPE_TLS=false";
   if (has("certificate revoked") || has("certificate expired"))
     return "Get a new client certificate";
   if (has("alert internal error"))
@@ -68,7 +71,7 @@ std::string rejection_text(const client::settings& connection, const std::string
   const char* const remedy = !connection.token_file.empty()
                                  ? ". Put a valid token in the token file"
                              : std::ranges::any_of(connection.credentials, is_token)
-                                 ? ". Put a valid token in TROUPE_AUTH_TOKEN, or unset it"
+                                 ? ". Check the token in TROUPE_AUTH_TOKEN, --token-file or --auth"
                                  : "";
   return "cannot open a session: " + harmless(reason) + remedy;
 }

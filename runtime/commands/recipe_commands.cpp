@@ -64,7 +64,7 @@ json_value recipe_client::call(const std::string& method, const json_value& para
   try {
     text = params.is_null() ? "{}" : params.dump();
   } catch (const json_value::type_error&) {
-    throw usage_error{"an argument is not UTF-8; convert it, or pass binary data on stdin"};
+    throw usage_error{"an argument is not valid UTF-8; convert it to UTF-8"};
   }
   return json_value::parse(at.with.call(mount_, method, text));
 }

@@ -34,7 +34,7 @@ std::optional<shutdown_signals::request> shutdown_signals::next() {
     }
     if (std::chrono::steady_clock::now() - first_signal_at_ >= duplicate_window)
       return request{request::kind::stop, *signal, "stopping",
-                     "work that is unfinished, or whose result was not reported, will run again"};
+                     "work that is unfinished, or whose result was not reported, may run again"};
   }
   return std::nullopt;
 }

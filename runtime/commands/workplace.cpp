@@ -33,9 +33,10 @@ const char* meaning(error_code error) noexcept {
     return "the path or another argument is not valid; look for //, . or .. in the path, or for a "
            "reserved znode such as /zookeeper";
   case error_code::quota_exceeded:
-    return "the write exceeds a hard quota; `quota` shows the limits and the usage";
+    return "the write exceeds a hard quota, or a size limit for a transaction or a session's "
+           "ephemeral znodes; check `quota` and the leader's log";
   case error_code::not_read_only:
-    return "the server has no space for writes: its disk is full, or the tree is at `max_bytes`; "
+    return "the server cannot accept writes now, usually because its disk or the tree is full; "
            "run `troupe doctor`";
   case error_code::no_watcher:
     return "this session has no such watch; check the path and the kind of watch";
@@ -49,8 +50,8 @@ const char* meaning(error_code error) noexcept {
   case error_code::fenced:
     return "this token does not hold the lock, so nothing was changed; acquire the lock again";
   case error_code::limit_exceeded:
-    return "the transaction touches too many znodes; split it, or raise `decision_accesses` of "
-           "tree.znode";
+    return "the transaction is too large; split it or, if it touches many znodes, raise "
+           "`decision_accesses` of tree.znode";
   default:
     return "the server refused the request; run `troupe doctor`, and see the server's log";
   }

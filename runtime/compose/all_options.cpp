@@ -154,7 +154,7 @@ private:
     out += comment(roles(type), "  ");
     if (!is_active(type))
       out +=
-          comment("Only one component can provide this role; this type is an alternative.", "  ");
+          comment("This type is an alternative to another type that provides this role.", "  ");
     out += "  " + name_for(type) + ":\n    type: " + type.name + '\n';
     std::string group;
     for (const auto& spec : type.options) {

@@ -117,7 +117,7 @@ private:
       found_.add(is_fatal ? severity::error : severity::warning, component,
                  {port.option,
                   listens + ", and " + quoted(claimed.component->name) + " on " +
-                      sdk::to_string(claimed.where) + "; only one of them can have the port",
+                      sdk::to_string(claimed.where) + "; overlapping addresses cannot share a port",
                   "give one of them another port"});
       break;
     }

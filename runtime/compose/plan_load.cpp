@@ -76,7 +76,7 @@ void report_missing_plugins(config::deployment_file& file, const plugin::search_
     errors.error(type.where,
                  "the component type " + config::quoted(type.text) + " needs the plugin " +
                      config::quoted(name),
-                 file.plugins.empty() ? "add the line `plugins: [ " + name + " ]`"
+                 file.plugins.empty() ? "set `plugins: [ " + name + " ]` in the file"
                                       : "add " + name + " to the list `plugins:`");
     component.type = {};
   }

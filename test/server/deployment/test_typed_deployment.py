@@ -99,7 +99,7 @@ class TypedDeployment(unittest.TestCase):
     def test_the_hint_names_a_missing_plugin(self):
         text = DEPLOYMENT + ("  local: { type: gateway.local }\n"
                              "  locks: { type: recipe.lock, mount: /locks }\n")
-        self.assertIn("add the line `plugins: [ lock ]`\n1 error", self.check(text, code=2))
+        self.assertIn("set `plugins: [ lock ]` in the file\n1 error", self.check(text, code=2))
         self.check("plugins: [ lock ]\n" + text)
 
 

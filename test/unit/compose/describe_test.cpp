@@ -109,7 +109,7 @@ TEST_CASE("the file of all options reads well", "[compose]") {
         "\n"
         "#  # A log in memory.\n"
         "#  # Gives storage; needs nothing.\n"
-        "#  # Only one component can provide this role; this type is an alternative.\n"
+        "#  # This type is an alternative to another type that provides this role.\n"
         "#  storage:\n"
         "#    type: storage.memory\n"
         "\n"

@@ -89,7 +89,8 @@ constexpr std::array<kind_texts, difference_kinds.size()> texts_by_kind{{
      "time"},
     {"option", "the option ",
      "give the option the same value in every member's deployment file, and run `troupe reload` "
-     "on each member whose file you changed"},
+     "on each member whose file you changed; if the change needs a restart, restart one member at "
+     "a time"},
 }};
 
 const kind_texts& texts_of(difference_kind kind) noexcept {
