@@ -78,7 +78,7 @@ sections:
       action: Check the data directory's permissions.
     recipe_fault_not_sent:
       meaning: The server lacked the threads or memory to send a notice.
-      action: Restart it; it then sends its stored notices.
+      action: Check its limits on memory and threads.
     recipe_fault_sent:
       meaning: The notice of a handler's crash or hang has reached `members`.
       action: Read the preceding lines.

@@ -37,7 +37,7 @@ public:
     std::error_code failed;
     const auto path = fs::canonical(file, failed).string();
     if (failed) {
-      refuse({"there is no plugin " + shown_ + ": " + failed.message(),
+      refuse({"cannot open plugin " + shown_ + ": " + failed.message(),
               "check the path; it is relative to the deployment file or the working directory"});
     } else if (is_new(path)) {
       open(path);
@@ -111,7 +111,8 @@ private:
     if (!entry_->is_path && plugin.name != entry_->what.text) {
       return refuse({"the plugin in " + shown_ + " is called " + config::quoted(plugin.name) +
                          ", not " + config::quoted(entry_->what.text),
-                     "call the file " + file_name_of(plugin.name) + ", or name it by its path"});
+                     "give the file's path, or rename it to " + file_name_of(plugin.name) +
+                         " and use the name " + config::quoted(plugin.name)});
     }
     for (const auto& other : loaded_) {
       if (other.name != plugin.name) continue;

@@ -40,7 +40,7 @@ const char* advice(int code) {
     return "; remount this file system read-write";
   case EMFILE:
   case ENFILE:
-    return "; raise the limit of open files (ulimit -n)";
+    return "; raise the limit of open files (ulimit -n, or the system's fs.file-max)";
   case ENOENT:
   case ENOTDIR:
     return "; check the path";

@@ -47,7 +47,7 @@ processor_sharing effective(processor_sharing sharing) {
 
 kj::AutoCloseFd make_wake_fd() {
   const int fd = ::eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
-  KJ_REQUIRE(fd >= 0, "eventfd failed: no file descriptor is left; raise ulimit -n");
+  KJ_REQUIRE(fd >= 0, "eventfd failed; check the limit of open files (ulimit -n)");
   return kj::AutoCloseFd{fd};
 }
 

@@ -186,7 +186,7 @@ private:
 
 kj::AutoCloseFd make_epoll() {
   const int fd = ::epoll_create1(EPOLL_CLOEXEC);
-  KJ_REQUIRE(fd >= 0, "epoll_create1 failed: no file descriptor is left; raise ulimit -n");
+  KJ_REQUIRE(fd >= 0, "epoll_create1 failed; check the limit of open files (ulimit -n)");
   return kj::AutoCloseFd{fd};
 }
 

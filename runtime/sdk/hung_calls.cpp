@@ -15,7 +15,7 @@ public:
   [[nodiscard]] blob decide(decision_tree&) const override {
     throw decision_refused(
         error_code::decision_failed,
-        "this call is refused, because it made a decision hang and ended the server: " + title_ +
+        "this call is refused, because it ended the server with a hang or a crash: " + title_ +
             "; report this to the plugin's author");
   }
   [[nodiscard]] std::string_view name() const noexcept override { return title_; }

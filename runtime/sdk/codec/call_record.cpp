@@ -166,7 +166,7 @@ blob unpack_results(decision_tree& tree, const blob& packed, const identities& c
       if (hash_of_bytes(field) != reference.getHash()) {
         txn::refuse(error_code::operation_timeout,
                     "the request has taken effect, but the data in its results has since been "
-                    "deleted or moved; do not repeat the request");
+                    "changed, moved or deleted; do not repeat the request");
       }
       results.append(rest.substr(used, reference.getPosition() - used)).append(field);
       used = reference.getPosition();

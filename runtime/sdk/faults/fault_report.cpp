@@ -90,9 +90,7 @@ void log_fatal_fault(const handler_scope& handler, const notice_view& notice,
   raw_event event{log::level::error, name};
   add_handler(event, handler, notice);
   event.add("cause", notice.cause).add("stored", stored);
-  event.add("effect", "the process exits, so that another server can lead")
-      .add("do", advice)
-      .write();
+  event.add("effect", "the process exits").add("do", advice).write();
 }
 
 }  // namespace

@@ -76,7 +76,7 @@ std::vector<fault_notice> load_notices(disk& directory) {
       continue;
     }
     const auto reason = directory.full_path(name) +
-                        " held an incomplete fault notice and was deleted; no action is needed";
+                        " held no valid fault notice and was deleted; no action is needed";
     log::warning("recipe_fault_file_failed", {{"reason", reason}});
   }
   std::ranges::stable_sort(notices, {}, &fault_notice::time);

@@ -39,7 +39,7 @@ void notice_sender::run() {
       observe::raw_event{log::level::error, "recipe_fault_not_sent"}
           .add_hex("notice", notice_.id)
           .add("reason", problem.what())
-          .add("do", "restart the server; it then sends its stored notices")
+          .add("do", "check the server's limits on memory and threads")
           .write();
     }
     pin_.reset();

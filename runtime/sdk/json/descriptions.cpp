@@ -87,10 +87,11 @@ public:
     auto headers = document::array();
     headers.push_back(
         header_parameter("Troupe-Session", "The token of a session.", method.needs_session));
-    headers.push_back(header_parameter("Idempotency-Key",
-                                       "A unique text of your choice. A retry with the same key "
-                                       "does not repeat the call's effect.",
-                                       false));
+    headers.push_back(header_parameter(
+        "Idempotency-Key",
+        "A unique text for each call. Within tree.retry_window, a retry with the same key does not "
+        "repeat the call's effect, if the recipe keeps retry records. The lock recipe keeps none.",
+        false));
 
     document operation;
     operation["operationId"] = component_ + "_" + method.name;

@@ -46,7 +46,7 @@ class Plugins(unittest.TestCase):
         self.ensemble.files[victim] = self.changed(r"^plugins:.*", "plugins: [ { path: gone.so } ]")
         self.ensemble.start(victim)
         self.assertEqual(self.ensemble.wait_for_end(victim), 2)
-        self.assertRegex(self.ensemble.log_path(victim).read_text(), r"there is no plugin .*gone\.so")
+        self.assertRegex(self.ensemble.log_path(victim).read_text(), r"cannot open plugin .*gone\.so")
         self.assertEqual(self.lock(self.ensemble.wait()), (0, ""))
 
     def test_a_leader_without_the_recipe(self):

@@ -175,7 +175,7 @@ TEST_CASE("plugins of the command line are refused like others", "[plugin][cli]"
   CHECK(wrong.code == 2);
   CHECK(wrong.err.starts_with("--plugin #1: error: there is no plugin \"good\": no "
                               "libtroupe_good.so in "));
-  CHECK(wrong.err.find("--plugin #2: error: there is no plugin gone.so: No such file") !=
+  CHECK(wrong.err.find("--plugin #2: error: cannot open plugin gone.so: No such file") !=
         std::string::npos);
   CHECK(troupe_program({"version", "--plugin", "good"}).code == 2);
 }
