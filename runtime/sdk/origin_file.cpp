@@ -17,8 +17,9 @@ result<history_origin> read_origin(disk& directory) {
   if (!size) return failure{size.error().message};
   if (const auto origin = decode_origin({text.data(), *size})) return *origin;
   return failure{directory.full_path(origin_file) +
-                 " is corrupt or has a newer format than version 1. Remove this file; it holds no "
-                 "data, and only records a restore, a recovery or an import"};
+                 " is corrupt or has a newer format than version 1. If a newer release wrote it, "
+                 "run that release. Otherwise remove the file; it holds no znodes, and records how "
+                 "the directory got its data"};
 }
 
 io_status write_origin(disk& directory, const history_origin& origin) {

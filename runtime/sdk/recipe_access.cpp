@@ -49,7 +49,8 @@ bool recipe_actor::refuse_if_denied(std::uint64_t call) {
   const auto& open = calls_.at(call);
   if (policy_->is_revoked(open.caller)) {
     refuse(call, error_code::no_auth,
-           "the caller's token, user or certificate is no longer valid; log in again");
+           "the caller's token, user or certificate is no longer valid; log in with valid "
+           "credentials");
     return true;
   }
   const auto missing = std::ranges::find_if(open.grants, [&](const required_grant& grant) {

@@ -144,8 +144,8 @@ std::optional<recipe_actor::limit_reached> recipe_actor::over_limit(session_id s
                          max_calls_};
   const auto found = of_session_.find(session.value);
   if (found != of_session_.end() && found->second >= max_calls_per_session_)
-    return limit_reached{"too many calls of this session are waiting for an answer "
-                         "(max_calls_per_session); retry later",
+    return limit_reached{"too many calls of this session, or without a session, are waiting for "
+                         "an answer (max_calls_per_session); retry later",
                          max_calls_per_session_};
   return std::nullopt;
 }

@@ -42,7 +42,8 @@ std::vector<option_spec> recipe_options() {
           .counted_in("decisions")
           .reloadable(),
       option_spec::duration("watchdog",
-                            "Time limit for one handler of the recipe. If a handler exceeds it, "
+                            "Time limit for one handler outside a decision (a recipe transaction, "
+                            "which decision_watchdog of tree.znode limits). If it is exceeded, "
                             "the process logs the handler and exits, so that another server "
                             "can lead; 0s turns the watchdog off.")
           .by_default(10s)

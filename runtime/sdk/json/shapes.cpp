@@ -84,8 +84,9 @@ void check_keys(const object_shape& shape) {
   for (const auto& one : shape.properties)
     if (!keys.insert(one.name).second ||
         (one.is_data && !keys.insert(one.name + std::string{base64_suffix}).second))
-      throw unusable_schema(shape.name + " has two fields with the JSON name \"" + one.name +
-                            "\"; rename one with $Recipe.jsonName");
+      throw unusable_schema(shape.name + " has a field \"" + one.name +
+                            "\" whose JSON name conflicts with that of another field; rename one "
+                            "with $Recipe.jsonName");
 }
 
 }  // namespace

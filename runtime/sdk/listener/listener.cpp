@@ -149,13 +149,12 @@ private:
     if (events_.accept_failed) events_.accept_failed();
     const auto left_out = accept_log_.take();
     if (!left_out) return;
-    log::write(
-        settings_.dispensable ? log::level::warning : log::level::error, "accept_failed",
-        {{"component", owner_.component_},
-         {"reason", reason_of(error)},
-         {"left_out", *left_out},
-         {"do",
-          "if file descriptors ran out, raise the limit of open files or lower max_connections"}});
+    log::write(settings_.dispensable ? log::level::warning : log::level::error, "accept_failed",
+               {{"component", owner_.component_},
+                {"reason", reason_of(error)},
+                {"left_out", *left_out},
+                {"do", "if file descriptors ran out, raise the limit of open files or lower "
+                       "max_connections of the gateways"}});
   }
 
   listener& owner_;

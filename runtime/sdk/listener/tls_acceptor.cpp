@@ -112,9 +112,10 @@ void tls_acceptor::evict() {
   const auto oldest = std::find_if(pending_.begin(), pending_.end(), [&](const auto& entry) {
     return busiest->second == 1 || entry.second.connection.peer.address == busiest->first;
   });
-  report(oldest->second.connection.peer, std::to_string(pending_.size()) +
-                                             " handshakes are pending, and this one was dropped; "
-                                             "check for a flood of connections from this peer");
+  report(oldest->second.connection.peer,
+         std::to_string(pending_.size()) +
+             " handshakes are pending, and this one was dropped; "
+             "check for a flood of connections, and check the limit of open files");
   remove(oldest->first);
 }
 

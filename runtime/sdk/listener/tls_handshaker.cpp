@@ -75,7 +75,8 @@ private:
     constexpr char alert_record = 0x15, handshake_record = 0x16;
     if (awaits_first_record_ &&
         (size == 0 || (input_[0] != alert_record && input_[0] != handshake_record)))
-      return reject("the peer does not use TLS; check the port, and enable TLS on both sides",
+      return reject("the peer does not use TLS, or closed the connection; check the port, and "
+                    "enable TLS on both sides",
                     kj::Exception::Type::UNIMPLEMENTED);
     awaits_first_record_ = false;
     if (size == 0)

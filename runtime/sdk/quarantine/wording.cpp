@@ -67,8 +67,7 @@ std::string explain(const restriction& found, const recipe_profile& recipe) {
     return handler + " waits: " + reason + ", which has not recovered yet. Retry in a few seconds";
   case restriction_state::call_refused:
     return "one call of " + handler + " is quarantined: " + reason +
-           (stalled ? " and may have taken effect" : "") + ". Other calls are served" +
-           (stalled ? for_a_minute : repair);
+           (stalled ? " and may have taken effect" : "") + (stalled ? for_a_minute : repair);
   case restriction_state::parked:
     return "entry " + fault.timer + " of " + handler + " is parked: " + reason +
            (stalled && found.faults == 1 ? for_a_minute : repair);

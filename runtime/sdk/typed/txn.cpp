@@ -56,11 +56,11 @@ znode znode::operator/(std::string_view name) const {
   // The parent's path is trusted, so only the new component needs a check.
   if (name.find('/') != std::string_view::npos || name == private_name ||
       !is_valid_path(std::string_view{child}.substr(path_.size()))) {
-    txn::refuse(
-        error_code::bad_arguments,
-        "a name below " + path_ +
-            " is not valid: it must be UTF-8 text without slashes, control characters or emoji, "
-            "and not '.', '..' or '.sdk'");
+    txn::refuse(error_code::bad_arguments,
+                "a name below " + path_ +
+                    " is not valid: it must be UTF-8 text without slashes, control characters, "
+                    "private-use characters or characters from U+FFF0 up (such as most emoji), and "
+                    "not '.', '..' or '.sdk'");
   }
   return znode{std::move(child)};
 }

@@ -176,12 +176,13 @@ component_type recipe_type(recipe_description description, blob schema, blob con
   std::ranges::find(type.options, "inherit_acl", &option_spec::name)->doc =
       "Has no effect here: the znodes of this recipe get the ACL of their parent, unless the "
       "recipe sets another.";
-  type.options.push_back(option_spec::bytes("remembered_bytes",
-                                            "Maximum total size of the recent call results that "
-                                            "are kept for members of release 0.2.0. "
-                                            "Has no effect once all members are upgraded.")
-                             .by_default(std::int64_t{8} << 20)
-                             .between(1024, std::int64_t{1} << 30));
+  type.options.push_back(
+      option_spec::bytes(
+          "remembered_bytes",
+          "Size of the recent call results that are kept for members of release 0.2.0; about twice "
+          "as much can be stored. Has no effect once all members are upgraded.")
+          .by_default(std::int64_t{8} << 20)
+          .between(1024, std::int64_t{1} << 30));
   // Handlers read their options once, so only a restart of the recipe applies a new value.
   for (auto& option : description.options)
     option.is_reloadable = false;
