@@ -90,10 +90,11 @@ void client_core::on_call_answer(std::uint64_t id, call_result<blob>&& reply) {
 }
 
 void client_core::on_event(const troupe::client::event& fired) {
-  if (!how_.on_event) return;
+  if (!how_.on_event || overflowed_) return;
   const event message{fired.kind, fired.path, fired.zxid};
   if (notifier_.push([self = shared_from_this(), message] { self->how_.on_event(message); }))
     return;
+  overflowed_ = true;
   const std::lock_guard guard{mutex_};
   end({std::nullopt, "the client has stopped, because too many events were queued for on_event; "
                      "move slow work to another thread, and open a new client"});
@@ -112,7 +113,7 @@ void client_core::end(error why) {
   if (over_) return;
   over_ = std::move(why);
   if (!left_ && how_.on_lost) {
-    notifier_.push(
+    notifier_.push_last(
         [self = shared_from_this(), reason = over_->message] { self->how_.on_lost(reason); });
   }
 }

@@ -95,6 +95,7 @@ private:
   std::optional<error> over_;  ///< why nothing can be asked any more
   bool left_ = false;
 
+  bool overflowed_ = false;  ///< An event was dropped, so no later one is delivered.
   notifier notifier_;
 };
 

@@ -24,11 +24,11 @@ void notifier::stop() {
   }
 }
 
-bool notifier::push(std::function<void()> call) {
+bool notifier::push_below(std::size_t limit, std::function<void()> call) {
   {
     const std::lock_guard guard{shared_->mutex};
     if (shared_->stopping) return true;
-    if (shared_->calls.size() >= max_waiting) return false;
+    if (shared_->calls.size() >= limit) return false;
     shared_->calls.push_back(std::move(call));
     if (!thread_.joinable()) thread_ = std::thread{[shared = shared_] { work(shared); }};
   }

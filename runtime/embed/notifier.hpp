@@ -8,6 +8,7 @@
 #include <memory>
 #include <mutex>
 #include <thread>
+#include <utility>
 
 namespace troupe::embed {
 
@@ -24,7 +25,9 @@ public:
   notifier& operator=(const notifier&) = delete;
 
   /// Any thread. False if too many wait. After `stop` it does nothing.
-  bool push(std::function<void()> call);
+  bool push(std::function<void()> call) { return push_below(max_waiting, std::move(call)); }
+  /// Like `push`, but a full queue keeps one place for this call, which reports the end.
+  void push_last(std::function<void()> call) { push_below(max_waiting + 1, std::move(call)); }
 
   /// Drops what waits, and waits for the call that runs, unless this is from within it.
   void stop();
@@ -36,6 +39,7 @@ private:
     std::deque<std::function<void()>> calls;
     bool stopping = false;
   };
+  bool push_below(std::size_t limit, std::function<void()> call);
   static void work(const std::shared_ptr<state>& shared);
 
   const std::shared_ptr<state> shared_ = std::make_shared<state>();
