@@ -9,11 +9,10 @@
 namespace troupe::peer {
 
 history_guard::history_guard(sdk::ports& ports, sdk::metrics& metrics)
-    : ports_(ports),
-      conflict_(metrics.gauge(
-          "troupe_peer_history_conflict",
-          "1 while the members' histories conflict or data is missing, otherwise 0. "
-          "/health shows the reason.")) {}
+    : ports_(ports), conflict_(metrics.gauge(
+                         "troupe_peer_history_conflict",
+                         "1 while the members' histories conflict or data is missing, otherwise 0. "
+                         "/health shows the reason.")) {}
 
 bool history_guard::has_alarm() const noexcept {
   return verdict_.action != history_action::proceed && verdict_.action != history_action::delay;

@@ -117,9 +117,9 @@ void settings::add_flags(jvm_flags flags) {
     const auto key = key_of_system_property(definition.key);
     if (key.empty()) continue;
     if (is_membership_key(key)) {
-      report_.warning(definition.where,
-                      quoted(definition.key) + " has no effect on Troupe as a JVM flag; if it "
-                                               "describes a member, move it to zoo.cfg");
+      report_.warning(definition.where, quoted(definition.key) +
+                                            " has no effect on Troupe as a JVM flag; if it "
+                                            "describes a member, move it to zoo.cfg");
       continue;
     }
     definition.key = key;
