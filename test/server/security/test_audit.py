@@ -253,6 +253,14 @@ class TokensAndDigests(AuditCase):
             self.expect(event="login", outcome="denied", protocol=protocol, operation="unknown")
         self.expect(event="login", outcome="ok", identities=["digest:"])
 
+    def test_a_token_in_place_of_its_id_is_revoked_and_not_logged(self):
+        admin = bearer(OPS_TOKEN)
+        self.curl("/v1/users/bob", "-X", "PUT", "--json", "{}", *admin)
+        token = json.loads(self.curl("/v1/users/bob/tokens", "--json", "{}", *admin)[1])["token"]
+        self.secrets += [token]
+        self.assertEqual(self.curl(f"/v1/tokens/{token}", "-X", "DELETE", *admin)[0], 204)
+        self.assertEqual(self.curl("/v1/tree", *bearer(token))[0], 401)
+
     def test_a_client_cannot_forge_a_line(self):
         name = 'é"}\n{"event"=1\x1b[2J'
         self.kazoo(f"{name}:{PASSWORD}")

@@ -11,6 +11,7 @@
 #include <troupe/base/identity_set.hpp>
 #include <troupe/sdk/file_option.hpp>
 
+#include "actors/gateway/http/api/access_routes.hpp"
 #include "actors/gateway/http/api/headers.hpp"
 #include "actors/gateway/sessions/logins.hpp"
 
@@ -267,8 +268,8 @@ std::optional<api_error> access_control::require_admin(const api_request& reques
                  "administrator"};
   }
   if (audit_) {
-    audit_->admin(audit_protocol::http, caller.all, {}, request.method, request.target.path,
-                  !error);
+    audit_->admin(audit_protocol::http, caller.all, {}, request.method,
+                  with_token_ids(request.target.path), !error);
   }
   return error;
 }

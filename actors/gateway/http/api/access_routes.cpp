@@ -198,6 +198,12 @@ api_plan plan_roles(const api_request& request, const route_segments& names) {
 
 }  // namespace
 
+std::string with_token_ids(std::string text) {
+  for (auto token = find_token(text); !token.empty(); token = find_token(text))
+    text.replace(text.find(token), token.size(), token_id(token_hash(token)));
+  return text;
+}
+
 bool is_access_route(std::string_view path) noexcept {
   constexpr std::array roots{"/v1/auth", "/v1/users", "/v1/roles", "/v1/tokens"};
   return std::ranges::any_of(roots, [&](const char* root) { return is_at_or_below(path, root); });
@@ -216,7 +222,8 @@ api_plan plan_access(const api_request& request, std::string_view entropy) {
   if (segments[0] == "roles") return plan_roles(request, names);
   if (segments[0] != "tokens" || names.size() != 1) throw_unknown_access_route();
   allow_methods(request, "DELETE");
-  return plan_access_op({.what = access_action::revoke_token, .token = std::string{names[0]}});
+  return plan_access_op(
+      {.what = access_action::revoke_token, .token = with_token_ids(std::string{names[0]})});
 }
 
 }  // namespace troupe::http

@@ -8,6 +8,9 @@
 
 namespace troupe::http {
 
+/// Replaces each token with its id, which is no secret.
+std::string with_token_ids(std::string text);
+
 /// Whether `path` is at or below `/v1/auth`, `/v1/users`, `/v1/roles` or `/v1/tokens`.
 bool is_access_route(std::string_view path) noexcept;
 
