@@ -255,7 +255,7 @@ class TokensAndDigests(AuditCase):
 
     def test_a_token_in_place_of_its_id_is_revoked_and_not_logged(self):
         admin = bearer(OPS_TOKEN)
-        self.curl("/v1/users/bob", "-X", "PUT", "--json", "{}", *admin)
+        self.curl("/v1/users/bob", "--json", "{}", *admin)
         token = json.loads(self.curl("/v1/users/bob/tokens", "--json", "{}", *admin)[1])["token"]
         self.secrets += [token]
         self.assertEqual(self.curl(f"/v1/tokens/{token}", "-X", "DELETE", *admin)[0], 204)
