@@ -60,7 +60,7 @@ class Commands(QueueCase):
         self.queue.put_many(list("abcde"))
         done = self.into_head("queue", "take", self.name, "-n", "5", "--ack")
         self.assertEqual((done.stdout, self.counts()), ("a\nb\n", {"in_flight": 3}))
-        self.assertIn("return to the queue", done.stderr)
+        self.assertIn("stay in flight", done.stderr)
 
     def test_the_commands_of_the_manual(self):
         self.troupe("queue", "put", "mail", "hello", "--priority", "5", "--delay", "10s")

@@ -85,7 +85,7 @@ TEST_CASE("task pool: the text of an actor's exception is the attempt's error", 
 TEST_CASE("task pool: an oversized result fails its task and no other", "[embed]") {
   task_pool_world world{{{.name = "large", .priority = 9}, {.name = "small"}}};
   caf::anon_send(world.started->pop().worker, tasks::work_result{std::string(8 << 20, 'x')});
-  CHECK_THAT(world.await_state("large", "dead").error, Catch::Contains("limited to"));
+  CHECK_THAT(world.await_state("large", "dead").error, Catch::Contains("too large"));
   CHECK(world.started->pop().job.task == "small");
 }
 

@@ -167,7 +167,7 @@ class Ports(CompositionCase):
                                      ("warning", "localhost:7000", "127.0.0.1:7000"),
                                      ("warning", "[::]:7000", "0.0.0.0:7000")):
             with self.subTest(first=first, second=second):
-                self.expect(level, "native", "only one of them", **gateways(first, second))
+                self.expect(level, "native", "cannot share a port", **gateways(first, second))
         for first, second in (("127.0.0.1:7000", "127.0.0.2:7000"), ("0.0.0.0:0", "0.0.0.0:0"),
                               ("0.0.0.0:7000", "[::1]:7000")):
             self.expect_nothing(**gateways(first, second))
