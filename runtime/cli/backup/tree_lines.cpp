@@ -49,7 +49,8 @@ const std::string& string_member(const json& object, const std::string& name) {
 std::string bytes_member(const json& object, const std::string& name) {
   const auto encoded = name + "_base64";
   if (!object.contains(encoded)) return string_member(object, name);
-  if (object.contains(name)) reject_line("use either \"" + name + "\" or \"" + encoded + '"');
+  if (object.contains(name))
+    reject_line("both \"" + name + "\" and \"" + encoded + "\" are present; remove one of them");
   std::string bytes;
   if (!absl::Base64Unescape(string_member(object, encoded), &bytes))
     reject_line('"' + encoded + "\" is not valid base64; correct it, or export the subtree again");

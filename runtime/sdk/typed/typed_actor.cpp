@@ -45,8 +45,10 @@ blob run_handler(const recipe::served& method, txn& in, const blob& params,
     // The tree passes on the details only of a refusal that has a text.
     throw decision_refused{refusal.error(),
                            *refusal.what() != '\0'
-                               ? refusal.what()
-                               : "the recipe refuses the call; see the error code for the reason",
+                               ? std::string{refusal.what()}
+                               : "the recipe refused the call with its error code " +
+                                     std::to_string(refusal.code) +
+                                     "; look up that code in the recipe's schema",
                            with_object({.results = json::error_results(method.results, refusal)})};
   } catch (const decision_refused& refusal) {
     throw decision_refused{refusal.error(), refusal.what(), with_object(refusal.about())};
