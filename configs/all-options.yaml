@@ -46,7 +46,7 @@ components:
 
 #  # Stores nothing on disk: for tests and for data that may be lost.
 #  # Gives storage; needs nothing.
-#  # Only one component can provide this role; this type is an alternative.
+#  # This type is an alternative to another type that provides this role.
 #  storage:
 #    type: storage.memory
 
@@ -56,16 +56,16 @@ components:
     type: storage.wal
     # Usual size of a log segment. Segments are preallocated and reused. (size, from 4KiB to 4GiB)
     segment_bytes: 64MiB
-    # Size of the first segment after a start; the next ones grow to segment_bytes. (size, from
-    # 4KiB to 1GiB)
+    # Usual size of the first segment after a start; the next ones grow to segment_bytes. (size,
+    # from 4KiB to 1GiB)
     first_segment_bytes: 1MiB
     # Log size between snapshots. A snapshot is due at a random point between half and all of it,
-    # or earlier by snapshot_transactions, but not before the new log has half the size of the
-    # last snapshot. (size, from 4KiB to 1TiB)
+    # or earlier by snapshot_transactions, but not before the new log has half the uncompressed
+    # size of the last snapshot. (size, from 4KiB to 1TiB)
     snapshot_log_bytes: 128MiB
     # Transactions between snapshots. A snapshot is due at a random point between half and all of
-    # them, or earlier by snapshot_log_bytes, but not before the new log has half the size of the
-    # last snapshot. (number of transactions, from 2 to 1000000000)
+    # them, or earlier by snapshot_log_bytes, but not before the new log has half the uncompressed
+    # size of the last snapshot. (number of transactions, from 2 to 1000000000)
     snapshot_transactions: 1000000
     # Minimum number of valid snapshots to keep, with the whole log after the oldest. (number of
     # snapshots, from 1 to 1000)
@@ -75,7 +75,7 @@ components:
     # (duration, from 0s to 87600h)
     retain: 24h
     # Maximum disk space for the extra history that the option retain keeps. That history also
-    # never takes more than half of the free space. (size, from 0B to 1TiB)
+    # takes at most half of the space that would be free without it. (size, from 0B to 1TiB)
     retain_bytes: 1GiB
     # A log write that takes longer than this is logged as a warning. (duration, from 1ms to 1h)
     slow_sync: 1s
@@ -127,8 +127,8 @@ components:
     # Maximum number of containers and TTL znodes that are deleted per minute, but at least one
     # per reap_interval. (number of nodes, from 1 to 100000000)
     reap_max_per_minute: 10000
-    # Age at which a container znode that never had a child is deleted; 0s means never. (duration,
-    # from 0s to 8760h; members must agree)
+    # Delete a container znode that never had a child once its data has not changed for this long;
+    # 0s means never. (duration, from 0s to 8760h; members must agree)
     container_never_used: 0s
     # Maximum number of tree reads and writes in one recipe decision or one native script. (number
     # of accesses, from 1 to 100000000; reloadable; members must agree)
@@ -139,7 +139,7 @@ components:
     # Minimum time for which a request that is repeated with the same idempotency key is not
     # executed again. (duration, from 1s to 168h; members must agree)
     retry_window: 2m
-    # Maximum memory for the records that detect repeated requests. At this limit, the callers
+    # Soft memory limit for the records that detect repeated requests. At this limit, the callers
     # with the most records are throttled. If left out, an eighth of max_bytes, and at least 8MiB;
     # 256MiB if the tree has no limit. (size, from 64KiB to 1TiB; reloadable)
     # max_retry_bytes: 256MiB
@@ -151,8 +151,8 @@ components:
   # Gives broadcast; needs storage, tree.
   broadcast:
     type: broadcast.local
-    # Maximum number of transactions in an epoch. A new epoch then begins, so that the counter in
-    # a zxid never overflows. (number of transactions, from 16 to 4293918720)
+    # A new epoch begins after about this many transactions, so that the counter in a zxid never
+    # overflows. (number of transactions, from 16 to 4293918720)
     epoch_transactions: 4293918720
     # Lets the data directory of an ensemble member run alone. It can then found a new ensemble,
     # but never rejoin the old one. Set it for one start only. (true or false)
@@ -166,12 +166,12 @@ components:
     # 2000000000)
     min_epoch: 1
     # Prepares a downgrade to release 0.2.0: the leader stores retry results as that release does,
-    # and each server logs downgrade_allowed when its data is ready. Meanwhile, a write to the
+    # and each server's /status shows when the downgrade is allowed. Meanwhile, a write to the
     # tree with an Idempotency-Key needs a session, and the keys must be increasing numbers. Set
     # it on at least one member. (true or false; members must agree)
     allow_downgrade: false
 
-  # Authenticated, ordered TCP links to the other members.
+  # Ordered TCP links to the other members, with optional authentication.
   # Gives peer; needs nothing.
   peer:
     type: peer.tcp
@@ -202,7 +202,7 @@ components:
     # The secret with which members authenticate each other. Without a secret or mutual TLS, any
     # host that reaches the port can pose as a member. (text)
     # secret: ${TROUPE_SECRET}
-    # A file whose content, without the final line break, is the secret. A relative path starts at
+    # A file whose content, without trailing line breaks, is the secret. A relative path starts at
     # node.data_dir. (text)
     # secret_file: /etc/troupe/secret
     # Whether connections use TLS; optional accepts both plain and TLS connections on the same
@@ -263,7 +263,7 @@ components:
 
 #  # A fixed leader, for tests and for applications that choose the leader themselves.
 #  # Gives election; needs nothing.
-#  # Only one component can provide this role; this type is an alternative.
+#  # This type is an alternative to another type that provides this role.
 #  election:
 #    type: election.fixed
 #    # Id of the server that leads, the same on all servers. (number, from 1 to 254; members must
@@ -274,7 +274,7 @@ components:
 
 #  # Orders the writes of an ensemble with ZAB, and commits each one when a quorum has it on disk.
 #  # Gives broadcast; needs storage, tree, election, peer.
-#  # Only one component can provide this role; this type is an alternative.
+#  # This type is an alternative to another type that provides this role.
 #  broadcast:
 #    type: broadcast.zab
 #    # Timeout for a leader to synchronise a quorum, and for each step of a learner's
@@ -301,11 +301,11 @@ components:
 #    # Older ones come from the log or a snapshot. (size, from 0B to 4GiB)
 #    keep_bytes: 256KiB
 #    # Memory limit for transactions that cannot be logged because the disk is full or hangs.
-#    # Meanwhile the member serves, but does not count towards the quorum. Above this limit the
-#    # member stops. (size, from 1KiB to 64GiB)
+#    # Meanwhile the member serves, but does not count towards the quorum. Above this limit plus
+#    # keep_bytes, the member stops. (size, from 1KiB to 64GiB)
 #    max_unlogged_bytes: 256MiB
 #    # Prepares a downgrade to release 0.2.0: the leader stores retry results as that release does,
-#    # and each server logs downgrade_allowed when its data is ready. Meanwhile, a write to the
+#    # and each server's /status shows when the downgrade is allowed. Meanwhile, a write to the
 #    # tree with an Idempotency-Key needs a session, and the keys must be increasing numbers. Set
 #    # it on at least one member. (true or false; members must agree)
 #    allow_downgrade: false
@@ -316,7 +316,7 @@ components:
     type: gateway.dns
     # Address and port on which to answer DNS queries over UDP and TCP. (host:port)
     listen: "127.0.0.1:2153"
-    # The DNS domain. Each service resolves as NAME.service.DOMAIN. (text)
+    # The DNS domain. A service's DNS name is NAME.service.DOMAIN. (text)
     domain: troupe
     # Mount path of the recipe.discovery component whose services are published. (text)
     services: /troupe/services
@@ -342,7 +342,7 @@ components:
     # and stalls delay expiry further. (duration, from 1ms to 1m)
     tick: 500ms
 
-  # ZooKeeper's client protocol, for every existing ZooKeeper client.
+  # ZooKeeper's client protocol, for existing ZooKeeper clients.
   # Gives admin; needs broadcast, tree, session, audit.
   gateway_zookeeper:
     type: gateway.zookeeper
@@ -561,8 +561,8 @@ components:
     request_timeout: 5s
     # Maximum idle time between two requests. (duration, from 10ms to 24h)
     idle_timeout: 30s
-    # Maximum number of entries in a list of /commands. A longer list is cut and marked
-    # "truncated". (number of entries, from 1 to 100000; reloadable)
+    # Maximum number of list entries in a response from /commands. A longer response is cut and
+    # marked "truncated". (number of entries, from 1 to 100000; reloadable)
     max_list_entries: 1000
     # Serve the JSON API below /v1, through which callers read and write znodes and call recipes.
     # It needs a gateway.rpc. (true or false)
@@ -575,9 +575,9 @@ components:
     # public_url: https://example.com/troupe
     # Maximum size of the body of a request to the API. (size, from 1KiB to 64MiB; reloadable)
     max_body_bytes: 2MiB
-    # Memory limit of the API: half for request bodies, which wait until memory is free, and half
-    # for unsent output, whose slowest readers are disconnected. If left out, an eighth of the
-    # available memory, from 16MiB to 512MiB. (size, from 1MiB to 1TiB)
+    # Memory for the API's transfers: half for large request bodies, which wait for it up to
+    # request_timeout, and half for unsent output, whose slowest readers are disconnected. If left
+    # out, an eighth of the available memory, from 16MiB to 512MiB. (size, from 1MiB to 1TiB)
     # max_held_bytes: 64MiB
     # Maximum size of a znode's data in an API request. (size, from 1KiB to 32MiB; reloadable;
     # members must agree)
@@ -586,9 +586,9 @@ components:
     # SCHEME:ID that the token stands for. A relative path starts at node.data_dir. (text;
     # reloadable)
     # tokens_file: /etc/troupe/tokens
-    # Identities, as SCHEME:ID, that may use /status, /commands and the pages of recipes, and list
-    # sessions on the native port. If the list is empty, every client may, unless access control
-    # is on. (list of texts; reloadable)
+    # Administrators, as SCHEME:ID. They may manage users and sessions, back up, undo and reload.
+    # If the list is empty, every client may use /status and /commands and list sessions, unless
+    # access control is on. (list of texts; reloadable)
     admins: []
     # Serve /status, /commands, the pages of recipes and the API's administrative routes. This
     # option does not affect /health, /metrics or the rest of the API. (true or false)
@@ -645,9 +645,9 @@ components:
     # Maximum number of decisions (recipe transactions) in progress. Further ones fail with
     # `throttled`. (number of decisions, from 1 to 10000000; reloadable)
     max_decisions: 50000
-    # Time limit for one handler of the recipe. If a handler exceeds it, the process logs the
-    # handler and exits, so that another server can lead; 0s turns the watchdog off. (duration,
-    # from 0s to 1h)
+    # Time limit for one handler outside a decision (a recipe transaction, which decision_watchdog
+    # of tree.znode limits). If it is exceeded, the process logs the handler and exits, so that
+    # another server can lead; 0s turns the watchdog off. (duration, from 0s to 1h)
     watchdog: 10s
     # Has no effect here: the znodes of this recipe get the ACL of their parent, unless the recipe
     # sets another. (true or false; members must agree)
@@ -655,8 +655,8 @@ components:
     # Memory use of the mount's znodes beyond which new work is refused. 0 for no limit. (size,
     # from 0B to 16TiB; reloadable; members must agree)
     max_mount_bytes: 0B
-    # Maximum total size of the recent call results that are kept for members of release 0.2.0.
-    # Has no effect once all members are upgraded. (size, from 1KiB to 1GiB)
+    # Size of the recent call results that are kept for members of release 0.2.0; about twice as
+    # much can be stored. Has no effect once all members are upgraded. (size, from 1KiB to 1GiB)
     remembered_bytes: 8MiB
     # Maximum number of keys in this mount, including deleted ones. (number, from 1 to 1000000;
     # members must agree)
@@ -685,9 +685,9 @@ components:
     # Maximum number of decisions (recipe transactions) in progress. Further ones fail with
     # `throttled`. (number of decisions, from 1 to 10000000; reloadable)
     max_decisions: 50000
-    # Time limit for one handler of the recipe. If a handler exceeds it, the process logs the
-    # handler and exits, so that another server can lead; 0s turns the watchdog off. (duration,
-    # from 0s to 1h)
+    # Time limit for one handler outside a decision (a recipe transaction, which decision_watchdog
+    # of tree.znode limits). If it is exceeded, the process logs the handler and exits, so that
+    # another server can lead; 0s turns the watchdog off. (duration, from 0s to 1h)
     watchdog: 10s
     # Has no effect here: the znodes of this recipe get the ACL of their parent, unless the recipe
     # sets another. (true or false; members must agree)
@@ -695,8 +695,8 @@ components:
     # Memory use of the mount's znodes beyond which new work is refused. 0 for no limit. (size,
     # from 0B to 16TiB; reloadable; members must agree)
     max_mount_bytes: 0B
-    # Maximum total size of the recent call results that are kept for members of release 0.2.0.
-    # Has no effect once all members are upgraded. (size, from 1KiB to 1GiB)
+    # Size of the recent call results that are kept for members of release 0.2.0; about twice as
+    # much can be stored. Has no effect once all members are upgraded. (size, from 1KiB to 1GiB)
     remembered_bytes: 8MiB
     # Maximum number of services in this mount. (number, from 1 to 1000; members must agree)
     max_services: 1000
@@ -705,7 +705,8 @@ components:
     # Address ranges that TCP and HTTP health checks may connect to, each as ADDRESS/BITS. (list
     # of texts; members must agree)
     check_ranges: [ "127.0.0.0/8", "::1/128" ]
-    # A health check without an answer fails after this time. (duration, from 10ms to 1m)
+    # A TCP or HTTP health check without an answer fails after this time. (duration, from 10ms to
+    # 1m)
     check_timeout: 2s
     # Consecutive failed checks after which an instance gets no traffic. (number, from 1 to 100;
     # members must agree)
@@ -738,9 +739,9 @@ components:
     # Maximum number of decisions (recipe transactions) in progress. Further ones fail with
     # `throttled`. (number of decisions, from 1 to 10000000; reloadable)
     max_decisions: 50000
-    # Time limit for one handler of the recipe. If a handler exceeds it, the process logs the
-    # handler and exits, so that another server can lead; 0s turns the watchdog off. (duration,
-    # from 0s to 1h)
+    # Time limit for one handler outside a decision (a recipe transaction, which decision_watchdog
+    # of tree.znode limits). If it is exceeded, the process logs the handler and exits, so that
+    # another server can lead; 0s turns the watchdog off. (duration, from 0s to 1h)
     watchdog: 10s
     # Has no effect here: the znodes of this recipe get the ACL of their parent, unless the recipe
     # sets another. (true or false; members must agree)
@@ -748,8 +749,8 @@ components:
     # Memory use of the mount's znodes beyond which new work is refused. 0 for no limit. (size,
     # from 0B to 16TiB; reloadable; members must agree)
     max_mount_bytes: 0B
-    # Maximum total size of the recent call results that are kept for members of release 0.2.0.
-    # Has no effect once all members are upgraded. (size, from 1KiB to 1GiB)
+    # Size of the recent call results that are kept for members of release 0.2.0; about twice as
+    # much can be stored. Has no effect once all members are upgraded. (size, from 1KiB to 1GiB)
     remembered_bytes: 8MiB
     # Maximum number of groups in this mount. (number, from 1 to 10000; members must agree)
     max_groups: 1000
@@ -776,9 +777,9 @@ components:
     # Maximum number of decisions (recipe transactions) in progress. Further ones fail with
     # `throttled`. (number of decisions, from 1 to 10000000; reloadable)
     max_decisions: 50000
-    # Time limit for one handler of the recipe. If a handler exceeds it, the process logs the
-    # handler and exits, so that another server can lead; 0s turns the watchdog off. (duration,
-    # from 0s to 1h)
+    # Time limit for one handler outside a decision (a recipe transaction, which decision_watchdog
+    # of tree.znode limits). If it is exceeded, the process logs the handler and exits, so that
+    # another server can lead; 0s turns the watchdog off. (duration, from 0s to 1h)
     watchdog: 10s
     # Znodes that the recipe creates get the ACL of their parent instead of the open ACL. (true or
     # false; members must agree)
@@ -823,9 +824,9 @@ components:
     # Maximum number of decisions (recipe transactions) in progress. Further ones fail with
     # `throttled`. (number of decisions, from 1 to 10000000; reloadable)
     max_decisions: 50000
-    # Time limit for one handler of the recipe. If a handler exceeds it, the process logs the
-    # handler and exits, so that another server can lead; 0s turns the watchdog off. (duration,
-    # from 0s to 1h)
+    # Time limit for one handler outside a decision (a recipe transaction, which decision_watchdog
+    # of tree.znode limits). If it is exceeded, the process logs the handler and exits, so that
+    # another server can lead; 0s turns the watchdog off. (duration, from 0s to 1h)
     watchdog: 10s
     # Has no effect here: the znodes of this recipe get the ACL of their parent, unless the recipe
     # sets another. (true or false; members must agree)
@@ -833,8 +834,8 @@ components:
     # Memory use of the mount's znodes beyond which new work is refused. 0 for no limit. (size,
     # from 0B to 16TiB; reloadable; members must agree)
     max_mount_bytes: 0B
-    # Maximum total size of the recent call results that are kept for members of release 0.2.0.
-    # Has no effect once all members are upgraded. (size, from 1KiB to 1GiB)
+    # Size of the recent call results that are kept for members of release 0.2.0; about twice as
+    # much can be stored. Has no effect once all members are upgraded. (size, from 1KiB to 1GiB)
     remembered_bytes: 8MiB
     # The znode format of the queues: that of kazoo's LockingQueue, or of Curator's
     # DistributedQueue. (one of kazoo or curator; members must agree)
@@ -874,9 +875,9 @@ components:
     # Maximum number of decisions (recipe transactions) in progress. Further ones fail with
     # `throttled`. (number of decisions, from 1 to 10000000; reloadable)
     max_decisions: 50000
-    # Time limit for one handler of the recipe. If a handler exceeds it, the process logs the
-    # handler and exits, so that another server can lead; 0s turns the watchdog off. (duration,
-    # from 0s to 1h)
+    # Time limit for one handler outside a decision (a recipe transaction, which decision_watchdog
+    # of tree.znode limits). If it is exceeded, the process logs the handler and exits, so that
+    # another server can lead; 0s turns the watchdog off. (duration, from 0s to 1h)
     watchdog: 10s
     # Znodes that the recipe creates get the ACL of their parent instead of the open ACL. (true or
     # false; members must agree)
@@ -927,9 +928,9 @@ components:
     # Maximum number of decisions (recipe transactions) in progress. Further ones fail with
     # `throttled`. (number of decisions, from 1 to 10000000; reloadable)
     max_decisions: 50000
-    # Time limit for one handler of the recipe. If a handler exceeds it, the process logs the
-    # handler and exits, so that another server can lead; 0s turns the watchdog off. (duration,
-    # from 0s to 1h)
+    # Time limit for one handler outside a decision (a recipe transaction, which decision_watchdog
+    # of tree.znode limits). If it is exceeded, the process logs the handler and exits, so that
+    # another server can lead; 0s turns the watchdog off. (duration, from 0s to 1h)
     watchdog: 10s
     # Has no effect here: the znodes of this recipe get the ACL of their parent, unless the recipe
     # sets another. (true or false; members must agree)
@@ -937,8 +938,8 @@ components:
     # Memory use of the mount's znodes beyond which new work is refused. 0 for no limit. (size,
     # from 0B to 16TiB; reloadable; members must agree)
     max_mount_bytes: 0B
-    # Maximum total size of the recent call results that are kept for members of release 0.2.0.
-    # Has no effect once all members are upgraded. (size, from 1KiB to 1GiB)
+    # Size of the recent call results that are kept for members of release 0.2.0; about twice as
+    # much can be stored. Has no effect once all members are upgraded. (size, from 1KiB to 1GiB)
     remembered_bytes: 8MiB
     # Maximum number of objects of each kind, such as counters. ZooKeeper clients are not limited.
     # (number, from 1 to 1000000; members must agree)
@@ -963,9 +964,9 @@ components:
     # Maximum number of decisions (recipe transactions) in progress. Further ones fail with
     # `throttled`. (number of decisions, from 1 to 10000000; reloadable)
     max_decisions: 50000
-    # Time limit for one handler of the recipe. If a handler exceeds it, the process logs the
-    # handler and exits, so that another server can lead; 0s turns the watchdog off. (duration,
-    # from 0s to 1h)
+    # Time limit for one handler outside a decision (a recipe transaction, which decision_watchdog
+    # of tree.znode limits). If it is exceeded, the process logs the handler and exits, so that
+    # another server can lead; 0s turns the watchdog off. (duration, from 0s to 1h)
     watchdog: 10s
     # Has no effect here: the znodes of this recipe get the ACL of their parent, unless the recipe
     # sets another. (true or false; members must agree)
@@ -973,8 +974,8 @@ components:
     # Memory use of the mount's znodes beyond which new work is refused. 0 for no limit. (size,
     # from 0B to 16TiB; reloadable; members must agree)
     max_mount_bytes: 0B
-    # Maximum total size of the recent call results that are kept for members of release 0.2.0.
-    # Has no effect once all members are upgraded. (size, from 1KiB to 1GiB)
+    # Size of the recent call results that are kept for members of release 0.2.0; about twice as
+    # much can be stored. Has no effect once all members are upgraded. (size, from 1KiB to 1GiB)
     remembered_bytes: 8MiB
     # Maximum number of topics in this mount. (number, from 1 to 1000000; members must agree)
     max_topics: 10000
@@ -1011,9 +1012,9 @@ components:
     # Maximum number of decisions (recipe transactions) in progress. Further ones fail with
     # `throttled`. (number of decisions, from 1 to 10000000; reloadable)
     max_decisions: 50000
-    # Time limit for one handler of the recipe. If a handler exceeds it, the process logs the
-    # handler and exits, so that another server can lead; 0s turns the watchdog off. (duration,
-    # from 0s to 1h)
+    # Time limit for one handler outside a decision (a recipe transaction, which decision_watchdog
+    # of tree.znode limits). If it is exceeded, the process logs the handler and exits, so that
+    # another server can lead; 0s turns the watchdog off. (duration, from 0s to 1h)
     watchdog: 10s
     # Has no effect here: the znodes of this recipe get the ACL of their parent, unless the recipe
     # sets another. (true or false; members must agree)
@@ -1021,8 +1022,8 @@ components:
     # Memory use of the mount's znodes beyond which new work is refused. 0 for no limit. (size,
     # from 0B to 16TiB; reloadable; members must agree)
     max_mount_bytes: 0B
-    # Maximum total size of the recent call results that are kept for members of release 0.2.0.
-    # Has no effect once all members are upgraded. (size, from 1KiB to 1GiB)
+    # Size of the recent call results that are kept for members of release 0.2.0; about twice as
+    # much can be stored. Has no effect once all members are upgraded. (size, from 1KiB to 1GiB)
     remembered_bytes: 8MiB
     # The mount of the queues that rules put events into. (text; members must agree)
     queues: /troupe/queues
