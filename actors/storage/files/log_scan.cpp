@@ -36,13 +36,18 @@ private:
   using headers = std::map<std::uint64_t, std::optional<segment_facts>>;
 
   start_failure damage(position where, const std::string& what) const {
+    if (log_.last.zxid < snapshot_.zxid) return damage_without_cut(where, log_.last.zxid, what);
     return log_damage(disk_, where, log_.last.zxid, what);
   }
 
-  /// Omits the advice to truncate: the remaining log would not reach the snapshot.
   start_failure damage_at_snapshot(position where, const std::string& what) const {
+    return damage_without_cut(where, snapshot_.zxid, what);
+  }
+
+  /// Omits the advice to truncate: the remaining log would not reach the snapshot.
+  start_failure damage_without_cut(position where, zxid last, const std::string& what) const {
     return start_failure::of_damage(
-        log_damage(disk_, where, snapshot_.zxid, what).damage,
+        log_damage(disk_, where, last, what).damage,
         std::string{". Nothing was changed. Choices: put the original files back; "} +
             usual_choices);
   }

@@ -196,6 +196,22 @@ TEST_CASE("the choice that the message names gives up what it says", "[storage]"
   CHECK_THAT(server.error, Contains("after " + to_text(next.facts.log.last.zxid)));
 }
 
+TEST_CASE("no truncation is offered that would end the log before the snapshot", "[storage]") {
+  sample all;
+  {
+    stored_server server{all.disk, one_segment()};
+    REQUIRE(server.open());
+    server.begin_snapshot(zxid::of(1, 3));
+    server.run();
+    REQUIRE(server.snapshots_finished == 1);
+    all.disk.kill();
+  }
+  REQUIRE(all.disk.flip_bit(first_segment, segment_header_size + mark_size + 40, 1));
+  stored_server server{all.disk, one_segment()};
+  REQUIRE_FALSE(server.open());
+  CHECK_THAT(server.error, Contains("corruption at offset") && !Contains("truncate -s"));
+}
+
 TEST_CASE("uncommitted transactions come after the committed ones", "[storage]") {
   sample all;
   stored_server server{all.disk, one_segment()};
