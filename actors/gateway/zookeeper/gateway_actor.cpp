@@ -141,7 +141,9 @@ caf::behavior gateway_actor::make_behavior() {
         if (m.policy) followers_.publish(m.policy);
         // What clients of other gateways write concerns nobody here, and needs no turn.
         m.items.empty() && !m.policy ? board_.on(m) : take(m);
-        if (board_.read_only() != logged_read_only_) schedule_turn();
+        if (board_.read_only() == logged_read_only_) return;
+        log_read_only_change();  // By the next turn, the state may show another reason.
+        schedule_turn();
       },
       [this](role::session::resumed& m) { take(m); }, [this](role::session::moved& m) { take(m); },
       [this](role::broadcast::serving_changed& m) {

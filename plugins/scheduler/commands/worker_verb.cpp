@@ -240,7 +240,8 @@ int run_worker(const worker_options& options, workers::worker_settings settings,
     return exit_unreachable;
   } catch (const kj::Exception& error) {
     log.error("troupe: cannot register this worker at " + settings.mount + ": " +
-              harmless(client::problem_of(error).text) + "; check --mount and the credentials\n");
+              harmless(client::problem_of(error).text) +
+              "; check --mount, --name and the credentials\n");
     return exit_refused;
   }
 }
