@@ -45,7 +45,7 @@ TEST_CASE("zab: an interrupted founding continues when all voters are present") 
   it.core.elected(one);
   it.does();
   SECTION("also if the follower has lost the end of its history") {
-    it.hears(two, member_at(2, GENERATE(history_end, zxid{})));
+    it.hears(two, member_at(2, GENERATE(as<zxid>{}, history_end, zxid{})));
     CHECK(it.hears(three, empty_server).empty());
     CHECK(it.hears(four, empty_server).empty());
     CHECK(it.hears(five, empty_server) == "write 3/2");
@@ -89,6 +89,7 @@ TEST_CASE("zab: a fixed leader lets the founder finish an interrupted founding")
                  is_empty ? zxid{} : history_end};
   it.core.elected(one, true);
   it.does();
+  it.core.at({1s + settings{}.sync_limit});  // Earlier joins would be dropped as silent.
   it.hears(two, join{2, 2, history_end, true, false, false});
   it.hears(three, is_empty ? member_at(epoch, history_end) : empty_server);
   it.time_out();
