@@ -76,7 +76,7 @@ void tree_actor::tell_complaints() {
     case complaint::kind::too_slow:
       sdk::log::warning("write_too_slow",
                         {{"session", to_string(one.session)},
-                         {"reason", "preparing the write and those batched with it took over "
+                         {"reason", "the write was rejected, as preparing its batch took over "
                                     "three quarters of sync_limit"},
                          {"do", "write less at once, or raise sync_limit"},
                          {"not_told", *left_out}});
