@@ -262,6 +262,11 @@ void ensemble::elect() {
   const bool has_members = std::any_of(servers_.begin(), servers_.end(), [](const server& one) {
     return one.process && one.epochs.member;
   });
+  // As in election.fast, empty servers give a quorum of votes only to a founder.
+  std::vector<server_id> with_votes;
+  for (const auto& one : servers_)
+    if (one.epochs.member) with_votes.push_back(one.id);
+  const bool needs_founder = !founded() && !voters_.is_quorum(with_votes);
   // Each server knows its own members, which may be outdated.
   const auto stands = [](const server& one) {
     return one.process->members().current_voters().is_voter(one.id);
@@ -277,7 +282,8 @@ void ensemble::elect() {
     std::vector<server*> voters;
     for (auto* one : who)
       if ((options_.reconfigures ? stands(*one) : one->votes) && one->eligible &&
-          !(well && has_members && !one->epochs.member))
+          !(well && has_members && !one->epochs.member) &&
+          !(well && needs_founder && !one->epochs.founds()))
         voters.push_back(one);
     if (voters.empty()) return;
     best = voters[random_.below(voters.size())];
