@@ -107,6 +107,35 @@ class Inbox(unittest.TestCase):
             self.ensemble.wait()
         self.judge()
 
+    def test_a_report_of_an_earlier_attempt_fails_its_multi(self):
+        client = KazooClient(self.ensemble.hosts, timeout=20.0)
+        client.start(30)
+        self.addCleanup(client.close)
+        self.addCleanup(client.stop)
+        client.create(WORKER, b"slots: 1\n", ephemeral=True)
+        wait_until(lambda: client.exists(INBOX), "the inbox")
+        entry = f"{INBOX}/{wait_until(lambda: client.get_children(INBOX), 'the task')[0]}"
+        client.create(f"{entry}/report", REPORT.replace(b"succeeded", b"cancelled"))
+
+        def second_assignment():
+            with contextlib.suppress(NoNodeError):
+                head = client.get(entry)[0].partition(b"\n\n")[0].decode()
+                task = dict(line.split(": ", 1) for line in head.splitlines())
+                return task if task["fence"] != "1" else None
+            return None
+
+        def commit(report):
+            multi = client.transaction()
+            multi.create("/result")
+            multi.create(f"{entry}/report", report)
+            return multi.commit()[1]
+
+        task = wait_until(second_assignment, "the same task again")
+        self.assertIsInstance(commit(REPORT), NoAuthError)
+        self.assertIsNone(client.exists("/result"))
+        current = f"state: succeeded\nattempt: {task['attempt']}\nfence: {task['fence']}\n\n"
+        self.assertEqual(commit(current.encode()), f"{entry}/report")
+
     # -- kazoo, which tells its users that watches are lost ---------------------------------------------
 
     def test_kazoo(self):

@@ -101,7 +101,7 @@ session_id writer_of(const check_context& in) {
 
 /// Guards are asked last, so that they see only what would happen.
 error_code ask_guards(const check_context& in, mount_guard::write::kind what, std::string_view path,
-                      const create_op* creation = nullptr) {
+                      std::string_view data = {}, const create_op* creation = nullptr) {
   if (path.starts_with("/zookeeper/")) [[unlikely]] {
     if (auto reason = system_denial(in, what, path)) {
       in.pending.denial() = *std::move(reason);
@@ -112,7 +112,7 @@ error_code ask_guards(const check_context& in, mount_guard::write::kind what, st
     return error_code::ok;
   return in.guards->ask({what, path, creation && creation->sequential,
                          creation ? creation->kind : node_kind::persistent, writer_of(in),
-                         in.passed, in.who});
+                         in.passed, in.who, data});
 }
 
 /// Hard limits refuse; soft ones only inform. Usage is that of the applied state, so a burst in
@@ -235,7 +235,7 @@ error_code check_and_draft(const check_context& in, create_op& op, std::vector<t
   if (!fits_transaction(in, path.size() + op.data.size() + bytes_of(*fixed)) ||
       (op.kind == node_kind::ephemeral && !fits_end_of_session(in, path)))
     return error_code::limit_exceeded;
-  if (const auto error = ask_guards(in, mount_guard::write::kind::create, path, &op);
+  if (const auto error = ask_guards(in, mount_guard::write::kind::create, path, op.data.view(), &op);
       error != error_code::ok)
     return error;
 
@@ -300,7 +300,7 @@ error_code check_and_draft(const check_context& in, set_data_op& op,
   if (!fits_quota(in, op.path, 0, length - node.data_length)) return error_code::quota_exceeded;
   if (!fits_transaction(in, op.path.size() + op.data.size())) return error_code::limit_exceeded;
   if (!version_fits(op.version, node.version)) return error_code::bad_version;
-  if (const auto error = ask_guards(in, mount_guard::write::kind::set_data, op.path);
+  if (const auto error = ask_guards(in, mount_guard::write::kind::set_data, op.path, op.data.view());
       error != error_code::ok)
     return error;
   node.version = next_version(node.version);

@@ -34,6 +34,25 @@ bool is_worker(troupe::tree_view& tree, const std::string& path, troupe::session
   return facts && facts->stat.ephemeral_owner && facts->stat.ephemeral_owner == session;
 }
 
+/// A worker that gets a task again has the same path for it. Only the fence tells the attempts
+/// apart, and a multi with the earlier attempt's report must not commit its other writes.
+std::optional<std::string> about_stale_report(troupe::tree_view& tree, const layout& paths,
+                                              const troupe::mount_guard::write& what) {
+  if (what.data.empty() || troupe::base_name(what.path) != "report") return std::nullopt;
+  const auto entry = troupe::parent_path(what.path);
+  if (!entry.starts_with(paths.folder("inbox") + "/")) return std::nullopt;
+  const auto node = tree.node(entry);
+  if (!node) return std::nullopt;
+  const auto assigned = read_assignment(node->data.view());
+  const auto report = read_report(what.data);
+  if (!assigned || !report) return std::nullopt;
+  if (report->attempt == assigned->attempt && report->fence == assigned->fence) return std::nullopt;
+  return std::string{what.path} + " has attempt " + std::to_string(report->attempt) +
+         " and fence " + std::to_string(report->fence) + ", but the assignment has attempt " +
+         std::to_string(assigned->attempt) + " and fence " + std::to_string(assigned->fence) +
+         "; discard the earlier attempt's work, and read the assignment again";
+}
+
 }  // namespace
 
 std::optional<std::string> no_more_workers(troupe::tree_view& tree, const layout& paths) {
@@ -134,6 +153,7 @@ std::optional<std::string> nodes_guard::objection(troupe::tree_view& tree,
   if (troupe::parent_path(what.path) == paths_.folder("workers"))
     logins_->note(what.session, what.writer);
   if (auto closed = about_closed_job(tree, what)) return closed;
+  if (auto stale = about_stale_report(tree, paths_, what)) return stale;
   if (!strict_ || what.what == kind::set_acl) return std::nullopt;
   if (what.path.size() <= paths_.root().size() + 1) {
     if (what.what == kind::create) return std::nullopt;  // the mount, before there is a leader

@@ -245,6 +245,7 @@ public:
     /// The guards that the same script has passed before it; null: it is no script.
     const std::vector<guard_op>* passed = nullptr;
     identities writer = {};
+    std::string_view data = {};  ///< The new data of `create` and `set_data`.
   };
   /// What stands in the place of a node that went with its session.
   struct remnant {
