@@ -75,7 +75,7 @@ verdict after_failure(const task_record& task, const retry_rules& rules, const t
   for (const auto& rule : rules.errors) {
     if (rule.error_class != error_class) continue;
     if (!rule.retry) return {false, reason::non_retryable, 0};
-    if (rule.backoff > 0) most = rule.backoff;
+    if (rule.backoff > 0) most = std::min(rule.backoff, max_duration);
     break;
   }
   if (task.attempt >= rules.most_attempts + task.forgiven) {

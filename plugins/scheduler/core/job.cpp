@@ -12,10 +12,7 @@ namespace {
 
 using troupe::failure;
 
-/// An upper bound for every length of time: ten years.
-constexpr duration longest = std::int64_t{3653} * 86'400'000;
-
-bool is_length(duration value) { return value >= 0 && value <= longest; }
+bool is_length(duration value) { return value >= 0 && value <= max_duration; }
 
 // Not `quoted`: a std::string argument would select std::quoted.
 std::string quote(std::string_view text) { return "\"" + std::string{text.substr(0, 80)} + "\""; }

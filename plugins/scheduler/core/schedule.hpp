@@ -17,6 +17,8 @@ namespace scheduler {
 using instant = std::int64_t;
 /// Milliseconds.
 using duration = std::int64_t;
+/// An upper bound for every length of time: ten years.
+inline constexpr duration max_duration = std::int64_t{3653} * 86'400'000;
 
 /// A local time that the clocks skip is due once, at the moment they jump; one that they show
 /// twice is due the first time, unless `repeat_dst`.

@@ -92,6 +92,12 @@ TEST_CASE("what comes after a failure", "[attempt]") {
   CHECK(late.why == reason::schedule_to_close_timeout);
 }
 
+TEST_CASE("the backoff of an error rule cannot overflow the time", "[attempt]") {
+  const retry_rules rules{3, 1000, 60'000, 200, 8, {{"busy", true, INT64_MAX}}};
+  const auto next = after_failure(running(), rules, {}, reason::attempt_failed, "busy", 10'000, 42);
+  CHECK((next.again && next.wait <= max_duration));
+}
+
 TEST_CASE("what is given back again and again waits longer each time", "[attempt]") {
   const retry_rules rules{3, 1000, 3000, 200, 8, {}};
   task_record task;
