@@ -123,7 +123,7 @@ load_result load_tree(const std::string& name, config::located_value root, confi
                       running_plugins running) {
   config::apply_overlays(root, settings, errors);
   config::expand_environment(root, variables, errors);
-  config::refuse_pasted_secrets(root, files != named_files::ignore, errors);
+  config::refuse_pasted_secrets(root, variables, files != named_files::ignore, errors);
   config::expand_home_paths(root, variables, errors);
   auto file = config::read_deployment(root, errors);
   const auto where = plugin::search_path::of_program(plugin_path, variables);

@@ -125,7 +125,10 @@ void report::print(std::string& out, const diagnostic& what) const {
   auto number = from.numbered && !whole ? std::to_string(what.where.line) : std::string{};
   number.insert(0, number.size() < 5 ? 5 - number.size() : 0, ' ');
   const std::string margin(number.size(), ' ');
-  if (!whole) {
+  const bool hidden = std::ranges::any_of(hidden_lines_, [&](const place& line) {
+    return line.source == what.where.source && line.line == what.where.line;
+  });
+  if (!whole && !hidden) {
     const auto masked = mask_keys(line_of(from.text, what.where.line));
     const auto lines = cut(masked, what.where.column - 1, what.where.length);
     out += number + (lines.shown.empty() ? " |\n" : " | " + lines.shown + '\n');

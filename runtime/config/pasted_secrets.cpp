@@ -64,14 +64,12 @@ void refuse_pasted_secret(const std::string& owner, located_entry& option,
   if (!resembles_file_contents(option.key.text, value.text) &&
       !(files_are_local && may_be_short_secret(option.key.text, value.text, data_dir)))
     return;
-  // `~` is expanded later, so a file in such a data directory cannot be looked up here.
-  if (data_dir.native().starts_with('~') && value.text.find('\n') == std::string::npos) return;
   std::error_code ignored;  // A key can be too long for a file's name.
   if (std::filesystem::exists(value.text, ignored) ||
       std::filesystem::exists(data_dir / value.text, ignored))
     return;
-  // A place without a line gets no excerpt.
-  errors.error(place{value.where.source, 0, 0, 0},
+  errors.hide_line(value.where);
+  errors.error(value.where,
                owner + "." + option.key.text +
                    " names no file; its value is not shown, because it may be a secret",
                "write the secret to a file, and give that file's absolute path");
@@ -80,10 +78,14 @@ void refuse_pasted_secret(const std::string& owner, located_entry& option,
 
 }  // namespace
 
-void refuse_pasted_secrets(located_value& root, bool files_are_local, report& errors) {
+void refuse_pasted_secrets(located_value& root, const environment& variables, bool files_are_local,
+                           report& errors) {
   std::filesystem::path data_dir;
   if (const auto* node = root.find("node"))
     if (const auto* given = node->value.find("data_dir")) data_dir = given->value.text;
+  // `expand_home_paths` runs later, because its errors quote the paths.
+  if (const auto& path = data_dir.native(); path == "~" || path.starts_with("~/"))
+    data_dir = variables("HOME").value_or("~") + path.substr(1);
   auto* components = root.find("components");
   if (components == nullptr) return;
   for (auto& component : components->value.entries)

@@ -112,12 +112,15 @@ class InitSecurity(unittest.TestCase):
         for number, (before, after, message) in enumerate((
                 ("${TROUPE_SECURITY_DIR}/server-key.pem", pem, "tls_key names no file"),
                 ('"${TROUPE_SECURITY_DIR}/server-key.pem"', pem, "error: "),
+                ('"${TROUPE_SECURITY_DIR}/disk.key"', "hunter2, bad: 1", '"bad"'),
                 ("storage.wal,", f"storage.wal, key: {hex_key},", "key: ****"))):
             file = self.home / f"{number}.yaml"
             file.write_text(shipped.read_text().replace(before, after))
             refused(message, "check", file)
         refused("peers.secret_file names no file", "run", shipped.with_name("ensemble-3.yaml"),
                 "--set", "peers.secret_file=hunter2")
+        refused("locks.token_key_file names no file", "check", shipped, "--set",
+                "node.data_dir=~/data", "--set", "locks.token_key_file=hunter2")
         refused("cannot read the password file", "whoami", "--tls-password-file=hunter2")
         refused("PEM text", "whoami", f"--tls-certificate={pem}")
         with self.assertRaisesRegex(ValueError, "^PEM text"):

@@ -41,6 +41,8 @@ public:
   const source& source_at(std::uint32_t index) const { return sources_.at(index); }
 
   void error(place where, std::string message, std::string hint = {});
+  /// No error quotes this place's line, which may contain a secret.
+  void hide_line(place where) { hidden_lines_.push_back(where); }
 
   bool empty() const { return diagnostics_.empty(); }
   std::size_t size() const { return diagnostics_.size(); }
@@ -58,6 +60,7 @@ private:
 
   std::vector<source> sources_;
   std::vector<diagnostic> diagnostics_;
+  std::vector<place> hidden_lines_;
 };
 
 /// Text in double quotes, shortened when long and with control characters made visible.
