@@ -147,6 +147,12 @@ void recipe_actor::on_exit() {
 void recipe_actor::attached(std::uint64_t client) {
   client_ = client;
   keep_quarantines();
+  bool has_failed = true;
+  guarded(handler_kind::guard, "elsewhere", [&] {
+    guard(std::move(guard_));
+    has_failed = false;
+  });
+  if (has_failed) return;
   claim_mount();
   broadcast_.send(role::broadcast::attach{self<role::broadcast::listener>()});
   announce_mount();

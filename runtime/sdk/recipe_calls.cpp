@@ -75,7 +75,7 @@ void recipe_actor::guarded(handler_kind kind, std::string_view what,
 }
 
 void recipe_actor::guard(std::shared_ptr<const mount_guard> how) {
-  // Before the start there is no gate, and `keep_quarantines` wraps the guard.
+  // Before the start there is no gate, and `attached` wraps the guard.
   guard_ = how && gate_
                ? faults::with_scopes(std::move(how), owner_, gate_, handlers_check_permissions_)
                : std::move(how);

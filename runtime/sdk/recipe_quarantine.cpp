@@ -18,7 +18,6 @@ void recipe_actor::keep_quarantines() {
       owner_->board, quarantine::recipe_profile{context_.deployment.server, context_.name,
                                                 owner_->plugin, owner_->version, mount_, hang_limit,
                                                 essential_, repeats_stalled_calls_});
-  guard(std::move(guard_));
   if (!owner_->board) return;
   keeper_ = std::make_shared<quarantine::keeper>(
       context_, std::shared_ptr<const quarantine::recipe_profile>{gate_, &gate_->profile()},

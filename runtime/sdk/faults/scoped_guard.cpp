@@ -16,7 +16,7 @@ public:
   scoped_guard(std::shared_ptr<const mount_guard> inner, std::shared_ptr<const handler_owner> owner,
                std::shared_ptr<const quarantine::recipe_gate> gate, bool checks_senders)
       : inner_(std::move(inner)), owner_(std::move(owner)), gate_(std::move(gate)),
-        checks_senders_(checks_senders) {}
+        checks_senders_(checks_senders), elsewhere_(inner_->elsewhere()) {}
 
   std::optional<std::string> objection(tree_view& tree, const write& what) const override {
     const auto run = guard_run("objection", what.path);
@@ -47,10 +47,7 @@ public:
     if (!checks_senders_) tree.require(owner_->mount, {}, grant_write, message.sender);
     return inner_->receive(tree, message);
   }
-  std::vector<std::string> elsewhere() const override {
-    const handler_scope running{*owner_, handler_kind::guard, "elsewhere"};
-    return inner_->elsewhere();
-  }
+  std::vector<std::string> elsewhere() const override { return elsewhere_; }
   std::string_view name() const noexcept override { return inner_->name(); }
 
 private:
@@ -58,6 +55,8 @@ private:
   const std::shared_ptr<const handler_owner> owner_;
   const std::shared_ptr<const quarantine::recipe_gate> gate_;
   const bool checks_senders_;  ///< Otherwise a message needs a grant on the whole mount.
+  /// The recipe's actor asks for these, so that an exception fails the recipe and not the tree.
+  const std::vector<std::string> elsewhere_;
 };
 
 }  // namespace

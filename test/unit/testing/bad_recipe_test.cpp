@@ -61,6 +61,12 @@ class hanging_guard final : public mount_guard {
   std::string_view name() const noexcept override { return "hanging"; }
 };
 
+class throwing_guard final : public mount_guard {
+  std::optional<std::string> objection(tree_view&, const write&) const override { return {}; }
+  std::vector<std::string> elsewhere() const override { throw std::runtime_error("oh"); }
+  std::string_view name() const noexcept override { return "throwing"; }
+};
+
 /// What the server says when the recipe is called, once and again.
 child_outcome log_of(const recipe_script& script, const std::string& options = {}) {
   return in_child([&] {
@@ -264,6 +270,18 @@ TEST_CASE("bad recipe: one that fails outside of a call is made anew", "[recipe]
     scripted_world w{script};
     (void)w.begin(grows);
     made_anew(w);
+  }
+  SECTION("in its guard's list of other subtrees") {
+    auto script = with([](auto&, const auto&) {});
+    int starts = 0;
+    script.on_made = [&](auto& self) {
+      if (++starts == 2) self.guard(std::make_shared<throwing_guard>());
+    };
+    script.on_change = [&](const auto&) { fails(); };
+    scripted_world w{script};
+    (void)w.begin(grows);
+    made_anew(w);
+    CHECK(starts == 3);
   }
   SECTION("in on_leader, again and again") {
     auto script = with([](auto&, const auto&) {});
