@@ -27,6 +27,7 @@ struct sim_disk::state : sim::disk_state {
   using disk_state::disk_state;
   std::string name;
   int open_error = 0;
+  std::string denied_path;
   std::optional<std::uint64_t> writable_bytes;  ///< What `limit_writes` still allows.
   /// Returns how many of `size` bytes at `offset` the limit allows, and counts them.
   std::uint64_t take_writable(std::uint64_t offset, std::uint64_t size) {
@@ -166,6 +167,7 @@ io_result<std::unique_ptr<sdk::file>> sim_disk::open(const std::string& path, mo
   const auto full = all.full(path);
   if (all.gone) return error("open", full, process_gone);
   if (all.open_error != 0) return error("open", full, all.open_error);
+  if (!path.empty() && path == all.denied_path) return error("open", full, EACCES);
   auto node = all.find(path);
   if (how == mode::create) {
     if (!all.has_directory(sim::folder_of(path))) return error("create", full, ENOENT);
@@ -249,6 +251,7 @@ bool sim_disk::process_is_gone() const noexcept { return state_->gone; }
 void sim_disk::fail_sync_after(std::uint64_t n) { state_->syncs_to_failure = n; }
 void sim_disk::fail_write_after(std::uint64_t n) { state_->writes_to_failure = n; }
 void sim_disk::fail_opens(int code) { state_->open_error = code; }
+void sim_disk::deny_access(std::string path) { state_->denied_path = std::move(path); }
 void sim_disk::limit_writes(std::uint64_t bytes) { state_->writable_bytes = bytes; }
 
 void sim_disk::set_capacity(std::uint64_t bytes) {

@@ -1,6 +1,7 @@
 #include "actors/storage/files/recovery.hpp"
 
 #include <algorithm>
+#include <cerrno>
 #include <string>
 #include <utility>
 #include <vector>
@@ -63,6 +64,18 @@ problem check_not_interrupted(sdk::disk& disk) {
                  "finished. Nothing was changed. If that command was interrupted, run it again"};
 }
 
+/// A snapshot that the server may not read is not corrupt, so the history must stay in place.
+problem check_snapshot_access(sdk::disk& disk) {
+  const auto all = list_snapshots(disk);
+  if (!all) return failure{all.error().message};
+  for (const auto at : *all) {
+    const auto file = disk.open(snapshot_path(at), sdk::disk::mode::read);
+    if (!file && (file.error().code == EACCES || file.error().code == EPERM))
+      return failure{file.error().message};
+  }
+  return {};
+}
+
 /// The `tail` file reveals a missing log. Without it, only the missing directory does.
 problem check_log_directory(sdk::disk& disk) {
   const auto names = disk.list("");
@@ -103,7 +116,10 @@ result<std::unique_ptr<recovery>> recovery::open(sdk::disk& disk, server_id serv
 problem recovery::examine() {
   if (auto bad = finish_changes()) return bad;
   if (auto bad = choose_snapshot()) return bad;
-  return scan();
+  auto bad = scan();
+  if (!bad || bad->damage.empty()) return bad;
+  auto denied = check_snapshot_access(disk_);
+  return denied ? denied : bad;
 }
 
 problem recovery::replace(const start_failure& why) {

@@ -61,6 +61,8 @@ public:
   /// From now on nothing that needs a new file descriptor works, with this error (EMFILE); 0: again
   /// everything.
   void fail_opens(int code);
+  /// From now on opening this file fails with EACCES. An empty path ends that.
+  void deny_access(std::string path);
   /// Turns one bit of a file, durably. False if the file is shorter.
   bool flip_bit(const std::string& path, std::uint64_t offset, unsigned bit);
 
