@@ -53,10 +53,10 @@ private:
 };
 
 [[nodiscard]] constexpr zab::epochs to_core(const role::storage::epochs& stored) noexcept {
-  return {stored.accepted, stored.current, stored.member, stored.shared};
+  return {stored.accepted, stored.current, stored.member, stored.shared, stored.offered};
 }
 [[nodiscard]] constexpr role::storage::epochs to_storage(const zab::epochs& epochs) noexcept {
-  return {epochs.accepted, epochs.current, epochs.member, epochs.shared};
+  return {epochs.accepted, epochs.current, epochs.member, epochs.shared, epochs.offered};
 }
 
 }  // namespace troupe::broadcast

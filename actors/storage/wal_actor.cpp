@@ -114,7 +114,8 @@ void wal_actor::on_open(std::shared_ptr<recovery> source) {
 messages::recovery::end wal_actor::recovery_end() const {
   const auto& epochs = parts_->epochs.stored();
   auto history = parts_->ranges.description(0);
-  return {.epochs = {epochs.accepted, epochs.current, epochs.member, epochs.shared},
+  return {.epochs = {epochs.accepted, epochs.current, epochs.member, epochs.shared,
+                     epochs.offered},
           .last = history.last.zxid,
           .start_number = epochs.start_number,
           .history_hash = history.last.hash,

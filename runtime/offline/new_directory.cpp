@@ -26,8 +26,8 @@ std::vector<std::string> history_files(sdk::disk& disk) {
     }
   }
   for (const auto* name :
-       {storage::shared_file, storage::member_file, storage::clean_file, storage::tail_file,
-        storage::cut_file, storage::damaged_file, storage::epochs_file}) {
+       {storage::shared_file, storage::offered_file, storage::member_file, storage::clean_file,
+        storage::tail_file, storage::cut_file, storage::damaged_file, storage::epochs_file}) {
     if (has_file(disk, name)) found.emplace_back(name);
   }
   return found;

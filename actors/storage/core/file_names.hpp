@@ -19,6 +19,8 @@ inline constexpr const char* tail_file = "tail";
 inline constexpr const char* member_file = "member";
 /// Its existence says that the history is an ensemble's.
 inline constexpr const char* shared_file = "shared";
+/// Exists from a founder's claim until its history is shared.
+inline constexpr const char* offered_file = "offered";
 /// Where the log is to end, while its end is being removed.
 inline constexpr const char* cut_file = "cut";
 /// Its existence says that a damaged history was put aside and not made up for yet.

@@ -92,9 +92,9 @@ bool is_unfinished_file(std::string_view directory, std::string_view name) {
   if (directory == snapshot_directory) {
     return number_in(stem, "") || number_in(stem, ".snapshot") || number_in(stem, received_suffix);
   }
-  constexpr std::string_view small_files[] = {identity_file, epochs_file,  clean_file,
-                                              tail_file,     member_file,  shared_file,
-                                              cut_file,      damaged_file, replacing_file};
+  constexpr std::string_view small_files[] = {identity_file,  epochs_file, clean_file, tail_file,
+                                              member_file,    shared_file, cut_file,   damaged_file,
+                                              replacing_file, offered_file};
   return name == space_probe || std::ranges::find(small_files, stem) != std::end(small_files);
 }
 

@@ -22,6 +22,7 @@ constexpr std::string_view identity_version_2 =
 constexpr const char* epochs_title = "troupe-epochs";
 constexpr const char* member_title = "troupe-member";
 constexpr const char* shared_title = "troupe-shared";
+constexpr const char* offered_title = "troupe-offered";
 
 std::vector<fact> facts_of(const directory_identity& identity) {
   return {{"server", identity.server.value}, {"instance", identity.instance, true}};
@@ -89,6 +90,9 @@ result<std::optional<epoch_facts>> read_epochs(sdk::disk& disk) {
   const auto shared = read_facts(disk, shared_file, shared_title, nothing);
   if (!shared) return shared.error();
   epochs.shared = *shared;
+  const auto offered = read_facts(disk, offered_file, offered_title, nothing);
+  if (!offered) return offered.error();
+  epochs.offered = *offered;
   return std::optional{epochs};
 }
 
@@ -96,6 +100,10 @@ sdk::io_status write_epochs(sdk::disk& disk, const epoch_facts& epochs, const ep
   // Before the claim that may make it so: without the claim it means nothing.
   if (epochs.shared && !before.shared) {
     if (auto bad = sdk::replace_file(disk, shared_file, encode_facts(shared_title, {}))) return bad;
+  }
+  if (epochs.offered && !before.offered) {
+    const auto text = encode_facts(offered_title, {});
+    if (auto bad = sdk::replace_file(disk, offered_file, text)) return bad;
   }
   // A member that has promised nothing yet is harmless; a promise that does not count is not.
   if (epochs.member && epochs.current == 0) {
@@ -106,6 +114,10 @@ sdk::io_status write_epochs(sdk::disk& disk, const epoch_facts& epochs, const ep
   // A server that goes on alone makes a history that nobody else has.
   if (before.shared && !epochs.shared) {
     if (auto bad = disk.remove(shared_file)) return bad;
+    if (auto bad = disk.sync_directory("")) return bad;
+  }
+  if (before.offered && !epochs.offered) {
+    if (auto bad = disk.remove(offered_file)) return bad;
     if (auto bad = disk.sync_directory("")) return bad;
   }
   // Behind the claim that makes up for it. If a crash comes between, it is made up for once more.

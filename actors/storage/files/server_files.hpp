@@ -30,6 +30,7 @@ struct epoch_facts {
   bool shared = false;             ///< the history is an ensemble's
   /// It was damaged and is not made up for: this server is no `member`, whatever it has claimed.
   bool incomplete = false;
+  bool offered = false;  ///< A founding with this history has begun and not finished.
 };
 
 /// Nothing if there are no epochs yet; a failure if they are damaged.

@@ -21,6 +21,7 @@ void epoch_store::attempt() {
   if (pending_->member) next.incomplete = false;
   next.member = next.member || pending_->member || (next.current != 0 && !next.incomplete);
   next.shared = pending_->shared;
+  next.offered = pending_->offered;
   context_.jobs.run(
       lane::log,
       [&disk = context_.ports.disk, next, before = stored_] {

@@ -37,9 +37,9 @@ void ensemble::wipe(server& one) {
 
 /// One at a time, and never while another member has not come back from that: what a majority loses
 /// is lost. Nor while somebody must not lead, who may be the only other one that has claimed the
-/// newest epoch, nor while a founder does not know that others have its history.
+/// newest epoch.
 bool ensemble::may_lose_directory() const {
-  return options_.wipes_disks && founded() &&
+  return options_.wipes_disks &&
          std::all_of(servers_.begin(), servers_.end(),
                      [](const server& s) { return s.epochs.member && s.eligible; });
 }

@@ -66,6 +66,33 @@ TEST_CASE("zab: an interrupted founding continues when all voters are present") 
   }
 }
 
+TEST_CASE("zab: a founder that restarts after its claim needs all voters to count empty ones") {
+  epochs claim;
+  {
+    one_of_five first{{1, 1, true, false}, history_end};
+    first.core.elected(one);
+    first.does();
+    first.hears(two, empty_server);
+    REQUIRE(first.hears(three, empty_server) == "write 2/1");
+    first.writes({2, 1, true, false});
+    for (const auto peer : {two, three})
+      first.hears(peer, epoch_promised{2, false, 0, {}, {}, {}});
+    for (const auto peer : {two, three})
+      first.hears(peer, pong{1});
+    REQUIRE(first.wanted<effect::write_epochs>());
+    claim = first.wanted<effect::write_epochs>()->epochs;
+    REQUIRE(claim.current == 2);
+  }
+  // Servers 3, 4 and 5 may have continued without the founder, and 3 has lost its directory since.
+  one_of_five it{claim, history_end};
+  it.core.elected(one);
+  it.does();
+  for (const auto peer : {two, three, four})
+    CHECK(it.hears(peer, empty_server).empty());
+  REQUIRE(it.hears(five, empty_server) == "write 3/2");
+  CHECK(it.wanted<effect::write_epochs>()->epochs.offered);
+}
+
 TEST_CASE("zab: a founder outranks its followers, but not a member of an ensemble") {
   founder it;
   CHECK(it.candidacy() > history_end);

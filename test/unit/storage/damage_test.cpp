@@ -246,6 +246,36 @@ TEST_CASE("a crash at any step of putting aside leads to the same", "[storage]")
   CHECK(crashes > 10);
 }
 
+TEST_CASE("a snapshot with a wrong owner stops the start, and is not quarantined", "[storage]") {
+  member_disk all{1};
+  all.disk.remove(all.oldest_segment());
+  all.disk.remove(snapshot_path(zxid::of(1, 20)));
+  all.disk.deny_access(snapshot_path(zxid::of(1, 40)));
+  const auto dump = all.disk.dump();
+  CHECK_FALSE(start(all.disk));
+  CHECK(all.disk.dump() == dump);
+
+  all.disk.deny_access({});
+  const auto opened = start(all.disk);
+  REQUIRE(opened);
+  CHECK((*opened)->facts().log.last.zxid == zxid::of(1, last));
+}
+
+TEST_CASE("a founder's offer survives a crash, and ends when its history is shared", "[storage]") {
+  member_disk all{1, false};
+  for (const bool offered : {true, false}) {
+    {
+      house home{all.disk, wal_type(), replacing()};
+      home.after(role::component::start{});
+      while (!home.after(role_of::recover_next{}).back().starts_with("end ")) {}
+      CHECK(home.all.end.epochs.offered == !offered);
+      home.after(role_of::write_epochs{{4, 4, true, !offered, offered}});
+    }
+    all.disk.crash();
+    CHECK(all.disk.exists(offered_file) == offered);
+  }
+}
+
 TEST_CASE("a member that lost its history is one again when it claims", "[storage]") {
   member_disk all{1};
   all.harm("both");

@@ -26,6 +26,8 @@ struct epochs {
   bool member = false;
   /// Whether the history is an ensemble's. One that a single server has made alone may found one.
   bool shared = false;
+  /// As a founder, this server has claimed an epoch in which others may have accepted its history.
+  bool offered = false;
   [[nodiscard]] constexpr bool founds() const noexcept { return current > 0 && !shared; }
   constexpr auto operator<=>(const epochs&) const noexcept = default;
 };

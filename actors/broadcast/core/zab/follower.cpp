@@ -96,7 +96,8 @@ outcome follower::take(const new_epoch& message) {
   phase_ = phase::promising;
   const auto& known = shared_.epochs;
   shared_.out.emplace_back(effect::write_epochs{zab::epochs{
-      message.epoch, known.current, known.member || message.first_start, known.shared}});
+      message.epoch, known.current, known.member || message.first_start, known.shared,
+      known.offered}});
   return outcome::goes_on;
 }
 

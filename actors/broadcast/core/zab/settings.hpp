@@ -64,7 +64,7 @@ enum class doubt {
 
 /// What the voters have shown to a founder in its attempts to lead.
 struct founding_evidence {
-  bool was_interrupted = false;  ///< A voter has accepted one of this server's attempts.
+  bool was_interrupted = false;  ///< A voter may have accepted an attempt of this server.
   bool has_ensemble = false;     ///< In the latest attempt, a voter had an ensemble's history.
 };
 

@@ -37,6 +37,9 @@ struct epochs {
   /// was made, or continued, by one server alone (`broadcast.local`), which may found an ensemble
   /// with it.
   bool shared = false;
+  /// The server has tried to found an ensemble with a history that is not `shared` yet. Other
+  /// members may have accepted that history, and continued it without this server.
+  bool offered = false;
 };
 
 /// A place in the history: a transaction, and the hash of the history up to it. Servers that have

@@ -39,6 +39,7 @@ epoch_discovery::epoch_discovery(const common& shared, leader_term& term, learne
 step_down epoch_discovery::begin() {
   term_.was_alone = shared_.epochs.founds();
   shared_.founding.has_ensemble = false;
+  if (shared_.epochs.offered) shared_.founding.was_interrupted = true;
   term_.founding = may_found();
   return choose_epoch();  // The leader may be a quorum by itself.
 }
@@ -107,7 +108,7 @@ step_down epoch_discovery::choose_epoch() {
   term_.epoch = newest + 1;
   // The epoch is durable before any learner hears of it, so that no two leaders use it.
   store(leader_phase::proposing_epoch,
-        {term_.epoch, own.current, own.member || first_start, own.shared});
+        {term_.epoch, own.current, own.member || first_start, own.shared, own.offered});
   return {};
 }
 
@@ -226,7 +227,8 @@ step_down epoch_discovery::claim_if_promised() {
   // The log was at rest when this server was elected.
   TROUPE_CHECK(shared_.log.durable() == shared_.log.last(),
                "ZAB 2: a leader stores its history before its claim");
-  store(leader_phase::claiming, {term_.epoch, term_.epoch, true, !term_.was_alone});
+  store(leader_phase::claiming,
+        {term_.epoch, term_.epoch, true, !term_.was_alone, term_.was_alone});
   return {};
 }
 
