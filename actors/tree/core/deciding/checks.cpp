@@ -235,7 +235,8 @@ error_code check_and_draft(const check_context& in, create_op& op, std::vector<t
   if (!fits_transaction(in, path.size() + op.data.size() + bytes_of(*fixed)) ||
       (op.kind == node_kind::ephemeral && !fits_end_of_session(in, path)))
     return error_code::limit_exceeded;
-  if (const auto error = ask_guards(in, mount_guard::write::kind::create, path, op.data.view(), &op);
+  if (const auto error =
+          ask_guards(in, mount_guard::write::kind::create, path, op.data.view(), &op);
       error != error_code::ok)
     return error;
 
@@ -300,7 +301,8 @@ error_code check_and_draft(const check_context& in, set_data_op& op,
   if (!fits_quota(in, op.path, 0, length - node.data_length)) return error_code::quota_exceeded;
   if (!fits_transaction(in, op.path.size() + op.data.size())) return error_code::limit_exceeded;
   if (!version_fits(op.version, node.version)) return error_code::bad_version;
-  if (const auto error = ask_guards(in, mount_guard::write::kind::set_data, op.path, op.data.view());
+  if (const auto error =
+          ask_guards(in, mount_guard::write::kind::set_data, op.path, op.data.view());
       error != error_code::ok)
     return error;
   node.version = next_version(node.version);
