@@ -81,8 +81,8 @@ void check_votes(const option_values& values, problems& to) {
     for (const auto id : values.ids("observers")) {
       if (values.addresses("members").contains(id)) continue;
       to.push_back({"observers", "server " + std::to_string(id) + " is not a member",
-                    "the members are " + members_text(values) +
-                        "; list each observer there too, with its address"});
+                    "add it to members, with its address, or use the id of a member: " +
+                        members_text(values)});
     }
     if (voter_numbers(values).empty()) {
       to.push_back({"observers", "all members are observers, so there is no voter",
@@ -180,9 +180,9 @@ std::vector<option_spec> options() {
           .for_example("{ 1: 3888 }"),
       option_spec::address(
           "listen",
-          "Address and port for the other members. If left out, the port of this server's entry "
-          "in members: on its loopback address if all members have one, otherwise on all "
-          "addresses (IPv4 only, if the entry is an IPv4 address).")
+          "Address and port for the other members. If left out, the server listens on the port of "
+          "its entry in members: on loopback if all entries are loopback addresses, otherwise on "
+          "all addresses (IPv4 only, if its entry is an IPv4 address).")
           .not_required()
           .for_example("\"0.0.0.0:2888\""),
       option_spec::text("secret",
@@ -229,8 +229,8 @@ problems problems_of(const option_values& values) {
 problems problems_for(const option_values& values, server_id self) {
   if (values.addresses("members").contains(self.value)) return {};
   return {{"members",
-           "node.id is " + std::to_string(self.value) + ", which is not among the members " +
-               members_text(values),
+           "node.id is " + std::to_string(self.value) + ", which is not among the member ids (" +
+               members_text(values) + ")",
            "add this server to members, or start with the id of a member: --set node.id=ID"}};
 }
 

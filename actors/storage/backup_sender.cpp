@@ -170,8 +170,7 @@ void backup_sender::snapshot_finished() {
 
 void backup_sender::snapshot_failed(const std::string& reason) {
   if (stage_ != stage::awaiting_snapshot) return;
-  abort("the snapshot was not written: " + reason +
-        "; see snapshot_given_up in the server's log, then try again");
+  abort("the snapshot was not written: " + reason + "; try again later");
 }
 
 void backup_sender::read(role::backup::read& message) {

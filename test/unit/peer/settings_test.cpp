@@ -53,7 +53,7 @@ TEST_CASE("peer options: what is wrong is said with its place and what to do") {
         "servers 1 and 2 have the same address a:1", "its own host or port");
   wrong("    members: { 1: \"a:1\", 1: \"b:1\" }\n", "6:26", "duplicate key", "the first is in");
   wrong("    members: { 1: \"a:1\", 3: \"c:1\" }\n", "6:14",
-        "node.id is 2, which is not among the members 1, 3", "--set node.id=ID");
+        "node.id is 2, which is not among the member ids (1, 3)", "--set node.id=ID");
   wrong(three + "    observers: [ 4 ]\n", "7:16", "server 4 is not a member", "1, 2, 3");
   wrong(three + "    observers: [ 1, 2, 3 ]\n", "7:16", "there is no voter", "at least one member");
   wrong(three + "    observers: [ 3, 3 ]\n", "7:21", "server 3 is named twice", "name it once");
