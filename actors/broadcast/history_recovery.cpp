@@ -63,8 +63,9 @@ std::optional<std::string> history_recovery::check_members(const zab::roster& me
                                                            sdk::disk& disk) const {
   if (!members.is_dynamic()) return objection_to_voters(disk, file_voters, end_.epochs.shared);
   if (!to_core(end_.epochs).founds()) return std::nullopt;
-  return "this history still names the members of its former ensemble. Run the server alone once "
-         "more, until it logs `ready`, and stop it with SIGTERM";
+  return "this history still names the members of its former ensemble. Run the server with a "
+         "single server's deployment file until it logs `ready`, stop it with SIGTERM, and then "
+         "start it as a member";
 }
 
 }  // namespace troupe::broadcast

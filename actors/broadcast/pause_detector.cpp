@@ -30,7 +30,7 @@ void pause_detector::step(monotonic_time now) {
   sdk::log::warning(
       "stood_still",
       {{"for_ms", std::chrono::duration_cast<milliseconds>(pause).count()},
-       {"effect", "this server starts a new election; its clients wait"},
+       {"effect", "this server looks for a leader again; its clients wait"},
        {"do", "find out what paused the process or its machine, or raise sync_limit"}});
 }
 

@@ -70,7 +70,7 @@ std::optional<std::string> objection_to(const std::string& note, const quorum_sy
   const bool each_has_one = how == one_vote_each && now == quorum_system::majority(now.voters());
   if (each_has_one && changed.size() <= 1) return {};
   return "its voters were " + list_of(before) + ", and now they are " + list_of(now.voters()) +
-         (each_has_one ? "" : ", with different weights or groups");
+         (each_has_one ? "" : ", and the quorums differ when weights and groups are counted");
 }
 
 std::optional<std::string> objection_to_voters(sdk::disk& disk, const quorum_system& now,

@@ -200,7 +200,7 @@ void zab_actor::tick() {
   step([&] {
     // Resigning waits for a tick, so that the proposals of a slow tree reach the log first.
     // Otherwise a fixed leader would prepare the same writes again and again.
-    if (pauses_.paused()) core_->resign("the server was paused for too long");
+    if (pauses_.paused()) core_->resign("its process was paused for too long");
     core_->tick();
     identity_->review(*core_);
   });

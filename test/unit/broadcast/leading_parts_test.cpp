@@ -105,7 +105,7 @@ TEST_CASE("epoch_discovery: from the first join to establishment", "[leading]") 
   }
   SECTION("the leader yields to a longer history") {
     CHECK(discovery.promised(voter, {5, false, 1, zxid::of(1, 1), {}, {}}) ==
-          "server 2 has a longer history");
+          "server 2 has a newer history");
     CHECK(discovery.outdone_by() == server_id{2});
   }
 }

@@ -187,7 +187,7 @@ outcome leader::members_changed() {
 
 outcome leader::tick() {
   pings_.tick();
-  if (stands_alone()) return end_attempt("this server's history differs from the ensemble's");
+  if (stands_alone()) return end_attempt("this leader's history differs from the ensemble's");
   transfers_.retry();
   learners_.drop_silent();
   if (!established()) return tick_before_broadcast();

@@ -229,7 +229,7 @@ void member::start_role(server_id who) {
 void member::refuse(const std::map<server_id, message>& joins) {
   const auto instead = for_good_ ? leader_id().value_or(server_id{}) : server_id{};
   for (const auto& [from, what] : joins)
-    shared_.send(from, what.conversation, leave{"the contacted server is not the leader", instead});
+    shared_.send(from, what.conversation, leave{"it cannot lead at the moment", instead});
 }
 
 /// A leader that hands over tells all of it at once, and others may be quicker to join its
@@ -375,7 +375,7 @@ void member::tell_moved(session_id session, server_id from, server_id to) {
 
 void member::space_changed(bool available) {
   if (available == std::exchange(has_space_, available)) return;
-  if (!available && !serves()) resign("the log cannot be written; see the event no_space");
+  if (!available && !serves()) resign("it cannot write its log; see its event no_space");
   const auto* const here = std::get_if<looking>(&role_);
   if (here && here->told) return tell_election();
   look_when_at_rest();

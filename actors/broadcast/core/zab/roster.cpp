@@ -69,7 +69,7 @@ void roster::update() {
     for (const auto& [id, member] : each.list.members)
       everyone_.members.insert_or_assign(id, member);
   }
-  TROUPE_AUDIT(is_joint(), "ZAB 4: a quorum includes one of each pending list of voters");
+  TROUPE_AUDIT(is_joint(), "ZAB 4: a quorum includes a voter from each pending list of voters");
 }
 
 /// Whether the pending records ascend, and no quorum exists without the voters of any one of them.

@@ -156,7 +156,7 @@ step_down epoch_discovery::promised(learner& from, epoch_promised report) {
   const bool before_claim = term_.phase == leader_phase::promising;
   if (before_claim && outranks_leader(from, report)) {
     outdone_by_ = best_candidate();
-    return "server " + std::to_string(from.id.value) + " has a longer history";
+    return "server " + std::to_string(from.id.value) + " has a newer history";
   }
   from.stage = learner_stage::promised;
   from.promise.is_new = !report.again;
@@ -223,7 +223,7 @@ step_down epoch_discovery::claim_if_promised() {
   }
   for (const auto& each : learners_.all())
     TROUPE_CHECK(!outranks_leader(each, each.promise.report),
-                 "ZAB 5: no voter that has promised has a longer history than the leader");
+                 "ZAB 5: no voter that has promised has a newer history than the leader");
   // The log was at rest when this server was elected.
   TROUPE_CHECK(shared_.log.durable() == shared_.log.last(),
                "ZAB 2: a leader stores its history before its claim");

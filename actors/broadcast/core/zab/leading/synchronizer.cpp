@@ -27,8 +27,8 @@ void synchronizer::start(learner& to) {
         "histories_contradict",
         "server " + std::to_string(to.id.value) + " has committed " + to_string(theirs.committed) +
             ", but shares this leader's history only up to " + to_string(point.at) +
-            ". Keep its data directory, whose later writes this ensemble lacks, and see "
-            "docs/internals/history-checks.md"});
+            ". Copy the data directories of both servers, and report a bug, unless one of them "
+            "was restored or copied before"});
     return learners_.drop(to, "the histories contradict each other. Unless the leader steps down, "
                               "keep the learner's data directory as evidence, and start the "
                               "learner with an empty data directory");
@@ -252,7 +252,7 @@ step_down synchronizer::hash_differs(learner& from) {
   const auto differs = [](const learner& each) { return each.stage == learner_stage::differing; };
   if (!overrules_founder(from) && !learners_.is_quorum(false, differs)) return {};
   stands_alone_ = true;
-  const std::string reason = "this server's history differs from the ensemble's";
+  const std::string reason = "this leader's history differs from the ensemble's";
   shared_.out.emplace_back(effect::alarm{
       "histories_differ",
       reason + "; it stops leading. Report a bug, unless a data directory was restored or copied"});
