@@ -97,7 +97,7 @@ bool may_change_state(const role::api::action& action) {
 std::optional<reply> error_after(gateways::access_loss loss, const role::api::action& action,
                                  const identities& caller, const access_policy& policy) {
   if (loss == gateways::access_loss::login)
-    return error_reply(error_code::auth_failed, gateways::invalid_token);
+    return error_reply(error_code::auth_failed, gateways::to_string(loss));
   // Only a recipe knows which path a call needs, so it checks its waiting calls itself.
   const auto* watch = std::get_if<role::api::watch>(&action);
   if (!watch || policy.grants(caller, permission_read, watch->path)) return std::nullopt;
@@ -204,7 +204,8 @@ void api_host::on(role::api::request& message) {
         error_reply(error_code::auth_failed, "the user name is too long; send a shorter one"));
   const auto& caller = *known;
   if (desk_.access().is_revoked(caller.current()))
-    return refuse(error_reply(error_code::auth_failed, gateways::invalid_token));
+    return refuse(
+        error_reply(error_code::auth_failed, gateways::to_string(gateways::access_loss::login)));
   // The HTTP gateway lists the mounts for itself. The native port shows them to any client too.
   if (!limits_.logins.admits(caller) &&
       !std::holds_alternative<role::api::list_mounts>(message.action)) {
@@ -419,8 +420,8 @@ void api_host::abort_all(const char* reason) {
     // A cancellation could reach the leader after the client's retry on another member.
     if (request.call != 0) recipes_.forget(request.call);
     const char* const advice =
-        may_change ? "; the request may or may not have taken effect; if it had an "
-                     "Idempotency-Key, repeat it with that key; otherwise read the state first"
+        may_change ? "; the request may or may not have taken effect; check the result before you "
+                     "repeat it"
                    : "; retry, or use another member";
     finish(key, error_reply(may_change ? error_code::operation_timeout : error_code::not_leader,
                             std::string{reason} + advice));

@@ -56,7 +56,8 @@ std::optional<problem> take_credential(const link_context& link, api::Credential
   } else {
     error.text = presented.has_token()
                      ? gateways::invalid_token
-                     : "unknown authentication scheme; use \"digest\" or \"token\"";
+                     : "unknown authentication scheme, or x509 without a client certificate; use "
+                       "\"digest\" or \"token\"";
   }
   return error;
 }

@@ -194,7 +194,7 @@ bool direct_calls::take_call(capnp::rpc::Call::Reader asked) {
   const auto question = asked.getQuestionId();
   auto* const session = session_doing(asked);
   const bool is_new = session ? open_.insert(question) : !open_.contains(question);
-  KJ_REQUIRE(is_new, "the client reused the id of a call that is still open", question);
+  if (!is_new) KJ_FAIL_REQUIRE("the client reused the id of a call that is still open", question);
   if (session) run(*session, asked);
   return session != nullptr;
 }

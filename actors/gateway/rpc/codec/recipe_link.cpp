@@ -20,7 +20,8 @@ void put(wire::RecipeMessage::Builder into, const remote_call& from) {
   call.setNumber(from.number);
   if (from.scope == retry_scope::caller && from.session) {
     put_text([&](unsigned n) { return call.initKeyedMount(n); }, from.mount);
-    call.setMount(from.mount + " for a key without a session (it needs release 0.3.0)");
+    call.setMount(from.mount +
+                 " for an Idempotency-Key without a session; install release 0.3.0 or later");
   } else {
     put_text([&](unsigned n) { return call.initMount(n); }, from.mount);
   }

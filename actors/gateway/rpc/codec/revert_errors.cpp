@@ -26,7 +26,7 @@ const char* revert_error_text(const write_result& refused) {
                : "this is a TTL znode; set extended_types of tree.znode on all members";
   case error_code::fenced:
     if (is(revert_op::refusal::not_tracked))
-      return "the leader has changed, or has refused an earlier batch";
+      return "the leader has changed, or has refused an earlier part of this undo";
     [[fallthrough]];
   case error_code::no_node:
   case error_code::node_exists:
@@ -42,7 +42,7 @@ const char* revert_error_text(const write_result& refused) {
     return "undo changes only valid paths in its subtree, and no znode that is ephemeral or in a "
            "recipe's mount, /zookeeper or /troupe";
   case error_code::throttled:
-    return "too many undo commands are running; wait until one has ended";
+    return "the leader is busy, or too many undo commands are running; retry later";
   default:
     return nullptr;
   }

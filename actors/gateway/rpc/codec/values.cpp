@@ -118,9 +118,10 @@ problem as_problem(const write_result& refused) {
   if (tree_is_full || refused.error == error_code::limit_exceeded)
     why.limit = static_cast<std::uint64_t>(refused.number);
   if (tree_is_full && !refused.path.empty()) {
-    why.text = "the mount " + refused.path + " has reached a limit of " +
-               std::to_string(why.limit) + " bytes (max_mount_bytes, or the share of max_bytes " +
-               "for messages); consume or delete its data";
+    why.text = "the mount " + refused.path + " cannot grow because of a limit of " +
+               std::to_string(why.limit) +
+               " bytes (its max_mount_bytes, or the part of the tree's max_bytes that the messages "
+               "of all recipes may use); consume messages, or delete data";
   } else if (tree_is_full) {
     why.text = "the tree has reached its limit of " + std::to_string(why.limit) +
                " bytes (max_bytes of tree.znode); delete znodes";

@@ -26,7 +26,7 @@ bool listing_cache::wants(std::string_view path, std::size_t children) const {
 
 void listing_cache::track(const std::string& path, std::uint64_t watcher, monotonic_time now) {
   const auto [added, is_new] = directories_.try_emplace(path);
-  TROUPE_CHECK(is_new, "a directory has one watcher");
+  TROUPE_CHECK(is_new, "a cached list of children has one watcher");
   added->second.watcher = watcher;
   added->second.last_used = now;
 }
