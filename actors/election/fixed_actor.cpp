@@ -45,7 +45,8 @@ void fixed_actor::look(const role::election::look& message) {
         "election_without_leader",
         {{"leader", leader_.value},
          {"reason",
-          "the fixed leader is not eligible to lead; check its data directory and its log"}});
+          "this server is the fixed leader, but cannot lead now; check its free disk space and "
+          "earlier log lines, or change the option leader of election.fixed on all members"}});
     return;
   }
   // A leader that cannot be reached would be given out for ever, as fast as it is asked for.

@@ -18,9 +18,9 @@ std::string fast_election::obstacle() const {
     return "server " + std::to_string(vote_.leader.value) +
            " was elected, but this server does not serve yet";
   if (!statements_.empty())
-    return "other members follow server " +
+    return "another member reports server " +
            std::to_string(statements_.begin()->second.leader.value) +
-           ", but this server cannot join them";
+           " as the leader, but this server cannot join it yet";
   std::vector<server_id> reached, with_votes;
   evidence::election found;
   found.has_data = !own_.empty();

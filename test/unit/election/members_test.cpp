@@ -250,7 +250,7 @@ TEST_CASE("election: it says who is missing, and why nobody leads", "[election]"
   CHECK(s.core.missing() == std::vector<server_id>{{3}});
   CHECK_THAT(s.core.obstacle(), Contains("new data directory"));
   s.hear(2, settled(3, 2));
-  CHECK_THAT(s.core.obstacle(), Contains("other members follow server 3"));
+  CHECK_THAT(s.core.obstacle(), Contains("another member reports server 3 as the leader"));
   // It leads long since, and may have much to send.
   s.link_up(3);
   s.hear(3, settled(3, 2));

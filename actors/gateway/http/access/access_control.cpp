@@ -19,8 +19,8 @@ namespace troupe::http {
 namespace {
 
 constexpr const char* tokens_hint =
-    "write one `TOKEN SCHEME:ID` or `sha256:HEX SCHEME:ID` on each line; `openssl rand -hex 32` "
-    "makes a token; a relative path starts at node.data_dir";
+    "name a readable file with one `TOKEN SCHEME:ID` or `sha256:HEX SCHEME:ID` on each line; "
+    "`openssl rand -hex 32` makes a token; a relative path starts at node.data_dir";
 
 bool is_open_page(std::string_view path) {
   return path == "/health" || path == "/health/live" || path == "/health/ready" ||

@@ -19,8 +19,9 @@ struct error_mapping {
 
 constexpr error_mapping error_mappings[] = {
     {error_code::bad_arguments, 400, "bad_request",
-     "the path or another argument is invalid, or the znode of an `add` holds no integer; check "
-     "the request against /v1/openapi.json, and the path for empty, . or .. segments"},
+     "the path is invalid or reserved, another argument is invalid, or the znode of an `add` holds "
+     "no integer; check the request against /v1/openapi.json, and the path for empty, . or .. "
+     "segments"},
     {error_code::invalid_acl, 400, "invalid_acl",
      "the ACL is empty, is too large or has an invalid identity; check its size, and each entry's "
      "scheme and id"},
@@ -45,11 +46,13 @@ constexpr error_mapping error_mappings[] = {
     {error_code::session_expired, 410, "session_expired",
      "the session has ended, or the token is wrong; open a new session"},
     {error_code::limit_exceeded, 413, "limit_exceeded",
-     "the operation exceeds a limit; see docs/reference/limits.md"},
+     "the operation exceeds a limit, such as the max_nodes of a `delete_tree` or the 64-bit range "
+     "of an `add`; ask for less, or see docs/reference/limits.md"},
     {error_code::key_reused, 422, "key_reused",
      "the Idempotency-Key belongs to a different request; use a new key for each request"},
     {error_code::quarantined, 423, "quarantined",
-     "the recipe's handler has crashed, hung or stalled; see GET /v1/quarantines"},
+     "the recipe's handler has crashed, hung or stalled; fix the cause that GET /v1/quarantines "
+     "shows, then POST /v1/quarantines/resume"},
     {error_code::throttled, 429, "throttled", "the server is busy; retry later"},
     {error_code::decision_failed, 500, "internal", "the recipe failed; see the leader's log"},
     {error_code::unimplemented, 501, "unimplemented",
@@ -61,8 +64,7 @@ constexpr error_mapping error_mappings[] = {
     {error_code::session_moved, 503, "session_moved",
      "the session kept moving between members; send its concurrent writes to one member"},
     {error_code::operation_timeout, 504, "outcome_unknown",
-     "the request may or may not have taken effect; read the state first, or, if it had an "
-     "Idempotency-Key, repeat it with that key within retry_window of tree.znode"},
+     "the request may or may not have taken effect; check the result before you repeat it"},
     {error_code::quota_exceeded, 507, "quota_exceeded",
      "the write exceeds a quota or a size limit; write less, delete znodes, or raise the quota "
      "with `troupe quota-set`"}};
@@ -130,7 +132,8 @@ api_error error_of(const write_result& result, std::string path) {
                              " has reached its max_mount_bytes, or the share of max_bytes for "
                              "messages; consume or delete its data";
   } else if (result.error == error_code::throttled && result.number != 0) {
-    error.detail = "the retry records have reached max_retry_bytes of tree.znode; retry later";
+    error.detail =
+        "the results kept for retries have reached max_retry_bytes of tree.znode; retry later";
   } else {
     return error;
   }
