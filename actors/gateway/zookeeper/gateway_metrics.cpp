@@ -58,7 +58,8 @@ gateway_metrics::gateway_metrics(std::shared_ptr<sdk::metrics> all) : all_(std::
       all_->counter("troupe_zookeeper_received_bytes_total", "Bytes received from clients.");
   const auto rejected = [&](const char* reason) {
     return all_->counter("troupe_zookeeper_rejected_total",
-                         "Connections that the server rejected or closed, by reason.",
+                         "Connections that the server rejected, closed or could not accept, by "
+                         "reason.",
                          {{"reason", reason}});
   };
   refused_ = rejected("connection_limit");

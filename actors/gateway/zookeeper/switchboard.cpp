@@ -319,7 +319,7 @@ void switchboard::handshake_done(gateways::session_client& client,
   else if (reply.error == error_code::session_expired)
     to.expired();
   else
-    to.close("no session: " + std::string{to_string(reply.error)} +
+    to.close("cannot open or resume a session: " + std::string{to_string(reply.error)} +
                  "; if this recurs, check the servers with `troupe doctor`",
              true);
   mark(to);

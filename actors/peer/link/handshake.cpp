@@ -72,7 +72,7 @@ std::string told(const refusal& what, const identity& own) {
     return describe_other_ensemble(what, own);
   case refusal_reason::wrong_certificate:
     return "this server's certificate is not valid for the host of server " + self +
-           " in the other server's members; issue one for that host, or correct members";
+           " in the other server's option members; issue one for that host, or correct that option";
   }
   return {};
 }
@@ -262,15 +262,15 @@ std::optional<handshake::objection> handshake::objection_to(const hello& greetin
     return objection{reason::wrong_certificate,
                      "the other server's certificate is not valid for the host of server " +
                          text_of(greeting.from) +
-                         " in members; issue one for that host, or correct members"};
+                         " in the option members; issue one for that host, or correct that option"};
   }
   // The larger id dials; so the two of a pair never dial each other at once.
   const bool may_dial = side_ == side::dialed || greeting.from > self || is_probe();
   if (!may_dial || greeting.channel != own_.channel) {
     return objection{reason::wrong_server,
                      "server " + text_of(greeting.from) +
-                         " connected in the wrong direction or on the wrong channel; check that "
-                         "only Troupe servers use the peer port"};
+                         " sent a handshake that violates the peer protocol; check that only "
+                         "Troupe servers use the peer port"};
   }
   const bool has_secret = !identity_.secret.empty();
   if (greeting.has_secret != has_secret) {
@@ -281,7 +281,7 @@ std::optional<handshake::objection> handshake::objection_to(const hello& greetin
                                                    "has none; give all members the same one"};
   }
   if (!is_probe() && !gate_.is_used(greeting.channel)) {
-    return objection{reason::not_ready, "this server does not use the channel yet"};
+    return objection{reason::not_ready, "this server does not accept this link at the moment"};
   }
   return std::nullopt;
 }

@@ -120,7 +120,7 @@ TEST_CASE("an error in a users file names its line and no password") {
       {"a:b\nsecret", "line 2 does not have the form USER:PASSWORD"},
       {"\n\n:secret", "line 3 has no user name"},
       {"a: ", "line 1 has no password"},
-      {"a:b\na :secret", "line 2 repeats an earlier user"},
+      {"a:b\na :secret", "line 2 repeats an earlier user; list each user once"},
       {{"a\0:\0b", 5},
        "line 1 contains a control character; remove it, or save the file as UTF-8 text"},
       {"a:" + std::string(sasl_users_file_limit - 2, 'b'), "it must be smaller than 64 KiB"}};

@@ -27,7 +27,8 @@ result<sasl_users> parse_sasl_users(std::string_view text) {
     const auto password = trim_blanks(line.substr(colon + 1));
     if (user.empty()) return invalid("has no user name");
     if (password.empty()) return invalid("has no password");
-    if (!users.emplace(user, password).second) return invalid("repeats an earlier user");
+    if (!users.emplace(user, password).second)
+      return invalid("repeats an earlier user; list each user once");
   }
   if (users.empty()) return failure{"it names no user"};
   return users;

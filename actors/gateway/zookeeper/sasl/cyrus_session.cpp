@@ -213,8 +213,8 @@ sasl_result cyrus_session::step(std::string_view token) {
   }
   if (status != SASL_OK && status != SASL_CONTINUE)
     return {.error = std::string{mechanism} + ": " +
-                     session.describe(status,
-                                      "; check the client's SASL configuration and credentials")};
+                     session.describe(status, "; check the SASL configuration and credentials of "
+                                              "both the client and the server")};
   sasl_result outcome;
   // The Java client recognises the end of a GSSAPI exchange by the null token.
   if (output_length != 0) outcome.token.emplace(output, output_length);

@@ -57,7 +57,9 @@ public:
       if (const auto code = TROUPE_KERBEROS(krb5_parse_name)(context_, name, &principal_))
         return error("sasl_principal is invalid", code, "write it as zookeeper/HOST@REALM");
     }
-    const std::string keytab_advice = "check that the keytab is readable and has the server's key";
+    const std::string keytab_advice =
+        "check with `klist -k FILE` that the keytab is readable and has the server's key (a "
+        "relative path starts at node.data_dir)";
     const auto location = "FILE:" + path;
     if (const auto code = TROUPE_KERBEROS(krb5_kt_resolve)(context_, location.c_str(), &keytab_))
       return error("cannot open " + path, code, keytab_advice);

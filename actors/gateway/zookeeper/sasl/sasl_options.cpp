@@ -14,8 +14,11 @@ std::string optional_text(const sdk::option_values& values, const char* name) {
 std::optional<failure> check_users_file(const sdk::option_values& values) {
   const auto contents = sdk::examined_file(values, "sasl_users_file");
   if (!contents) return std::nullopt;
-  if (!contents->ok()) return contents->error();
-  if (const auto users = parse_sasl_users(contents->value()); !users) return users.error();
+  if (!contents->ok())
+    return failure{contents->error().message +
+                   "; name a readable file (a relative path starts at node.data_dir)"};
+  if (const auto users = parse_sasl_users(contents->value()); !users)
+    return failure{users.error().message + "; the file must have one USER:PASSWORD per line"};
   return cyrus_session::check_installed(sasl_mechanism::digest_md5);
 }
 
@@ -76,14 +79,10 @@ void check_sasl_options(const sdk::option_values& values,
                         "separated by spaces"});
   }
   if (const auto error = check_users_file(values)) {
-    problems.push_back({"sasl_users_file", "sasl_users_file: " + error->message,
-                        "the file must be readable and have one USER:PASSWORD per line; a relative "
-                        "path starts at node.data_dir"});
+    problems.push_back({"sasl_users_file", "sasl_users_file: " + error->message, {}});
   }
   if (const auto error = check_keytab(values)) {
-    problems.push_back({"sasl_keytab", "sasl_keytab: " + error->message,
-                        "`klist -k FILE` lists the keys of a keytab; a relative path starts at "
-                        "node.data_dir"});
+    problems.push_back({"sasl_keytab", "sasl_keytab: " + error->message, {}});
   }
 }
 
