@@ -13,7 +13,8 @@ void desk::open(session_wish wish, std::unique_ptr<opening_sink> sink) {
     behind.what = problem::kind::behind;
     behind.limit = core_.applied().value;
     behind.text =
-        "the client has seen a later state than this server has; connect to another member";
+        "the client has seen a later state than this server has; connect to another member, or "
+        "restart the client if the server's data was erased or restored";
     return sink->refused(std::move(behind));
   }
   auto& one = *find(join(wish.link, std::move(wish.who), {}));

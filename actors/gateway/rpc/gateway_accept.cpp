@@ -43,7 +43,7 @@ std::optional<std::string> gateway_actor::refuses(const std::string& address,
   if (sdk::is_among_last_files(socket, file_limit_)) {
     return "the limit of open files is " + std::to_string(file_limit_) + ", and " +
            std::to_string(sdk::reserved_files(file_limit_)) +
-           " are reserved for the log; LimitNOFILE or `ulimit -n` sets the limit";
+           " are reserved for the server's own use; LimitNOFILE or `ulimit -n` sets the limit";
   }
   return std::nullopt;
 }

@@ -279,7 +279,7 @@ void gateway_actor::inspected(const role::broadcast::inspection& message) {
   awaits_reason_ = false;
   if (leader_wait_.current() == sdk::leader_wait::stage::patient) return;
   // Only the broadcast of an ensemble gives a reason.
-  const auto awaited = message.waiting_for.empty() ? "its start to finish" : message.waiting_for;
+  const auto awaited = message.waiting_for.empty() ? "its startup to end" : message.waiting_for;
   for (auto next = links_.lower_bound(first_unserved_link_); next != links_.end(); ++next)
     next->second->turn_away(awaited);
 }
@@ -406,7 +406,7 @@ void gateway_actor::end_largest() {
   largest->second->end(
       "all connections together exceed max_held_bytes (" + std::to_string(limits_.held_bytes) +
           "), and this one holds the most: " + std::to_string(largest->second->counted) +
-          " bytes; make the client send less at once, or raise that option",
+          " bytes; make the client send less at once or read faster, or raise that option",
       true);
 }
 

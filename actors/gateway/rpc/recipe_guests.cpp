@@ -31,8 +31,8 @@ std::optional<role::recipe::answered> recipe_desk::refusal(const std::string& mo
                        "every member, and run `troupe reload` on each");
   if (target.number != 0 && target.generation != found->second.generation)
     return refused(error_code::operation_timeout,
-                   "the recipe that returned this capability has restarted; repeat that call with "
-                   "the same request id");
+                   "this capability is invalid after a restart of its recipe or a leader change; "
+                   "repeat the call that returned it, with the same request id");
   return std::nullopt;
 }
 

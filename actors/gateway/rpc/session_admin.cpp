@@ -166,8 +166,8 @@ void session_admin::resume_unless_risky(const task& request,
   if (risk.empty()) return resume_recipe(request, max_resume_attempts);
   request.done({0, error_code::new_config_no_quorum,
                 "not resumed: " + risk +
-                    ". The resumed recipe could crash another member. Start or replace the missing "
-                    "members first, or accept that risk with \"force\": true"});
+                    ". The resumed recipe could crash another member. Start or replace any missing "
+                    "members and try again, or accept that risk with \"force\": true"});
 }
 
 void session_admin::quarantines(const task& request) {

@@ -201,7 +201,7 @@ void connection::tick(monotonic_time now) {
       ++counters_.handshake_timeouts;
       abort("no session within handshake_timeout (" +
                 std::to_string(limits_.handshake_timeout / milliseconds{1}) +
-                " ms); check the client and the network, or raise that option",
+                " ms); check the client and the network, run `troupe doctor`, or raise that option",
             true);
     }
     return;

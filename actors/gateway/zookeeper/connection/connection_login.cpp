@@ -19,7 +19,7 @@ static_assert(identity_set::most == 64 && identity_set::most_bytes == 16384,
 
 void connection::authenticate(slot&& reply, jute_reader& in) {
   auto request = decode_auth(in);
-  if (!request) return close("an auth packet is malformed");
+  if (!request) return close("an auth packet is malformed; check the client's library");
   gateways::credential presented{request->scheme.value_or(""), std::move(request->data)};
   if (!gateways::needs_sync(presented, host_.access())) return log_in(std::move(reply), presented);
   // A client never retries after AUTH_FAILED, so that answer needs the leader's policy.

@@ -30,7 +30,7 @@ bool is_empty_multi(const operation& asked) {
 
 void connection::process_request(std::string_view payload, monotonic_time now) {
   if (payload.size() < request_header_bytes)
-    return close("the client sent a packet without a request header");
+    return close("the client sent a packet without a request header; check the client's library");
   jute_reader in{payload};
   slot reply;
   reply.xid = in.int32();
@@ -45,7 +45,7 @@ void connection::process_request(std::string_view payload, monotonic_time now) {
     reply.refusal = error_code::unimplemented;
     reply.zxid = no_zxid;
     reply.closes = true;
-    last_words_ = "the client sent an unknown request type";
+    last_words_ = "the client sent an unknown request type; check the client's library";
     expect(std::move(reply));
     return answer_own(now);
   }

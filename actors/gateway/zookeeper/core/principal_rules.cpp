@@ -66,8 +66,8 @@ void check_references(std::string_view text, std::size_t max) {
   };
   for (auto i = text.find('$'); i != std::string_view::npos; i = text.find('$', i + 1)) {
     if (!digit_at(i + 1) || digit_at(i + 2) || static_cast<std::size_t>(text[i + 1] - '0') > max)
-      throw std::invalid_argument{"has a reference in '" + std::string{text} +
-                                  "' that is not one of $0 to $" + std::to_string(max)};
+      throw std::invalid_argument{"has an invalid reference in '" + std::string{text} +
+                                  "'; the highest valid one is $" + std::to_string(max)};
   }
 }
 
