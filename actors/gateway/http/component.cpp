@@ -22,9 +22,8 @@ std::vector<option_spec> options() {
   return {
       option_spec::address("listen",
                            "Address and port; port 0 takes any free port. Unless `admins` is set, "
-                           "`admin_routes` is false or access control is on, every client can "
-                           "read the names of ephemeral and watched znodes and the pages of "
-                           "recipes, and can reset statistics.")
+                           "`admin_routes` is false or access control is on, every client may "
+                           "use /status, /commands and the pages of recipes.")
           .by_default("127.0.0.1:2180"),
       option_spec::integer(
           "max_connections",

@@ -26,7 +26,8 @@ kj::Promise<page> http_actor::ask(kj::HttpMethod method, kj::StringPtr url, iden
   if (!what)
     return at_once(error_page(400, "invalid URL; begin the path with /, and write % as %25"));
   if (method != kj::HttpMethod::GET && method != kj::HttpMethod::HEAD) {
-    return at_once(error_page(405, "this path allows only GET and HEAD"));
+    return at_once(error_page(405, "only GET and HEAD are allowed, except below /v1 if the option "
+                                   "api of gateway.http is true"));
   }
   const auto& path = what->path;
   if (is_recipe_page(path)) return ask_recipe(*what, std::move(caller));
@@ -93,7 +94,7 @@ void http_actor::overview(role::overview::report& report) {
 kj::Promise<page> http_actor::ask_command(const target& what) {
   if (!admin_) {
     return at_once(error_page(
-        404, "no component provides the role admin; add a gateway.zookeeper to the deployment"));
+        404, "this page needs a gateway.zookeeper component; add one to the deployment"));
   }
   role::admin::command command;
   command.to = self<role::admin::asker>();

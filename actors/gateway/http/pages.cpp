@@ -81,7 +81,8 @@ std::string failures_in(const role::overview::report& all) {
       if (key == "alarm" || key == "tls_expired") text += (text.empty() ? "" : "; ") + reason;
       if (one.ready || key != "last_failure") continue;
       if (!text.empty()) text += "; ";
-      text += "component '" + one.name + "' (" + one.type + ") is down: " + reason;
+      text += "component '" + one.name + "' (" + one.type + ") is down: " + reason +
+              " (see the event component_failed in the log)";
     }
   }
   return text;
@@ -105,9 +106,9 @@ std::pair<std::string, std::string> judge(const role::overview::report& all,
     return {"starting", "the server is recovering its data or has no leader; check the log"};
   }
   if (facts.has_broadcast && !facts.serving.writable) {
-    return {"read_only", "no space for the log in " + all.data_dir +
+    return {"read_only", "no space for the transaction log in " + all.data_dir +
                              ": reads are served, but writes are refused until you free space; "
-                             "the event no_space in the log has the details"};
+                             "the event no_space in the server's log has the details"};
   }
   return {"serving", ""};
 }
@@ -149,7 +150,10 @@ page error_page(unsigned status, const std::string& text) {
   return json_page(status, {{"error", text}});
 }
 
-page nothing_page() { return error_page(404, "there is no such page; / lists the pages"); }
+page nothing_page() {
+  return error_page(
+      404, "there is no such page; check the path, or fetch / with curl to list the pages");
+}
 
 page index_page(const role::overview::report& all) {
   document shown = {
@@ -157,7 +161,7 @@ page index_page(const role::overview::report& all) {
       {"/metrics/zookeeper", "the metrics of mntr, with ZooKeeper's names"},
       {"/health", "200 if the server is ready and has no failure or alarm, else 503"},
       {"/health/live", "200 as long as the process answers"},
-      {"/health/ready", "200 if reads and writes are served, else 503 with the reason"},
+      {"/health/ready", "200 if the server is ready for clients, else 503 with the reason"},
       {"/status", "the deployment, its components and versions"},
       {"/commands", "the commands of ZooKeeper's AdminServer"}};
   for (const auto& one : all.components)

@@ -251,19 +251,19 @@ constexpr openapi_parameter openapi_parameters[] = {
     {"consistency", "query", "string",
      "The consistency of the read: linearizable (the default) or local."},
     {"parents", "query", "boolean", "Also creates missing ancestors."},
-    {"ephemeral", "query", "boolean", "Creates a znode that ends with the session."},
+    {"ephemeral", "query", "boolean", "Creates a znode that is deleted when the session ends."},
     {"sequential", "query", "boolean", "Creates a znode whose name ends with a counter."},
     {"recursive", "query", "boolean", "Includes the znode's descendants."},
     {"czxid", "query", "string", "The czxid (creation zxid) that the znode must have."},
     {"If-Match", "header", "string",
      "The ETag that the znode must have for a write or a GET of data, or *."},
     {"If-None-Match", "header", "string",
-     "With *, a PUT only creates. A GET of data with a listed ETag gets 304."},
+     "With *, a PUT only creates. A GET of data gets status 304 if the znode's ETag is listed."},
     {"Last-Event-ID", "header", "string", "The zxid after which the watch resumes."},
     {"Troupe-Session", "header", "string", "The token of a session."},
     {"Idempotency-Key", "header", "string",
-     "A unique text for each request. Within tree.retry_window, a retry with the same key does not "
-     "repeat the write."}};
+     "A unique text for each request, such as a UUID. Within tree.retry_window, a retry with the "
+     "same key, session and credentials does not repeat the write."}};
 
 /// A field is `"name": "TYPE"`, where TYPE is a JSON type or a schema's name, perhaps with `[]`.
 constexpr const char* openapi_objects = R"({
