@@ -111,7 +111,8 @@ std::vector<sdk::option_problem> check_wal(const sdk::option_values& options) {
     const auto keys = text->ok() ? key_ring::parse(text->value()) : text->error();
     if (!keys) {
       problems.push_back(
-          {"encryption_key_file", "encryption_key_file: " + keys.error().message, key_file_advice});
+          {"encryption_key_file", "encryption_key_file: " + keys.error().message,
+           std::string{key_file_advice} + "; a relative path starts at node.data_dir"});
     }
   }
   return problems;

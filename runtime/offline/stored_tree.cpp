@@ -27,8 +27,9 @@ result<storage::snapshot_header> read_backup_header(sdk::disk& disk, const std::
   bytes.resize(*got);
   const auto found = storage::decode_snapshot_header(bytes);
   if (found.header) return *found.header;
-  return failure{disk.full_path(name) + ": not a valid backup at offset 0: " + found.problem +
-                 "; name an intact file from 'troupe backup save'"};
+  return failure{
+      disk.full_path(name) + ": cannot read a backup at offset 0: " + found.problem +
+      "; if the file is corrupt or of another kind, name an intact file from 'troupe backup save'"};
 }
 
 /// An offline tree has no watches and no readers, so these stay empty.

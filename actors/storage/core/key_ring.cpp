@@ -73,7 +73,7 @@ result<shared_keys> key_ring::parse(std::string_view text) {
     if (digits.find_first_not_of(lower_hex_digits) != std::string::npos)
       return failure{line + " has a character that is not a hexadecimal digit"};
     if (digits.size() != 2 * key_size)
-      return failure{line + " has " + std::to_string(digits.size()) + " digits instead of 64"};
+      return failure{line + " must have 64 digits, but has " + std::to_string(digits.size())};
     ring->keys_.push_back({id_of_digits(digits), bytes_of_digits(digits)});
     wipe(digits);
   }

@@ -81,7 +81,8 @@ sdk::io_status copy_chunks(snapshot_reader& from, snapshot_writer& to) {
     const auto& chunk = *next;
     if (!chunk) return to.finish(from.header().history_hash);
     if (chunk->size() > largest_chunk)
-      return sdk::io_error{EBADMSG, "a block of the snapshot is too large"};
+      return sdk::io_error{EBADMSG,
+                           "a block of the snapshot is too large; please report this as a bug"};
     if (auto bad = to.add(chunk->view())) return bad;
   }
 }

@@ -163,7 +163,9 @@ sdk::io_result<selected_history> select_history(sdk::disk& disk, housekeeper& ke
                                                 const history_query& query) {
   auto survey = keeper.survey(query.durable_end.segment, query.now);
   if (!survey) return survey.error();
-  if (survey->bases.empty()) return sdk::io_error{EBADMSG, "no snapshot and no complete log exist"};
+  if (survey->bases.empty())
+    return sdk::io_error{EBADMSG,
+                         "no readable log reaches back to a snapshot or to the first transaction"};
   return history_selector{disk, keeper, query, std::move(*survey)}.select();
 }
 

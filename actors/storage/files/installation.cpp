@@ -125,7 +125,8 @@ result<bool, start_failure> finish_installation(sdk::disk& disk, std::uint64_t i
       return start_failure::of_damage(bad->message +
                                           ". This snapshot came from another server to replace the "
                                           "history, which may already be partly removed",
-                                      ". Start this member with an empty data directory");
+                                      ". If the snapshot is corrupt, start this member with an "
+                                      "empty data directory");
     }
     const auto settled =
         settle_installation(disk, instance, {at, (*reader)->header().history_hash}, format);

@@ -13,7 +13,7 @@ namespace troupe::storage {
 /// What to do about an unreadable or malformed key file.
 inline constexpr const char* key_file_advice =
     "name a file that the server's user can read, with one key per line as 'openssl rand -hex 32' "
-    "prints it; a relative path starts at node.data_dir";
+    "prints it";
 
 /// An error names the file and says what to do.
 result<shared_keys> read_key_file(sdk::disk& disk, const std::string& path);

@@ -80,10 +80,8 @@ private:
 
   failure foreign(std::uint64_t number) const {
     return {disk_.full_path(segment_path(number)) +
-            ": this segment belongs to another data directory (its header and " +
-            disk_.full_path(identity_file) +
-            " name different instances); move it back, or restore all of the data directory from "
-            "one backup"};
+            ": this segment belongs to another data directory (its header does not match " +
+            disk_.full_path(identity_file) + "). Choices: move it back there; " + usual_choices};
   }
 
   /// The newest segment that begins at or before the snapshot.
@@ -222,14 +220,14 @@ private:
 
   problem check_joint(const segment_header& next) const {
     if (next.previous_end != log_.end) {
-      return damage(log_.end, "there is no valid record, but segment " + hex16(next.number) +
-                                  " shows that the log continues to offset " +
+      return damage(log_.end, "the valid records end here, but segment " + hex16(next.number) +
+                                  " shows that they should end at offset " +
                                   std::to_string(next.previous_end.offset) + " of segment " +
                                   hex16(next.previous_end.segment));
     }
     if (history_point{next.previous, next.history_hash} != log_.last) {
-      return log_damage(disk_, {next.number, 0}, log_.last.zxid,
-                        "this segment does not continue the history of the previous segment");
+      return damage({next.number, 0},
+                    "this segment does not continue the history of the previous segment");
     }
     return {};
   }
@@ -258,7 +256,8 @@ private:
             std::to_string(log_.end.offset) + " with transaction " + to_text(log_.last.zxid) +
             ", and transaction " + to_text(snapshot_.zxid) + " of " + snapshot + " is not in it",
         std::string{". Choices: "} + usual_choices +
-            "; or move that snapshot away, and lose the transactions that only it contains");
+            "; or, on a single server, move that snapshot away and lose the transactions that only "
+            "it contains");
   }
 
   sdk::disk& disk_;
@@ -284,10 +283,10 @@ start_failure log_damage(const sdk::disk& disk, position where, zxid last,
       path + ": corruption at offset " + std::to_string(where.offset) + ", after transaction " +
           to_text(last) + ": " + what,
       std::string{". Nothing was changed. Choices: "} + usual_choices +
-          "; or discard every transaction after " + to_text(last) + ": 'truncate -s " +
-          std::to_string(where.offset) + " " + path + "', move the later files of " +
-          disk.full_path(log_directory) + " away and remove " + disk.full_path(clean_file) +
-          " and " + disk.full_path(tail_file));
+          "; or, on a single server, discard every transaction after " + to_text(last) +
+          ": run 'truncate -s " + std::to_string(where.offset) + " " + path +
+          "', move the later files of " + disk.full_path(log_directory) + " away, and remove " +
+          disk.full_path(clean_file) + " and " + disk.full_path(tail_file) + " if they exist");
 }
 
 }  // namespace troupe::storage

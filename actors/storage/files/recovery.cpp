@@ -308,8 +308,9 @@ problem recovery::convert() {
     return failure{
         "the history cannot be rewritten for the options encryption_key_file and compression: " +
         bad->message +
-        ". No transaction is lost. Free enough space for a copy of the newest snapshot and the log "
-        "after it, keep all keys in the key file, check the disk, and start again"};
+        ". The rewrite has lost no transaction. It needs all keys, free space for a copy of the "
+        "newest snapshot and the log after it, and a working disk; no other process may write to "
+        "the directory. Start the server again when the cause is fixed"};
   }
   auto log = scan_log(disk_, instance, snapshot_point_, format_.keys);
   if (!log) return log.error();

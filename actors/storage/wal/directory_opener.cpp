@@ -14,8 +14,9 @@ namespace {
 
 void log_recovered(const recovered_facts& found) {
   for (const auto& warning : found.warnings)
-    sdk::log::warning("snapshot_unusable",
-                      {{"reason", warning}, {"do", "check the disk, and take a backup"}});
+    sdk::log::warning(
+        "snapshot_unusable",
+        {{"reason", warning}, {"do", "if the file is corrupt, check the disk and take a backup"}});
   if (!found.replaced.empty()) {
     sdk::log::error(
         "history_damaged",

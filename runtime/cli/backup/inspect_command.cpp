@@ -99,7 +99,7 @@ int print_directory(const offline::stored_history& history, const inspect_option
     at.err << "troupe: " << harmless(message) << "\n";
   if (!check.corruption.empty()) {
     at.err << "troupe: the server needs only its newest valid snapshot and the log after it, so it "
-              "can still start; check the disk\n";
+              "can still start; if a file is corrupt, check the disk\n";
   }
   return check.corruption.empty() ? exit_ok : exit_failure;
 }

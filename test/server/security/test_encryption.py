@@ -120,7 +120,8 @@ class Encryption(AccidentCase):
         self.key_file.write_text(other)
         self.assertRegex(self.refusal(server), f"{needs}but .* has only {key_id(other)}")
         self.key_file.write_text(self.key[1:])
-        self.assertIn(f"{self.key_file} is unusable: line 1 has 63 digits", self.refusal(server))
+        self.assertIn(f"{self.key_file} is unusable: line 1 must have 64 digits, but has 63",
+                      self.refusal(server))
         self.key_file.unlink()
         self.assertIn(f"{self.key_file} is unusable", self.refusal(server))
         server.set_option("log.encryption_key_file", None)

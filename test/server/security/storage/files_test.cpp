@@ -176,7 +176,7 @@ TEST_CASE("an error in a key file names the line but not its content") {
     return key_ring::parse(text).error().message;
   };
   CHECK(error_of("# none\n") == "it contains no key");
-  CHECK(error_of(key_a + "\n" + key_b + "b") == "line 2 has 65 digits instead of 64");
+  CHECK(error_of(key_a + "\n" + key_b + "b") == "line 2 must have 64 digits, but has 65");
   CHECK(error_of("0x" + key_a) == "line 1 has a character that is not a hexadecimal digit");
   CHECK(error_of(key_a + std::string(40'000, '\n')) == "it is longer than 32768 bytes");
 }
@@ -327,7 +327,7 @@ TEST_CASE("a rewrite on a full disk fails and loses nothing") {
   REQUIRE(start_on(disk, {}).value() == 9);
   disk.set_capacity(disk.used_bytes() + 100);
   CHECK_THAT(start_on(disk, format_of(false, key_a)).error().message,
-             Contains("Free enough space"));
+             Contains("free space for a copy"));
   disk.set_capacity(1'000'000);
   CHECK(start_on(disk, {}).value() == 9);
 }
