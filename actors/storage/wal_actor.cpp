@@ -184,7 +184,7 @@ void wal_actor::open_backup(role::backup::open& message) {
     return backups_.open(message, parts_->directory.keeper);
   message.from.send(role::backup::reply{
       message.token, error_code::not_leader,
-      "this member is stopping or synchronising; retry, or use another member"});
+      "this server is starting, stopping or synchronising; retry later"});
 }
 
 void wal_actor::report(std::uint64_t token) {

@@ -44,8 +44,8 @@ std::vector<sdk::option_spec> options() {
           .must_agree()
           .by_default(false),
       sdk::option_spec::list("acl_schemes",
-                             "Schemes that access control lists may use besides world and auth: "
-                             "digest, ip, x509, sasl.")
+                             "Schemes that access control lists may use besides world, auth and "
+                             "user: digest, ip, x509, sasl.")
           .must_agree()
           .by_default(std::vector<std::string>{"digest", "ip", "x509", "sasl"}),
       sdk::option_spec::duration(
@@ -76,13 +76,14 @@ std::vector<sdk::option_spec> options() {
           .between(1, 100'000'000)
           .reloadable(),
       sdk::option_spec::bytes("change_window",
-                              "Maximum memory for the recent changes from which a watch or a rule "
-                              "catches up. The limit applies to each mount and watched subtree.")
+                              "Maximum memory for the recent changes from which a watch or a "
+                              "trigger rule catches up. The limit applies to each mount and "
+                              "watched subtree.")
           .by_default(std::int64_t{3} << 20)
           .between(0, std::int64_t{1} << 30),
       sdk::option_spec::duration("retry_window",
-                                 "Minimum time for which a request that is repeated with the same "
-                                 "idempotency key is not executed again.")
+                                 "Minimum time for which a successful write is not executed again "
+                                 "when it is repeated with the same idempotency key.")
           .must_agree()
           .by_default(2min)
           .between(1s, 168h),
@@ -111,7 +112,7 @@ std::vector<sdk::option_problem> check(const sdk::option_values& values) {
     if (std::find(known.begin(), known.end(), scheme) == known.end())
       problems.push_back(
           {"acl_schemes", "unknown scheme '" + scheme + "'",
-           "choose from digest, ip, x509 and sasl; world and auth are always enabled"});
+           "choose from digest, ip, x509 and sasl; world, auth and user are always enabled"});
   return problems;
 }
 

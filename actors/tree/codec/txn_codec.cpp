@@ -168,7 +168,7 @@ struct not_understood : std::runtime_error {
 template <class To, class From>
 To enumerant(From value, To last, const char* what) {
   if (static_cast<std::uint16_t>(value) > static_cast<std::uint16_t>(last))
-    throw not_understood{std::string{"unknown "} + what + " " +
+    throw not_understood{std::string{"unknown "} + what + ": " +
                          std::to_string(static_cast<std::uint16_t>(value))};
   return static_cast<To>(value);
 }

@@ -33,9 +33,9 @@ std::string not_admin_reason(const access_policy& policy, const identities& call
   return policy.describe(caller) +
          " is not an administrator: that needs the grant admin on /, or an identity from the "
          "option admins of gateway.http on the leader" +
-         (policy.requires_admin()
-              ? ""
-              : "; until administrators are configured, the permission to take a backup is enough");
+         (policy.requires_admin() ? ""
+                                  : "; while that option is unset, a loopback client with all "
+                                    "permissions on / is also accepted");
 }
 
 }  // namespace
@@ -52,7 +52,7 @@ write_result draft_access(const check_context& in, const access_op& op, bool has
   if (top.exists && !is_policy_acl(*top.acl)) {
     return {error_code::node_exists,
             "a client has created the znode /zookeeper/access, where Troupe stores users and "
-            "roles; move its data elsewhere, and delete it",
+            "roles; move its data elsewhere, then delete the znode",
             {}};
   }
   if (has_older_members && !is_withdrawal(op)) {

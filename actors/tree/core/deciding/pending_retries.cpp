@@ -18,10 +18,9 @@ std::optional<retry_record> pending_retries::find(const retry_key& key) {
   if (const auto found = index_.find(request_of(key)); found != index_.end()) return *found->second;
   if (const auto* const found = committed_.retries().find(key)) return found->record;
   if (!committed_.retries().was_evicted(key)) return std::nullopt;
-  throw decision_refused{
-      error_code::operation_timeout,
-      "a request with this idempotency key has taken effect, but the caller's later requests "
-      "have evicted its results; do not repeat it"};
+  throw decision_refused{error_code::operation_timeout,
+                         "this request, or one with the same idempotency key, has already taken "
+                         "effect, but its results are no longer stored; do not repeat it"};
 }
 
 void pending_retries::add(retry_record record) {

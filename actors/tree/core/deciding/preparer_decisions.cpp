@@ -57,8 +57,8 @@ preparer::outcome preparer::run(const write_request& request, const decision& wh
     if (auto record = retries_.take_draft()) {
       if (!has_retry_room(record->key, view.spares_reserve())) {
         throw decision_refused{error_code::throttled,
-                               "the retry records have reached max_retry_bytes of tree.znode; "
-                               "retry later"};
+                               "the results kept for retries have reached max_retry_bytes of "
+                               "tree.znode; retry later"};
       }
       // The answer to a decision is the result of its first change.
       if (results_of(into) == 0) into.changes.emplace_back(change::checked{"/"});

@@ -32,8 +32,8 @@ std::variant<txn, verdict> preparer::prepare_members(const write_request& reques
     if (allowed) return answer(ruling.error, ruling.text);
     if (!overlay_.denial().empty()) return answer(error_code::no_auth, overlay_.denial());
     return answer(error_code::no_auth,
-                  "the ACL of /zookeeper/config does not allow this; log in as "
-                  "one of super_users, for example with --auth");
+                  "the ACL of /zookeeper/config does not allow this; log in with an identity from "
+                  "the server's option super_users, for example with --auth");
   }
   const bool versioned = ruling.what == member_ruling::action::reconfigure;
   const blob data{versioned ? with_version(ruling.text, overlay_.draft_at()) : ruling.text};

@@ -99,7 +99,8 @@ std::vector<preparer::remains> preparer::remains_of(session_id session,
     if (bytes + more > decision_tree::most_bytes) {
       guards_.complain({complaint::kind::guard_failed, "the cleanup of an expired session",
                         "the znodes that replace the session's ephemeral znodes are too large for "
-                        "one transaction, so this znode is deleted without a replacement",
+                        "one transaction, so this znode is deleted without a replacement; "
+                        "hold fewer locks or other ephemeral znodes in one session",
                         session, path});
       continue;
     }

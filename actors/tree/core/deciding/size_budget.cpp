@@ -21,16 +21,16 @@ bool exceeds_budget(std::int64_t bytes, std::uint64_t limit, size_budget::writer
 std::string size_budget::excess::message() const {
   const auto bytes = std::to_string(limit) + " bytes";
   if (of == kind::tree)
-    return "the tree has reached its limit of " + bytes +
+    return "the tree has reached or would exceed its limit of " + bytes +
            " (max_bytes of tree.znode); delete znodes, or raise the option";
   if (of == kind::mount) {
     return "the mount " + mount + " would exceed its limit of " + bytes +
            " (max_mount_bytes); consume or delete its data, or raise the option";
   }
-  return "the mount " + mount + " cannot grow, because messages would exceed their share of " +
-         bytes +
+  return "the mount " + mount +
+         " cannot grow, because the messages of all mounts would exceed their share of " + bytes +
          " (three quarters of the memory left below max_bytes of tree.znode); consume or delete "
-         "them";
+         "messages, or raise the option";
 }
 
 std::int64_t size_budget::tree_bytes() const {
