@@ -29,7 +29,8 @@ sdk::znode public_node(const sdk::txn& txn, const std::string& key) {
   if (key.empty() || key.starts_with('/') || key.ends_with('/') ||
       key.find(separator) != std::string::npos)
     sdk::txn::refuse(error_code::bad_arguments,
-                     "the key is not valid: write a relative path without '|', such as app/db_url");
+                     "the key is not valid: write a path such as app/db_url, without '|' and "
+                     "without a leading or trailing '/'");
   sdk::txn::check_limit("the maximum length of a key", key.size(), sdk::znode::max_name_bytes,
                         txn.mount());
   auto node = txn.mount();
@@ -367,7 +368,8 @@ void key_store::purge() {
       sdk::txn::refuse(error_code::limit_exceeded,
                        "the key " + key_ + " has more than " +
                            std::to_string(2 * subscribers_limit) + " znodes below " +
-                           private_node(parent).path() + "; delete some of them, and purge again");
+                           private_node(parent).path() +
+                           "; delete some of them as a super user, and purge again");
   state_ = {};
   options_.deleted_acls.erase(key_);
 }

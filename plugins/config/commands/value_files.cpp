@@ -55,7 +55,8 @@ std::vector<value_file> find_value_files(const std::string& directory, std::size
       throw usage_error{path, "this link is broken or leaves the directory; remove it, or replace "
                               "it with a copy of its target"};
     } else if (entry.depth() >= max_depth) {
-      throw usage_error{path, "a key has at most 16 levels; look for a link to a parent directory"};
+      throw usage_error{path, "a key has at most 16 levels; nest the directories less deeply, and "
+                              "remove any link to a parent directory"};
     } else if (entry->is_regular_file()) {
       if (entry->file_size() > max_release_bytes)
         throw usage_error{path, "the file has more than 1 MiB, which is too large for a value or a "
@@ -67,12 +68,13 @@ std::vector<value_file> find_value_files(const std::string& directory, std::size
   }
   std::ranges::sort(files, {}, &value_file::name);
   if (files.empty())
-    throw usage_error{directory,
-                      "there are no files to import; name a directory with one file for each key"};
+    throw usage_error{directory, "there are no files to import (names that start with a dot are "
+                                 "skipped); name a directory with one file for each key"};
   return files;
 } catch (const fs::filesystem_error& error) {
   throw usage_error{directory,
-                    error.code().message() + "; check the directory's path and permissions"};
+                    error.code().message() + "; check the path, and the permissions and links of "
+                                             "the directory and its subdirectories"};
 }
 
 void write_value_files(const std::string& directory, const value_files& files) try {

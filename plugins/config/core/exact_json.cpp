@@ -65,8 +65,8 @@ private:
 
   bool open(json container) {
     if (open_.size() > max_depth_)
-      throw validation_error{subject_ + " has more than " + std::to_string(max_depth_) +
-                                 " levels; reduce the nesting",
+      throw validation_error{subject_ + " has more levels than the limit of " +
+                                 std::to_string(max_depth_) + "; reduce the nesting",
                              true};
     add(std::move(container));
     open_.push_back(slot_);

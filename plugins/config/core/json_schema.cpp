@@ -156,7 +156,8 @@ private:
   json unquoted(const json& argument) {
     if (!argument.is_string() || !json::accept(argument.get_ref<const std::string&>()))
       return argument;
-    return parse_exact(argument.get<std::string>(), "the schema", 1, numbers_, budget_);
+    return parse_exact(argument.get<std::string>(), "quoted JSON in the schema", 1, numbers_,
+                       budget_);
   }
 
   void add_type(const json& argument, rule_list& rules) {
@@ -337,7 +338,8 @@ private:
       } else {
         constraints::DependenciesConstraint constraint;
         constraint.addPropertyDependency(*condition, name);
-        rules.push_back(library_rule(reason + " beside " + *condition, constraint, steps));
+        rules.push_back(
+            library_rule(reason + " (it must accompany " + *condition + ")", constraint, steps));
       }
     }
   }

@@ -75,9 +75,10 @@ bool schema_evaluator::matches(const rule_list& rules, const Adapter& value,
   }
   budget_.spend(steps_per_schema + place.size() / work_budget::bytes_per_step);
   if (depth_ == max_nested_schemas)
-    throw validation_error{"the validation nests more than 256 subschemas; look for a $ref that "
-                           "leads back to itself without entering a property or an item",
-                           true};
+    throw validation_error{
+        "the validation nests more than 256 subschemas; simplify the schema, and remove any $ref "
+        "that leads back to itself without entering a property or an item",
+        true};
   // valijson may go on after a mismatch, and a later match must not erase its reason.
   auto earlier = std::exchange(mismatch_, {});
   ++depth_;

@@ -27,9 +27,10 @@ struct work_budget {
   /// @throws validation_error if fewer steps are left.
   void spend(std::uint64_t amount) {
     if (amount > steps)
-      throw validation_error{"the validation takes more than " + std::to_string(steps_per_call) +
-                                 " steps; use a smaller value, schema or release",
-                             true};
+      throw validation_error{
+          "the validation takes more than " + std::to_string(steps_per_call) +
+              " steps; use a smaller value or a simpler schema, or set fewer keys at once",
+          true};
     steps -= amount;
   }
   void spend_on(std::string_view text) { spend(1 + text.size() / bytes_per_step); }
