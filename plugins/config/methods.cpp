@@ -35,7 +35,9 @@ key_store open_key(sdk::txn& txn, const settings& options, capnp::Text::Reader n
 
 void require_value(const key_store& key) {
   if (key.state().current != 0) return;
-  sdk::txn::refuse(error_code::no_node, "the key " + key.key() + " has no value; set one first");
+  sdk::txn::refuse(error_code::no_node,
+                   "the key " + key.key() +
+                       " has no value; check its name and history, or set a value");
 }
 
 void require_known(sdk::txn& txn, const key_store& key) {
@@ -78,9 +80,11 @@ bool may_read_revision(sdk::txn& txn, const key_store& key, std::int64_t revisio
 troupe::blob past_value(sdk::txn& txn, const key_store& key, std::int64_t revision) {
   const auto info = key.info(revision);
   if (!may_read_revision(txn, key, revision))
-    sdk::txn::refuse(error_code::no_auth, "a revision from before the deletion of " + key.key() +
-                                              " needs READ in the deleted znode's ACL, and ADMIN " +
-                                              "in the ACL of " + txn.mount().path());
+    sdk::txn::refuse(error_code::no_auth,
+                     "a revision from before the deletion of " + key.key() +
+                         " needs ADMIN in the ACL of " + txn.mount().path() +
+                         ", and READ in the deleted znode's ACL; if that ACL is unknown, only a "
+                         "super user may read the revision");
   if (info->getKind() == api::Kind::DELETED)
     sdk::txn::refuse(error_code::no_node, "revision " + std::to_string(revision) + " of " +
                                               key.key() + " is a deletion; choose another one");
@@ -298,7 +302,8 @@ key_store open_rollout(sdk::txn& txn, const settings& options, Params params) {
   const auto staged = key.state().staged;
   if (staged == 0)
     sdk::txn::refuse(error_code::no_node,
-                     "the key " + key.key() + " has no rollout; stage a value first");
+                     "the key " + key.key() +
+                         " has no rollout; check its status, or stage a value");
   if (params.getRevision() != 0 && params.getRevision() != staged)
     sdk::txn::refuse(error_code::bad_version, "the staged revision of " + key.key() + " is " +
                                                   std::to_string(staged) + ", not " +

@@ -74,7 +74,10 @@ instance instance_of(Services::RegisterParams::Reader params, const sdk::znode& 
   expect(endpoint.port != 0, "port must be from 1 to 65535");
   endpoint.id =
       params.getId().size() == 0 ? host_and_port(endpoint) : std::string{view_of(params.getId())};
-  sdk::txn::check_limit("the maximum length of an id", endpoint.id.size(), max_id_bytes, service);
+  sdk::txn::check_limit(params.getId().size() == 0
+                            ? "the maximum length of HOST:PORT as the default id"
+                            : "the maximum length of an id",
+                        endpoint.id.size(), max_id_bytes, service);
   endpoint.weight = params.getWeight();
   sdk::txn::check_limit("the maximum weight", endpoint.weight, max_weight, service);
   endpoint.zone = label_of(params.getZone(), service);
@@ -217,7 +220,7 @@ void pick(sdk::txn& txn, const registry& shared, Services::PickParams::Reader pa
     sdk::txn::refuse(error_code::no_node,
                      "the service " + service.name() + " has no available instance that matches (" +
                          std::to_string(view->entries().size()) +
-                         " registered); list the instances to see their states");
+                         " registered); list the instances to see their states, or register one");
   }
   write_instance(view->entries().at(chosen->id).decoded, results.initInstance());
   txn.count(shared.options->picked);

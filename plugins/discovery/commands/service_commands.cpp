@@ -293,7 +293,7 @@ void add_service_commands(cli::command_host& host) {
   for_instance("heartbeat",
                "Send a heartbeat, which renews an instance's TTL and satisfies its ttl check",
                heartbeat_command);
-  for_instance("report-failure", "Report a failed request to an instance", report_command);
+  for_instance("report-failure", "Report that a request to an instance has failed", report_command);
   for_service("delete", "Delete a service that has no instances", delete_command);
   {
     auto [command, given] =
