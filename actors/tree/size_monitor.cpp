@@ -46,8 +46,8 @@ void size_monitor::report(const tree& of,
   facts.emplace_back("bulk_max_bytes", std::to_string(bulk.limit));
   if (bulk.bytes > 0)
     warn("messages take", bulk.bytes, bulk.limit,
-         "(their share of max_bytes); at the limit, new messages are refused, so consume or delete "
-         "messages");
+         "(their share of max_bytes); at the limit, queues, topics and triggers can refuse new "
+         "messages, so consume or delete some");
 
   for (const auto& mount : of.committed().mounts().all()) {
     if (mount.removed) continue;
@@ -67,7 +67,7 @@ void size_monitor::report(const tree& of,
       retries.bytes());
   set("troupe_tree_retry_max_bytes", "Limit of troupe_tree_retry_bytes.", retries.max_bytes());
   set("troupe_tree_change_bytes",
-      "Memory of the recent changes that are kept for watches and rules.", of.changes().bytes());
+      "Memory of the recent changes that are kept for watches and triggers.", of.changes().bytes());
 }
 
 }  // namespace troupe::tree

@@ -39,9 +39,9 @@ const char* backup_denial(const acl& root, const role::backup::open& request) {
   if (meets(request.required, root, request.caller)) return nullptr;
   if (!meets(root_requirement::all, root, request.caller))
     return "a backup needs all permissions on /, because it contains every znode";
-  return "a backup bypasses ACLs, so the open ACL of / permits it only to a local client of the "
-         "native port or the HTTP API. Set the option admins of gateway.http to your "
-         "identity, or, if skip_acl is false, restrict / to that identity";
+  return "a backup bypasses ACLs, and you are neither an administrator nor a trusted local "
+         "client; add your identity to the option admins of gateway.http, or run "
+         "`troupe backup save` on the server's machine against a loopback address";
 }
 
 }  // namespace
@@ -53,7 +53,8 @@ void tree_actor::load(role::tree::load& message) {
   if (!failure.empty())
     failure += ". If a newer release wrote this data, run that release. Otherwise report a bug, "
                "and keep a copy of the data directory. Then, if the other members have a leader, "
-               "start this one with an empty data directory; restore a single server from a backup";
+               "start this one with an empty data directory; if it is the only member, restore a "
+               "backup";
   sequencer_.send(role::tree::loaded{std::move(failure), lineage_of(tree_.committed().secret()),
                                      members_in(tree_.committed())});
 }
@@ -110,7 +111,7 @@ void tree_actor::load_finished(const role::tree::load_finished& message) {
   if (loader_ && !loader_->complete()) {
     fail("the recovered snapshot ends too early: it was truncated, or written incompletely; "
          "if the other members have a leader, start this one with an empty data directory; "
-         "restore a single server from a backup");
+         "if it is the only member, restore a backup");
     return;
   }
   loader_.reset();

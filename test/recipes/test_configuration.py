@@ -216,7 +216,7 @@ class Configuration(MessagingCase):
             (folder / name).write_bytes(data)
         self.config.set_schema(f"{self.name}/large/4", "false")
         words = ("config", "import", self.name, "--prefix", self.name)
-        self.assertIn("249 of 250 keys are imported", self.troupe(*words, code=3).stderr)
+        self.assertIn("imported 249 of 250 keys", self.troupe(*words, code=3).stderr)
         self.config.set_schema(f"{self.name}/large/4", "")
         self.assertIn("3 releases", self.troupe(*words).stderr)
         copy = f"{self.name}-copy"

@@ -41,7 +41,7 @@ void tree::deliver(const txn& decided) {
   std::vector<write_result> results;
   applier apply{state_, watches_, changes_, effects_};
   const auto wrong = ours ? apply.apply(decided, results) : apply.apply(decided);
-  TROUPE_CHECK(wrong.empty(), wrong);
+  TROUPE_CHECK(wrong.empty(), "a committed transaction must be valid, but " + std::string{wrong});
   preparer_.applied(decided.zxid);
   if (ours) answer(decided, std::move(results));
   if (was_ending) {

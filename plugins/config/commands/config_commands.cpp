@@ -72,8 +72,8 @@ int show_diff(recipe_client& client, const arguments& given) {
   const auto after = client.call("get", {{"key", given.key}, {"revision", given.to}});
   const auto to = after.at("revision").get<std::int64_t>();
   if (given.revision == 0 && to == 1)
-    throw cli::usage_error{
-        given.key + " has no revision before 1 to compare with; name two revisions as FROM and TO"};
+    throw cli::usage_error{given.key + " has no revision before 1 to compare with; if it has later "
+                                       "revisions, name two as FROM and TO"};
   const auto from = given.revision != 0 ? given.revision : to - 1;
   const auto before = client.call("get", {{"key", given.key}, {"revision", from}});
   auto text =
@@ -159,8 +159,8 @@ int import_files(recipe_client& client, const arguments& given) {
     }
   } catch (const std::exception&) {
     if (!outcomes.empty())
-      client.at.err << "troupe: " << outcomes.size() << " of " << files.size()
-                    << " keys are imported; fix the following error, and import again\n";
+      client.at.err << "troupe: imported " << outcomes.size() << " of " << files.size()
+                    << " keys; fix the following error, and import again\n";
     throw;
   }
   return print_outcomes(client, outcomes);
@@ -177,11 +177,12 @@ json_value all_keys(recipe_client& client, const std::string& prefix, bool with_
     omitted = omitted || page.at("omitted") == true;
     for (const auto& key : page.value("corrupt", json_value::array()))
       client.at.err << "troupe: the key " << key.dump()
-                    << " is corrupt; delete it with `troupe config delete KEY --purge`\n";
+                    << " is corrupt; `troupe config delete KEY --purge` deletes it with its "
+                       "history and schema\n";
   } while (!params.at("after").get<std::string>().empty());
   if (omitted)
-    client.at.err
-        << "troupe: keys that you may not read are left out; to include them, log in with --auth\n";
+    client.at.err << "troupe: keys that you may not read are left out; to include them, use --auth "
+                     "with an identity that may read them\n";
   return all;
 }
 

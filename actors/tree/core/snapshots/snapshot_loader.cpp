@@ -53,19 +53,22 @@ std::string snapshot_loader::add_one(const snapshot::request& r) {
 }
 
 std::string snapshot_loader::add_one(member_support r) {
-  if (r > member_support::not_all) return "the snapshot has an unknown member support level";
+  if (r > member_support::not_all)
+    return "the snapshot has an unknown value in its record of the members' releases";
   state_.retries_.set_support(r);
   return {};
 }
 
 std::string snapshot_loader::add_one(const completed_request& r) {
-  if (r.record.key.scope > retry_scope::member) return "the snapshot has an unknown retry scope";
+  if (r.record.key.scope > retry_scope::member)
+    return "the snapshot has a record of an unknown kind of request";
   state_.retries_.add(r);
   return {};
 }
 
 std::string snapshot_loader::add_one(const evicted_requests& r) {
-  if (r.first.scope > retry_scope::member) return "the snapshot has an unknown retry scope";
+  if (r.first.scope > retry_scope::member)
+    return "the snapshot has a record of an unknown kind of request";
   state_.retries_.add(r);
   return {};
 }
