@@ -140,7 +140,7 @@ void service_store::set_health(instance checked, state health, const std::string
                       {{"service", service},
                        {"instance", id},
                        {"reason", reason},
-                       {"do", "fix the instance or its check; it gets no traffic until then"}});
+                       {"do", "fix the instance or its check; it is unavailable until then"}});
   });
 }
 

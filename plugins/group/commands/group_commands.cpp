@@ -145,7 +145,7 @@ int print_views(recipe_client& client, const arguments& given) {
     if (page.at("missed") != 0)
       client.at.err << "troupe: " << page.at("missed")
                     << (page.at("missed") == 1 ? " earlier view is" : " earlier views are")
-                    << " no longer kept; raise max_views to keep more\n";
+                    << " no longer kept; raise the server option max_views to keep more\n";
     for (const auto& view : page.at("views"))
       client.print(view, view_line(view));
     if (client.at.show.failed()) return cli::exit_failure;

@@ -88,7 +88,7 @@ api::RefusalKind kind_of(refusal_kind kind) {
 
 std::int32_t number_of(std::uint32_t permits) {
   if (permits > static_cast<std::uint32_t>(std::numeric_limits<std::int32_t>::max()))
-    throw bad_call("the number of permits is too large; ask for at most max_permits");
+    throw bad_call("the number of permits exceeds the server option max_permits; ask for fewer");
   return static_cast<std::int32_t>(permits);
 }
 

@@ -19,10 +19,12 @@ result<lock_address> resolve_lock(const std::string& name, const std::string& ch
   }
   if (!chosen.empty()) return lock_address{chosen, child_path(chosen, name)};
   if (mounts.size() == 1) return lock_address{mounts.front(), child_path(mounts.front(), name)};
-  const auto reason = mounts.empty() ? "the server reports no mount of recipe.lock"
-                                     : "the server has the lock mounts " + config::all_of(mounts);
+  const auto reason =
+      mounts.empty() ? "the server reports no mount of recipe.lock; add one to its deployment file"
+                     : "the server has the lock mounts " + config::all_of(mounts) +
+                           "; write the whole path, as MOUNT/NAME";
   return failure{config::quoted(name) + " is not the path of a lock, and " + reason +
-                 "; write the whole path, as MOUNT/NAME, or name the mount with --mount"};
+                 ", or name the mount with --mount"};
 }
 
 }  // namespace troupe::cli

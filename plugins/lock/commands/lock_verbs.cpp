@@ -107,7 +107,7 @@ int hold(const lock_wish& wish, lock_calls& door, workplace& at) {
   if (!done.lost) return done.code;
   at.err << "troupe: the lock " << wish.path
          << " was lost, and the command was ended: " << got.got->why_lost()
-         << "; check its work before you run it again\n";
+         << "; check the command's work before you run it again\n";
   return exit_unreachable;
 }
 

@@ -52,7 +52,7 @@ caf::behavior remote_actor::make_behavior() {
             {},
             error_code::unimplemented,
             blob{std::string_view{
-                "a decision cannot be sent to a remote server; call a recipe instead"}}});
+                "`transact` cannot be sent to a remote server; call a recipe instead"}}});
       },
       [](const role::coordinator::guard_mount&) { /* only where the tree is */ },
       [this](acquire_locks& m) { acquire(m); }, [this](acquire_permits& m) { acquire(m); },
