@@ -12,12 +12,12 @@ sdk::io_status release_guard::store(bool excluded) {
   if (excluded)
     sdk::log::info(
         "downgrade_blocked",
-        {{"reason",
-          "releases before 0.3.0 cannot use the new retry records or enforce access control"}});
+        {{"reason", "releases before 0.3.0 cannot read the results that this release stores for "
+                    "retried requests, and do not enforce its access control"}});
   else
-    sdk::log::info(
-        "downgrade_allowed",
-        {{"reason", "no retry record needs release 0.3.0, and access control is not on"}});
+    sdk::log::info("downgrade_allowed",
+                   {{"reason", "no result stored for retried requests needs release 0.3.0, and "
+                               "access control is not on"}});
   return {};
 }
 

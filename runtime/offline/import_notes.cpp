@@ -46,7 +46,8 @@ result<noted_position> read_note(sdk::disk& disk, const char* name) {
   auto facts = note_facts({});
   if (const auto bad = storage::decode_facts(**text, note_title, facts))
     return failure{disk.full_path(name) + " is corrupt: " + *bad +
-                   ". If the migration is over, move ZooKeeper's version-2 directories away"};
+                   ". Put an intact copy back; or, if the migration is over, move ZooKeeper's "
+                   "version-2 directories away"};
   return noted_position{{{facts[0].value}, static_cast<std::uint32_t>(facts[1].value)}};
 }
 

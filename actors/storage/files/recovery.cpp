@@ -128,7 +128,8 @@ problem recovery::replace(const start_failure& why) {
   if (!epochs) return epochs.error();  // nobody else knows what was promised
   if (!*epochs || (*epochs)->current == 0 || !(*epochs)->shared) {
     return failure{why.message + ". The server has not replaced this history, because no other "
-                                 "member is known to have a copy"};
+                                 "member is known to have a copy; copy this directory before you "
+                                 "change it"};
   }
   const auto number = (*epochs)->start_number + 1;
   if (auto bad = to_problem(set_aside(disk_, number))) return bad;
@@ -237,10 +238,10 @@ problem recovery::scan() {
   }
   facts_.log = std::move(*found);
   if (facts_.newest_unusable > facts_.log.last.zxid) {
-    return start_failure::of_damage(facts_.warnings.front() +
-                                        ", and the log, which ends with transaction " +
-                                        to_text(facts_.log.last.zxid) + ", cannot replace it",
-                                    std::string{". Choices: "} + usual_choices);
+    return start_failure::of_damage(
+        facts_.warnings.front() + ". The log ends before this snapshot, with transaction " +
+            to_text(facts_.log.last.zxid) + ", and cannot replace it",
+        std::string{". Choices, if the snapshot stays unusable: "} + usual_choices);
   }
   if (*mark) {
     facts_.clean = true;
@@ -264,8 +265,7 @@ problem recovery::check_epochs() {
     if (!lost) return lost.error();
     if (last == zxid{} && !*lost) return {};
     return failure{path +
-                   " is missing, although this server has had a history; the epoch that it has "
-                   "promised is unknown. Choices: put the file back; " +
+                   " is missing, although this server has had a history. Choices: put it back; " +
                    usual_choices};
   }
   facts_.epochs = **found;
@@ -275,10 +275,10 @@ problem recovery::check_epochs() {
     facts_.evidence = disk_.full_path(evidence_directory((*lost)->evidence));
   }
   if (facts_.epochs.accepted < facts_.epochs.current || facts_.epochs.accepted < last.epoch()) {
-    return failure{path + ": the promised epoch " + std::to_string(facts_.epochs.accepted) +
+    return failure{path + ": the accepted epoch " + std::to_string(facts_.epochs.accepted) +
                    " is older than the current epoch, " + std::to_string(facts_.epochs.current) +
-                   ", or than the last transaction, " + to_text(last) +
-                   "; this file and the log are from different times. Choices: " + usual_choices};
+                   ", or than the epoch of the last transaction, " + to_text(last) +
+                   "; this file may be an old copy. Choices: " + usual_choices};
   }
   return {};
 }

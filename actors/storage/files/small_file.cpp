@@ -49,7 +49,8 @@ std::optional<std::string> decode_facts(std::string_view text, std::string_view 
   const auto first = take_line(rest);
   if (first.starts_with(std::string{title} + " ") && first.substr(title.size() + 1) != version) {
     return "it has format version " + std::string{first.substr(title.size() + 1)} +
-           ", which this release cannot read (if a newer release wrote it, run that release)";
+           ", which this release cannot read (if a newer release wrote it, it is not corrupt; run "
+           "that release instead)";
   }
   for (auto& one : facts) {
     auto line = take_line(rest);

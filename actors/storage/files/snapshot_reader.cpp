@@ -42,8 +42,8 @@ result<std::unique_ptr<snapshot_reader>> snapshot_reader::open(sdk::disk& disk,
                    " (if the file was renamed, restore its name)"};
   }
   if (header.instance != instance) {
-    return failure{path + ": this snapshot belongs to another data directory (to copy data, use "
-                          "`troupe backup` instead of copying single files)"};
+    return failure{path + ": this snapshot belongs to another data directory (move it back there; "
+                          "to copy data, use `troupe backup`)"};
   }
   if (header.encrypted) {
     if (auto bad = (*reader)->load_key(keys)) return *bad;

@@ -142,10 +142,10 @@ result<std::optional<log_tail>, start_failure> check_tail(sdk::disk& disk, const
   const auto shortfall = find_shortfall(disk, *tail, log.end);
   if (!shortfall) return start_failure{failure{shortfall.error().message}};
   if (shortfall->empty()) return std::optional{*tail};
-  return start_failure::of_damage(
-      disk.full_path(segment_path(tail->durable.segment)) + ": the end of the log is corrupt: " +
-          *shortfall + "; acknowledged transactions after " + last + " may be lost",
-      ". Nothing was changed. Choices: put the intact log back; " + choices);
+  return start_failure::of_damage(disk.full_path(segment_path(tail->durable.segment)) +
+                                      ": the end of the log is corrupt: " + *shortfall +
+                                      "; acknowledged transactions after " + last + " may be lost",
+                                  ". Choices: put the intact log back; " + choices);
 }
 
 }  // namespace troupe::storage

@@ -23,12 +23,12 @@ void log_recovered(const recovered_facts& found) {
         {{"reason", found.replaced},
          {"evidence", found.evidence},
          {"do", "check the disk, and delete the evidence directory when you no longer need it; "
-                "this server fetches the leader's state by itself, and does not vote until then"}});
+                "this server fetches the leader's state by itself, and cannot vote without it"}});
   } else if (found.epochs.incomplete) {
     sdk::log::warning("history_incomplete",
                       {{"evidence", found.evidence},
                        {"do", "check that the other members have a leader; this server must fetch "
-                              "its state before it can vote"}});
+                              "the leader's state before it can vote"}});
   }
   if (found.rewritten)
     sdk::log::info("history_rewritten", {{"last_zxid", to_text(found.log.last.zxid)}});
@@ -48,7 +48,8 @@ std::optional<failure> check_directory(sdk::disk& disk) {
     sdk::log::warning("zookeeper_files_ignored",
                       {{"path", found.path},
                        {"files", found.zookeeper_files},
-                       {"do", "to take over their data, see docs/start/migration.md"}});
+                       {"do", "if you need ZooKeeper's data, see docs/start/migration.md; "
+                              "otherwise no action is needed"}});
   }
   return {};
 }

@@ -19,7 +19,8 @@ void segment_supplier::on_prepared(sdk::io_result<prepared_segment>& segment) {
     if (error_.empty())
       sdk::log::warning("no_space_for_segment",
                         {{"reason", error.message},
-                         {"do", "follow the advice in the reason, or writes will soon fail"}});
+                         {"do", "follow the advice in the reason, or this server will soon be "
+                                "unable to store writes"}});
     wait_for_space(error.message);
   } else {
     return context_.fail_on_disk_error("a log segment cannot be prepared", error);

@@ -116,11 +116,14 @@ void snapshot_installer::on_replaced(const log_place& end) {
         "history_quarantined",
         {{"path", kept_in},
          {"reason", "this server's history differed from the leader's"},
-         {"do", "check that directory for writes that the ensemble lacks, then delete it"}});
+         {"do", "the directory in path may hold writes that the ensemble lacks; before you delete "
+                "it, see docs/operate/troubleshooting.md#replaced-history"}});
   }
   const auto* const advice =
-      old_history_.keep ? "check the ensemble's data before you delete the directory in kept_in"
-                        : "no action is needed";
+      old_history_.keep
+          ? "if the ensemble has all the data that you expect, delete the directory in kept_in; "
+            "otherwise see docs/operate/troubleshooting.md#replaced-history"
+          : "no action is needed";
   sdk::log::warning("history_replaced",
                     {{"snapshot_zxid", to_text(base_.zxid)},
                      {"was", to_text(directory_.log.durable())},

@@ -42,7 +42,8 @@ void snapshot_taker::on_step(const sdk::io_status& error) {
   if (!error) return context_.snapshot_client.send(messages::snapshot_progress{});
   if (error->no_space()) directory_.yield_history(context_);
   if (error->may_pass()) return abort(error->message);
-  context_.fail_on_disk_error("a snapshot cannot be written", *error);
+  context_.fail_on_disk_error("a snapshot cannot be written, or old history cannot be removed",
+                              *error);
 }
 
 void snapshot_taker::end() {
@@ -54,7 +55,7 @@ void snapshot_taker::end() {
 void snapshot_taker::finish() {
   complete_ = false;
   const auto hash = directory_.log.snapshot_hash();
-  if (!hash) return abort("the history hash at the snapshot's zxid is no longer known");
+  if (!hash) return abort("the server can no longer match the snapshot to its log");
   struct outcome {
     sdk::io_status error;
     std::uint64_t oldest_needed_segment = 0;

@@ -137,7 +137,7 @@ TEST_CASE("small files are text that any change makes invalid", "[storage]") {
   CHECK(decode_facts(text + "\n", "troupe-identity", read));
   CHECK(*decode_facts("troupe-identity 2\nserver 3\n", "troupe-identity", read) ==
         "it has format version 2, which this release cannot read (if a newer release wrote it, "
-        "run that release)");
+        "it is not corrupt; run that release instead)");
 }
 
 TEST_CASE("file names are strict", "[storage]") {
