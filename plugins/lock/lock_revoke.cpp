@@ -108,8 +108,9 @@ void lock_actor::look_for_revoke(std::uint64_t call, const release_ask& ask, boo
         const auto& seen = reply.value->value();
         if (seen.asked) return tell_revoke(call, seen.node);
         if (!waits)
-          return end_listening(call, {refusal_kind::timed_out, "no revocation has been requested; "
-                                                               "set a timeout to wait for one"});
+          return end_listening(call, {refusal_kind::timed_out,
+                                      "no revocation has been requested; to wait for one, set a "
+                                      "timeout (`wait_ms` in JSON)"});
         revocations_.listen(call, seen.node, ask);
       });
 }

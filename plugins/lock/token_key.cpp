@@ -23,8 +23,8 @@ troupe::result<std::string> parse_key(std::istream& input, const std::string& fi
   if (input.bad()) return troupe::failure{"cannot read " + file + ": " + std::strerror(errno)};
   if (key.empty()) return troupe::failure{file + " is empty"};
   return troupe::failure{file + " has a key of " + std::to_string(key.size()) +
-                         " characters, and at least " + std::to_string(min_key_characters) +
-                         " are needed"};
+                         (key.size() == 1 ? " character" : " characters") + ", and at least " +
+                         std::to_string(min_key_characters) + " are needed"};
 }
 
 }  // namespace

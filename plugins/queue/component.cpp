@@ -36,15 +36,14 @@ std::vector<sdk::option_spec> option_specs() {
               .must_agree()
               .by_default(std::int64_t{256} << 10U)
               .between(1, std::int64_t{max_data_bytes}),
-          option_spec::integer(
-              "max_deliveries",
-              "Failed native deliveries after which a message becomes a dead letter; 0: no limit.")
+          option_spec::integer("max_deliveries",
+                               "Failed deliveries after which a message becomes a dead letter; 0: "
+                               "no limit. Deliveries to ZooKeeper clients do not count.")
               .must_agree()
               .by_default(10)
               .between(0, 1'000'000),
-          option_spec::duration("visibility",
-                                "Default time for which a native take hides a message "
-                                "from other consumers.")
+          option_spec::duration(
+              "visibility", "Default time for which `take` hides a message from other consumers.")
               .must_agree()
               .by_default(30s)
               .between(1ms, 24h),

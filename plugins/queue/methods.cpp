@@ -289,9 +289,10 @@ std::optional<message> find_delivery(queue_store& queue, capnp::Text::Reader rec
 
 message require_delivery(queue_store& queue, capnp::Text::Reader receipt) {
   if (auto held = find_delivery(queue, receipt)) return *std::move(held);
-  sdk::txn::refuse(error_code::fenced,
-                   "the receipt is stale: its delivery is not in flight in the queue " +
-                       queue.name() + "; stop the work on the message");
+  sdk::txn::refuse(error_code::fenced, "the receipt is stale, or is not from the queue " +
+                                           queue.name() +
+                                           "; if the receipt and the queue's name are correct, the "
+                                           "delivery has ended, so stop working on the message");
 }
 
 void ack(sdk::txn& txn, const settings& options, Queues::AckParams::Reader params,

@@ -29,7 +29,7 @@ troupe::sdk::component_type component_type() {
   namespace coordinator = troupe::role::coordinator;
   return {
       .name = "example.queue_handler",
-      .summary = "Handles the items of a queue in the server, each exactly once.",
+      .summary = "Handles the items of a queue in the server.",
       .gives = {"queue_handler", 1},
       .needs = {{"coordinator", {coordinator::name, coordinator::version}}},
       .options =

@@ -91,9 +91,9 @@ private:
     } catch (const cli::recipe_refusal& refusal) {
       if (refusal.error != troupe::error_code::fenced) throw;
       is_stale_ = true;
-      complain("the visibility timeout has passed or the session has ended, so the message may be "
-               "delivered again; if this recurs, raise --visibility, or check the servers with "
-               "`troupe doctor`");
+      complain("this consumer no longer holds the message, which may be delivered again; the usual "
+               "cause is an expired visibility timeout or session. If this recurs, raise "
+               "--visibility, or check the servers with `troupe doctor`");
       return json_value::object();
     }
   }
