@@ -70,7 +70,8 @@ void tree_actor::tell_complaints() {
                                                    {"session", to_string(one.session)},
                                                    {"path", one.path},
                                                    {"reason", one.reason},
-                                                   {"do", "fix the client that sent this write"},
+                                                   {"do", "if the reason names no remedy, fix the "
+                                                          "client that sent this write"},
                                                    {"not_told", *left_out}});
       break;
     case complaint::kind::too_slow:

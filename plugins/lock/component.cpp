@@ -20,7 +20,7 @@ std::vector<troupe::sdk::option_problem> check_options(const troupe::sdk::option
   for (std::size_t i = 0; i < guards.size(); ++i)
     if (const auto read = parse_subtree(mount, guards[i]); !read)
       problems.push_back({"guards[" + std::to_string(i) + "]", read.error().message,
-                          "write one such as /data/orders=" + mount + "/orders"});
+                          "write SUBTREE=LOCK, such as /data/orders=" + mount + "/orders"});
   if (auto problem = check_token_key(options)) problems.push_back(*std::move(problem));
   return problems;
 }
@@ -40,7 +40,7 @@ troupe::sdk::component_type component_type() {
   options.push_back(
       option_spec::choice("dialect", {"curator", "kazoo", "native"},
                           "The naming scheme of lock znodes. Clients of the chosen library can "
-                          "share the locks; lock znodes of other libraries are rejected. `native`: "
+                          "share the locks; lock znodes with other names are rejected. `native`: "
                           "only callers of the recipe can share them.")
           .must_agree()
           .by_default("curator"));
@@ -71,9 +71,9 @@ troupe::sdk::component_type component_type() {
           .reloadable());
   options.push_back(
       option_spec::list("guards",
-                        "Subtrees outside of the mount that only a lock's exclusive holder, or a "
-                        "transaction guarded by its token, may write, as `SUBTREE=LOCK`, such as "
-                        "`/data/orders=/locks/orders`.")
+                        "Subtrees outside of the mount that a client may write only as a lock's "
+                        "exclusive holder, or in a transaction guarded by the holder's token. Each "
+                        "entry is `SUBTREE=LOCK`, such as `/data/orders=/locks/orders`.")
           .must_agree()
           .by_default(std::vector<std::string>{})
           .reloadable());

@@ -30,9 +30,9 @@ struct plan {
 };
 
 refusal cannot_change(const wanted_lock& want, claim_kind has) {
-  return {refusal_kind::wrong_kind, "the caller already has a claim of kind " +
-                                        std::string{to_string(has)} + " on " + want.path +
-                                        ": release it before asking for kind " +
+  return {refusal_kind::wrong_kind, "the caller already holds or waits for " + want.path +
+                                        " as kind " + std::string{to_string(has)} +
+                                        ": release it or cancel the wait before asking for kind " +
                                         std::string{to_string(want.kind)}};
 }
 
@@ -209,7 +209,7 @@ std::optional<refusal> check_claimant(const party& who, std::string_view data) {
   if (who.owner.size() <= most_owner_bytes && data.size() <= most_data_bytes) return std::nullopt;
   return refusal{refusal_kind::over_limit,
                  "an owner's name may have at most " + std::to_string(most_owner_bytes) +
-                     " bytes, and a claim's data at most " + std::to_string(most_data_bytes) +
+                     " bytes, and its data at most " + std::to_string(most_data_bytes) +
                      ": send less"};
 }
 
@@ -345,7 +345,7 @@ std::string make_claim(troupe::decision_tree& tree, std::string path, bool seque
     throw troupe::decision_refused(
         troupe::error_code::bad_arguments,
         std::string{troupe::parent_path(path)} +
-            " has exhausted its sequence numbers: delete that znode while the lock is not in use");
+            " has exhausted its sequence numbers: delete that znode when it has no children");
   return std::move(made.path);
 }
 

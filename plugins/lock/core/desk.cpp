@@ -103,8 +103,8 @@ void desk::clear(const refusal& why) {
 }
 
 desk::effects desk::take_effects() {
-  TROUPE_AUDIT(answers_are_final(), "a call is answered once, and is closed after its answer");
-  TROUPE_AUDIT(indexes_only_open_calls(), "only open calls wait for a lock");
+  TROUPE_AUDIT(answers_are_final(), "a call is answered twice, or stays open after its answer");
+  TROUPE_AUDIT(indexes_only_open_calls(), "a closed call still waits for a lock");
   steps_ = {};
   return std::exchange(effects_, {});
 }

@@ -29,7 +29,8 @@ std::optional<refusal> site_check::cannot_use(std::string_view path) {
   while (there != "/" && !tree_.node(there)) {
     if (parse_claim(rules_.how, troupe::base_name(there)))
       return refusal{refusal_kind::bad_path,
-                     std::string{there} + " is named like a claim: use another path"};
+                     std::string{there} +
+                         " is named like a lock's holder or waiter: use another path"};
     there = troupe::parent_path(there);
     if (passed_.contains(there)) return std::nullopt;
   }

@@ -53,7 +53,7 @@ std::optional<std::string> dialect_guard::check_claim(troupe::tree_view& tree,
   const auto parsed = parse_claim(rules_.how, name);
   if (!parsed && parse_lease(rules_.how, name)) return std::nullopt;
   if (!parsed)
-    return std::string{what.path} + " is not a claim in the dialect " +
+    return std::string{what.path} + " is not named like a holder or waiter in the dialect " +
            std::string{to_string(rules_.how)} + " of the locks at " + rules_.path +
            ": use a client of that dialect, or a path outside of " + rules_.path;
   if (!what.sequential && !copies_own_place(tree, what, *parsed))
@@ -62,7 +62,7 @@ std::optional<std::string> dialect_guard::check_claim(troupe::tree_view& tree,
   const bool stale = has_stale(tree, rules_.how, std::string{path});
   if (stale && is_ranked(tree, std::string{path}))
     return std::string{path} + " is an election whose candidates have priorities, which ZooKeeper "
-                               "clients do not support: use another path, or the recipe";
+                               "clients do not support: use another path, or a Troupe client";
   if (stale)
     return std::string{path} +
            " was just granted ahead of its waiters, whose tokens are being renewed: retry";
@@ -73,7 +73,7 @@ std::optional<std::string> dialect_guard::check_claim(troupe::tree_view& tree,
     const auto node = tree.node(below(path, other));
     if (node && node->stat.czxid == tree.next_zxid())
       return std::string{path} +
-             " would get two claims with the same token: create them in two transactions";
+             " would get two lock znodes with the same token: create them in two transactions";
   }
   return std::nullopt;
 }
@@ -87,8 +87,8 @@ std::optional<std::string> dialect_guard::objection(troupe::tree_view& tree,
     const auto node = tree.node(what.path);
     if (!node || !parse_floor(node->data.view())) return std::nullopt;
     return std::string{what.path} +
-           " holds the recipe's record of the waiters' tokens and cannot be written: store the "
-           "data in another znode";
+           " holds the lock's internal state and cannot be written: store the data in another "
+           "znode";
   }
   if (what.what != write::kind::create) return std::nullopt;
   const auto name = troupe::base_name(what.path);
@@ -96,7 +96,8 @@ std::optional<std::string> dialect_guard::objection(troupe::tree_view& tree,
                           parse_claim(rules_.how, name).has_value();
   if (claim_like) return check_claim(tree, what);
   if (!is_in_use(tree, rules_, troupe::parent_path(what.path))) return std::nullopt;
-  return std::string{what.path} + " would be mistaken for a claim on a lock: create it elsewhere";
+  return std::string{what.path} +
+         " would be a child of a lock or semaphore that is in use: create it elsewhere";
 }
 
 std::optional<bool> dialect_guard::is_holder(troupe::tree_view& tree, std::string_view path,

@@ -65,8 +65,9 @@ std::optional<refusal> cannot_rank(troupe::decision_tree& tree, const std::strin
     if (!one.holds && !is_native(one.parsed.id))
       return refusal{refusal_kind::foreign_waits,
                      below(path, one.name) +
-                         " is a waiting ZooKeeper client, which does not support priorities: call "
-                         "without priority, preempt and eligible_if, or after it has left"};
+                         " belongs to a waiting ZooKeeper client, which does not support "
+                         "priorities: call without priority, preempt and eligible_if, or after "
+                         "that client has left"};
   }
   return cannot_note(tree, path);
 }

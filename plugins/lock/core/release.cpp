@@ -21,7 +21,7 @@ void remove(troupe::decision_tree& tree, const std::string& path) {
 
 refusal not_held(const std::string& path, troupe::zxid token) {
   return {refusal_kind::not_held,
-          path + " is not held with the token " + to_string(token) +
+          path + " is not held with the token " + std::to_string(token.value) +
               ", or another session holds it: list the lock's holders to check the token"};
 }
 
@@ -238,7 +238,7 @@ answer_or_refusal<transfer_done> transfer(troupe::decision_tree& tree, const mou
   if (now.value().session != ask.from.session) return not_held(path, ask.from.token);
   if (!tree.is_open(ask.to.session))
     return refusal{refusal_kind::session_lost,
-                   "the session that should receive " + path + " has ended: choose another"};
+                   "the session that should receive " + path + " is not open: choose another"};
   const auto queue = claims::read(tree, rules.how, path);
   const auto digits = party_digits(ask.to);
   transfer_done done;

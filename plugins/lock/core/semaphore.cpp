@@ -63,8 +63,8 @@ answer_or_refusal<std::int32_t> agreed_permits(troupe::decision_tree& tree,
   const auto permits = has == 0 ? ask.permits : has;
   if (ask.count > permits)
     return refusal{refusal_kind::over_limit,
-                   "the call requests " + std::to_string(ask.count) + " permits, but " + ask.path +
-                       " has only " + std::to_string(permits) + ": request fewer, or resize it"};
+                   "the call requests " + std::to_string(ask.count) + " permits of " + ask.path +
+                       ", more than the total of " + std::to_string(permits) + ": request fewer"};
   return permits;
 }
 
@@ -87,8 +87,9 @@ answer_or_refusal<leases> read_leases(troupe::decision_tree& tree, const mount_r
     if (!id && !refuses_foreign) continue;
     if (!id)
       return refusal{refusal_kind::foreign_node,
-                     below(folder, name) + " is not a lease in the mount's dialect: use another "
-                                           "path, or delete that znode if it is unused"};
+                     below(folder, name) +
+                         " is not named like a semaphore's permit (option `dialect`): use another "
+                         "path, or delete that znode if it is unused"};
     all.taken.push_back(name);
     if (std::find(ids.begin(), ids.end(), *id) == ids.end()) continue;
     const auto node = tree.node(below(folder, name));
@@ -227,8 +228,8 @@ answer_or_refusal<bool> release_permits(troupe::decision_tree& tree, const mount
   const auto node = tree.node(folder);
   if (ask.token.value == 0 || (node && ask.token > node->stat.pzxid))
     return refusal{refusal_kind::not_held,
-                   "no permits of " + ask.path + " are held with token " + to_string(ask.token) +
-                       ": pass the token of the grant"};
+                   "no permits of " + ask.path + " are held with token " +
+                       std::to_string(ask.token.value) + ": pass the token of the grant"};
   return false;
 }
 

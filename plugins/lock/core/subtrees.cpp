@@ -37,9 +37,10 @@ std::optional<std::string> fence_off(troupe::tree_view& tree, const mount_rules&
     return std::nullopt;
   return what.path + " is guarded by the lock " + what.lock + ", which " +
          (has ? "session " + to_string(has->session) + " holds with the token " +
-                    to_string(has->token)
+                    std::to_string(has->token.value)
               : std::string{"has no exclusive holder"}) +
-         ": acquire it first, or put a guard with its token before the write";
+         ": acquire the lock, then write in the same session, or in a multi that starts with a "
+         "`guard` for its token";
 }
 
 }  // namespace locks

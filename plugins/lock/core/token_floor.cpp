@@ -148,8 +148,8 @@ bool has_stale(troupe::tree_view& tree, dialect how, const std::string& path) {
 std::optional<refusal> cannot_note(troupe::tree_view& tree, const std::string& path) {
   const auto lock = tree.node(path);
   if (!lock || lock->data.view().empty() || parse_floor(lock->data.view())) return std::nullopt;
-  return refusal{refusal_kind::bad_request, path + " has data, but the recipe needs that znode to "
-                                                   "record the waiters' tokens: clear its data"};
+  return refusal{refusal_kind::bad_request, path + " has data, but this call needs that znode to "
+                                                   "store the lock's state: clear its data"};
 }
 
 std::optional<refusal> cannot_pass(troupe::decision_tree& tree, const std::string& path,
@@ -159,8 +159,8 @@ std::optional<refusal> cannot_pass(troupe::decision_tree& tree, const std::strin
     if (!one.holds && !is_native(one.parsed.id))
       return refusal{refusal_kind::foreign_waits,
                      below(path, one.name) +
-                         " is a waiting ZooKeeper client, whose token would be older than the one "
-                         "that this call grants: release the lock instead"};
+                         " belongs to a waiting ZooKeeper client, whose token would be older than "
+                         "the one that this call grants: release the lock instead"};
   return cannot_note(tree, path);
 }
 

@@ -146,7 +146,7 @@ TEST_CASE("planted bug: a call number is used twice", "[invariants]") {
     driver.desk.acquire(1, request);
     driver.desk.acquire(1, request);
   });
-  expect_broken("a call is answered once", [&] {
+  expect_broken("a call is answered twice", [&] {
     driver.desk.acquire(1, acquire_ask{});  // Refused at once.
     driver.desk.acquire(1, request);
     driver.pump();
