@@ -114,7 +114,8 @@ private:
                        node_.path() + " holds no " +
                            (format_ == api::Encoding::I32BE ? "32" : "64") +
                            "-bit integer in the encoding " + name_of(format_) +
-                           "; all its clients must use one encoding: ascii, i32be or i64be");
+                           "; all its clients must use one encoding (ascii, i32be or i64be); if "
+                           "the data is corrupt, delete the counter");
     value_ = *value;
   }
 

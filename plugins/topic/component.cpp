@@ -75,7 +75,7 @@ void define_gauges(sdk::recipe& recipe, const shared_settings& options) {
        metrics.gauge("topic_max_lag", "The highest lag of a consumer group, in messages."),
        metrics.gauge(
            "topic_groups_behind_retention",
-           "Consumer groups whose first uncommitted message was deleted by the retention.")},
+           "Consumer groups whose first uncommitted message was deleted by a retention limit.")},
       [options](sdk::txn& txn, const std::string& name, std::span<double> values) {
         topic_store topic{txn, *options, name};
         values[0] += static_cast<double>(topic.next() - topic.first());

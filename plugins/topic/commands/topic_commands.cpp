@@ -98,7 +98,7 @@ void add_topic_commands(cli::command_host& host) {
     command.add_option("DATA", given.data, "The message (default: read from stdin)");
     command.add_option(
         "--dedup-id", given.dedup_id,
-        "Add nothing if the topic has received this id within the mount's dedup_window");
+        "Add nothing if the topic stored a message with this id within the mount's dedup_window");
   }
   add_consume_command(commands);
   {

@@ -43,7 +43,7 @@ public:
         life_(client,
               {.max_outage_s =
                    options.max_outage_s < 0 && options.wait_ms() >= 0 ? 0 : options.max_outage_s,
-               .drain = "the current message is finished first"}),
+               .drain = "the consumer exits after any message in progress"}),
         position_(json_value::object({{"topic", options.topic}})) {}
 
   int run() {
@@ -122,9 +122,9 @@ private:
       client_.at.err << "troupe: the topic was deleted; continuing with the first message of a new "
                         "topic with its name\n";
     if (page->at("missed") != 0)
-      client_.at.err << "troupe: the retention has deleted " << page->at("missed") << " unread "
-                     << (page->at("missed") == 1 ? "message" : "messages")
-                     << "; consume faster, or raise the mount's retention limits and any set with "
+      client_.at.err << "troupe: the topic's retention limits have deleted " << page->at("missed")
+                     << " unread " << (page->at("missed") == 1 ? "message" : "messages")
+                     << "; consume faster, or raise these limits in the deployment file and with "
                         "`troupe topic configure`\n";
     else if (page->at("messages").empty())
       return cli::exit_ok;
@@ -160,7 +160,7 @@ private:
         commit_taken();
         client_.at.err << "troupe: cannot write to stdout, so the offset " << offset
                        << " is not committed, and the consumer stops; check the pipe or file, and "
-                          "start it again\n";
+                          "restart the consumer\n";
         return cli::exit_failure;
       }
       uncommitted = offset + 1;
@@ -192,7 +192,7 @@ private:
     if (*code == 0) return std::nullopt;
     client_.at.err << "troupe: the command exited with " << *code << " for the offset " << offset
                    << "; that message is not committed, and the consumer stops; fix the cause, and "
-                      "resume with the same --group, or else with --from "
+                      "resume with the same --group or, without a group, with --from "
                    << offset << '\n';
     return code;
   }
@@ -206,7 +206,8 @@ private:
     } catch (const cli::recipe_refusal& refusal) {
       if (refusal.error != error_code::fenced || is_in_joined_session()) throw;
       client_.at.err << "troupe: the session ended before the commit of the offset " << offset
-                     << ", so the last messages are delivered again\n";
+                     << " was confirmed, so recent messages may be delivered again; make sure that "
+                        "your processing tolerates duplicates\n";
     }
   }
 
@@ -262,7 +263,8 @@ void add_consume_command(const cli::recipe_commands& commands) {
       ->show_default();
   command.add_option("-n,--count", given.count, "Exit after this many messages (0: no limit)");
   cli::add_duration(command, "--wait", given.wait_s,
-                    "Exit when no message arrives for this long (default: 3s with -n, else never)");
+                    "Exit when no message arrives for this long (default: never; with -n, 3s once "
+                    "the consumer is active)");
   command.add_flag("--takeover", given.takeover,
                    "Replace the group's active consumer instead of waiting for it to end");
   cli::add_duration(command, "--max-outage", given.max_outage_s,
