@@ -51,8 +51,8 @@ caf::behavior queue_handler_actor::make_behavior() {
       [this](const role::coordinator::opened& m) { opened(m); },
       [this](const role::coordinator::session_ended& m) {
         if (!stopping_)
-          fail("the component's session has ended: " + std::string{to_string(m.cause)} +
-               "; if this recurs, check the servers with `troupe doctor`");
+          fail("the component's session has ended (cause: " + std::string{to_string(m.cause)} +
+               "); if this recurs, check the servers with `troupe doctor`");
       },
       [this](const component::start&) {
         coordinator_.send(role::coordinator::attach{self<role::coordinator::client>()});

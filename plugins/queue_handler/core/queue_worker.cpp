@@ -225,7 +225,8 @@ next_step queue_worker::refused(const std::vector<troupe::write_result>& results
 next_step queue_worker::stopped_by(error_code error, const std::string& path) {
   return troupe::failure{"the queue " + options_.path + " cannot be handled: " + path + ": " +
                          std::string{to_string(error)} +
-                         "; check the ACLs and quotas of that znode and its parent"};
+                         "; check the option `path`, and the ACLs and quotas of that znode and "
+                         "its ancestors"};
 }
 
 }  // namespace queue_handler

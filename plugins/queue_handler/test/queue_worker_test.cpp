@@ -298,8 +298,8 @@ TEST_CASE("an error that does not pass ends the worker with its reason", "[worke
   const auto next = f.worker.wrote({{error_code::no_auth, {}, {}}});
   REQUIRE(std::holds_alternative<troupe::failure>(next));
   CHECK(std::get<troupe::failure>(next).message ==
-        "the queue /shop/orders cannot be handled: /shop: NOAUTH; check the ACLs and quotas of "
-        "that znode and its parent");
+        "the queue /shop/orders cannot be handled: /shop: NOAUTH; check the option `path`, and "
+        "the ACLs and quotas of that znode and its ancestors");
 }
 
 }  // namespace

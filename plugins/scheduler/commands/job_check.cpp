@@ -59,9 +59,10 @@ std::vector<std::string> size_warnings(const scheduler::job_definition& job) {
   std::vector<std::string> warnings;
   const auto warn = [&](const std::string& subject, std::size_t count, std::size_t limit) {
     if (count <= limit) return;
-    warnings.push_back("max_items allows " + std::to_string(count) + " tasks " + subject +
-                       ", but the limit is " + std::to_string(limit) +
-                       "; a task whose items exceed the limit fails, so lower max_items");
+    warnings.push_back(
+        "max_items allows " + std::to_string(count) + " tasks " + subject + ", but the limit is " +
+        std::to_string(limit) +
+        "; a task that produces too many items fails, so produce fewer and lower max_items");
   };
   warn("in one run", tasks, scheduler::most_tasks_of_run);
   for (const auto& [source, count] : items_by_source)

@@ -90,8 +90,8 @@ int show_log(const task_wish& options, task_door& door, workplace& at) {
              << "` shows why it has not started\n";
     if (page.offset > offset)
       at.err << "troupe: " << page.offset - offset
-             << " bytes of this log are not stored; `troupe worker --log-dir` keeps complete logs "
-                "on the worker\n";
+             << (page.offset - offset == 1 ? " byte of this log is" : " bytes of this log are")
+             << " not stored; `troupe worker --log-dir` keeps complete logs on the worker\n";
     if (!page.text.empty())
       print_log_page(options.on, page, at);
     else if (!options.follow)

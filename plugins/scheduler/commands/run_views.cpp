@@ -169,7 +169,10 @@ int missing_task(const task_wish& wish, task_door& door, workplace& at) {
   if (const auto error = at.with.read(get_data_op{child_path(run, wish.on.task)}).error;
       error == error_code::no_auth)
     return refused(at, child_path(run, wish.on.task), error);
-  return no_result(wish, "the run has no such task; `troupe tasks explain` lists its tasks", at);
+  return no_result(wish,
+                   "the run has no such task; `troupe tasks explain " + wish.on.job + " " +
+                       wish.on.run + "` lists its tasks",
+                   at);
 }
 
 /// A fanned-out task has no attempts; its tasks are listed themselves.
@@ -202,14 +205,15 @@ int explain_run(const task_wish& wish, task_door& door, workplace& at) {
 int show_result(const task_wish& wish, task_door& door, workplace& at) {
   const auto task = read_task(wish, wish.on.task, at);
   if (!task) return missing_task(wish, door, at);
-  if (task->expanded && task->items == 0) return no_result(wish, "its fan-out has no items", at);
+  if (task->expanded && task->items == 0)
+    return no_result(wish, "its fan-out has no items; check the task that its for_each names", at);
   if (task->expanded)
     return no_result(wish,
                      "it is fanned out; name one of its tasks, such as " + wish.on.task + "~0", at);
   if (task->state != task_state::succeeded)
     return no_result(wish,
-                     "it is " + task_status(*task) + "; see `troupe tasks explain " + wish.on.job +
-                         " " + wish.on.run + "`",
+                     "its state is " + task_status(*task) + "; see `troupe tasks explain " +
+                         wish.on.job + " " + wish.on.run + "`",
                      at);
   json_value object{{"job", wish.on.job}, {"run", wish.on.run}, {"task", wish.on.task}};
   const auto encoded = base64_if_binary(task->result);
@@ -234,15 +238,16 @@ int wait_for_run(const task_wish& wish, task_door& door, workplace& at) {
   try {
     lines = explained_lines(door.explain(wish.mount, wish.on.job, wish.on.run));
   } catch (const call_refused& error) {
-    at.err << "troupe: the outcome of the run " << wish.on.run
-           << " is unknown; it may have been deleted: " << error.what() << '\n';
+    at.err << "troupe: cannot read the outcome of the run " << wish.on.run << ": " << error.what()
+           << '\n';
     return exit_failure;
   }
   complete_errors(lines, wish, at);
   const auto fields = explanation_fields(lines);
   const auto state = fields.value(json_value::json_pointer{"/run/state"}, "unknown");
   if (state == "active" && in_time) {
-    at.err << "troupe: the run is active, but this client may not read its znodes; pass --auth\n";
+    at.err << "troupe: the run is active, but this client cannot follow it; if it lacks permission "
+              "to read the run's znodes, pass --auth\n";
     return exit_refused;
   }
   const json_value object{{"run", wish.on.run},

@@ -37,8 +37,8 @@ int define(const task_wish& wish, task_door& door, workplace& at) {
   std::string text(job_file_limits.max_bytes + 4, '\0');
   input.read(text.data(), static_cast<std::streamsize>(text.size()));
   if (input.bad() || (!from_stdin && !file.is_open()))
-    return wrong(at, wish.file + " cannot be read: " + std::strerror(errno) +
-                         "; check the path and its permissions");
+    return wrong(at, (from_stdin ? "stdin" : wish.file) + " cannot be read: " +
+                         std::strerror(errno) + "; check the path and its permissions");
   text.resize(static_cast<std::size_t>(input.gcount()));
   if (text.empty())
     return wrong(at,
@@ -250,8 +250,8 @@ void add_beginnings(declarer& to) {
   run_command
       .add_option(
           "--key", to.wish().key,
-          "The run's key; until that run moves to the history, the same key starts no second run "
-          "(default: a new key)")
+          "The run's key; until that run is deleted or moves to the history, the same key starts "
+          "no second run (default: a new key)")
       ->check(not_empty_word);
   run_command.add_option("--parameters", to.wish().parameters, "Input for all tasks of the run");
   run_command.add_flag("--wait", to.wish().wait,

@@ -54,7 +54,8 @@ int show_folder(const task_wish& wish, workplace& at, const std::string& folder,
   const auto path = wish.mount + "/" + folder;
   const auto answer = at.with.read(get_children_op{path});
   if (answer.error == error_code::no_node) {
-    at.err << "troupe: there is no " << path << "; name the scheduler's mount with --mount\n";
+    at.err << "troupe: there is no " << path
+           << "; check that the server runs a scheduler, and name its mount with --mount\n";
     return exit_refused;
   }
   const bool is_filtered =
@@ -177,7 +178,7 @@ int show_definition(const task_wish& wish, task_door&, workplace& at) {
   const auto shown = definition ? show_job(definition->data.view()) : nullptr;
   if (shown.is_null()) {
     at.err << "troupe: there is no readable job definition at " << path
-           << "; `troupe tasks jobs` lists the jobs\n";
+           << "; `troupe tasks jobs` lists the jobs that you may read\n";
     return exit_refused;
   }
   at.show.document("job", shown.dump(),

@@ -23,7 +23,7 @@ using scheduler::wire::Scheduler;
     throw not_connected("the scheduler at " + mount + " is unavailable: " + text +
                         "; if this recurs, check the servers with `troupe doctor`");
   if (why.getType() == kj::Exception::Type::UNIMPLEMENTED)
-    text += "; name the scheduler's mount with --mount";
+    text += "; if " + mount + " is not a scheduler, name one with --mount";
   throw call_refused(text);
 }
 
