@@ -104,8 +104,8 @@ int grant_to_role(const access_arguments& given, workplace& at) {
   const auto is_reached = [&path](const std::string& mount) { return grant_reaches(path, mount); };
   if (code != exit_ok || !is_for_recipe || std::ranges::any_of(mounts, is_reached)) return code;
   at.err << "troupe: warning: the grant is stored, but no recipe is mounted at " << harmless(path)
-         << " or above it; this server has "
-         << (mounts.empty() ? "no mounts" : harmless(config::all_of(mounts)))
+         << " or above it; this server's mounts: "
+         << (mounts.empty() ? "none" : harmless(config::all_of(mounts)))
          << ". If the path is a mistake, remove the grant with `troupe role revoke`\n";
   return code;
 }
@@ -280,10 +280,7 @@ void declare_token(const access_group& group) {
       .add("list", "List the ids of all tokens, or of one user's tokens", "token list ann",
            showing(action::list_users, tokens_text, tokens_in))
       .user(false);
-  group
-      .add("revoke", "Revoke a token, and close its connections", "token revoke 3f9a1c0b7d2e4a68",
-           revoke_token)
-      .token();
+  group.add("revoke", "Revoke a token", "token revoke 3f9a1c0b7d2e4a68", revoke_token).token();
 }
 
 void declare_role(const access_group& group) {

@@ -76,7 +76,8 @@ int rebuild_backup(workplace& at, const save_request& request, const std::string
   const auto written = [&](std::uint64_t bytes) { progress.update(bytes); };
   if (auto bad = offline::write_backup(earlier->tree(), source, earlier->keys(), path, written)) {
     progress.clear();
-    throw_failure({"cannot write the backup " + request.file + ": " + bad->message});
+    const std::string name = request.file == "-" ? "to a temporary file in TMPDIR" : request.file;
+    throw_failure({"cannot write the backup " + name + ": " + bad->message});
   }
   return exit_ok;
 }
@@ -181,8 +182,9 @@ void declare_save(command_spec& parent, const runners& run) {
                 "a complete one")
       ->required()
       ->check(save_target_problem);
-  save.add_option("--at", request->point,
-                  "Save an earlier state: a zxid, a time, or a duration such as 10m")
+  save.add_option(
+          "--at", request->point,
+          "Save an earlier state: a zxid, a time, or a duration such as 10m for ten minutes ago")
       ->type_name("POINT")
       ->check(history::point_problem);
   add_key_file(save, request->key_file);

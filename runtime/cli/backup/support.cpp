@@ -59,7 +59,7 @@ int report_problem(workplace& at, const std::string& path, const client::problem
   using client::fault;
   if (error.what == fault::connection_lost || error.what == fault::session_lost)
     throw not_connected("the connection to the server was lost: " + harmless(error.text) +
-                        "; check the servers with `troupe doctor`");
+                        ". To find the cause, run `troupe doctor`");
   return refused(at, path, client::to_error_code(error.what), error.text);
 }
 

@@ -54,8 +54,9 @@ public:
   void finish(std::ostream& err, const char* also_lost) {
     flush();
     if (show_.failed()) return;
-    err << "troupe: exported " << znodes_ << (znodes_ == 1 ? " znode" : " znodes") << ", without "
-        << ephemerals_ << (ephemerals_ == 1 ? " ephemeral znode" : " ephemeral znodes")
+    err << "troupe: exported " << znodes_ << (znodes_ == 1 ? " znode" : " znodes")
+        << " and skipped " << ephemerals_
+        << (ephemerals_ == 1 ? " ephemeral znode" : " ephemeral znodes")
         << (top_ == "/" ? ", /zookeeper and /troupe" : "")
         << ". The export has no sequence counters, versions, zxids or times" << also_lost << '\n';
   }
@@ -136,7 +137,8 @@ public:
                  "again\n";
       return code;
     }
-    writer_.finish(at_.err, "; container and TTL znodes become persistent, unless you use --from");
+    writer_.finish(at_.err,
+                   "; it lists container and TTL znodes as persistent, unless you use --from");
     return exit_ok;
   }
 
@@ -191,7 +193,8 @@ private:
     if (!writer_.admits(path, static_cast<bool>(data.read.stat.ephemeral_owner))) return exit_ok;
     if (has_masked_digest(access.read.acl)) {
       return refused(at_, path, error_code::no_auth,
-                     "its ACL can be exported only with the permission ADMIN; use --auth");
+                     "its ACL can be exported only with the permission ADMIN; use --auth or "
+                     "--token-file to log in as a user that has it");
     }
     writer_.add({path, data.read.data, access.read.acl});
     if (data.read.stat.num_children > 0) parents_.push_back(path);

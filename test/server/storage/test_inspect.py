@@ -102,7 +102,7 @@ class TreeLines(BackupCase):
         self.client.create("/app/ephemeral", ephemeral=True)
 
         exported = self.troupe("tree-export", "/app", *AS_OWNER)
-        self.assertIn("without 1 ephemeral", exported.stderr)
+        self.assertIn("skipped 1 ephemeral", exported.stderr)
         self.troupe("backup", "save", "b")
         self.assertTrue(self.troupe("tree-export", "/app", "--from", "b").stdout == exported.stdout)
         self.client.delete("/app", recursive=True)
