@@ -74,7 +74,7 @@ troupe::sdk::component_type component_type() {
   options.push_back(option_spec::boolean("protect", "Reject clients' direct writes to the "
                                                     "scheduler's own records. Changes of ACLs, "
                                                     "repairs of corrupt records and deletions "
-                                                    "below once/ remain allowed.")
+                                                    "below MOUNT/once remain allowed.")
                         .must_agree()
                         .by_default(true));
   options.push_back(option_spec::text("alerts",

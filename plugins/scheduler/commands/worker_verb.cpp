@@ -114,10 +114,11 @@ void require_executable(const std::string& program) {
   const auto has_it = [&](const std::filesystem::path& folder) { return runs(folder / program); };
   const bool is_path = program.find('/') != std::string::npos;
   if (is_path ? runs(program) : std::any_of(folders.begin(), folders.end(), has_it)) return;
-  throw usage_error("troupe: worker",
-                    config::quoted(program) +
-                        (is_path ? " is not an executable file; check the path and `chmod +x`"
-                                 : " is not in PATH; write ./NAME for a file in this directory"));
+  throw usage_error(
+      "troupe: worker",
+      config::quoted(program) +
+          (is_path ? " is not an executable file; check the path and `chmod +x`"
+                   : " is not in PATH; check the name, or write its path, such as ./NAME"));
 }
 
 /// A worker that cannot start processes would fail its tasks faster than others can take them.
@@ -139,7 +140,8 @@ void require_resources(std::uint32_t slots) {
     inputs.parameters = "a trial, which needs space";
     const workers::task_directory trial{{}, inputs};
   } catch (const std::system_error& error) {
-    throw usage_error(std::string{error.what()} + "; set TMPDIR to a writable directory");
+    throw usage_error(std::string{error.what()} +
+                      "; set TMPDIR to a writable directory with free space");
   }
 }
 
@@ -164,7 +166,8 @@ std::string find_worker_mount(const client::settings& connection, const std::str
     if (session.state() == client::session_state::lost)
       throw not_admitted(rejection_text(connection, reason));
     throw not_connected("no session at " + config::one_of(connection.servers) + ": " + reason +
-                        ". Start a server, or name one with --server HOST:PORT or TROUPE_SERVER");
+                        ". Check the servers with `troupe doctor`, or name another one with "
+                        "--server HOST:PORT or TROUPE_SERVER");
   }
   const auto mounts = session.call([](client::session& one) { return one.mounts(); });
   session.close();
@@ -233,15 +236,21 @@ int run_worker(const worker_options& options, workers::worker_settings settings,
       code = exit_unreachable;
     }
     if (unreported == 0) return code;
-    log.error("troupe: no server was reachable, so the outcome of " + std::to_string(unreported) +
+    log.error("troupe: the worker has lost its session, so the outcome of " +
+              std::to_string(unreported) +
               (unreported == 1 ? " task is unreported; the scheduler may run it again"
                                : " tasks is unreported; the scheduler may run them again") +
               ". Check the servers with `troupe doctor`\n");
     return exit_unreachable;
   } catch (const kj::Exception& error) {
+    const auto problem = client::problem_of(error);
+    // The other reasons include their own advice.
+    const char* const advice = problem.what == client::fault::no_auth
+                                   ? "; check --name and the credentials"
+                               : problem.what == client::fault::unimplemented ? "; check --mount"
+                                                                              : "";
     log.error("troupe: cannot register this worker at " + settings.mount + ": " +
-              harmless(client::problem_of(error).text) +
-              "; check --mount, --name and the credentials\n");
+              harmless(problem.text) + advice + "\n");
     return exit_refused;
   }
 }

@@ -24,7 +24,8 @@ bool ends_with_letter(std::string_view text, std::string_view letter) {
 
 troupe::failure invalid_day(std::string_view element) {
   return {"\"" + std::string{element} +
-          "\" in the field day is not understood; L and W are written as L, L-2, LW or 15W"};
+          "\" in the field day is not understood; write L or L-1 to L-30 to count from the last "
+          "day of the month, or LW or 1W to 31W for the nearest workday"};
 }
 
 /// Returns the Monday to Friday nearest to day `target`, in a month of `length` days.
