@@ -69,7 +69,8 @@ void publish(sdk::txn& txn, const settings& options, Topics::PublishParams::Read
   topic.ensure_exists();
   auto offsets = results.initOffsets(static_cast<unsigned>(all.size()));
   for (unsigned i = 0; i < all.size(); ++i) {
-    if (!all[i].hasData()) sdk::txn::refuse(error_code::bad_arguments, "a message needs data");
+    if (!all[i].hasData())
+      sdk::txn::refuse(error_code::bad_arguments, "a message needs data; set the field `data`");
     const auto dedup_id = view_of(all[i].getDedupId());
     sdk::txn::check_limit("the maximum length of a dedup_id", dedup_id.size(), max_text_bytes,
                           topic.root());

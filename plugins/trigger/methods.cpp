@@ -23,8 +23,8 @@ using troupe::error_code;
 void require_owner(sdk::txn& txn, const rule& of) {
   if (is_owner(txn, of)) return;
   sdk::txn::refuse(error_code::no_auth, "the rule " + of.name +
-                                            " was defined with other credentials or from "
-                                            "another address; use those, or delete the rule");
+                                            " was defined with other credentials or from another "
+                                            "address; use those, or log in as an administrator");
 }
 
 constexpr const char* corrupt_rule = "its record is corrupt; delete the rule and define it again";
@@ -93,7 +93,7 @@ void write_status(sdk::txn& txn, rule shown, api::Status::Builder status) {
     shown.last_error.clear();
   }
   if (auto objection = owner_objection(txn, shown); !objection.empty())
-    shown.paused = std::move(objection);
+    shown.paused = objection + "; to become the rule's owner, an administrator can define it again";
   shown.write_status(status);
   status.setOwner(owner_name(shown));
   status.setPending(static_cast<std::uint32_t>(txn.child_count(pending_events(txn, shown))));

@@ -134,10 +134,12 @@ void save_rule(sdk::txn& txn, const rule& changed) {
 void pause_for(sdk::txn& txn, rule& stopped, std::string reason) {
   stopped.paused = std::move(reason);
   txn.after_commit([name = stopped.name, reason = stopped.paused] {
-    sdk::log::warning("trigger_paused",
-                      {{"rule", name},
-                       {"reason", reason},
-                       {"do", "the rule stays paused until you run `troupe trigger resume`"}});
+    sdk::log::warning(
+        "trigger_paused",
+        {{"rule", name},
+         {"reason", reason},
+         {"do", "the rule stays paused until you run `troupe trigger resume`; if its owner cannot "
+                "get access, first define it again as an administrator"}});
   });
 }
 

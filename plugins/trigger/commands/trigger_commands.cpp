@@ -102,7 +102,7 @@ void add_trigger_commands(cli::command_host& host) {
   command.add_option("--webhook", given.webhook, "POST each event to this URL");
   command.add_option("--max-attempts", given.max_attempts,
                      "Failed attempts after which an event becomes a dead letter, unless the rule "
-                     "already has max_pending of them (default: 10; 0: no limit)");
+                     "already has max_pending dead letters (default: 10; 0: no limit)");
   command.add_option("--max-per-minute", given.max_per_minute,
                      "Pause the rule as a suspected loop above this many actions per minute "
                      "(default: 10000; 0: no limit)");

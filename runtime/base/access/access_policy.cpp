@@ -224,8 +224,9 @@ std::string access_policy::denial(const identities& caller, std::int32_t wanted,
            ": access control grants it, but an ACL denies it, and both must allow it";
   }
   return describe(caller) + " lacks the permission " + grant_permissions_text(wanted & -wanted) +
-         " on " + shown_text(path) + ": no role grants it; " +
-         (users_of(caller).empty() ? "log in as a user" : "ask an administrator for a grant");
+         " on " + shown_text(path) + ": no assigned role grants it; " +
+         (users_of(caller).empty() ? "log in as a user that has it"
+                                   : "ask an administrator for a grant");
 }
 
 identity_set::outcome access_policy::log_in(identity_set& caller, std::string_view token,

@@ -111,13 +111,15 @@ history_verdict founder_conflict(const conflict_side& founder, const conflict_si
   if (founder.info.origin.kind == origin_kind::restored) {
     advice += "To repair " + name + ", " + rejoin_advice(founder.server) + ".";
   } else {
-    advice += "If that ensemble still serves, and the writes that only " + name +
-              " has are not needed, " + rejoin_advice(founder.server) + ".";
+    advice += "If the ensemble of " + server_name(member.server) +
+              " still serves, and the writes that only " + name + " has are not needed, " +
+              rejoin_advice(founder.server) + ".";
   }
   const auto id = member.info.ensemble;
-  advice += " Only to replace that ensemble's data with the data of " + name + ", ";
-  advice += id == 0 ? "move the other members' data directories away"
-                    : "run it alone once with --supersede " + ensemble_id_text(id);
+  advice +=
+      " If you want to replace the other members' data with the data of " + name + " instead, ";
+  advice += id == 0 ? "stop them, move their data directories away, and start them again"
+                    : "run " + name + " alone once with --supersede " + ensemble_id_text(id);
   advice += "; see docs/internals/history-checks.md";
   return {history_action::wait, "founder_meets_ensemble", advice};
 }
@@ -210,9 +212,8 @@ history_verdict judge_observers(const evidence::ensemble& found, const member_po
           "no reachable voter has data, but the observer " + name +
               " does. Leave its data as it is. Start the other voters, mount their disks, or "
               "correct node.data_dir. If their data is lost, follow docs/operate/ensembles.md, "
-              "\"Recover "
-              "from the loss of a majority\", with " +
-              name};
+              "\"Recover from the loss of a majority\", with " +
+              name + " as the survivor"};
 }
 
 history_verdict judge_empty_member(const evidence::ensemble& found) {
@@ -236,7 +237,8 @@ history_verdict judge_empty_member(const evidence::ensemble& found) {
           "ensemble would serve an empty tree. Start the other members, mount the missing disks, "
           "or change node.data_dir or dataLogDir back. If the data is lost, restore a backup. To "
           "begin with an empty tree, remove the option node.zookeeper_has_data on every member "
-          "(after a migration, also troupe-imported in ZooKeeper's dataDir), and restart them"};
+          "(after a migration, also the file troupe-imported in ZooKeeper's dataDir), and restart "
+          "them"};
 }
 
 /// A founder also counts a member of an ensemble that has gone away since it answered, because that

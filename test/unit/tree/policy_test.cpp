@@ -87,8 +87,8 @@ TEST_CASE("policy: a request needs its own permission, and the ACL", "[policy]")
   for (auto& op : reads_of("/a"))
     CHECK(server.ann_reads(op) == ok);
   CHECK(denial_of(server.one(create("/a/b"), alice, server.ann)) ==
-        "user ann lacks the permission write on /a/b: no role grants it; ask an administrator for "
-        "a grant");
+        "user ann lacks the permission write on /a/b: no assigned role grants it; ask an "
+        "administrator for a grant");
   server.allow(grant_write, "/a");
   CHECK(server.ann_writes(create("/a/b")) == ok);
   CHECK(server.ann_writes(set("/a/b", "x")) == ok);
