@@ -65,8 +65,8 @@ result<identity> parse_super_user(std::string_view text) {
     return failure{"the ID of a super user begins or ends with a space; remove the space"};
   if (user.scheme == "x509") {
     if (!has_subject_form(user.id))
-      return failure{
-          "an x509 ID must be the whole subject of a certificate, such as CN=admin,O=Acme"};
+      return failure{"an x509 ID must be the whole subject of a certificate in RFC 2253 form, "
+                     "such as CN=admin,O=Acme"};
   } else if (user.scheme == "digest") {
     if (!has_digest_form(user.id))
       return failure{"a digest ID must be USER:BASE64(SHA1(\"USER:PASSWORD\")), not the password"};

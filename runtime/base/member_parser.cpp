@@ -89,7 +89,8 @@ member_entry server_field(std::string_view value) {
                  [](unsigned char c) { return static_cast<char>(std::tolower(c)); });
   entry.observer = role == "observer";
   if (!rest.empty() || !(role.empty() || entry.observer || role == "participant"))
-    throw invalid_entry{"the role must be participant or observer"};
+    throw invalid_entry{"the role must be participant or observer; a client port needs a semicolon "
+                        "before it, as in db-1:2888:3888:participant;2181"};
   if (const auto client = trim_blanks(value); !client.empty())
     entry.client_address = client_address_field(client);
   return entry;

@@ -88,7 +88,7 @@ std::optional<std::string> find_problem(const member_list& list) {
              " have the same address " + entry.address() + "; give each its own host or port";
     }
     if (has_groups && !entry.observer && entry.group == 0)
-      return name + " votes but is in no group; put it into a group, or make it an observer";
+      return name + " is a participant in no group; put it into one, or make it an observer";
   }
   return std::nullopt;
 }

@@ -10,8 +10,8 @@ history_verdict moved_directory(const evidence::migration& found) {
   return {history_action::refuse, "moved_directory",
           found.data_dir + finding +
               "; dataLogDir or node.data_dir has probably changed. Nothing was changed. Change "
-              "the setting back, or move that directory to the new place. If the server should "
-              "not use that data, move it away"};
+              "the setting back, or move the first directory away and the second into its place. "
+              "If the server should not use the data in the second, move that directory away"};
 }
 
 history_verdict lost_directory(const evidence::migration& found) {
@@ -63,8 +63,8 @@ history_verdict zookeeper_has_run(const evidence::migration& found) {
   if (at_import && at_import->newest == found.files->newest) {
     reason += ". ZooKeeper has logged no write since the import, so this loses nothing";
   } else {
-    reason += "; any later writes of ZooKeeper are then missing. Only to discard every write that "
-              "Troupe has accepted, stop all members, and move " +
+    reason += "; any later writes of ZooKeeper are then missing. To use ZooKeeper's data instead "
+              "and lose every write that Troupe has accepted, stop all members, and move " +
               found.data_dir + " away on each";
   }
   return {history_action::refuse, "zookeeper_has_run", reason};
@@ -150,7 +150,7 @@ history_verdict judge(const evidence::directory& found) {
 history_verdict judge(const evidence::single_server& found) {
   if (found.quarantined) {
     return {history_action::refuse, "quarantined_alone",
-            "this server's history was corrupt and was quarantined while it was a member of an "
+            "this server's data was corrupt and was quarantined while it was a member of an "
             "ensemble, so it cannot run alone; start it as a member again, or restore a backup"};
   }
   if (found.supersede != 0 && !found.has_history) {
@@ -168,8 +168,8 @@ history_verdict judge(const evidence::single_server& found) {
   if (!found.is_member) return {};
   if (found.leave_ensemble || found.supersede != 0) {
     return {history_action::warn, "leaving_ensemble",
-            "if the other members should join this server, move their data directories away, and "
-            "start them empty"};
+            "this server now runs alone; to form an ensemble again, stop all members, move the "
+            "others' data directories away, and start all with the ensemble's deployment file"};
   }
   return {history_action::refuse, "member_alone",
           "the data directory " + found.path +

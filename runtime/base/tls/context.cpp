@@ -204,7 +204,7 @@ private:
     if (X509_check_private_key(bundle.certificates.front().get(), bundle.key.get()) != 1)
       return file_failure("key in", name,
                           "does not match the first certificate in '" + names_.certificate +
-                              "'; name that certificate's key");
+                              "'; name the matching key, and put its certificate first");
     if (SSL_CTX_use_PrivateKey(ssl(), bundle.key.get()) != 1)
       return file_failure("key in", name,
                           "is not usable: " + take_openssl_error() + "; replace it");

@@ -40,8 +40,9 @@ int supply_password(char* to, int capacity, int, void* argument) {
 
 failure password_failure(const optional_password& password) {
   return {password
-              ? "cannot be decrypted with the password in the password file; correct the password"
-              : "is encrypted; name a password file"};
+              ? "cannot be decrypted with the password in the password file; correct the password, "
+                "or encrypt this file with it"
+              : "is encrypted; name a password file, or use an unencrypted copy"};
 }
 
 result<certificate_bundle> decode_pkcs12(std::string_view bytes,

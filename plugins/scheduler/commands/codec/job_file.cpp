@@ -164,7 +164,8 @@ private:
     errors_.error(value.where,
                   config::quoted(value.text) + " " +
                       (bare ? "has no unit" : with_unit.error().reason),
-                  with_unit.error().hint);
+                  with_unit.error().hint.empty() ? "write a smaller value"
+                                                 : with_unit.error().hint);
     return std::nullopt;
   }
 
