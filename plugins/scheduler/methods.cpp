@@ -36,7 +36,8 @@ std::string run_param(auto params) {
   std::string name = string_of(params.getRun());
   if (is_run(name)) return name;
   throw bad_call("the run \"" + name.substr(0, 80) +
-                 "\" is not a valid name; write a fire time, such as 20261122T050000Z, or k-KEY");
+                 "\" is not a valid name; write a fire time, such as 20261122T050000Z, or k-KEY "
+                 "for a run that was started with a key");
 }
 
 task_name task_param(auto params) {

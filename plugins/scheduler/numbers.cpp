@@ -19,7 +19,7 @@ troupe::sdk::counter runs(troupe::sdk::component_context& context, const char* e
 troupe::sdk::gauge workers(troupe::sdk::component_context& context, const char* use) {
   return context.metrics->gauge("scheduler_workers",
                                 "Non-draining workers, by use. "
-                                "Not updated above 256 workers or task groups.",
+                                "May be stale with over 256 workers or many kinds of tasks.",
                                 {{"use", use}});
 }
 
@@ -31,7 +31,7 @@ numbers::numbers(troupe::sdk::component_context& context)
       reports(context.metrics->counter("scheduler_reports_total", "Task reports from workers.")),
       set_aside(
           context.metrics->gauge("scheduler_set_aside",
-                                 "Quarantined jobs, runs, workers, pools and task groups.")),
+                                 "Quarantined jobs, runs, workers, pools and queues of tasks.")),
       oldest(context.metrics->gauge("scheduler_queue_age_seconds",
                                     "The age of the oldest READY task.")),
       succeeded_(tasks(context, "succeeded")), retried_(tasks(context, "retried")),
@@ -60,17 +60,17 @@ numbers::numbers(troupe::sdk::component_context& context)
           context.metrics->gauge(
               "scheduler_waiting_kinds",
               "Groups of similar waiting tasks, not counting paused jobs. "
-              "Not updated above 256 workers or task groups.")),
+              "May be stale with over 256 workers or many kinds of tasks.")),
       stuck_(context.metrics->gauge("scheduler_unschedulable_kinds",
                                     "Groups of similar waiting tasks that cannot start now, not "
                                     "counting paused jobs. "
-                                    "Not updated above 256 workers or task groups.")),
+                                    "May be stale with over 256 workers or many kinds of tasks.")),
       slots_(context.metrics->gauge("scheduler_slots",
                                     "Task slots of non-draining workers. "
-                                    "Not updated above 256 workers or task groups.")),
+                                    "May be stale with over 256 workers or many kinds of tasks.")),
       free_slots_(context.metrics->gauge("scheduler_free_slots",
-                                         "Unused slots of non-draining workers. "
-                                         "Not updated above 256 workers or task groups.")),
+                                         "Unused slots of non-draining workers. May be stale with "
+                                         "over 256 workers or many kinds of tasks.")),
       idle_(workers(context, "idle")), busy_(workers(context, "busy")),
       full_(workers(context, "full")) {}
 

@@ -325,7 +325,9 @@ void scheduler_actor::bulk_failed(const run_name& run, troupe::error_code error,
   if (aside_.contains(paths_.run(run.job, run.run)) || !put_aside(error, why, path))
     complain("scheduler_work_left", error, why);
   for (const auto& call : bulk_.take_calls(run))
-    refuse(call.number, error, "the operation is incomplete, and is retried every minute: " + why);
+    refuse(call.number, error,
+           "the operation is incomplete, and is retried every minute; if it keeps failing, report "
+           "a bug or fix this cause: " + why);
   pump();
 }
 

@@ -24,7 +24,7 @@ troupe::result<time_zone> read_zone(const std::string& name) {
   if (!std::ifstream{folder + name}) {
     return troupe::failure{"the time zone " + name + " is not in " + folder +
                            "; correct the name, or install tzdata (on Debian 13, also "
-                           "tzdata-legacy)"};
+                           "tzdata-legacy) on every server and wherever you check job files"};
   }
   // With an absolute path, the variables TZ and TZDIR have no effect.
   if (absl::TimeZone zone; absl::LoadTimeZone(folder + name, &zone)) return time_zone{zone};

@@ -214,7 +214,8 @@ class OneServer(WorkerCase):
         # The second worker holds the name, as a lost session does until it expires.
         self.worker("--shell", "--name", "taken", "--job", "none", log="second.log")
         worker.send_signal(signal.SIGCONT)
-        self.logged("attempt 1: the worker has had no session for the job's worker_grace")
+        self.logged("attempt 1: the worker has been without a session for longer than the job's "
+                    "worker_grace")
         self.logged("the name taken is still registered")
         self.assertNotIn("another name", (self.home / "worker.log").read_text())
 

@@ -93,7 +93,7 @@ TEST_CASE("a result with more items than can be made tasks of is a failure", "[l
   CHECK(f.why("list") == reason::fan_out_exceeded);
   CHECK(f.record(f.name("list"))
             .attempts.back()
-            .error.ends_with("at most " + std::to_string(taken) + " are allowed"));
+            .error.ends_with("; the item limit is " + std::to_string(taken)));
 }
 
 TEST_CASE("a task that ends while its job is deleted keeps nothing of that back", "[large]") {

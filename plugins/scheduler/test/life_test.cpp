@@ -335,7 +335,7 @@ TEST_CASE("one task for each item, and one that waits for all of them", "[life]"
     CHECK(f.state("list") == s::dead);
     CHECK(f.why("list") == reason::fan_out_exceeded);
     CHECK(f.record(f.name("list")).attempts.back().error ==
-          "the result has 4 items; at most 3 are allowed");
+          "the result has too many items (4); the item limit is 3");
     CHECK(f.state("sum") == s::skipped);
     CHECK(f.end() == run_state::failed);
   }
@@ -436,7 +436,7 @@ TEST_CASE("who is refused hears what to do", "[life]") {
   const auto skip = [&](book& with) { skip_task(with, f.name("a")); };
   f.worker("w", 7);
   f.assign();
-  CHECK(refusal(skip).ends_with("It is assigned to a worker; wait for its end"));
+  CHECK(refusal(skip).ends_with("It is assigned to a worker; let it finish, or cancel it"));
   f.complete("a", {"w", 1, 1});
   CHECK(refusal(skip).find("It has ended; `troupe tasks rerun`") != std::string::npos);
   f.tree.open({8});

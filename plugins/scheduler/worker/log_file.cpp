@@ -36,7 +36,7 @@ std::string log_file::finish() {
     fail(*reason + "; check the log directory and its disk");
   if (file_ && writer_->has_unwritten(file_))
     warn_("troupe: warning: the disk has stalled, so " + troupe::cli::harmless(path_) +
-          " is incomplete; this worker writes the rest if the disk recovers; check the disk\n");
+          " is incomplete; check the disk\n");
   return file_ ? path_ : std::string{};
 }
 

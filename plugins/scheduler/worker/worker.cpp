@@ -35,8 +35,8 @@ kj::Promise<void> new_signal(kj::Own<kj::PromiseFulfiller<void>>& fulfiller) {
 /// Explains a stop that is not due to the worker's own timer, its credentials or `max_outage`.
 std::string withdrawal_reason(bool is_offline, bool is_draining) {
   const std::string reason =
-      is_offline ? "the worker has had no session for the job's worker_grace, so another worker "
-                   "may get the task"
+      is_offline ? "the worker has been without a session for longer than the job's worker_grace, "
+                   "so another worker may get the task; check the connection to the servers"
                  : "the scheduler has cancelled, timed out or reassigned the task; `troupe tasks "
                    "explain` shows which";
   return is_draining ? "a second signal has arrived, or " + reason : reason;
@@ -271,7 +271,8 @@ void worker::start(attempt_id id) {
     auto reason = withdrawal_reason(is_offline_, table_.is_draining());
     // The table has read the clock before `began`, possibly in the previous millisecond.
     if (const auto limit = task.limits.start_to_close; limit > 0 && now() + 1 >= began + limit)
-      reason = "it has exceeded the task's timeout of " + std::to_string(limit) + " ms";
+      reason = "it has exceeded the task's timeout of " + std::to_string(limit) +
+               " ms; make the task faster, or raise its `timeout`";
     else if (rejection_)
       reason = "the server has rejected the worker's credentials";
     else if (expiry_)

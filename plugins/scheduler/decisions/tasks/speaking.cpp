@@ -101,8 +101,9 @@ std::string problem_of(book& with, const task_name& name, const task_record& tas
                             ? ""
                             : ", and the run has " + std::to_string(tasks) + " of at most " +
                                   std::to_string(most_tasks_of_run) + " tasks";
-    return "the result has " + std::to_string(items.size()) + " items" + of_run + "; at most " +
-           std::to_string(most) + " are allowed";
+    return "the result has too many items (" + std::to_string(items.size()) + ")" + of_run +
+           "; the item limit is " + std::to_string(most) +
+           (most == 0 ? ", so return none, or check the job's `for_each`" : "");
   }
   std::size_t bytes = 0;
   for (const auto& item : items) {
@@ -177,7 +178,8 @@ hearing give_up(book& with, const task_name& name, const claim& by) {
   } else if (task->state == task_state::assigned) {
     give_back(with, name, *task);
   } else {
-    fail_now(with, name, *task, reason::attempt_failed, "given-up", "the worker aborted the task");
+    fail_now(with, name, *task, reason::attempt_failed, "given-up",
+             "the worker aborted the task; look for the cause in the worker's output");
   }
   settle(with);
   return hearing::accepted;

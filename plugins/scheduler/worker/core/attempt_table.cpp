@@ -123,9 +123,9 @@ void attempt_table::ended(attempt_id id, report_text outcome) {
   case stop_reason::timed_out:
     outcome = report_in_state(report_text::what::failed);
     outcome.error_class = "timeout";
-    outcome.body = "the command exceeded the task's timeout of " +
+    outcome.body = "the attempt exceeded the task's timeout of " +
                    std::to_string(one.assignment.limits.start_to_close) +
-                   " ms; make it faster, or raise `timeout` in the job file";
+                   " ms; make the task faster, or raise its `timeout`";
     return finish(one, std::move(outcome));
   case stop_reason::withdrawn:
     attempts_.erase(id);
