@@ -166,7 +166,8 @@ troupe::result<report_text> read_report(std::string_view text) {
   }
   what.state = static_cast<report_text::what>(number);
   if (!fields->number("attempt", what.attempt) || !fields->number("fence", what.fence)) {
-    return not_a_number("report");
+    return failure{
+        "the report's `attempt` or `fence` is not a valid number; copy both from the assignment"};
   }
   what.error_class = fields->text("error-class");
   what.log = fields->text("log");

@@ -103,7 +103,7 @@ void delete_pool(book& with, const std::string& pool) {
   }
   if (const auto job = who_waits_for(with, pool); !job.empty()) {
     refuse(error_code::not_empty, "tasks of job \"" + job + "\" wait for the pool \"" + pool +
-                                      "\"; delete it after they have ended");
+                                      "\"; delete the pool after they have ended");
   }
   with.drop_pool(name);
 }

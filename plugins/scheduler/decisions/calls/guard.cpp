@@ -78,7 +78,7 @@ std::optional<std::string> nodes_guard::about_worker(troupe::tree_view& tree, co
     return std::string{what.path} + " must be ephemeral, because a worker ends with its session";
   }
   if (is_worker(tree, paths_.worker(worker), what.session)) return std::nullopt;
-  return std::string{what.path} + " belongs to another session; use another worker name";
+  return std::string{what.path} + " can be changed or deleted only by the session that created it";
 }
 
 std::optional<std::string> nodes_guard::about_report(troupe::tree_view& tree, const write& what,
@@ -118,8 +118,9 @@ std::optional<std::string> nodes_guard::about_closed_job(troupe::tree_view& tree
   if (tree.allows_object({}, path, wanted, what.writer) || !tree.node(path) ||
       !tree.allows_object({}, part, troupe::permission_admin, nullptr))
     return std::nullopt;
-  return std::string{what.path} + " belongs to a job with restricted access: authenticate as a "
-                                  "user with permission in the ACL of " + path;
+  return std::string{what.path} +
+         " belongs to a job with restricted access: authenticate as a user with " +
+         (what.what == kind::set_acl ? "admin" : "write") + " permission in the ACL of " + path;
 }
 
 /// Whether a record is none.
@@ -180,9 +181,9 @@ std::optional<std::string> nodes_guard::objection(troupe::tree_view& tree,
     return std::nullopt;
   }
   return std::string{what.path} +
-         " belongs to the scheduler: clients may write only workers/ID, inbox/ID/ASSIGNMENT/report "
-         "and events/JOB/KEY, where KEY is 1 to 64 of the characters a-z A-Z 0-9 _ -; use "
-         "`troupe tasks` for the rest";
+         " belongs to the scheduler: clients may create only workers/ID, "
+         "inbox/ID/ASSIGNMENT/report and events/JOB/KEY, where KEY is 1 to 64 of the characters "
+         "a-z A-Z 0-9 _ -; use `troupe tasks` for other changes";
 }
 
 std::optional<bool> nodes_guard::is_holder(troupe::tree_view& tree, std::string_view path,

@@ -29,8 +29,8 @@ std::vector<std::string_view> parts_of(std::string_view path) {
 void refuse_unreadable(const std::string& path) {
   throw troupe::decision_refused(
       troupe::error_code::marshalling_error,
-      path + ": this znode is corrupt or missing; delete its run if it is part of one, or restore "
-             "it (to create a missing znode, set the option protect to false)",
+      path + ": this znode is corrupt or missing; restore it from a backup (you may have to set "
+             "the scheduler's option `protect` to false), or delete its run if it is part of one",
       {path});
 }
 

@@ -198,8 +198,10 @@ void refuse_during_bulk(book& with, const std::string& job, const std::string& r
   const auto* verb = bulk->phase == bulk_phase::cancel   ? "cancelled"
                      : bulk->phase == bulk_phase::remove ? "deleted"
                                                          : "prepared for a rerun";
-  refuse(troupe::error_code::not_empty, "run " + run + " of job \"" + job + "\" is being " + verb +
-                                            " in batches; try again in a few seconds");
+  const auto* advice = bulk->phase == bulk_phase::remove ? " and cannot be changed; start a new run"
+                                                         : " in batches; try again shortly";
+  refuse(troupe::error_code::not_empty,
+         "run " + run + " of job \"" + job + "\" is being " + verb + advice);
 }
 
 bool is_frozen(book& with, const std::string& job, const std::string& run) {

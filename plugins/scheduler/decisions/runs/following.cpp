@@ -95,7 +95,8 @@ void follow(book& with, const job_definition& job) {
     if (leads_to(with, before, job.name, most_follow_depth)) {
       refuse(error_code::bad_arguments,
              "jobs \"" + job.name + "\" and \"" + before +
-                 "\" would follow each other in a cycle; remove one from the other's `follows`");
+                 "\" would follow each other in a cycle; remove \"" + before +
+                 "\" from the `follows` of \"" + job.name + "\"");
     }
     if (record->followers.size() >= most_followers) {
       refuse(error_code::quota_exceeded, "job \"" + before + "\" is followed by " +

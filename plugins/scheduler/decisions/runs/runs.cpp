@@ -145,8 +145,8 @@ void check_room_for_definition(book& with, const std::string& job) {
   const auto facts = with.tree().node(with.paths().job(job));
   if (facts && static_cast<std::size_t>(facts->stat.num_children) < most_definitions) return;
   refuse(error_code::quota_exceeded, "job \"" + job + "\" has " + std::to_string(most_definitions) +
-                                         " definitions in use, which is the limit; try again after "
-                                         "some of its runs have moved to the history");
+                                         " revisions, which is the limit; try again after the "
+                                         "scheduler has removed those that no run uses");
 }
 
 /// Whether both are due at the same instants.
@@ -209,9 +209,10 @@ run_reply request_run(book& with, const run_request& request) {
   }
   if (active_beside_backfill(with, request.job).size() >= definition.overlap.most_active) {
     refuse(error_code::quota_exceeded,
-           "job \"" + request.job + "\" has " + std::to_string(definition.overlap.most_active) +
+           "job \"" + request.job + "\" has reached its limit of " +
+               std::to_string(definition.overlap.most_active) +
                (definition.overlap.most_active == 1 ? " active run" : " active runs") +
-               ", which is its max_active; try again after one has ended");
+               " (max_active); try again when fewer runs are active");
   }
   begin_run(with, request.job, run, with.now(), run_cause::request);
   if (!request.parameters.empty()) {

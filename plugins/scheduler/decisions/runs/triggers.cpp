@@ -280,8 +280,8 @@ std::optional<schedule> schedule_of(book& with, const job_definition& job) {
   if (zone == nullptr) {
     refuse(error_code::bad_arguments,
            "job \"" + job.name + "\": \"" + job.zone +
-               "\" is not in the time zone database of "
-               "this server; write a zone such as Europe/Berlin, or install tzdata there");
+               "\" is not in the leader's time zone database; install that zone (package tzdata) "
+               "on every server, or change the job's timezone");
   }
   auto when = parse_schedule(job.schedule, *zone, job.repeat_dst);
   if (!when) {

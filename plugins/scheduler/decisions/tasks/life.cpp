@@ -58,6 +58,16 @@ void count(tally& seen, task_state to) {
   if (to == task_state::lost) ++seen.lost;
 }
 
+/// The last sentence of the error about an illegal change of state.
+const char* advice_for(task_state from, reason why) {
+  if (why == reason::resumed) return "Only a paused task can be resumed";
+  if (from == task_state::paused && why == reason::paused) return "It is already paused";
+  if (from == task_state::cancelling) return "It is being cancelled; wait until it has ended";
+  if (is_held(from)) return "It is assigned to a worker; let it finish, or cancel it";
+  if (is_over(from)) return "It has ended; `troupe tasks rerun` repeats unsuccessful tasks";
+  return "Check the task with `troupe tasks explain`";
+}
+
 /// The worker has the task no longer.
 void release(book& with, const task_name& name, task_record& task, reason why) {
   auto& attempt = task.attempts.back();
@@ -113,10 +123,7 @@ void move(book& with, const task_name& name, task_record& task, task_state to, r
     refuse(troupe::error_code::bad_arguments,
            "the task " + entry_of(name) + " is " + std::string{to_string(from)} +
                " and cannot become " + std::string{to_string(to)} + " (" +
-               std::string{to_string(why)} + ")" +
-               (is_held(from)   ? ". It is assigned to a worker; wait for its end"
-                : is_over(from) ? ". It has ended; `troupe tasks rerun` repeats unsuccessful tasks"
-                                : ". Check the task with `troupe tasks explain`"));
+               std::string{to_string(why)} + "). " + advice_for(from, why));
   }
   if (is_over(to)) check_promise(with, name, task);
   if (from == task_state::ready) remove_ready(with, task);
