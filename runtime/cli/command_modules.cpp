@@ -59,7 +59,9 @@ std::vector<command_module> load_command_modules(const plugin::search_path& wher
   for (const auto& [name, path] : find_modules(where)) {
     auto opened = open_module(path);
     if (!opened) {
-      warn({opened.error().message, "build the plugin again, or remove that file"});
+      warn({opened.error().message,
+            "if that file or a library that it needs is unreadable or missing, correct that; "
+            "otherwise build the plugin again, or remove the file"});
       continue;
     }
     modules.push_back(*opened);

@@ -150,7 +150,8 @@ schema_json node_schema() {
        option_spec::integer("id", "The server's id. Set it here, or with --set node.id=ID.")
            .between(1, 254)
            .not_required(),
-       option_spec::text("data_dir", "The data directory, relative to the working directory."),
+       option_spec::text("data_dir",
+                         "The data directory. A relative path starts at the working directory."),
        option_spec::text("zookeeper_data_dir", "ZooKeeper's dataDir, imported at the first start.")
            .not_required(),
        option_spec::text("zookeeper_log_dir", "ZooKeeper's dataLogDir, if it has one.")
@@ -159,9 +160,9 @@ schema_json node_schema() {
                             "Allows the import even if ZooKeeper's transaction log is missing. "
                             "This can lose writes.")
            .by_default(false),
-       option_spec::boolean(
-           "zookeeper_has_data",
-           "Declares that ZooKeeper has data, so that the server never starts with an empty tree.")
+       option_spec::boolean("zookeeper_has_data",
+                            "Declares that ZooKeeper has data, so that the server does not serve "
+                            "an empty tree if that data is missing.")
            .by_default(false)});
 }
 
@@ -199,10 +200,12 @@ schema_json plugins_schema(const sdk::catalog& types) {
                             {"examples", names}};
   auto schema = list_schema(
       {{"anyOf",
-        {by_name, section_schema(
-                      "A plugin outside the search path.",
-                      {option_spec::text(
-                          "path", "The path of the plugin's library, relative to this file.")})}}});
+        {by_name,
+         section_schema(
+             "A plugin outside the search path.",
+             {option_spec::text(
+                 "path",
+                 "The plugin's library. A relative path starts at this file's directory.")})}}});
   schema["description"] = "Shared libraries with more component types.";
   schema["maxItems"] = config::max_plugins;
   return schema;
