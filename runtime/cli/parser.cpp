@@ -294,7 +294,8 @@ public:
              (meant.empty() ? "" : "; did you mean " + config::quoted(meant) + "?");
     }
     if (selected.program_ != nullptr && dynamic_cast<const CLI::ExtrasError*>(&error) != nullptr)
-      return error.what() + ("\nWrite the " + selected.program_->get_name()) +
+      return error.what() +
+             ("\nCheck the spelling, and write the " + selected.program_->get_name()) +
              " and its arguments after `--`.";
     return error.what();
   }

@@ -40,9 +40,9 @@ sdk::io_status record_conflict(const std::string& data_dir, std::uint16_t port) 
 
 std::string conflict_advice(const std::string& record) {
   return ". This server has no data, so the other server's clients would find an empty tree. To "
-         "replace a ZooKeeper, run `troupe migrate --check ZOO_CFG`. To run beside it, choose "
-         "another port with the option `listen`. To serve an empty tree on this port, free the "
-         "port and delete " +
+         "replace a ZooKeeper, start with `troupe migrate --check ZOO_CFG`. To run beside it, "
+         "choose another port with the option `listen`. To serve an empty tree on this port, free "
+         "the port and delete " +
          record;
 }
 
@@ -82,7 +82,8 @@ std::optional<failure> check_port_conflict(const compose::plan& deployment) {
     if (is_port_in_use(address)) {
       const auto in_use = problem + "Address already in use";
       if (imports)
-        return failure{in_use + ". Nothing was imported; stop ZooKeeper, then start Troupe again"};
+        return failure{in_use + ". Nothing was imported; stop ZooKeeper and any other program on "
+                                "this port, then start Troupe again"};
       const auto bad = record_conflict(deployment.data_dir, address.port);
       return failure{in_use + conflict_advice(record) +
                      (bad ? ". That file could not be written, so the next start does not remember "

@@ -61,8 +61,7 @@ reload_answer request_reload(const client::settings& settings, bool dry_run) {
     }
   }
   throw not_connected{"no server accepts a connection" + harmless(failures) +
-                      "; check --server, or reload on the server's machine with `systemctl reload "
-                      "troupe` or SIGUSR1"};
+                      "; check that the server is running, and check --server and the TLS options"};
 }
 
 backup::json reload_json(const std::string& address, const reload_report& report) {

@@ -113,7 +113,8 @@ const char* authority_problem(X509* certificate, EVP_PKEY* key) {
   if (X509_check_ca(certificate) == 0)
     return "the certificate is not that of a CA; use the ca.pem that `troupe init-security` wrote";
   if (X509_check_private_key(certificate, key) != 1)
-    return "the CA's key does not belong to the first certificate; use the two files of one CA";
+    return "the CA's key does not belong to the first certificate in ca.pem; use the two files of "
+           "one CA";
   if (X509_cmp_current_time(X509_get0_notAfter(certificate)) <= 0)
     return "the CA has expired; create a new one with `troupe init-security NEW_DIR`";
   return nullptr;

@@ -87,7 +87,7 @@ void add_acl(command_spec& command, std::string& words, bool required) {
         return read_acl(text)
                    ? std::string{}
                    : '"' + text + "\" is not a valid ACL; write SCHEME:ID:PERMISSIONS, such as "
-                                  "world:anyone:r";
+                                  "world:anyone:r; the permission letters are c, d, r, w and a";
       });
 }
 
@@ -109,7 +109,8 @@ void add_access_verbs(command_spec& app, const take_job& take) {
   auto* const stat =
       set.add_flag("-s,--stat", wish->stat, "Show the znode's versions, times and sizes");
   set.add_flag("-R,--recursive", wish->recursive,
-               "Change the subtree, except recipes' private znodes, and print the count")
+               "Change the subtree, except recipes' private znodes, and print the number of "
+               "changed znodes")
       ->excludes(stat);
   set.callback([take, wish] { take([wish](workplace& at) { return set_access(*wish, at); }); });
 }
