@@ -86,7 +86,9 @@ public:
         follow_once(with_contents);
         return !timed_out_;
       } catch (const feed_ended& end) {
-        if (++restarts_ > max_restarts) throw not_connected(end.what());
+        if (++restarts_ <= max_restarts) continue;
+        const std::string reason = end.what();  // Its advice is for `troupe watch`.
+        throw not_connected("cannot follow the run: " + reason.substr(0, reason.find("; ")));
       }
     }
   }

@@ -60,9 +60,9 @@ void add_output(const configuration_input& input, const configuration& config, c
   if (checks.has_errors()) return;
   auto files = write_output(config, input.login, unit);
   if (!files) {
-    checks.findings.push_back({severity::error, "output_differs", files.error().message,
-                               "keep your version, or name another directory with --out and "
-                               "compare the two"});
+    checks.findings.push_back(
+        {severity::error, "output_differs", files.error().message,
+         "name another directory with --out and compare the two, or move your version away"});
     return;
   }
   step_context context{config.plan, unit, checks.jvm ? checks.jvm->service : "", {}};

@@ -105,8 +105,8 @@ result<configuration> check_in_scratch(const configuration_input& input,
     if (!converted) {
       return failure{harmless(store.source + ": error: cannot convert this store to PKCS#12: " +
                               converted.error().message) +
-                     "\n  check the store's password in ZooKeeper's settings, and that the keytool "
-                     "of a Java runtime is in PATH\n"};
+                     "\n  if keytool is missing, install a Java runtime; otherwise check the "
+                     "store's path, type and password in ZooKeeper's settings\n"};
     }
     checked.stores.push_back({std::filesystem::path{store.target}.filename().string(), store.source,
                               std::move(*converted), store.target_password});

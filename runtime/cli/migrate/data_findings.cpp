@@ -38,8 +38,9 @@ void compare_size(const data_statistics& data, const compose::planned_component&
   findings.push_back(
       {severity::error, "znode_too_large",
        "the znode " + data.largest_path + " holds " + std::to_string(data.largest_bytes) +
-           " bytes, but a request to " + gateway.name + " may have only " + std::to_string(limit) +
-           " bytes, so a client that writes it again is disconnected",
+           " bytes, but the component " + gateway.name + " limits a whole request to " +
+           std::to_string(limit) +
+           " bytes, so a client that writes this value again is disconnected",
        needed > 64
            ? "Troupe accepts at most 64 MiB; make the application store less in one znode"
            : "set jute.maxbuffer=" + std::to_string(needed * bytes_per_mib) + " in zoo.cfg, or " +
@@ -69,11 +70,12 @@ bool offers_login(const compose::plan& deployment, const std::string& scheme) {
 
 std::string login_advice(const std::string& scheme) {
   if (scheme == "sasl")
-    return "set sasl_users_file or sasl_keytab on the client port; or, if no ZooKeeper process was "
-           "found, pass its -Djava.security.auth.login.config=FILE in SERVER_JVMFLAGS";
+    return "add --set clients.sasl_users_file=FILE or --set clients.sasl_keytab=FILE; or, if no "
+           "ZooKeeper process was found, pass its -Djava.security.auth.login.config=FILE in "
+           "SERVER_JVMFLAGS";
   if (scheme == "x509")
     return "set secureClientPort, the ssl.* stores and ssl.clientAuth=want in zoo.cfg";
-  return "if clients rely on these entries, add entries with digest, ip, sasl or x509";
+  return "replace those ACL entries with entries that use digest, ip, sasl or x509";
 }
 
 void compare_schemes(const data_statistics& data, const compose::planned_component& tree,

@@ -50,14 +50,16 @@ result<live_server> query_server(sdk::address listen) {
   try {
     reply = fetch_srvr(address);
   } catch (const kj::Exception& problem) {
-    return failure{address + " does not answer srvr (" + problem.getDescription().cStr() + ')'};
+    return failure{address + " does not answer the command srvr (" +
+                   problem.getDescription().cStr() + ')'};
   }
   live_server server{std::string{srvr_field(reply, "Mode: ")}, {}};
   const auto digits = srvr_field(reply, "Zxid: 0x");
   const auto* const end = digits.data() + digits.size();
   if (server.mode.empty() ||
       std::from_chars(digits.data(), end, server.last.value, 16).ec != std::errc{})
-    return failure{address + " answers srvr without a zxid, as a server without a quorum does"};
+    return failure{address +
+                   " answers the command srvr without a zxid, as a server without a quorum does"};
   return server;
 }
 

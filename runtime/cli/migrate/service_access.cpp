@@ -51,8 +51,9 @@ void check_data_access(const service& unit, const std::string& data_dir,
   if (!denies_user(existing, unit, S_IWOTH)) return;
   findings.push_back(
       {severity::error, "data_dir_unwritable", user_may_not(unit) + "write to " + existing.string(),
-       "create Troupe's data directory: install -d -m 750 -o " + shell_quote(unit.user_name()) +
-           " -g " + shell_quote(unit.group_name()) + ' ' + shell_quote(data_dir)});
+       "run this as root to give that user Troupe's data directory: install -d -m 750 -o " +
+           shell_quote(unit.user_name()) + " -g " + shell_quote(unit.group_name()) + ' ' +
+           shell_quote(data_dir)});
 }
 
 void check_service_files(const service& unit, std::vector<finding>& findings) {
@@ -65,7 +66,8 @@ void check_service_files(const service& unit, std::vector<finding>& findings) {
     findings.push_back(
         {severity::warning, "program_unreachable",
          user_may_not(unit) + "run " + unit.program + ", because of the mode of " + closed.string(),
-         "before the switch, install Troupe where every user can run it, and correct ExecStart"});
+         "before the switch, install Troupe where every user can run it, and correct ExecStart in "
+         "the systemd unit"});
   }
 }
 

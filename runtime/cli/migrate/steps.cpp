@@ -54,7 +54,8 @@ step verify_step(const step_context& context) {
   const auto& native = context.deployment.find("native")->options.address("listen");
   step verify{"Check the log for import_finished, and take a first backup as the administrator.",
               {}};
-  if (native.port == 0) verify.text += " The log also names the PORT of the component native.";
+  if (native.port == 0)
+    verify.text += " Replace PORT with the port that the log shows for the component native.";
   const auto server = native.port == 0 ? native.host + ":PORT" : sdk::to_string(native);
   verify.commands = {
       command_line({"journalctl", "-u", unit_file}),
@@ -70,7 +71,7 @@ std::vector<step> switch_steps(const step_context& context) {
   std::vector<step> steps;
   if (has_members(context)) {
     steps.push_back({std::string{"Run `troupe migrate` on every other member. Each gets its own "
-                                 "password, unless you first copy "} +
+                                 "administrator password, unless you first copy "} +
                          login_file + " into its --out directory.",
                      {}});
   }
@@ -91,11 +92,11 @@ std::vector<step> way_back_steps(const step_context& context) {
   std::vector<step> steps;
   steps.push_back({is_ensemble ? "Stop Troupe on all members, the leader last." : "Stop Troupe.",
                    {command_line({"systemctl", "disable", "--now", unit_file})}});
-  steps.push_back(
-      {is_ensemble ? "Export on the former leader, and copy the new directory to the other members."
-                   : "Export the data.",
-       {command_line(
-           {context.unit.program, "export", deployment.data_dir, "--zookeeper", exported})}});
+  steps.push_back({is_ensemble ? "Export on the former leader, and copy the new directory to the "
+                                 "same path on the other members."
+                               : "Export the data.",
+                   {command_line({context.unit.program, "export", deployment.data_dir,
+                                  "--zookeeper", exported})}});
   for (const auto& component : deployment.components) {
     if (!component.options.has("encryption_key_file")) continue;
     const auto keys =
