@@ -51,9 +51,9 @@ std::vector<std::string> recipe_cells(const recipe_row& row, bool knows_quaranti
 int list_recipes(standalone_workplace& at) {
   const auto [state, mounts] = examine(at.connection());
   if (state.session_gap && state.members.empty()) {
-    if (state.session_gap->why == gap::cause::not_permitted)
-      throw not_admitted(harmless(state.session_gap->reason));
-    if (!state.asked) throw not_connected(harmless(state.session_gap->reason));
+    const auto text = harmless(state.session_gap->reason) + "; `troupe doctor` says what to do";
+    if (state.session_gap->why == gap::cause::not_permitted) throw not_admitted(text);
+    if (!state.asked) throw not_connected(text);
   }
   const auto warn = [&](const char* subject, const std::optional<gap>& missing) {
     if (missing)

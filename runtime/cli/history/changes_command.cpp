@@ -159,7 +159,7 @@ void add_changes_verb(command_spec& app, const take_job& take) {
   command.add_flag("--all", options->all, "List every znode of a recursive delete, as --json does");
   backup::add_key_file(command, options->key_file);
   command.footer("Each change is listed with its zxid, time and session. To go back to the "
-                 "state before a change, pass its `before` to `troupe undo PATH --to`.");
+                 "state before a change, pass its `before` to `troupe undo PATH --apply --to`.");
   command.callback(
       [take, options] { take([options](workplace& at) { return list_changes(*options, at); }); });
 }

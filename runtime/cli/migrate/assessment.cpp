@@ -100,7 +100,8 @@ bool check_earlier_import(const compose::plan& deployment, assessment& result) {
   } else {
     result.findings.push_back(
         {severity::warning, "already_imported", message,
-         "keep that directory, unless you have gone back to ZooKeeper since"});
+         "keep that directory. But if you have gone back to ZooKeeper and want its data, move the "
+         "directory away on every member, and run this command again"});
   }
   return true;
 }
@@ -159,9 +160,11 @@ bool rehearse(const compose::plan& deployment, assessment& result) {
         options ? offline::zookeeper::rehearse_import(*options, report) : options.error();
     if (!outcome) {
       result.rehearsed.reset();
-      result.findings.push_back({severity::error, "import_refused", outcome.error().message,
-                                 "if ZooKeeper is running, do not stop it: it may hold the only "
-                                 "complete copy of the data"});
+      result.findings.push_back(
+          {severity::error, "import_refused", outcome.error().message,
+           "if ZooKeeper is running, do not stop it: it may hold the only "
+           "complete copy of the data. Make unreadable files readable. For corrupt or missing "
+           "ones, see docs/start/migration.md#corrupt-or-incomplete-files"});
       return false;
     }
     result.rehearsed = std::move(*outcome);
@@ -223,9 +226,10 @@ void assess_process(const std::string& zoo_cfg, assessment& result) {
   } else if (jvms.size() > 1) {
     std::vector<std::string> pids(jvms.size());
     std::ranges::transform(jvms, pids.begin(), [](auto& jvm) { return std::to_string(jvm.pid); });
-    result.findings.push_back({severity::error, "several_jvms",
-                               "the processes " + config::all_of(pids) + " all name " + zoo_cfg,
-                               "find out which one is this server; each needs its own zoo.cfg"});
+    result.findings.push_back(
+        {severity::error, "several_jvms",
+         "the processes " + config::all_of(pids) + " each run ZooKeeper with " + zoo_cfg,
+         "find out which one is this server; each needs its own zoo.cfg"});
   } else {
     result.jvm = std::move(jvms.front());
     if (result.jvm->process.environment) return;

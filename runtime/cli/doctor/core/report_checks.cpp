@@ -30,8 +30,9 @@ public:
 
   void run(bool has_access_control) {
     if (report_.truncated) {
-      add(severity::unknown, check::report, "has too many components for one report",
-          "check the remaining components in its /health and /status");
+      add(severity::unknown, check::report,
+          "has too many components, plugins or options for one report",
+          "check what the report leaves out in its /health and /status");
     }
     check_disk();
     check_memory();
@@ -109,7 +110,7 @@ private:
                 bytes_in(status, "max_bytes"), "writes that make it grow are refused",
                 "ask the owners of large subtrees to delete unused znodes, or " + more_room);
     check_share(check::budget, "the messages of all mounts take", bytes_in(status, "bulk_bytes"),
-                bytes_in(status, "bulk_max_bytes"), "new messages are refused",
+                bytes_in(status, "bulk_max_bytes"), "new messages can be refused",
                 "check the consumers of the largest mounts in `troupe recipe list`, or " +
                     more_room);
     for (const auto& component : report_.components) {
@@ -127,7 +128,7 @@ private:
     const auto subject = "component " + component.name + " (" + component.type + ")";
     if (const auto alarm = text_in(component.status, "alarm"); !alarm.empty()) {
       add(severity::critical, check::history, alarm,
-          "do not delete any data directory until you know which history is correct. See "
+          "take the steps that this finding names, and do not delete any data directory. See "
           "docs/internals/history-checks.md#between-members");
     }
     const auto failure = text_in(component.status, "last_failure");

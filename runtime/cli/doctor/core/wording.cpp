@@ -37,6 +37,8 @@ std::string members_text(const std::vector<server_id>& members) {
 }
 
 std::string handler_text(const quarantine& entry) {
+  if (entry.handler.starts_with("a "))  // A description such as "a message", not a name.
+    return "the handler for " + entry.handler + " in " + entry.mount;
   return "the " + entry.kind + " " + entry.handler + " of " + entry.mount;
 }
 
