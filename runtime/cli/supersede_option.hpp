@@ -11,7 +11,8 @@ namespace troupe::cli {
 inline void add_supersede(command_spec& command, std::string& id) {
   command
       .add_option("--supersede", id,
-                  "Replace this ensemble permanently; its members stop if peers are authenticated")
+                  "The ensemble to replace permanently; its members stop when they reach this "
+                  "server, if peers are authenticated")
       ->type_name("ENSEMBLE_ID")
       ->check([](const std::string& word) -> std::string {
         if (parse_ensemble_id(word)) return "";

@@ -110,7 +110,7 @@ int convert(const convert_request& request, standalone_workplace& at, const surr
   const auto contents = host.read(path);
   if (!contents || !is_zookeeper_file(path, *contents)) {
     at.err << "troupe: "
-           << (contents ? path + " is not a zoo.cfg; name the file with ZooKeeper's dataDir"
+           << (contents ? path + " is not a zoo.cfg; name the file that sets ZooKeeper's dataDir"
                         : contents.error().message)
            << '\n';
     return exit_usage;

@@ -232,9 +232,9 @@ private:
       put_all(gateway, admin_tls(tls->where, client_auth != nullptr));
     }
     if (!allows_all_words_) {
-      from_.report().warning(where, "a route of /commands that is also a four-letter word, such as "
-                                    "ruok or mntr, answers only if 4lw.commands.whitelist has it; "
-                                    "add the words that you need there");
+      from_.report().warning(
+          where, "most four-letter words, such as ruok and mntr, answer under /commands only if "
+                 "4lw.commands.whitelist has them; add the words that you need there");
     }
     put(components_, "admin", std::move(gateway));
   }

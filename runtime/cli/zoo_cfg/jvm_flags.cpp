@@ -125,7 +125,8 @@ private:
     }
     const auto start = at_;
     const auto word = read_word();
-    refuse_flags(word, "this JVM flag is part of a command; put quotes around a list of flags");
+    refuse_flags(word, "this JVM flag is part of a command; if it belongs to an assignment, put "
+                       "quotes around the whole value");
     if (!in_arguments_) start_command(text_of(word), start);
   }
 

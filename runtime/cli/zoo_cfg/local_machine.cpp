@@ -75,7 +75,7 @@ std::string local_machine::add_secret_file(const std::string& name, const std::s
   if (descriptor < 0 || ::write(descriptor, contents.data(), contents.size()) !=
                             static_cast<ssize_t>(contents.size())) {
     const char* const reason = std::strerror(errno);
-    throw std::runtime_error("cannot keep " + name + " in memory: " + reason +
+    throw std::runtime_error("cannot keep the generated file " + name + " in memory: " + reason +
                              "; check the limits on memory and open files");
   }
   path = "/proc/self/fd/" + std::to_string(descriptor);

@@ -49,7 +49,7 @@ password_table users_of(const std::vector<login_module>& modules, diagnostics& r
     if (!login.class_name.ends_with(".DigestLoginModule") &&
         !login.class_name.ends_with(".PlainLoginModule")) {
       report.error(login.where, "Troupe cannot run this login module",
-                   "use DigestLoginModule or Krb5LoginModule");
+                   "use DigestLoginModule or, for client logins, Krb5LoginModule");
     }
     for (const auto& [key, password] : login.options) {
       if (!key.starts_with("user_")) continue;
@@ -116,7 +116,8 @@ const std::vector<login_module>* find_section(settings& from, const std::optiona
   if (jaas && jaas->sections.contains(name)) return &jaas->sections.at(name);
   if (setting != nullptr) {
     from.report().error(setting->where, "there is no JAAS section " + quoted(name),
-                        "check the file that -Djava.security.auth.login.config names");
+                        "add it to the JAAS file, and check that -Djava.security.auth.login.config "
+                        "names that file");
   }
   return nullptr;
 }
@@ -248,9 +249,9 @@ void check_providers(settings& from, bool has_jaas_file) {
       is_built_in = is_built_in || provider->value == package + scheme + "AuthenticationProvider";
     if (provider->value == package + "SASLAuthenticationProvider" && !has_jaas_file) {
       from.report().warning(provider->where,
-                            "no client can log in with SASL, because no JAAS file is named. If "
-                            "ZooKeeper has -Djava.security.auth.login.config, Troupe does not see "
-                            "its flags: pass all of them in SERVER_JVMFLAGS");
+                            "no client can log in with SASL, because no JAAS file is named; pass "
+                            "-Djava.security.auth.login.config=FILE, and ZooKeeper's other -D "
+                            "flags, in SERVER_JVMFLAGS");
     }
     if (is_built_in) continue;
     from.report().error(provider->where, "Troupe cannot load this authentication provider",
