@@ -120,7 +120,7 @@ void add_member(workplace& at, const member_arguments& arguments) {
 void promote_member(workplace& at, const member_arguments& arguments) {
   const auto name = "server " + std::to_string(arguments.id);
   if (row_of(at, arguments.id).at(role_column) != "observer")
-    throw member_error{name + " is a voter already; only an observer can be promoted"};
+    throw member_error{name + " is not an observer; only an observer can be promoted"};
   const auto is_synced = [](const member_row& row) { return row.at(state_column) == "synced"; };
   const auto row = await_member(at, arguments.id, arguments.wait_s, is_synced);
   if (!is_synced(row)) {

@@ -78,7 +78,7 @@ int refuse_step(workplace& at, const add_op& op, const write_result& result) {
                    "the sum does not fit into 64 bits; use an amount closer to 0");
   const bool no_number = result.error == error_code::bad_arguments;
   return refused(at, op.path, result.error,
-                 no_number ? "the znode's data is not a 64-bit integer; set it to one, such as 0"
+                 no_number ? "the znode's data is not a 64-bit integer; set it to 0, for example"
                            : "");
 }
 

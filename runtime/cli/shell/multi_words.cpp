@@ -64,7 +64,7 @@ private:
     std::vector<script_step> all;
     do {
       if (!is_condition(next()))
-        fail("only check and guard are conditions; write `then` before the other operations");
+        fail("only check and guard are conditions; write `if CONDITION , then OPERATION , end`");
       all.push_back(operation());
     } while (comma() && !ends_part(next()));
     return all;
@@ -79,14 +79,16 @@ private:
     made.when = conditions();
     if (take("then")) made.then = steps(depth + 1);
     if (take("else")) made.otherwise = steps(depth + 1);
-    if (!take("end")) fail("the `if` of operation " + begun + " is not closed; add `, end`");
+    if (!take("end"))
+      fail("the `if` of operation " + begun +
+           " is not closed; write its parts in the order `, then`, `, else` (optional), `, end`");
     return {std::move(made)};
   }
 
   script_step operation() {
     const auto words = ahead_.first(
         static_cast<std::size_t>(std::find(ahead_.begin(), ahead_.end(), ",") - ahead_.begin()));
-    if (words.empty()) fail("an operation is missing; write one comma between two operations");
+    if (words.empty()) fail("an operation is missing; add one, or remove any extra comma");
     if (ends_part(next())) fail("an operation is missing before this word; add one");
     auto made = parsed(words);
     ahead_ = ahead_.subspan(words.size());
@@ -102,7 +104,7 @@ private:
     if (result.what == parse_result::kind::help) throw help_requested{};
     if (const auto option = std::find_if(words.begin(), words.end(), is_common_option);
         option != words.end())
-      fail("write " + option->substr(0, option->find('=')) + " before `multi`");
+      fail("write " + option->substr(0, option->find('=')) + " before `multi` (or before `shell`)");
     fail(result.what == parse_result::kind::unknown_command ? no_such_operation() : result.detail);
   }
 
@@ -155,7 +157,7 @@ std::string multi_help() {
   if CONDITION , ... , then OPERATION , ... , else OPERATION , ... , end
                                 A condition is a check or a guard. Prints `then` or `else`
 
-Write --json, --server, --timeout and --auth before `multi`.)";
+Write --json, --server, --timeout and --auth before `multi` (or before `shell`).)";
 }
 
 script_op read_multi(const std::vector<std::string>& words) {

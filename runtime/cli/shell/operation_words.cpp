@@ -71,7 +71,8 @@ guard_op guard_of(const std::string& path, const std::string& token) {
   }
   const auto number = read_zxid(token);
   if (!number) {
-    const auto hint = std::string{"; write the number that is in "} + guard_token_variable;
+    const auto hint = "; write the number that `troupe " + plugin + "` puts in " +
+                      guard_token_variable;
     throw usage_error(config::quoted(token) + " is not a token" +
                       (plugin.empty() ? "; write the lock's fencing token" : hint));
   }

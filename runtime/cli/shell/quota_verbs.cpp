@@ -62,7 +62,8 @@ struct quota_wish {
 };
 
 int refuse_without_quota(const std::string& path, workplace& at) {
-  at.err << "troupe: " << path << ": the znode has no quota; set one with `quota-set`\n";
+  at.err << "troupe: " << path
+         << ": no quota is set on this path; check the path, or set a quota with `quota-set`\n";
   return exit_refused;
 }
 

@@ -73,7 +73,7 @@ void add_session_verbs(command_spec& app, const take_job& take) {
   app.add_subcommand("whoami", "Show the identities of this session")
       ->example("whoami")
       ->callback([take] { take(whoami); });
-  app.add_subcommand("sessions", "List the global client sessions")
+  app.add_subcommand("sessions", "List the client sessions, except those opened in read-only mode")
       ->example("sessions")
       ->callback([take] { take(sessions); });
 
