@@ -40,8 +40,8 @@ int supply_password(char* to, int capacity, int, void* argument) {
 
 failure password_failure(const optional_password& password) {
   return {password
-              ? "cannot be decrypted with the password in the password file; correct the password, "
-                "or encrypt this file with it"
+              ? "cannot be decrypted with the given password; correct the password, or encrypt "
+                "this file with it"
               : "is encrypted; name a password file, or use an unencrypted copy"};
 }
 

@@ -66,8 +66,8 @@ std::optional<std::int64_t> server_id_of(std::string_view text, place where,
                         "add a server line with this id; an ensemble can have at most 254 servers");
   } else {
     from.report().error(where, "Troupe's server ids go from 1 to 254, and this is " + quoted(text),
-                        "run `troupe migrate ZOO_CFG --out DIR` on every member; it renumbers "
-                        "the servers");
+                        "if the id is mistyped, correct it; otherwise run `troupe migrate ZOO_CFG "
+                        "--out DIR` on every member to renumber the servers");
   }
   return std::nullopt;
 }

@@ -119,7 +119,8 @@ void settings::add_flags(jvm_flags flags) {
     if (is_membership_key(key)) {
       report_.warning(definition.where, quoted(definition.key) +
                                             " has no effect on Troupe as a JVM flag; if it "
-                                            "describes a member, move it to zoo.cfg");
+                                            "describes a member, write it as " +
+                                            quoted(key) + " beside the other server lines");
       continue;
     }
     definition.key = key;
@@ -149,7 +150,8 @@ void settings::warn_about_inactive_flags(const std::string& directory) {
         quoted(flag.definition.key) + " in " +
             of_files.errors().source_at(flag.definition.where.source).name +
             " is not applied, because the running ZooKeeper was not started with that value; if "
-            "Troupe needs the setting, add it to zoo.cfg");
+            "Troupe needs the setting, set " +
+            quoted(key) + " in zoo.cfg");
   }
 }
 
@@ -247,13 +249,13 @@ std::optional<located<std::string>> settings::path(const std::string& key) {
   if (setting == nullptr) return std::nullopt;
   const auto& value = setting->value;
   if (value.empty()) {
-    report_.error(setting->where, key + " is empty", "write a path, or remove the line");
+    report_.error(setting->where, key + " is empty", "write a path as its value");
     return std::nullopt;
   }
   const auto full_path = absolute(value);
   if (!value.starts_with('/') && !knows_working_directory()) {
     report_.warning(setting->where, key + " is a relative path and means " + quoted(full_path) +
-                                        "; start Troupe in ZooKeeper's working directory");
+                                        "; write the absolute path that ZooKeeper uses");
   }
   if (value.find_first_of("#\"$") != std::string::npos) {
     report_.warning(setting->where,

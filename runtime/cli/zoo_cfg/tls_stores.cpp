@@ -91,7 +91,9 @@ std::string trust_store_path(settings& from, const std::string& prefix, const st
   const auto bundle = tls::decode_certificates(trusted.bytes, password_of(trusted));
   if (bundle) return from.host().add_secret_file(prefix + "ca.pem", to_pem(*bundle));
   from.report().error(trusted.path.where, "the trust store " + bundle.error().message,
-                      "the setting for its password is " + prefix + "trustStore.password");
+                      "its password, if any, comes from " + prefix +
+                          "trustStore.password, or from the file that " + prefix +
+                          "trustStore.passwordPath names");
   return trusted.path.value;
 }
 
@@ -101,8 +103,8 @@ void check_tls_policy(settings& from, const std::string& prefix) {
   for (const auto* name : {"crl", "ocsp"}) {
     if (const auto* setting = from.enabled(prefix + name)) {
       report.error(setting->where, "Troupe does not fetch the revocation status of certificates",
-                   "remove this setting, and name a revocation list with --set "
-                   "COMPONENT.tls_crl=FILE");
+                   "remove this setting; to use a revocation list, add tls_crl beside tls_ca in "
+                   "the deployment file from `troupe convert` or `troupe migrate`");
     }
   }
   const auto host_names = from.boolean(prefix + "hostnameVerification");

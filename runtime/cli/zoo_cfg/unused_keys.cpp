@@ -42,7 +42,7 @@ constexpr ignorable_keys ignorable[] = {
     {"initLimit syncLimit quorumListenOnAllIPs sslQuorum portUnification reconfigEnabled "
      "quorum.auth.enableSasl quorum.auth.serverRequireSasl quorum.auth.learnerRequireSasl "
      "group.* weight.*",
-     "a standalone server has no other members"},
+     "it applies only to an ensemble, and there are too few valid server lines for one"},
     {"clientPortAddress secureClientPortAddress metricsProvider.httpPort metricsProvider.httpHost",
      "the setting that it belongs to (clientPort, secureClientPort or metricsProvider.className) "
      "opens no port"},
@@ -50,7 +50,7 @@ constexpr ignorable_keys ignorable[] = {
      "quorum.auth.kerberos.servicePrincipal security.auth_to_local java.security.krb5.conf "
      "kerberos.removeHostFromPrincipal kerberos.removeRealmFromPrincipal "
      "SASLAuthenticationProvider.superPassword",
-     "that kind of login is not enabled"},
+     "the kind of SASL login that it configures is not enabled"},
     {"electionAlg serverCnxnFactory preAllocSize globalOutstandingLimit commitLogCount "
      "snapshotSizeFactor txnLogSizeLimitInKb flushDelay maxBatchSize maxWriteQueuePollTime "
      "cnxTimeout quorumCnxnTimeoutMs quorum.cnxn.threads.size connectToLearnerMasterLimit "
@@ -64,7 +64,7 @@ constexpr ignorable_keys ignorable[] = {
      "admin.rateLimiterIntervalInMS admin.snapshot.enabled admin.restore.enabled "
      "metricsProvider.exportJvmInfo ssl.handshakeDetectionTimeoutMillis "
      "ssl.quorum.handshakeDetectionTimeoutMillis",
-     "it tunes ZooKeeper's implementation"},
+     "it is specific to ZooKeeper's implementation"},
 };
 
 /// The suffixes after `ssl.` or `ssl.quorum.` of keys that are used only if TLS is on.
@@ -89,8 +89,9 @@ const char* reason_to_ignore(std::string_view key) {
     if (matches_any(key, keys)) return reason;
   for (const std::string_view prefix : {"ssl.", "ssl.quorum."})
     if (key.starts_with(prefix) && matches_any(key.substr(prefix.size()), tls_suffixes))
-      return prefix == "ssl." ? "no client port has TLS, because secureClientPort is not set"
-                              : "TLS between members needs an ensemble with sslQuorum=true";
+      return prefix == "ssl."
+                 ? "no client port has TLS, because secureClientPort is not set or is 0"
+                 : "TLS between members needs an ensemble with sslQuorum=true";
   return nullptr;
 }
 
@@ -161,12 +162,10 @@ void report_stray_flag(const jvm_flag& flag, diagnostics& report) {
                    subject + " has no effect on the server; only clients read it, so it can stay");
   } else if (concerns_security(key) || is_essential(key)) {
     report.error(where, "Troupe cannot tell whether ZooKeeper receives the setting " + subject,
-                 "if ZooKeeper does, add the flag to SERVER_JVMFLAGS, without inner quotes; if "
-                 "not, remove it from " +
-                     flag.stray_in + ". `troupe migrate` reads the flags of the running ZooKeeper");
+                 "if ZooKeeper does, set it to the same value in zoo.cfg; if not, remove it from " +
+                     flag.stray_in);
   } else {
-    report.warning(where,
-                   subject + " has no effect; for Troupe to read it, add it to SERVER_JVMFLAGS");
+    report.warning(where, subject + " has no effect; for Troupe to read it, set it in zoo.cfg");
   }
 }
 

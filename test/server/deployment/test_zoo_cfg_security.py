@@ -62,7 +62,7 @@ class Security(ZooCfgCase):
             with self.subTest(script):
                 self.assert_refused(self.write(STANDALONE, java_env=script.format(REQUIRE_SASL)),
                                     ":1:")
-        self.assert_refused(self.write(STANDALONE), "$ZK_OPTS:1:1: ", "SERVER_JVMFLAGS",
+        self.assert_refused(self.write(STANDALONE), "$ZK_OPTS:1:1: ", "same value in zoo.cfg",
                             ZK_OPTS="-Djava.security.auth.login.config=/jaas")
 
     def test_other_stray_flags_and_a_sasl_provider_without_jaas_are_warnings(self):
