@@ -105,6 +105,7 @@ public:
                             "docs/operate/troubleshooting.md",
                         std::move(facts));
     }
+    if (why.find("; ") != std::string::npos) throw not_connected(failure);  // It has advice.
     throw not_connected(failure + ". Check that a server with `gateway.rpc` runs there, or name "
                                   "another one with --server HOST:PORT or TROUPE_SERVER");
   }

@@ -20,8 +20,8 @@ constexpr fault_text fault_texts[] = {
     {fault::system_error, "system_error",
      "the server could not complete the request; check its log"},
     {fault::bad_arguments, "bad_arguments",
-     "the path or another argument is invalid; a path looks like /app/mode, without // or a final "
-     "/"},
+     "an argument is invalid; use an unreserved path like /app/mode, without // or a final /, and "
+     "check any TTL or `max_znodes`"},
     {fault::unimplemented, "unimplemented",
      "the server does not support this request; check its release, and for a TTL the option "
      "`extended_types` of tree.znode"},
@@ -51,7 +51,7 @@ constexpr fault_text fault_texts[] = {
      "the write exceeds a quota or a size limit; write less, delete znodes, or raise the quota"},
     {fault::throttled, "throttled", "the server is overloaded; try again later"},
     {fault::not_writable, "not_writable",
-     "the server cannot accept this request now; check its disk and the tree's size with `troupe "
+     "the server cannot accept this request now; try again, and if that fails, run `troupe "
      "doctor`"},
     {fault::too_large, "too_large", "the request is too large; send less data at once"},
     {fault::too_many, "too_many", "the request has too many operations; split it"},
@@ -74,7 +74,7 @@ constexpr fault_text fault_texts[] = {
     {fault::call_again, "call_again", "the call was interrupted; try again"},
     {fault::session_lost, "session_lost", "the session is lost or closed; open a new one"},
     {fault::too_many_waiting, "too_many_waiting",
-     "max_waiting requests are unanswered; wait for answers, or raise that setting"},
+     "too many requests are unanswered; wait for answers, or raise the setting `max_waiting`"},
     {fault::refused, "refused",
      "the recipe has refused the call; check the arguments against the recipe's documentation"},
     {fault::no_answer, "no_answer",

@@ -20,6 +20,8 @@ namespace {
 constexpr std::size_t most_watch_bytes = 64 * 1024;
 /// An attempt to connect takes no longer than this part of the timeout.
 constexpr int attempts_per_timeout = 3;
+constexpr const char* ended_text =
+    "the server reports that the session has ended; a new session is needed";
 
 kj::Duration to_kj(nanoseconds length) { return length.count() * kj::NANOSECONDS; }
 
@@ -29,7 +31,10 @@ std::string reason_of(const kj::Exception& error, bool is_reached) {
   if (is_reached && error.getType() == kj::Exception::Type::OVERLOADED)
     return "the server accepts connections but does not answer: it may have no leader, or this may "
            "not be its native port";
-  if (error.getDescription().startsWith("TLS: ")) return error.getDescription().cStr();
+  // `sdk::reason_of` would cut the advice off these messages.
+  const bool is_from_this_file = kj::StringPtr{error.getFile()}.endsWith("client/connecting.cpp");
+  if (is_from_this_file || error.getDescription().startsWith("TLS: "))
+    return error.getDescription().cStr();
   return sdk::reason_of(error);
 }
 
@@ -74,7 +79,7 @@ kj::Promise<void> session::state_machine::keep_connected() {
 
 kj::Promise<void> session::state_machine::attempt() {
   if (over()) return kj::READY_NOW;
-  KJ_REQUIRE(!how_.servers.empty(), "no servers to connect to; name one as host:port");
+  if (how_.servers.empty()) KJ_FAIL_REQUIRE("no servers to connect to; name one as host:port");
   server_ = how_.servers[next_server_ % how_.servers.size()];
   next_server_ = (next_server_ + 1) % how_.servers.size();
   auto opening =
@@ -105,8 +110,8 @@ kj::Promise<void> session::state_machine::open(kj::Own<kj::AsyncIoStream> stream
              opening = kj::mv(opening)](codec::server_facts&& said) mutable {
         facts_ = std::move(said);
         if (!only_a_leader) return kj::mv(opening);
-        KJ_REQUIRE(facts_.leads || --leader_tries_ == 0, "the server is not the leader");
-        KJ_REQUIRE(connection_.get() != nullptr, "the connection was closed");
+        if (!facts_.leads && --leader_tries_ != 0) KJ_FAIL_REQUIRE("the server is not the leader");
+        if (connection_.get() == nullptr) KJ_FAIL_REQUIRE("the connection was closed");
         return connection_->open(wanted_, *credentials);
       })
       .then([this, sent](std::variant<codec::granted_session, problem>&& result) {
@@ -142,6 +147,8 @@ void session::state_machine::opened(const codec::granted_session& granted, monot
 }
 
 void session::state_machine::refused(const problem& why) {
+  if (why.what == fault::session_expired && why.text.empty())
+    return lose({fault::session_expired, {}, 0, 0, ended_text});
   // Of a server that has not got so far another one may have; all else but this may pass.
   if (why.what == fault::session_expired || why.what == fault::auth_failed) return lose(why);
   const auto text = why.text.empty() ? std::string{to_string(to_error_code(why.what))} : why.text;
@@ -263,8 +270,7 @@ void session::state_machine::ended(bool moved) {
     if (moved)
       disconnect();
     else if (!closing_)
-      lose({fault::session_lost, {}, 0, 0,
-            "the server reports that the session has ended; a new session is needed"});
+      lose({fault::session_lost, {}, 0, 0, ended_text});
   }));
 }
 

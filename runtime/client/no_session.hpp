@@ -12,11 +12,12 @@ namespace troupe::client {
 inline std::string no_session_text(const settings& options, std::string_view last_failure) {
   std::string servers;
   for (const auto& server : options.servers)
-    servers += (servers.empty() ? "" : ", ") + server;
-  return "no session was opened at " + servers + " within " +
+    servers += (servers.empty() ? " at " : ", ") + server;
+  const bool has_advice = last_failure.find("; ") != std::string_view::npos;
+  return "no session was opened" + servers + " within " +
          std::to_string(options.session_timeout.count()) + " ms" +
          (last_failure.empty() ? "" : " (" + std::string{last_failure} + ")") +
-         "; check that the servers run, and that these are their native ports";
+         (has_advice ? "" : "; check that the servers run, and that these are their native ports");
 }
 
 }  // namespace troupe::client

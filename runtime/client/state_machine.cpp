@@ -16,6 +16,7 @@ namespace {
 
 /// Of a message, for what is not in the operations themselves.
 constexpr std::size_t message_overhead = 4096;
+constexpr const char* closed_text = "the client has closed the session; open a new one";
 
 bool is_write(const codec::asked& one) { return std::holds_alternative<write_op>(one.what); }
 
@@ -78,7 +79,8 @@ void session::state_machine::set_state(session_state next) {
 // --------------------------------------------------------------- operations
 
 kj::Promise<answer> session::state_machine::submit(operation what, freshness how_new) {
-  if (over() || closing_) return failed({fault::session_lost, {}, 0, 0, why_lost_.text});
+  if (over() || closing_)
+    return failed({fault::session_lost, {}, 0, 0, over() ? why_lost_.text : closed_text});
   if (!is_of_the_protocol(what)) {
     return failed({fault::bad_arguments,
                    {},
@@ -92,7 +94,8 @@ kj::Promise<answer> session::state_machine::submit(operation what, freshness how
                    {},
                    how_.max_waiting,
                    count_ + 1,
-                   "max_waiting requests are unanswered; wait for answers, or raise that setting"});
+                   "too many requests are unanswered; wait for answers, or raise the setting "
+                   "`max_waiting`"});
   }
   auto promise = kj::newPromiseAndFulfiller<answer>();
   const auto request_id =
@@ -344,7 +347,8 @@ kj::Promise<problem> session::state_machine::close() {
   auto promise = kj::newPromiseAndFulfiller<problem>();
   close_wishes_.push_back(kj::mv(promise.fulfiller));
   if (!wanted_.id && state_ == session_state::connecting) {
-    tasks_.add(kj::evalLater([this] { finish(session_state::closed, {fault::session_lost}); }));
+    tasks_.add(kj::evalLater(
+        [this] { finish(session_state::closed, {fault::session_lost, {}, 0, 0, closed_text}); }));
   } else {
     tasks_.add(kj::evalLater([this] { close_if_idle(); }));
   }
@@ -371,8 +375,7 @@ void session::state_machine::closed(const problem& refused) {
   if (refused.what != fault::none && refused.what != fault::session_expired)
     for (auto& one : std::exchange(close_wishes_, {}))
       one->fulfill(problem{refused});
-  finish(session_state::closed,
-         {fault::session_lost, {}, 0, 0, "the client has closed the session; open a new one"});
+  finish(session_state::closed, {fault::session_lost, {}, 0, 0, closed_text});
 }
 
 }  // namespace troupe::client

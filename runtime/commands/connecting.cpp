@@ -30,7 +30,8 @@ const char* tls_remedy(const std::string& reason, const client::settings& connec
   if (has("peer's certificate"))
     return "Check the server's certificate, its chain and this host's clock; replace the "
            "certificate if it is invalid";
-  if (has("does not use TLS")) return "Omit any --tls options, and set TROUPE_TLS=false";
+  if (has("does not use TLS"))
+    return "Check the port, or omit any --tls options and set TROUPE_TLS=false";
   if (has("certificate revoked") || has("certificate expired"))
     return "Get a new client certificate";
   if (has("alert internal error"))
@@ -68,12 +69,13 @@ bool answers_handshake(const std::vector<std::string>& servers) {
 
 std::string rejection_text(const client::settings& connection, const std::string& reason) {
   const auto is_token = [](const client::credential& login) { return login.scheme == "token"; };
+  const bool is_about_token = reason.find("the token") != std::string::npos;
   const char* const remedy = !connection.token_file.empty()
                                  ? ". Put a valid token in the token file"
                              : std::ranges::any_of(connection.credentials, is_token)
                                  ? ". Check the token in TROUPE_AUTH_TOKEN, --token-file or --auth"
                                  : "";
-  return "cannot open a session: " + harmless(reason) + remedy;
+  return "cannot open a session: " + harmless(reason) + (is_about_token ? remedy : "");
 }
 
 bool wait_for_connection(client::blocking_session& session, const client::settings& connection,
@@ -102,6 +104,8 @@ bool wait_for_connection(client::blocking_session& session, const client::settin
   const char* const remedy = tls_remedy(reason, connection);
   // The remedy names this program's options, and replaces the reason's general advice.
   if (remedy != nullptr) reason = reason.substr(0, reason.rfind("; "));
+  if (remedy == nullptr && reason.find("; ") == std::string::npos)
+    reason += "; check the port and the TLS settings of both sides";
   throw not_connected("no session at " + servers + ": " + harmless(reason) +
                       (remedy != nullptr ? std::string{". "} + remedy : ""));
 }

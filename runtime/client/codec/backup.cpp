@@ -19,26 +19,26 @@ struct backup_download {
 
 kj::Promise<void> download_chunks(backup_download& state) {
   if (state.missing_bytes == 0) return kj::READY_NOW;
-  return state.file.nextRequest().send().then([&state](
-                                                  capnp::Response<api::BackupFile::NextResults>&&
-                                                      response) -> kj::Promise<void> {
-    if (response.hasRefused()) {
-      state.result.why = decode(response.getRefused());
-      return kj::READY_NOW;
-    }
-    const auto chunk = response.getChunk().asChars();
-    if (chunk.size() == 0 || chunk.size() > state.missing_bytes) {
-      state.result.why = {
-          .what = fault::system_error,
-          .text =
-              "the received backup does not have the size that the server announced; try again"};
-      return kj::READY_NOW;
-    }
-    state.missing_bytes -= chunk.size();
-    if (state.write({chunk.begin(), chunk.size()})) return download_chunks(state);
-    state.result.why = {.what = fault::system_error, .text = "the backup was cancelled"};
-    return kj::READY_NOW;
-  });
+  return state.file.nextRequest().send().then(
+      [&state](capnp::Response<api::BackupFile::NextResults>&& response) -> kj::Promise<void> {
+        if (response.hasRefused()) {
+          state.result.why = decode(response.getRefused());
+          return kj::READY_NOW;
+        }
+        const auto chunk = response.getChunk().asChars();
+        if (chunk.size() == 0 || chunk.size() > state.missing_bytes) {
+          state.result.why = {
+              .what = fault::system_error,
+              .text = "the download does not have the size that the server announced; try again"};
+          return kj::READY_NOW;
+        }
+        state.missing_bytes -= chunk.size();
+        if (state.write({chunk.begin(), chunk.size()})) return download_chunks(state);
+        state.result.why = {
+            .what = fault::system_error,
+            .text = "the download was cancelled, because the write callback returned false"};
+        return kj::READY_NOW;
+      });
 }
 
 history_manifest decode_manifest(api::HistoryManifest::Reader from) {
