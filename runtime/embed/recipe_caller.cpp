@@ -63,8 +63,9 @@ answer<Reply> ask_host(engine& deployment, const role::recipe::local_host& host,
   });
   auto reply = spawned ? future.get() : std::nullopt;
   if (!reply)
-    return error{std::nullopt, "the call was not sent, because the recipe's host has ended; see "
-                               "the deployment's log for the reason"};
+    return error{std::nullopt,
+                 "the call was not sent, because the recipe's gateway.rpc component or the whole "
+                 "deployment has ended; see the deployment's log for the reason"};
   return *std::move(reply);
 }
 

@@ -104,10 +104,12 @@ void supervisor::retry(const call_error& error, std::function<void()> action) {
 void supervisor::warn(const call_error& error) {
   const auto text = troupe::to_string(error);
   if (std::exchange(last_warning_, text) == text) return;
-  sdk::log::warning("pattern_call_failed",
-                    {{"pattern", options_.label},
-                     {"reason", text},
-                     {"do", "if this lasts, fix the cause that the reason names"}});
+  sdk::log::warning(
+      "pattern_call_failed",
+      {{"pattern", options_.label},
+       {"reason", text},
+       {"do",
+        "the pattern opens its own sessions; if this lasts, fix the cause that the reason names"}});
   after(warning_interval, [this, text] {
     if (last_warning_ == text) last_warning_.clear();
   });

@@ -59,8 +59,9 @@ void worker_pool::abort_job(job_id id) {
 
 std::string worker_pool::reason_of(const caf::error& error) {
   if (error == caf::sec::unexpected_response) {
-    return "the worker's handler must return queues::handled or tasks::work_result, an error or a "
-           "response promise, but it has returned nothing or another type";
+    return "the worker's handler must return queues::handled (in a queue pool), tasks::work_result "
+           "(in a task pool), an error or a response promise, but it has returned nothing or "
+           "another type";
   }
   return short_error_text(error);
 }
@@ -73,7 +74,7 @@ void worker_pool::on_child_end(const caf::actor_addr& child, const caf::error& r
   const auto ended = jobs_.extract(job);
   ended.mapped().on_worker_end("the worker ended without an answer" +
                                (reason ? ": " + short_error_text(reason) : std::string{}) +
-                               "; check the worker actor's code");
+                               "; unless the pool has stopped it, check the worker actor's code");
 }
 
 }  // namespace troupe::embed
