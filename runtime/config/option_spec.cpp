@@ -124,7 +124,7 @@ option_spec option_spec::not_required() && {
 option_spec option_spec::between(std::int64_t low, std::int64_t high) && {
   if (kind != option_kind::integer && kind != option_kind::size_bytes &&
       kind != option_kind::numbers_by_id) {
-    mistake(*this, "only integers and sizes take integer bounds");
+    mistake(*this, "this kind of option does not take integer bounds");
   }
   minimum = low;
   maximum = high;

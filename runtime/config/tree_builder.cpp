@@ -144,7 +144,9 @@ void tree_builder::take_key(frame& top, const located_value& value) {
   top.key.text.clear();
   if (value.broken) return;
   errors_.error(value.where, std::string{"a key must be a word, but this is "} +
-                                 (value.is_scalar() ? "empty" : describe(value.kind)));
+                                 (value.is_scalar() ? "empty"
+                                  : value.is_null() ? "missing or null"
+                                                    : describe(value.kind)));
 }
 
 bool tree_builder::is_duplicate(const frame& top) {

@@ -59,7 +59,7 @@ void report_syntax(const YAML::Exception& problem, const tree_builder& builder,
   }
   std::string hint = "correct the syntax at or before this place";
   if (lines.indented_with_tab(problem.mark)) {
-    hint = "the line begins with a tab; indent with spaces";
+    hint = "the line is indented with a tab; indent with spaces";
   } else if (said == YAML::ErrorMsg::MAP_VALUE) {
     hint = "check the indentation and the colons; text with a colon and a space needs quotes";
   } else if (said == YAML::ErrorMsg::END_OF_MAP || said == YAML::ErrorMsg::END_OF_SEQ) {
@@ -92,7 +92,7 @@ std::optional<located_value> read_yaml(std::uint32_t source, report& errors,
     YAML::Parser parser(stream);
     if (!parser.HandleNextDocument(builder)) {
       errors.error({source, 0, 0, 0}, "the file is empty or has only comments",
-                   "check that this is the right file; a deployment begins with `troupe: 1`");
+                   "check that this is the right file; for a deployment, begin with `troupe: 1`");
       return std::nullopt;
     }
     parser.HandleNextDocument(builder);  // refuses a second document

@@ -268,7 +268,7 @@ void engine::system_ends() {
   if (gone_future_.wait_for(nanoseconds{0}) == std::future_status::ready) return;
   log::error("actor_system_ends_first",
              {{"deployment", plan_.source},
-              {"reason", "its actor system is being destroyed; the deployment is stopped now"},
+              {"reason", "its actor system is being destroyed, so the deployment is stopping"},
               {"do", "destroy the troupe::embed::deployment before its caf::actor_system"}});
   request_stop();
   // A thread that is stuck must not find the memory of the system given to others.
@@ -336,8 +336,8 @@ result<role::recipe::local_host> engine::running_host(const hosted_recipe& recip
   const auto found = recipe_hosts_.find(recipe.host);
   if (found == recipe_hosts_.end())
     return failure{"the host of recipe " + recipe.name +
-                   " is not a running gateway.rpc; add a component { type: gateway.rpc, "
-                   "accept_connections: false }"};
+                   " is not a running gateway.rpc; check that the deployment is running and that "
+                   "the recipe's `wires.host` names a component of that type"};
   return found->second;
 }
 
