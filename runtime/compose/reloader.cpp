@@ -86,8 +86,10 @@ reloader::reloader(reload_target& target, sdk::ports& ports, plan_source own_fil
 void reloader::request(reload_request wanted) {
   if (!wanted.source) wanted.source = own_file_;
   if (closed_) return refuse(wanted, server_is_stopping);
-  if (!wanted.source)
-    return refuse(wanted, "the deployment has no file; the application must pass the new text");
+  if (!wanted.source) {
+    return refuse(wanted, "the deployment has no file; the embedding application must pass the new "
+                          "YAML to reload()");
+  }
   if (waiting_.size() >= max_waiting_reloads) {
     return refuse(wanted, std::to_string(max_waiting_reloads) +
                               " reloads are already waiting; try again when they have finished");
@@ -206,7 +208,7 @@ void reloader::settle() {
     reload.report.changes.push_back({reload_change::kind::failed, late,
                                      "it has not started within " +
                                          std::to_string(reload_stage_deadline.count()) +
-                                         " s; see the server's log"});
+                                         " s; check the server's log for errors or stalls"});
   }
   target_.settle([this, alive = std::weak_ptr{current_}] {
     if (!alive.expired()) finish();

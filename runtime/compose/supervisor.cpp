@@ -297,6 +297,7 @@ void supervisor::dismiss(member& retired, bool unmounts) {
   if (!std::exchange(retired.stopped, true)) {
     log::error("component_stuck", {{"component", planned.name},
                                    {"type", planned.type->name},
+                                   {"reason", "it did not stop in time"},
                                    {"do", "unless the disk or the machine was stalled, "
                                           "report this as a bug"}});
     caf::anon_send_exit(retired.actor.pointer(), caf::exit_reason::kill);
@@ -388,6 +389,7 @@ void supervisor::stop_next() {
     const auto& stuck = *members_[index].planned;
     log::error("component_stuck", {{"component", stuck.name},
                                    {"type", stuck.type->name},
+                                   {"reason", "it did not stop in time"},
                                    {"do", "unless the disk or the machine was stalled, "
                                           "report this as a bug"}});
     outcome_.stuck = true;

@@ -50,7 +50,7 @@ complaint no_address(std::string_view text) {
   }
   if (is_host(text) || (text.starts_with('[') && text.ends_with(']'))) {
     return {quoted(text) + " is not an address: the port is missing",
-            "write host:port, such as " + std::string(text) + ":2181"};
+            "write host:port, such as " + std::string(is_host(text) ? text : "[::1]") + ":2181"};
   }
   return {quoted(text) + " is not an address", "write host:port, such as 0.0.0.0:2181"};
 }

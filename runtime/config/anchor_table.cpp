@@ -48,7 +48,9 @@ void apply_merge_key(located_value& mapping, report& errors) {
     keys.insert(entry.key.text);
   for (auto& source : sources) {
     if (!source.is_mapping() && !source.broken)
-      errors.error(where, std::string{"<< merges mappings, but this is "} + describe(source.kind),
+      errors.error(where,
+                   std::string{"<< merges mappings, but this is "} +
+                       (source.is_null() ? "empty" : describe(source.kind)),
                    "write <<: *name, where &name marks a mapping");
     for (auto& entry : source.entries)
       if (keys.insert(entry.key.text).second) mapping.entries.push_back(std::move(entry));

@@ -37,7 +37,7 @@ private:
       if (!root_.broken) {
         errors_.error(root_.where,
                       std::string{"a deployment must be a mapping, but this is "} +
-                          describe(root_.kind),
+                          (root_.is_null() ? "empty" : describe(root_.kind)),
                       "write `key: value` lines, beginning with `troupe: 1`");
       }
       return false;

@@ -33,7 +33,7 @@ ids read_sequence(const std::string& what, const located_value& value, std::set<
                   report& errors) {
   ids result;
   for (const auto& item : value.items) {
-    if (expect_shape(item, shape::scalar, "each entry of " + what, errors))
+    if (expect_shape(item, shape::scalar, "an entry of " + what, errors))
       add_id({item.text, item.where}, seen, result, errors);
   }
   return result;
@@ -85,7 +85,7 @@ std::optional<sdk::option_value> read_numbers(const sdk::option_spec& spec,
     if (entry.key.text.empty()) continue;
     const auto id = read_id(entry.key, errors);
     const auto number =
-        read_integer(entry.value, "the value for server " + entry.key.text,
+        read_integer(entry.value, "the entry for server " + entry.key.text,
                      spec.minimum.value_or(0), spec.maximum.value_or(INT32_MAX), none, errors);
     if (id && number != none) result[*id] = number;
   }
@@ -100,11 +100,11 @@ std::optional<sdk::option_value> read_id_groups(const std::string& option,
   std::vector<ids> groups;
   std::set<std::int64_t> seen;
   for (const auto& item : value.items) {
-    if (!expect_shape(item, shape::sequence, "each group of " + option, errors)) continue;
+    if (!expect_shape(item, shape::sequence, "a group in " + quoted(option), errors)) continue;
     if (item.items.empty()) {
-      errors.error(item.where, "a group of " + option + " is empty", "name its servers");
+      errors.error(item.where, "a group in " + quoted(option) + " is empty", "name its servers");
     }
-    groups.push_back(read_sequence("a group of " + option, item, seen, errors));
+    groups.push_back(read_sequence("a group in " + quoted(option), item, seen, errors));
   }
   bool complete = errors.size() == before && groups.size() == value.items.size();
   for (std::size_t i = 0; complete && i < groups.size(); ++i)

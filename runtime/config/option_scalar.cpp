@@ -98,7 +98,7 @@ std::optional<option_value> read_list(const option_spec& spec, const located_val
   if (!expect_shape(value, shape::sequence, spec.name, errors)) return std::nullopt;
   std::vector<std::string> words;
   for (const auto& item : value.items) {
-    if (expect_shape(item, shape::scalar, "each entry of " + spec.name, errors)) {
+    if (expect_shape(item, shape::scalar, "an entry of " + spec.name, errors)) {
       words.push_back(item.text);
     }
   }

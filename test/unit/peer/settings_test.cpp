@@ -67,7 +67,7 @@ TEST_CASE("peer options: what is wrong is said with its place and what to do") {
   wrong(three + "    groups: [ [ 1 ], [ 2 ] ]\n", "7:13", "server 3 votes, but is in no group",
         "put it into a group");
   wrong(three + "    groups: [ [ 1, 2 ], [ 2, 3 ] ]\n", "7:27", "server 2 is named twice", "once");
-  wrong(three + "    groups: [ 1, 2, 3 ]\n", "7:15", "each group of groups must be a list",
+  wrong(three + "    groups: [ 1, 2, 3 ]\n", "7:15", "a group in \"groups\" must be a list",
         "write [");
   wrong(three + "    groups: [ [ 1, 2, 3 ], [] ]\n", "7:28", "is empty", "name its servers");
   wrong(three + "    secret: s\n    secret_file: f\n", "8:18", "both given", "remove one");
