@@ -72,7 +72,7 @@ std::optional<refusal> look_at(const std::string& path, const std::string& shown
   char begin[SELFMAG] = {};
   if (!file || (!file.read(begin, sizeof begin) && !file.eof())) {
     return refusal{shown + " cannot be read: " + std::strerror(errno),
-                   "make it readable for the server's user"};
+                   "make it readable for the user that runs Troupe"};
   }
   if (std::memcmp(begin, ELFMAG, SELFMAG) != 0) {
     return refusal{shown + " is not a shared library",
@@ -95,8 +95,8 @@ result<void*, refusal> link_library(const std::string& path, const std::string& 
   void* library = ::dlopen(path.c_str(), RTLD_NOW | RTLD_LOCAL | RTLD_NODELETE);
   if (library == nullptr) {
     return refusal{shown + " cannot be loaded: " + linker_error(path),
-                   "install the libraries that it needs; if it was built for another version of "
-                   "Troupe, build it again for this one"};
+                   "install any missing library that it needs; otherwise build it again for this "
+                   "machine and this version of Troupe"};
   }
   return library;
 }
@@ -135,10 +135,11 @@ void copy_new_libraries(const std::string& path, const std::vector<mapped_librar
       wanted.insert(fs::path{name}.filename());
     if (const auto error = make_private_copy(library))
       sdk::log::warning("plugin_not_copied", {{"file", library.path}, {"reason", error.message()},
-                                              {"do", "allow memfd_create, or raise the file "
-                                                     "size limit; until then, replace the file "
-                                                     "only with `mv` or `install`, because "
-                                                     "overwriting it crashes the server"}});
+                                              {"do", "allow memfd_create, or raise the limits on "
+                                                     "file size, open files and memory; until "
+                                                     "then, replace the file only with `mv` or "
+                                                     "`install`, because overwriting it can "
+                                                     "crash the server"}});
   }
 }
 
@@ -182,7 +183,7 @@ result<plugin_library, refusal> open_plugin(const std::string& path, const std::
   }
   if (digest.empty()) {
     return refusal{shown + " changed while this process was loading it",
-                   "restart the server when the file is complete"};
+                   "restart this process when the file is complete"};
   }
   const auto info = find_constant(*library, shown, TROUPE_PLUGIN_SYMBOL);
   if (!info) return code_differs(path, digest) ? replaced_after_load(shown) : info.error();

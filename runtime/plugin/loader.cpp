@@ -38,7 +38,8 @@ public:
     const auto path = fs::canonical(file, failed).string();
     if (failed) {
       refuse({"cannot open plugin " + shown_ + ": " + failed.message(),
-              "check the path; it is relative to the deployment file or the working directory"});
+              "check the path; a relative path starts at the deployment file's directory, or for "
+              "--plugin at the working directory"});
     } else if (is_new(path)) {
       open(path);
     }

@@ -33,11 +33,11 @@ const char* advice(int code) {
     return "; free some space on this file system";
   case EACCES:
   case EPERM:
-    return "; give the server's user read and write access";
+    return "; give the user that runs Troupe access to this path";
   case EFBIG:
     return "; raise the limit of file sizes (ulimit -f)";
   case EROFS:
-    return "; remount this file system read-write";
+    return "; make this file system writable, or use another path";
   case EMFILE:
   case ENFILE:
     return "; raise the limit of open files (ulimit -n, or the system's fs.file-max)";
@@ -253,7 +253,7 @@ io_error directory_in_use(const std::string& root, const std::string& lock_path)
   const auto holder = fd.get() < 0 ? std::string{} : holder_of(fd.get());
   return {EWOULDBLOCK, "another server uses the data directory " + root +
                            (holder.empty() ? "" : " (process " + holder + ")") +
-                           "; stop it, or give this one another data_dir"};
+                           "; stop it, or use another data directory"};
 }
 
 io_status sync_names(const std::string& directory) {

@@ -38,7 +38,7 @@ result<std::optional<ensemble_tag>> read_ensemble_file(disk& directory) {
   if (auto tag = parse_ensemble_file({text.data(), *size})) return tag;
   return failure{directory.full_path(ensemble_file) +
                  " is corrupt or has a newer format than version 1. Copy the file from another "
-                 "member of this ensemble, or start this member with an empty data directory"};
+                 "member of this ensemble; but if a newer release wrote it, run that release"};
 }
 
 io_status write_ensemble_file(disk& directory, const ensemble_tag& tag) {

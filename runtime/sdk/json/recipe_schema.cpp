@@ -49,8 +49,10 @@ result<const json_method*, json_error> recipe_schema::find(std::string_view meth
     if (state_->shape_of(one).name.alias == name) return &one;
     known.push_back(one.name);
   }
-  return json_error{"unknown_method", "unknown method " + json::quoted_excerpt(method) + "; " +
-                                          json::suggestion(name, known)};
+  const auto advice = known.empty() ? std::string{"this recipe has no methods that accept JSON"}
+                                    : json::suggestion(name, known);
+  return json_error{"unknown_method",
+                    "unknown method " + json::quoted_excerpt(method) + "; " + advice};
 }
 
 result<encoded_params, json_error> recipe_schema::encode(const json_method& method,

@@ -108,10 +108,11 @@ private:
 
   void cannot_listen(const kj::Exception& error) {
     const auto& component = owner_.component_;
-    events_.failed(
-        component + " cannot listen on " + to_string(settings_.where) + ": " + reason_of(error) +
-        (settings_.dispensable ? ". The server continues without it, and retries" : "") +
-        ". Free the port, or give " + component + " another address with the option `listen`.");
+    events_.failed(component + " cannot listen on " + to_string(settings_.where) + ": " +
+                   reason_of(error) +
+                   (settings_.dispensable ? ". The server continues without it, and retries" : "") +
+                   ". Give " + component +
+                   " another address with the option `listen`, or free the port if it is in use.");
   }
 
   kj::Promise<void> accept_next() {
@@ -154,7 +155,7 @@ private:
                 {"reason", reason_of(error)},
                 {"left_out", *left_out},
                 {"do", "if file descriptors ran out, raise the limit of open files or lower "
-                       "max_connections of the gateways"}});
+                       "max_connections of the gateways; otherwise check memory and the network"}});
   }
 
   listener& owner_;

@@ -306,7 +306,7 @@ TEST_CASE("the real disk's errors say operation, path, reason and what to do", "
   reactor::posix_disk other{directory.path};
   CHECK_THAT(other.lock().error().message,
              Contains(directory.path) && Contains("(process " + std::to_string(::getpid()) + ")") &&
-                 Contains("another data_dir"));
+                 Contains("use another data directory"));
   CHECK(sdk::io_error{ENOSPC, ""}.no_space());
   CHECK_FALSE(sdk::io_error{EIO, ""}.no_space());
   for (const int code : {ENOSPC, EDQUOT, EMFILE, ENFILE})
