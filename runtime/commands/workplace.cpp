@@ -45,8 +45,8 @@ const char* meaning(error_code error) noexcept {
   case error_code::throttled:
     return "the server is overloaded; try again later";
   case error_code::unimplemented:
-    return "the server does not support this request; a TTL needs the option `extended_types` of "
-           "tree.znode";
+    return "the server does not support this request; check the release of all members, and for a "
+           "TTL the option `extended_types` of tree.znode";
   case error_code::fenced:
     return "this token does not hold the lock, so nothing was changed; acquire the lock again";
   case error_code::limit_exceeded:

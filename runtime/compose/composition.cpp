@@ -236,7 +236,8 @@ private:
                     quoted(user->name) + " uses " + quoted(name) + " and " +
                         quoted(component.name) + ", but " + quoted(component.name) + " uses " +
                         quoted(target->name),
-                    "wire both to the same " + target->type->gives.name + " component"});
+                    "wire " + quoted(user->name) + " and " + quoted(component.name) +
+                        " to the same " + target->type->gives.name + " component"});
       }
     }
   }

@@ -56,7 +56,7 @@ const char* policy_text(sdk::failure_policy policy) {
   case sdk::failure_policy::stop_node:
     return "the server stops";
   case sdk::failure_policy::restart:
-    return "it is restarted, with back-off";
+    return "it is restarted, with back-off; a failure during startup stops the server";
   case sdk::failure_policy::dispensable:
     return "it is restarted, with back-off; the server stays ready without it";
   }

@@ -11,6 +11,9 @@ namespace troupe::compose {
 
 namespace {
 
+constexpr const char* types_hint =
+    "`troupe describe` lists the types; add --plugin NAME for a plugin's types";
+
 /// @param incomplete a plugin is missing, so that a type may be unknown because of that.
 const sdk::component_type* find_type(const config::component_entry& entry,
                                      const sdk::catalog& types, bool incomplete,
@@ -18,7 +21,7 @@ const sdk::component_type* find_type(const config::component_entry& entry,
   if (entry.type.text.empty()) {
     // A missing type is reported already; one that is there but empty is not.
     if (entry.type.where.line > 0) {
-      errors.error(entry.type.where, "the type is empty", "`troupe describe` lists the types");
+      errors.error(entry.type.where, "the type is empty", types_hint);
     }
     return nullptr;
   }
@@ -30,8 +33,7 @@ const sdk::component_type* find_type(const config::component_entry& entry,
     if (incomplete && sdk::nearest(own_part(entry.type.text), {own_part(meant)}).empty())
       return nullptr;
     errors.error(entry.type.where, "there is no component type " + config::quoted(entry.type.text),
-                 meant.empty() ? "`troupe describe` lists the types"
-                               : "did you mean " + config::quoted(meant) + "?");
+                 meant.empty() ? types_hint : "did you mean " + config::quoted(meant) + "?");
   }
   return type;
 }

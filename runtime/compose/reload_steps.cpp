@@ -181,7 +181,7 @@ private:
         if (target == component.name) return "component " + other.name + " is wired to it";
     const auto* const edited = edited_.find(component.name);
     if (const auto* const lost = lost_component(); lost != nullptr && edited == nullptr) {
-      return "the file also lacks " + lost->name +
+      return "the file also lacks component " + lost->name +
              " and may be cut off, so nothing is removed. Check the file before a restart";
     }
     const auto mount = mount_of(component);

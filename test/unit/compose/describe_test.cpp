@@ -28,7 +28,7 @@ TEST_CASE("a type is described completely", "[compose]") {
         "gives       recipe, version 1\n"
         "needs       tree, version 1 (wire tree)\n"
         "needs       metrics, version 1 (wire watcher, optional)\n"
-        "on failure  it is restarted, with back-off\n"
+        "on failure  it is restarted, with back-off; a failure during startup stops the server\n"
         "options\n"
         "  mount  (text; required)\n"
         "      Path of the recipe.\n"

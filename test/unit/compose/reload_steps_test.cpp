@@ -109,7 +109,7 @@ TEST_CASE("reload steps: a file that may be cut off removes nothing", "[reload]"
   CHECK(steps.reconfigure == lines{"p"});
   CHECK(std::ranges::count(
             changes_of(steps),
-            "needs_restart b: remove toy.recipe at /b; the file also lacks r and may "
+            "needs_restart b: remove toy.recipe at /b; the file also lacks component r and may "
             "be cut off, so nothing is removed. Check the file before a restart") == 1);
 }
 

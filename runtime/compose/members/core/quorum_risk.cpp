@@ -44,7 +44,7 @@ bool acknowledges_writes(const member_report& report) {
 
 std::string quorum_risk(const member_report& own, const std::vector<server_id>& working) {
   const auto quorum = reported_voters(own);
-  if (quorum.voters().empty()) return "this member has not reported its voters";
+  if (quorum.voters().empty()) return "the server cannot tell whether enough members are running";
   auto present = working;
   std::erase_if(present, [&](server_id member) { return !quorum.is_voter(member); });
   const auto missing = quorum.voters().size() - present.size();
