@@ -99,8 +99,8 @@ public:
       }
       begin += file.size;
     }
-    return sdk::io_error{ENOENT,
-                         "the server has not sent its file " + path + "; use another member"};
+    return sdk::io_error{ENOENT, "the server has not sent its file " + path +
+                                     "; connect to another ensemble member, or use a backup"};
   }
   sdk::io_result<std::vector<std::string>> list(const std::string& path) override {
     std::vector<std::string> names;
@@ -181,7 +181,7 @@ result<stored_tree> downloaded_history::load_tree() {
   }
   if (tree->last() == point) return tree;
   return failure{"the server's files do not contain transaction " + storage::to_text(point) +
-                 "; use another member"};
+                 "; connect to another ensemble member, or use a backup"};
 }
 
 std::optional<failure> downloaded_history::read_log(zxid after, const visitor& visit) const {
@@ -197,14 +197,15 @@ std::optional<failure> downloaded_history::read_log(zxid after, const visitor& v
     if (!found) return failure{found.error().message};
     const auto& header = found->header;
     if (!header)
-      return failure{files_->full_path(file.path) + " has a corrupt header; use another member"};
+      return failure{files_->full_path(file.path) +
+                     " has a corrupt header; connect to another ensemble member, or use a backup"};
     if (header->previous <= after) extent.segments.clear();
     extent.segments.push_back({*number, {header->previous, header->history_hash}});
     extent.end = {*number, file.size};
   }
   if (extent.segments.empty() || extent.segments.front().before.zxid > after)
     return failure{"the server has not sent the log after " + storage::to_text(after) +
-                   "; use another member"};
+                   "; connect to another ensemble member, or use a backup"};
   storage::log_walk walk{*files_, manifest().instance, std::move(extent), keys_};
   return decode_log(*files_, walk, after, visit);
 }

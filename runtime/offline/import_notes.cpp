@@ -221,9 +221,9 @@ void record_start(const import_options& options, const evidence::migration& foun
   if (!bad && !must_join && read_location(*zookeeper) != location)
     bad = sdk::replace_file(*zookeeper, location_file, location + "\n");
   if (!bad || bad->code == ENOENT) return;
-  report.warning(bad->message + ". Without this file, a server that loses its data directory "
-                                "can start with old or no data. Correct this error, or "
-                                "remove node.zookeeper_data_dir when the migration is over");
+  report.warning(bad->message +
+                 ". Without this file, a server that loses its data directory "
+                 "can start with old or no data. Correct this error, then restart this server");
 }
 
 }  // namespace troupe::offline::zookeeper

@@ -129,7 +129,7 @@ std::optional<failure> create_directory(const machine_ports& machine, const std:
                                         const directory_plan& plan,
                                         const chunk_source& next_chunk) {
   TROUPE_CHECK(plan.accepted_epoch >= std::max(plan.current_epoch, plan.last.zxid.epoch()),
-               "the promised epoch covers the history");
+               "the accepted epoch is at least the current epoch and the last transaction's");
   if (auto bad = check_unused(machine, path)) return bad;
   const auto opened = machine.directory(path);
   auto& disk = *opened;

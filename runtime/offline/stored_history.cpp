@@ -8,6 +8,7 @@
 #include <cerrno>
 #include <filesystem>
 #include <span>
+#include <system_error>
 #include <utility>
 
 #include "actors/storage/core/file_format.hpp"
@@ -46,7 +47,11 @@ result<storage::shared_keys> read_keys(const std::string& path) {
   if (path.empty()) return storage::shared_keys{};
   reactor::posix_disk disk{"."};
   auto text = read_start(disk, path, storage::max_key_file_bytes + 1);
-  if (!text) return failure{"the key file is unusable: " + text.error().message};
+  if (!text) {
+    return failure{"the key file " + path +
+                   " cannot be read: " + std::generic_category().message(text.error().code) +
+                   "; check the path and its permissions"};
+  }
   auto keys = storage::key_ring::parse(*text);
   storage::wipe(*text);
   if (keys) return keys;
@@ -164,15 +169,18 @@ std::optional<failure> stored_history::verify_log() {
   log_ = std::move(*found);
   const auto last = log_.last.zxid;
   if (!snapshots_.empty() && snapshots_.back().at > last) {
-    return failure{snapshots_.back().corruption + ", and the log ends earlier, with transaction " +
-                   storage::to_text(last) + "; use another member's data, or a backup"};
+    return failure{snapshots_.back().corruption +
+                   ". The log ends before this snapshot, with transaction " +
+                   storage::to_text(last) +
+                   ". If the snapshot stays unusable, use another member's data, or a backup"};
   }
   if (*mark) {
     clean_ = true;
     log_.committed = std::max(log_.committed, (*mark)->committed);
     if ((*mark)->end != log_.end || (*mark)->last != log_.last) {
-      const auto what = "the last shutdown was clean and left the log's end after transaction " +
-                        storage::to_text((*mark)->last.zxid);
+      const auto what =
+          "the log does not end where it did at the last clean shutdown, after transaction " +
+          storage::to_text((*mark)->last.zxid);
       return failure{storage::log_damage(*disk_, log_.end, last, what).message};
     }
   }

@@ -90,7 +90,8 @@ result<stored_tree> stored_tree::load_backup(const std::string& file,
                                              const storage::shared_keys& keys) {
   std::error_code ignored;
   if (std::filesystem::is_directory(file, ignored))
-    return failure{file + " is a directory, not a backup file; 'troupe inspect' reads directories"};
+    return failure{file + " is a directory, not a backup file; name a file from 'troupe backup "
+                          "save', or check a data directory with 'troupe inspect'"};
   reactor::posix_disk disk{"."};
   return load_snapshot(disk, file, keys);
 }

@@ -103,9 +103,9 @@ std::vector<refusal> examine(const troupe_plugin_info& theirs,
                              const troupe_plugin_fingerprint& ours, const std::string& path) {
   if (std::memcmp(theirs.magic, TROUPE_PLUGIN_MAGIC, sizeof theirs.magic) != 0) {
     const auto magic = std::string{theirs.magic, sizeof theirs.magic};
-    return {{path + " is not a plugin: its " TROUPE_PLUGIN_SYMBOL " begins with " +
+    return {{path + " is not a plugin: its descriptor begins with " +
                  config::quoted(magic) + " instead of " + config::quoted(TROUPE_PLUGIN_MAGIC),
-             "declare the plugin with the macro TROUPE_PLUGIN, which exports that constant"}};
+             "declare the plugin with the macro TROUPE_PLUGIN, which creates the descriptor"}};
   }
   if (theirs.abi != TROUPE_PLUGIN_ABI) {
     return {{path + " uses plugin ABI " + version_of(theirs.abi) + ", but this program uses " +

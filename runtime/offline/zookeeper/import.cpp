@@ -49,7 +49,7 @@ struct option_names {
   bool is_command = false;
 };
 constexpr option_names command_options{"--log-dir", "--allow-missing-log", true};
-constexpr option_names server_options{"dataLogDir in zoo.cfg, or node.zookeeper_log_dir",
+constexpr option_names server_options{"dataLogDir in zoo.cfg (or node.zookeeper_log_dir)",
                                       "--set node.zookeeper_allow_missing_log=true"};
 
 void check_missing_log(const std::string& finding, const import_options& options,
@@ -62,8 +62,9 @@ void check_missing_log(const std::string& finding, const import_options& options
       finding + ". Nothing was imported. Name the directory of ZooKeeper's newest " +
       "log files with " + names.log_dir +
       ", mount its disk, or restore the missing files. If only this member of an ensemble lacks "
-      "its log, move its version-2 directories away, so that it gets the data from the others. If "
-      "you have checked that no writes are missing, or accept their loss, add " +
+      "its log, move its version-2 directories away while it is stopped, so that it gets the data "
+      "from the others. If you have checked that no writes are missing, or accept their loss, "
+      "add " +
       names.allow_missing_log};
 }
 
@@ -72,10 +73,11 @@ recovered_tree recover_with_advice(const import_options& options, const data_fil
   try {
     return recover(files, options.ignore_digest, report);
   } catch (const read_error& problem) {
-    throw read_error{std::string{problem.what()} +
-                     ". Nothing was imported. Make ZooKeeper's files readable, or restore them; "
-                     "or, on one member of an ensemble, move its version-2 directories away, so "
-                     "that it starts empty and gets the data from the others"};
+    throw read_error{
+        std::string{problem.what()} +
+        ". Nothing was imported. If access is denied, correct the permissions. If files are "
+        "corrupt or missing, restore them; or, if the other members of an ensemble have intact "
+        "files, move this member's version-2 directories away, so that it gets the data from them"};
   }
 }
 
@@ -185,7 +187,9 @@ std::optional<failure> check_import_source(const std::string& data_dir) {
     auto found = examine_migration(options, files);
     found.newer_directory.clear();  // Several members may have been imported from one directory.
     if (found.files && found.imported && found.files->newest > found.imported->newest) {
-      return failure{judge_history(found).reason + ". If this server is only a copy, remove " +
+      return failure{judge_history(found).reason +
+                     ". If this server only tests a copy of the data while ZooKeeper stays in use, "
+                     "remove the file " +
                      source_note_path(options)};
     }
     if (const auto bad = record_marker(options, found)) throw read_error{bad->message};

@@ -183,9 +183,8 @@ private:
   std::string find_missing_start() const {
     const auto& misfit = result_.tree->first_misfit();
     if (misfit.empty() || result_.digest_verified || files_.logs.front().at.epoch() <= 1) return {};
-    return "the log begins with " + files_.logs.front().path +
-           " and no snapshot, but its change of " + misfit +
-           " depends on earlier writes, which are missing";
+    return "there is no usable snapshot, and the log begins with " + files_.logs.front().path +
+           ", but its change of " + misfit + " depends on earlier writes, which are missing";
   }
 
   /// A log directory that ZooKeeper no longer uses ends before the snapshot. So does the log of a

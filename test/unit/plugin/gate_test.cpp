@@ -67,7 +67,7 @@ TEST_CASE("another magic: nothing else is looked at", "[plugin]") {
   std::memcpy(info.magic, "ELEPHANT", 8);
   info.abi = 7;
   info.name = nullptr;
-  CHECK(message(info) == "toy.so is not a plugin: its troupe_plugin begins with \"ELEPHANT\" "
+  CHECK(message(info) == "toy.so is not a plugin: its descriptor begins with \"ELEPHANT\" "
                          "instead of \"TROUPEPL\"");
 }
 
