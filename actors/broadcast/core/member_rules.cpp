@@ -87,7 +87,8 @@ member_decision choose_heir(const member_request& request, const leader_view& vi
                      server_name(heir) + " is not a voter; choose one from `troupe member list`");
   if (!is_in_sync(view, heir))
     return rejection(error_code::new_config_no_quorum,
-                     server_name(heir) + " is not in sync; retry when it has caught up");
+                     server_name(heir) +
+                         " is not in sync; check that it runs, and retry when it has caught up");
   return {{member_ruling::action::answer, error_code::ok, std::to_string(heir.value)},
           heir == view.self ? server_id{} : heir};
 }
@@ -128,7 +129,7 @@ std::optional<std::string> find_missing_quorum(const member_list& next, const le
     else if (known->second.address() != next.members.at(id).address())
       obstacle = " would change its address (change fewer addresses, or add voters first)";
     else if (!is_in_sync(view, id))
-      obstacle = " is not in sync (wait until it has caught up)";
+      obstacle = " is not in sync (check that it runs, and wait until it has caught up)";
     if (obstacle == nullptr)
       ready.push_back(id);
     else
@@ -143,9 +144,9 @@ member_decision change_members(const member_request& request, const leader_view&
   const auto version = zxid{static_cast<std::uint64_t>(request.version)};
   // ZooKeeper's clients may also take the version from the znode's mzxid.
   if (request.version != -1 && version != current.version && version != view.members.record().at)
-    return rejection(
-        error_code::bad_version,
-        "that is not the current version of the member list; read it again, and retry");
+    return rejection(error_code::bad_version,
+                     "the request is not based on the current version of the member list; read "
+                     "/zookeeper/config again, and retry");
   const auto next = requested_members(request, current);
   // ZooKeeper finds nothing invalid in an empty request, and so checks the permission.
   if (!next && request.members.empty() && request.leaving.empty())

@@ -238,7 +238,7 @@ TEST_CASE("zab: assertions notice effects that would corrupt the tree", "[invari
   };
   expect_assertion("ZAB 6: the tree receives each", emits(effect::deliver{{txn(1, 1)}}));
   expect_assertion("ZAB 6: the tree receives only", emits(effect::deliver{{txn(1, 2), txn(1, 3)}}));
-  expect_assertion("ZAB 7: the tree leads", emits(effect::lead{2}));
+  expect_assertion("ZAB 7: a new leader's tree", emits(effect::lead{2}));
   expect_assertion("ZAB 8: a truncation", emits(effect::truncate{zxid::of(1, 1)}));
 }
 

@@ -19,7 +19,8 @@ void delivery_monitor::observe(const any_effect& next, const history& log) {
     TROUPE_CHECK(truncation->after >= applied_ && truncation->after >= log.committed(),
                  "ZAB 8: a truncation removes no committed transaction");
   } else if (std::holds_alternative<effect::lead>(next)) {
-    TROUPE_CHECK(applied_ == log.last(), "ZAB 7: the tree leads only with the whole history");
+    TROUPE_CHECK(applied_ == log.last(),
+                 "ZAB 7: a new leader's tree has received the whole history");
   }
 }
 

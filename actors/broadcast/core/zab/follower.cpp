@@ -138,8 +138,8 @@ outcome follower::take(const cut& message) {
   if (!shared_.log.cut(message.after)) {
     shared_.out.emplace_back(
         effect::diverged{"the leader requested a truncation after " + to_string(message.after) +
-                         ", but this server has committed " + to_string(shared_.log.committed()) +
-                         ", or does not have that zxid"});
+                         ", but that zxid is missing here or precedes this server's last commit, " +
+                         to_string(shared_.log.committed())});
     return give_up("the histories contradict each other");
   }
   ++cutting_;

@@ -173,7 +173,7 @@ outcome leader::take(learner& from, session_claims& message) {
 
 outcome leader::members_changed() {
   if (shared_.members.record().at > shared_.log.last())
-    return end_attempt("another member has a reconfiguration that this server lacks");
+    return end_attempt("another member has a reconfiguration that this leader lacks");
   learners_.apply_members(term_.epoch);
   if (term_.phase == leader_phase::discovery) return continue_unless(discovery_.choose_epoch());
   if (!established()) return outcome::goes_on;
