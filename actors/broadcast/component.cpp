@@ -30,7 +30,8 @@ sdk::option_spec downgrade_option() {
              "Prepares a downgrade to release 0.2.0: the leader stores retry results as that "
              "release does, and each server's /status shows when the downgrade is allowed. "
              "Meanwhile, a write to the tree with an Idempotency-Key needs a session, and "
-             "the keys must be increasing numbers. Set it on at least one member.")
+             "the keys must be increasing numbers. Although members must otherwise agree, it is "
+             "enough to set this option on one member.")
       .must_agree()
       .by_default(false);
 }
@@ -106,7 +107,7 @@ sdk::component_type local_type() {
       downgrade_option()};
   type.check = [](const sdk::option_values& options) -> std::vector<sdk::option_problem> {
     if (!options.has("supersede") || parse_ensemble_id(options.text("supersede"))) return {};
-    return {{"supersede", "an ensemble id has 16 hexadecimal digits",
+    return {{"supersede", "an ensemble id has 16 hexadecimal digits, not all of them 0",
              "copy it from the file `ensemble` in a member's data directory"}};
   };
   type.declare = declare_local;
@@ -124,12 +125,12 @@ std::vector<sdk::option_spec> zab_options() {
   using spec = sdk::option_spec;
   return {
       spec::duration("init_limit", "Timeout for a leader to synchronise a quorum, and for each "
-                                   "step of a learner's synchronisation.")
+                                   "step in synchronising a follower or observer.")
           .by_default(10s)
           .between(10ms, 1h),
-      spec::duration("sync_limit", "How long a leader and a learner wait for each other's "
-                                   "messages before they disconnect. A leader without a quorum "
-                                   "for this long steps down.")
+      spec::duration("sync_limit", "How long a leader and a follower or observer wait for each "
+                                   "other's messages before they disconnect. A leader without a "
+                                   "quorum for this long steps down.")
           .must_agree()
           .by_default(2s)
           .between(10ms, 1h),

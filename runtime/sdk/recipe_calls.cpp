@@ -28,7 +28,7 @@ std::string text_of(const std::exception_ptr& thrown) {
   } catch (const std::exception& e) {
     return e.what();
   } catch (...) {
-    return "an object that is not a std::exception";
+    return "the thrown object is not a std::exception";
   }
 }
 
@@ -69,7 +69,7 @@ void recipe_actor::guarded(handler_kind kind, std::string_view what,
     const handler_scope running{*owner_, kind, what, asked_by_};
     body();
   } catch (...) {
-    fail("the recipe at " + mount_ + " threw in " + std::string{what} + ": " +
+    fail("the recipe at " + mount_ + " threw an exception in " + std::string{what} + ": " +
          text_of(std::current_exception()) + "; report this to the plugin's author");
   }
 }
@@ -162,8 +162,8 @@ void recipe_actor::refuse_throttled(const role::recipe::call& message, const lim
                                       {"session", to_string(message.session)},
                                       {"reason", limit.why},
                                       {"left_out", *left_out},
-                                      {"do", "check this session's client, or raise the option "
-                                             "if the reason names one"}});
+                                      {"do", "find the clients that send so many calls, or raise "
+                                             "the option if the reason names one"}});
 }
 
 void recipe_actor::run(const role::recipe::call& message) {
@@ -194,7 +194,8 @@ void recipe_actor::run(const role::recipe::call& message) {
                                       {"session", to_string(message.session)},
                                       {"reason", reason},
                                       {"do", "report this to the plugin's author"}});
-    refuse(number, error_code::system_error, called.name + " failed: " + reason);
+    refuse(number, error_code::system_error,
+           called.name + " failed: " + reason + "; report this to the plugin's author");
   }
   asked_by_ = {};
 }

@@ -27,7 +27,7 @@ std::string fault_phrase(const restriction& found) {
 
 std::string effect_phrase(const fault_notice& fault) {
   if (stops_recipe(fault)) return "; the whole recipe is stopped";
-  if (is_session_end(fault)) return "; it handles the ended sessions later";
+  if (is_session_end(fault)) return "; ended sessions are handled when it runs again";
   if (fault.kind == handler_kind::timer) return "; its timers are kept";
   const bool guards_writes = fault.kind == handler_kind::guard && fault.name == "objection";
   return guards_writes ? "; creates and updates below the mount are refused" : "";
@@ -58,9 +58,12 @@ std::string explain(const restriction& found, const recipe_profile& recipe) {
   const bool stalled = fault.outcome == fault_outcome::slow;
   const auto handler = handler_phrase(fault, recipe);
   const auto reason = fault_phrase(found);
-  const auto repair = ". Install a new version of the plugin. To risk the same fault again, run "
-                      "`troupe recipe resume " +
-                      recipe.component + "` while all members are up";
+  const char* const remedy =
+      recipe.plugin.empty()
+          ? ". Fix the recipe on all members, then"
+          : ". Install a new version of the plugin. To risk the same fault again,";
+  const auto repair = std::string{remedy} + " run `troupe recipe resume " + recipe.component +
+                      "` while all members are up";
   const std::string for_a_minute = ". This ends after one minute";
   switch (found.state) {
   case restriction_state::delayed:
@@ -69,7 +72,7 @@ std::string explain(const restriction& found, const recipe_profile& recipe) {
     return "one call of " + handler + " is quarantined: " + reason +
            (stalled ? " and may have taken effect" : "") + (stalled ? for_a_minute : repair);
   case restriction_state::parked:
-    return "entry " + fault.timer + " of " + handler + " is parked: " + reason +
+    return "entry " + fault.timer + " of " + handler + " is parked and does not fire: " + reason +
            (stalled && found.faults == 1 ? for_a_minute : repair);
   case restriction_state::suspended:
     return handler + " is suspended: " + reason + effect_phrase(fault) +

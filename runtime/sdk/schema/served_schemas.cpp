@@ -134,7 +134,8 @@ std::string newer_caller_advice(const handler_owner& recipe, server_id leader) {
   const auto code = recipe.plugin.empty() ? "the recipe" : "plugin " + recipe.plugin;
   return ". Member " + std::to_string(leader.value) + " leads, and serves " + recipe.mount +
          " with " + code + (recipe.version.empty() ? "" : " " + recipe.version) +
-         ". If the caller is newer, upgrade the recipe on all members, or omit the new fields";
+         ". Use only what this recipe supports or, if the caller is newer, upgrade the recipe on "
+         "all members";
 }
 
 }  // namespace troupe::sdk

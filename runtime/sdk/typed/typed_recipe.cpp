@@ -180,7 +180,8 @@ component_type recipe_type(recipe_description description, blob schema, blob con
       option_spec::bytes(
           "remembered_bytes",
           "Size of the recent call results that are kept for members of release 0.2.0; about twice "
-          "as much can be stored. Has no effect once all members are upgraded.")
+          "as much can be stored. Has no effect once all members are upgraded and run without "
+          "allow_downgrade.")
           .by_default(std::int64_t{8} << 20)
           .between(1024, std::int64_t{1} << 30));
   // Handlers read their options once, so only a restart of the recipe applies a new value.

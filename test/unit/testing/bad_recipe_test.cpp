@@ -85,7 +85,7 @@ TEST_CASE("bad recipe: a handler that throws ends its call", "[recipe]") {
     scripted_world w{with([](auto&, const auto&) { throw std::runtime_error("oh"); })};
     const auto thrown = w.ask(odd);
     CHECK(thrown.error == error_code::system_error);
-    CHECK(thrown.why == "method1 failed: oh");
+    CHECK(thrown.why == "method1 failed: oh; report this to the plugin's author");
     goes_on(w);
   }
   SECTION("something else") {
