@@ -31,10 +31,7 @@ std::string reason_of(const kj::Exception& error, bool is_reached) {
   if (is_reached && error.getType() == kj::Exception::Type::OVERLOADED)
     return "the server accepts connections but does not answer: it may have no leader, or this may "
            "not be its native port";
-  // `sdk::reason_of` would cut the advice off these messages.
-  const bool is_from_this_file = kj::StringPtr{error.getFile()}.endsWith("client/connecting.cpp");
-  if (is_from_this_file || error.getDescription().startsWith("TLS: "))
-    return error.getDescription().cStr();
+  if (error.getDescription().startsWith("TLS: ")) return error.getDescription().cStr();
   return sdk::reason_of(error);
 }
 
@@ -79,7 +76,7 @@ kj::Promise<void> session::state_machine::keep_connected() {
 
 kj::Promise<void> session::state_machine::attempt() {
   if (over()) return kj::READY_NOW;
-  if (how_.servers.empty()) KJ_FAIL_REQUIRE("no servers to connect to; name one as host:port");
+  if (how_.servers.empty()) KJ_FAIL_REQUIRE("no servers to connect to (name one as host:port)");
   server_ = how_.servers[next_server_ % how_.servers.size()];
   next_server_ = (next_server_ + 1) % how_.servers.size();
   auto opening =
