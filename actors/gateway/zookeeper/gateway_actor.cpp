@@ -90,7 +90,7 @@ void gateway_actor::read_limits(const sdk::option_values& options, gateway_setti
   settings.limits.unsent_event_bytes = options.bytes("max_unsent_event_bytes");
   settings.limits.held_bytes = gateways::max_held_bytes_of(options, ports_.disk);
   settings.limits.handshake_timeout = options.duration("handshake_timeout");
-  if (options.has("super_digest")) settings.limits.super_digest = options.text("super_digest");
+  settings.limits.super_digest = options.has("super_digest") ? options.text("super_digest") : "";
   settings.limits.logins = sdk::login_policy_of(options);
   settings.limits.offers_sasl = sasl_settings_of(options).has_value();
   settings.max_connections = static_cast<std::size_t>(options.integer("max_connections"));

@@ -112,6 +112,22 @@ class OneServer(Commands):
             with answer:
                 return answer.code
 
+    def test_a_deleted_super_digest_is_no_longer_accepted(self):
+        def read_as_super_user():
+            client = self.kazoo(self.server.hosts)
+            client.add_auth("digest", servers.SUPER_LOGIN)
+            return client.get("/closed")[0]
+
+        option = f"super_digest: '{servers.SUPER_DIGEST}'"
+        self.troupe("create", "/closed", "secret")
+        self.troupe("setacl", "/closed", "world:anyone:c")
+        self.set("clients", option)
+        self.reload()
+        self.assertEqual(read_as_super_user(), b"secret")
+        self.edit(f" {option},", "")
+        self.assertEqual(self.reload(), {"clients.super_digest": "changed"})
+        self.assertRaises(NoAuthError, read_as_super_user)
+
     def test_every_interface_sees_a_mount_come_move_and_go(self):
         def count():
             return self.post("/v1/recipes/counters/add", {"name": "n"})
