@@ -231,6 +231,13 @@ TEST_CASE("script: add sees what is in flight", "[tree]") {
   CHECK(f.data_of("/n") == "11");
 }
 
+TEST_CASE("script: without its recipe, a lock refuses the token of its first holder", "[tree]") {
+  fixture f;
+  f.write(create("/lock", "", node_kind::container));
+  const auto token = f.stat_of("/lock").czxid;
+  CHECK(f.write(script(guard_op{"/lock", token}, create("/a"))).at(0).error == error_code::fenced);
+}
+
 TEST_CASE("script: a guard passes only with the token of the holder", "[tree]") {
   fixture f;
   f.write(create("/lock"));

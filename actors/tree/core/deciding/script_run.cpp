@@ -288,7 +288,8 @@ bool script_run::holds(const guard_op& op) {
   if (in_.guards)
     if (const auto known = in_.guards->is_holder(view_, op)) return *known;
   const auto holder = view_.node(op.path);
-  return holder && holder->stat.czxid == op.token;
+  // A lock's container has the czxid of its first holder, and outlives that holder.
+  return holder && holder->kind != node_kind::container && holder->stat.czxid == op.token;
 }
 
 }  // namespace troupe::tree
