@@ -81,6 +81,15 @@ public:
     txn_.put(pending_events(txn_, affected), event.at("id").get<std::string>());
   }
 
+  /// Whether the newest pending event is a gap.
+  bool last_is_gap(const rule& of) {
+    const auto parent = pending_events(txn_, of);
+    if (txn_.child_count(parent) == 0) return false;
+    const std::string last_gap_id{txn_.find(parent).value().data.view()};
+    return !last_gap_id.empty() && txn_.find(parent / last_gap_id) &&
+           txn_.children(parent, 1, last_gap_id).empty();
+  }
+
 private:
   /// One event beyond the limit marks the place.
   void drop(rule& fired, const sdk::change& change, const char* reason) {
@@ -94,11 +103,7 @@ private:
   /// Whether the newest pending event is a gap that will also cover a loss that happens now. The
   /// oldest event does not count, because its webhook may have been called already.
   bool ends_with_gap(const rule& of) {
-    const auto parent = pending_events(txn_, of);
-    if (txn_.child_count(parent) <= 1) return false;
-    const std::string last_gap_id{txn_.find(parent).value().data.view()};
-    return !last_gap_id.empty() && txn_.find(parent / last_gap_id) &&
-           txn_.children(parent, 1, last_gap_id).empty();
+    return txn_.child_count(pending_events(txn_, of)) > 1 && last_is_gap(of);
   }
 
   /// Ids sort in the order of the changes.
@@ -198,8 +203,8 @@ std::size_t capture(sdk::txn& txn, const settings& options, std::span<const sdk:
       if (auto objection = owner_objection(txn, candidate); objection.empty()) {
         if (is_within_reach(txn, candidate, pattern.prefix(), change))
           fire(txn, events, candidate, change);
-      } else if (candidate.paused.empty()) {
-        pause_for(txn, candidate, std::move(objection));
+      } else if (candidate.paused.empty() || !events.last_is_gap(candidate)) {
+        if (candidate.paused.empty()) pause_for(txn, candidate, std::move(objection));
         events.add_gap(candidate, "the rule's owner lacked permission", {change.zxid.value - 1});
         save_rule(txn, candidate);
       }

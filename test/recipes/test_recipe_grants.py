@@ -202,6 +202,19 @@ class Grants(RecipeAccessCase):
                    "the refused message")
         self.assertEqual(self.root.call("queues", "stats", queue="sent").json["ready"], 2)
 
+    def test_a_paused_rule_reports_what_it_loses_without_permission(self):
+        token = self.access.add_user("pauser", "write /troupe/triggers/pausing", "read /paused")
+        ann = self.access.api(token)
+        ann.call("triggers", "define", name="pausing", path="/paused",
+                 webhook=self.receiver.url).ok()
+        self.root.call("triggers", "define", name="witness", path="/paused", queue="witness").ok()
+        ann.call("triggers", "pause", name="pausing").ok()
+        self.access.troupe("token", "revoke", token)
+        for value in (b"1", b"2"):
+            self.root.put("/tree/paused", value).ok()
+        wait_until(lambda: self.rule("witness")["done"] == 2, "both changes")
+        self.assertEqual([self.rule("pausing")[key] for key in ("gaps", "pending")], [1, 1])
+
     def resolve(self, service):
         """Returns the code of the response to a query for A records."""
         labels = b"".join(bytes([len(label)]) + label
