@@ -5,6 +5,7 @@
 #include "world.hpp"
 
 using namespace scheduler;
+using namespace std::chrono_literals;
 using scheduler_tests::simulated::task;
 using scheduler_tests::simulated::world;
 using troupe::error_code;
@@ -42,6 +43,32 @@ TEST_CASE("calls need what the lists of jobs and workers allow", "[simulation]")
   allow("/tasks/workers", troupe::permission_create);
   CHECK(w.ask(start).error == error_code::ok);
   CHECK(w.ask(enlist).error == error_code::ok);
+}
+
+TEST_CASE("the history of a closed job is closed too", "[simulation]") {
+  world w{1, 1, ", keep_runs: 0s"};
+  job_definition job;
+  job.name = "j";
+  job.tasks = {task("a")};
+  w.define(job);
+  auto& client = w.ensemble.client(1);
+  REQUIRE(client.open());
+  const troupe::identity ann{"digest", "ann:x"};
+  const auto closed =
+      client.write(troupe::set_acl_op{"/tasks/runs/j", {{troupe::permission_all, ann}}});
+  REQUIRE((closed && closed->front().error == error_code::ok));
+  w.start("j", "1");
+  client.act_as({ann});
+  for (int i = 0; i < 90 && client.children("/tasks/history/j").empty(); ++i) {
+    w.work(1);
+    w.ensemble.run_for(1s);
+  }
+  const auto days = client.children("/tasks/history/j");
+  REQUIRE(days.size() == 1);
+  const auto entry = "/tasks/history/j/" + days.front() + "/k-1";
+  CHECK(client.get(entry));
+  client.act_as({{"digest", "bob:x"}});
+  CHECK_FALSE(client.get(entry));
 }
 
 }  // namespace

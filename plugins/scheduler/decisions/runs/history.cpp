@@ -88,7 +88,11 @@ std::size_t move_into_history(book& with, const std::string& job, const std::str
   must(with.tree().remove(path, troupe::any_version), "remove", path);
   with.forget_run(job, run);
   const auto of_job = with.paths().history(job);
-  if (!with.tree().node(of_job)) create_node(with.tree(), of_job, {});
+  if (!with.tree().node(of_job)) {
+    // The history of a closed job is closed too.
+    troupe::create_op folder{of_job, {}, with.tree().acl_of(with.paths().runs(job))};
+    must(with.tree().create(std::move(folder), {}).error, "create", of_job);
+  }
   auto spent = cost_of_moving(removed);
   const auto kept = place_for(with, of_job + "/" + day_of(ended), run, spent);
   if (with.tree().node(kept)) {  // the same key, once more
