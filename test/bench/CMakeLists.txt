@@ -1,5 +1,6 @@
 # What measures: the load generator, the bare servers that show the limit, micro-benchmarks.
 # `./dev bench` runs them; the tests here run all of them with tiny parameters, for correctness only.
+# `./dev long-test` builds the target bench_programs and runs these tests.
 
 # No part of Troupe is in the load generator, which tests the protocol from outside; only what sends
 # many messages in one system call.
@@ -20,17 +21,17 @@ add_custom_target(bench_programs DEPENDS troupe_bench bare_epoll bare_follower b
 
 if(TARGET troupe)
   file(GLOB micro_sources CONFIGURE_DEPENDS "${CMAKE_CURRENT_SOURCE_DIR}/micro/*.cpp")
-  add_executable(micro_bench ${micro_sources})
+  add_executable(micro_bench EXCLUDE_FROM_ALL ${micro_sources})
   target_include_directories(micro_bench PRIVATE "${PROJECT_SOURCE_DIR}")
   target_include_directories(micro_bench SYSTEM PRIVATE "${CMAKE_BINARY_DIR}/schemas")
   target_link_libraries(micro_bench PRIVATE troupe)
   # Native clients are Troupe's own library, so here the client is measured, too.
-  add_executable(native_bench native/main.cpp native/raw_load.cpp)
+  add_executable(native_bench EXCLUDE_FROM_ALL native/main.cpp native/raw_load.cpp)
   target_include_directories(native_bench PRIVATE "${PROJECT_SOURCE_DIR}")
   target_include_directories(native_bench SYSTEM PRIVATE "${CMAKE_BINARY_DIR}/schemas")
   target_link_libraries(native_bench PRIVATE Troupe::troupe)
   # Callers of recipe.lock, and beside them the lock that clients of ZooKeeper make themselves.
-  add_executable(lock_bench native/lock_load.cpp)
+  add_executable(lock_bench EXCLUDE_FROM_ALL native/lock_load.cpp)
   target_link_libraries(lock_bench PRIVATE Troupe::troupe)
   find_library(ZOOKEEPER_CLIENT_LIBRARY zookeeper_mt)
   find_path(ZOOKEEPER_CLIENT_INCLUDE zookeeper/zookeeper.h)
@@ -39,7 +40,7 @@ if(TARGET troupe)
   if(ZOOKEEPER_CLIENT_LIBRARY AND ZOOKEEPER_CLIENT_INCLUDE AND CMAKE_C_COMPILER)
     enable_language(C)
     find_package(Threads REQUIRED)
-    add_executable(classic_lock_bench native/classic_lock_load.c)
+    add_executable(classic_lock_bench EXCLUDE_FROM_ALL native/classic_lock_load.c)
     set_target_properties(classic_lock_bench PROPERTIES C_STANDARD 11)
     target_compile_options(classic_lock_bench PRIVATE -Wno-cast-qual)
     target_include_directories(classic_lock_bench SYSTEM PRIVATE "${ZOOKEEPER_CLIENT_INCLUDE}")
@@ -51,7 +52,7 @@ endif()
 
 if(TARGET plugin_scheduler)
   # Workers of recipe.scheduler, on Cap'n Proto alone.
-  add_executable(task_bench native/task_load.cpp)
+  add_executable(task_bench EXCLUDE_FROM_ALL native/task_load.cpp)
   troupe_add_schemas(
     task_bench "${TROUPE_SCHEMA_DIR}/recipe.capnp" "${TROUPE_SCHEMA_DIR}/coordination.capnp"
     "${TROUPE_SCHEMA_DIR}/scheduler.capnp")
@@ -62,7 +63,7 @@ endif()
 if(TARGET plugin_queue)
   add_subdirectory(queue)
   # An actor's calls to a server in its own process, directly and over the native port.
-  add_executable(embedded_bench embedded/session_load.cpp)
+  add_executable(embedded_bench EXCLUDE_FROM_ALL embedded/session_load.cpp)
   target_link_libraries(embedded_bench PRIVATE Troupe::troupe)
   target_compile_definitions(embedded_bench PRIVATE "TROUPE_PLUGINS=\"${TROUPE_PLUGIN_DIR}\"")
   add_dependencies(bench_programs embedded_bench)

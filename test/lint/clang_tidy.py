@@ -4,6 +4,7 @@ Most of clang-tidy's time goes into parsing library headers. Sources with the sa
 clashing names are therefore checked in one run, through a temporary file that includes them.
 """
 
+import ctypes.util
 import json
 import os
 import re
@@ -28,6 +29,8 @@ INCLUDE = re.compile(r'^\s*#\s*include\s*["<]([^">]+)[">]', re.MULTILINE)
 # The build's rules for sources that can share a translation unit.
 UNITY = runpy.run_path(str(Path(__file__).resolve().parents[2] / "runtime/cmake/unity_groups.py"))
 MAX_GROUP_SIZE = 30
+# clang-tidy is about a sixth faster with this allocator, which the build needs anyway.
+ENVIRONMENT = {**os.environ, "LD_PRELOAD": ctypes.util.find_library("mimalloc") or ""}
 # A line of the include trace that -H prints.
 TRACED_INCLUDE = re.compile(r"^\.+ (.+)\n", re.MULTILINE)
 
@@ -113,7 +116,8 @@ def _run(root: Path, reported: list[Path], unit: Unit, files: list[Path]) -> Out
             [PROGRAM, "--quiet", f"--config-file={root / '.clang-tidy'}",
              "--warnings-as-errors=*", f"--header-filter=^({names})$", str(main), "--",
              "-include", str(PRELUDE), *unit.flags, "-fsized-deallocation", "-w", "-H"],
-            cwd=unit.directory, capture_output=True, text=True, errors="replace", check=False)
+            cwd=unit.directory, env=ENVIRONMENT, capture_output=True, text=True, errors="replace",
+            check=False)
     system = tuple(f"{value}/" for flag, value in zip(unit.flags, unit.flags[1:])
                    if flag == "-isystem")
     covered = frozenset(name for name in TRACED_INCLUDE.findall(done.stderr)

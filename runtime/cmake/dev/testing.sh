@@ -6,8 +6,9 @@ passed=0
 failed=0
 skipped=0
 failures=() # The lines of the closing report.
-# Each of these takes minutes, so `./dev long-test` runs them instead of CI.
+# These take minutes to build or run, so `./dev long-test` runs them instead of CI.
 long_tests='^(cmake:subproject|install:headers|package:install)$|^simulation:.*planted in ensembles'
+long_tests+='|^bench:'
 
 # record_failure NAME LOG: counts a failed step, and keeps its last lines for the closing report.
 record_failure() {
@@ -56,7 +57,7 @@ run_ctest() {
   skipped=$((skipped + $(wc -l <"$skips")))
 }
 
-# build_tests PRESET TARGET
+# build_tests PRESET TARGET...
 build_tests() { configure "$1" -DTROUPE_TESTS=ON && build_preset "$@"; }
 
 # must NAME LOG COMMAND...: a step that fails counts as a failed test. COMMAND writes LOG.
@@ -104,7 +105,8 @@ test_everything() {
 command_long_test() {
   (($# == 0)) || die "./dev long-test takes no arguments"
   command_setup
-  if must "the release build" "$root/build/release.log" build_tests release all; then
+  if must "the release build" "$root/build/release.log" \
+    build_tests release all bench_programs; then
     run_ctest release 100 -R "$long_tests"
   fi
   report_results
