@@ -18,7 +18,7 @@ struct fault_text {
 /// The first fault with a given `error_code` is the one that the code converts to.
 constexpr fault_text fault_texts[] = {
     {fault::system_error, "system_error",
-     "the server could not complete the request; check its log"},
+     "the server could not complete the request; check its log, or read less data at once"},
     {fault::bad_arguments, "bad_arguments",
      "an argument is invalid; use an unreserved path like /app/mode, without // or a final /, and "
      "check any TTL or `max_znodes`"},

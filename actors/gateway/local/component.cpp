@@ -26,7 +26,8 @@ sdk::component_type gateway_type() {
           .by_default(1s)
           .between(1ms, 1min),
       option_spec::integer("max_waiting", "Maximum number of unanswered requests of all clients "
-                                          "together. Further ones fail with `throttled`.")
+                                          "together. Further ones fail with `throttled`. Queued "
+                                          "decisions count only against further decisions.")
           .by_default(100'000)
           .between(1, 100'000'000)
           .counted_in("requests")};

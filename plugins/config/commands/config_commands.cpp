@@ -61,7 +61,8 @@ int show_history(recipe_client& client, const arguments& given) {
   if (const auto hidden = client.call("history", params).at("hidden"); hidden != 0)
     client.at.err << "troupe: " << hidden << (hidden == 1 ? " revision is" : " revisions are")
                   << " hidden; to see revisions from before the key's deletion, you need "
-                     "ADMIN at the mount, and READ in the deleted znode's ACL\n";
+                     "ADMIN at the mount, and READ in the deleted znode's ACL; if that ACL is "
+                     "unknown, you must be a super user\n";
   for (auto& revision : revisions)
     revision["time"] = cli::utc_text(revision.at("time_ms").get<std::int64_t>());
   return client.print_table("revisions", revisions,

@@ -159,7 +159,7 @@ TEST_CASE("zab: assertions notice a disk that stores other epochs", "[invariants
   expect_assertion("ZAB 2: a leader stores its claim", [=] { stores_as_leader(promise, promise); });
   expect_assertion("only a stored promise", [=] { stores_as_learner(before, claim); });
   expect_assertion("only a stored claim", [=] { stores_as_learner(promise, promise); });
-  expect_assertion("ZAB 2: promises and claims", [=] { stores_as_learner(promise, before); });
+  expect_assertion("ZAB 2: the accepted and", [=] { stores_as_learner(promise, before); });
   expect_assertion("ZAB 9: a leader", [=] { stores_as_leader(promise, no_flag); });
   expect_assertion("ZAB 9: a learner", [=] { stores_as_learner(promise, no_flag); });
   expect_assertion("ZAB 11: a learner", [=] {

@@ -284,7 +284,7 @@ void member::persisted(zxid through) {
 void member::epochs_written(epochs written) {
   TROUPE_CHECK(writes_ > 0, "storage confirms only a requested write of the epochs");
   TROUPE_CHECK(written.accepted >= epochs_.accepted && written.current >= epochs_.current,
-               "ZAB 2: promises and claims never go back");
+               "ZAB 2: the accepted and the current epoch never decrease");
   --writes_;
   epochs_ = written;
   // Only one call: it may start a new role, which must not take this write for its own.
