@@ -138,8 +138,9 @@ void pause_for(sdk::txn& txn, rule& stopped, std::string reason) {
         "trigger_paused",
         {{"rule", name},
          {"reason", reason},
-         {"do", "the rule stays paused until you run `troupe trigger resume`; if its owner cannot "
-                "get access, first define it again as an administrator"}});
+         {"do",
+          "the rule stays paused until you run `troupe trigger resume NAME`; if its owner cannot "
+          "get access, first define it again as an administrator"}});
   });
 }
 

@@ -72,9 +72,9 @@ std::vector<value_file> find_value_files(const std::string& directory, std::size
                                  "skipped); name a directory with one file for each key"};
   return files;
 } catch (const fs::filesystem_error& error) {
-  throw usage_error{directory,
-                    error.code().message() + "; check the path, and the permissions and links of "
-                                             "the directory and its subdirectories"};
+  throw usage_error{directory, error.code().message() +
+                                   "; check the path, and the permissions and links of "
+                                   "the directory and its subdirectories"};
 }
 
 void write_value_files(const std::string& directory, const value_files& files) try {
@@ -93,8 +93,8 @@ void write_value_files(const std::string& directory, const value_files& files) t
     file << data;
     file.close();
     if (!file)
-      throw usage_error{
-          path, "cannot write this file; check the free space and the directory's permissions"};
+      throw usage_error{path, "cannot write this file; check the free space and the permissions of "
+                              "the file and its directory"};
   }
 } catch (const fs::filesystem_error& error) {
   throw usage_error{directory, error.code().message() +

@@ -239,8 +239,9 @@ subcommand declare(const cli::recipe_commands& commands, const char* name, const
   return made;
 }
 
-subcommand with_wait(subcommand made,
-                     const char* help = "Exit with 3 after this time (default: no limit)") {
+subcommand
+with_wait(subcommand made,
+          const char* help = "Stop waiting after this time, with exit code 3 (default: no limit)") {
   cli::add_duration(made.command, "--wait", made.given.wait_s, help);
   return made;
 }

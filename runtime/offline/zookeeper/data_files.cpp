@@ -110,7 +110,7 @@ void check_log_location(const data_files& files) {
       files_named(files.snapshot_dir, "log.").empty())
     return;
   throw read_error{files.snapshot_dir + " holds transaction logs, but the log directory is " +
-                   files.log_dir + "; correct the log directory, or move the logs there"};
+                   files.log_dir + "; correct dataLogDir or --log-dir, or move the logs there"};
 }
 
 /// ZooKeeper 3.4 writes its first snapshot late, so its `version-2` can be empty despite writes.

@@ -37,7 +37,7 @@ const char* revert_error_text(const write_result& refused) {
            "write to it";
   case error_code::invalid_acl:
     return "the earlier ACL has a scheme that the leader does not accept; add it to acl_schemes "
-           "of tree.znode";
+           "of tree.znode on all members";
   case error_code::bad_arguments:
     return "undo changes only valid paths in its subtree, and no znode that is ephemeral or in a "
            "recipe's mount, /zookeeper or /troupe";
