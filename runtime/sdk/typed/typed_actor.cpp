@@ -78,7 +78,8 @@ typed_actor::typed_actor(caf::actor_config& config, reactor_unit& home, componen
   if (handlers_->hides_private_znode) hide_child(".sdk");
   for (const auto& method : handlers_->methods)
     serve(method.method, [this, &method](const recipe_call& call) { begin(method, call); });
-  if (handlers_->message_handler || handlers_->child_guard || handlers_->deletion_observer)
+  if (handlers_->message_handler || handlers_->child_guard || handlers_->descendant_guard ||
+      handlers_->deletion_observer)
     guard(std::make_shared<mount_hooks>(handlers_, mount()));
 }
 

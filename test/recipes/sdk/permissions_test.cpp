@@ -5,6 +5,7 @@
 #include <string>
 #include <vector>
 
+#include <troupe/sdk/typed_recipe.hpp>
 #include <troupe/testing/recipe_fixture.hpp>
 
 #include "schemas/mailbox.capnp.h"
@@ -135,6 +136,24 @@ TEST_CASE("a recipe actor without a declaration needs grants on its whole mount"
   REQUIRE(world.ensemble.run_until([&] { return handled == 3; }));
   admin.change(action::revoke, grant_write, "/odd");
   CHECK(error_of(waiting) == error_code::no_auth);
+}
+
+TEST_CASE("a recipe can guard descendants without any other hook") {
+  namespace sdk = troupe::sdk;
+  const auto define = [](sdk::recipe& recipe) {
+    recipe.guard_descendants(
+        [](sdk::txn&, const sdk::znode&) { return std::optional<std::string>{"it is kept"}; });
+  };
+  const auto add = [&](sdk::catalog& types) {
+    types.add(sdk::recipe_type({.name = "recipe.keeper", .summary = "Keeps.", .define = define}));
+  };
+  troupe::testing::recipe_fixture world{1, add, "/kept", "type: recipe.keeper"};
+  auto& client = world.ensemble().client(world.ensemble().leader().value());
+  REQUIRE(client.open());
+  (void)client.create("/kept");
+  for (const auto* path : {"/kept/a", "/kept/a/b"})
+    REQUIRE(client.create(path) == error_code::ok);
+  CHECK(client.remove("/kept/a/b") == error_code::no_auth);
 }
 
 }  // namespace unchecked_recipes
