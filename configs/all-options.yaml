@@ -118,8 +118,8 @@ components:
     # Store ACLs, but do not enforce them, as ZooKeeper's skipACL does: they restrict no client.
     # Use the same value on all members. (true or false; members must agree)
     skip_acl: false
-    # Schemes that access control lists may use besides world and auth: digest, ip, x509, sasl.
-    # (list of texts; members must agree)
+    # Schemes that access control lists may use besides world, auth and user: digest, ip, x509,
+    # sasl. (list of texts; members must agree)
     acl_schemes: [ digest, ip, x509, sasl ]
     # How often the leader looks for empty containers and expired TTL znodes. (duration, from 1ms
     # to 24h)
@@ -133,11 +133,11 @@ components:
     # Maximum number of tree reads and writes in one recipe decision or one native script. (number
     # of accesses, from 1 to 100000000; reloadable; members must agree)
     decision_accesses: 20000
-    # Maximum memory for the recent changes from which a watch or a rule catches up. The limit
-    # applies to each mount and watched subtree. (size, from 0B to 1GiB)
+    # Maximum memory for the recent changes from which a watch or a trigger rule catches up. The
+    # limit applies to each mount and watched subtree. (size, from 0B to 1GiB)
     change_window: 3MiB
-    # Minimum time for which a request that is repeated with the same idempotency key is not
-    # executed again. (duration, from 1s to 168h; members must agree)
+    # Minimum time for which a successful write is not executed again when it is repeated with the
+    # same idempotency key. (duration, from 1s to 168h; members must agree)
     retry_window: 2m
     # Soft memory limit for the records that detect repeated requests. At this limit, the callers
     # with the most records are throttled. If left out, an eighth of max_bytes, and at least 8MiB;
@@ -167,8 +167,9 @@ components:
     min_epoch: 1
     # Prepares a downgrade to release 0.2.0: the leader stores retry results as that release does,
     # and each server's /status shows when the downgrade is allowed. Meanwhile, a write to the
-    # tree with an Idempotency-Key needs a session, and the keys must be increasing numbers. Set
-    # it on at least one member. (true or false; members must agree)
+    # tree with an Idempotency-Key needs a session, and the keys must be increasing numbers.
+    # Although members must otherwise agree, it is enough to set this option on one member. (true
+    # or false; members must agree)
     allow_downgrade: false
 
   # Ordered TCP links to the other members, with optional authentication.
@@ -195,9 +196,9 @@ components:
     # Election ports to publish in /zookeeper/config, whose syntax requires them. Troupe does not
     # use them. (mapping from server id to number, from 1 to 65535)
     # election_ports: { 1: 3888 }
-    # Address and port for the other members. If left out, the port of this server's entry in
-    # members: on its loopback address if all members have one, otherwise on all addresses (IPv4
-    # only, if the entry is an IPv4 address). (host:port)
+    # Address and port for the other members. If left out, the server listens on the port of its
+    # entry in members: on loopback if all entries are loopback addresses, otherwise on all
+    # addresses (IPv4 only, if its entry is an IPv4 address). (host:port)
     # listen: "0.0.0.0:2888"
     # The secret with which members authenticate each other. Without a secret or mutual TLS, any
     # host that reaches the port can pose as a member. (text)
@@ -277,12 +278,12 @@ components:
 #  # This type is an alternative to another type that provides this role.
 #  broadcast:
 #    type: broadcast.zab
-#    # Timeout for a leader to synchronise a quorum, and for each step of a learner's
-#    # synchronisation. (duration, from 10ms to 1h)
+#    # Timeout for a leader to synchronise a quorum, and for each step in synchronising a follower
+#    # or observer. (duration, from 10ms to 1h)
 #    init_limit: 10s
-#    # How long a leader and a learner wait for each other's messages before they disconnect. A
-#    # leader without a quorum for this long steps down. (duration, from 10ms to 1h; members must
-#    # agree)
+#    # How long a leader and a follower or observer wait for each other's messages before they
+#    # disconnect. A leader without a quorum for this long steps down. (duration, from 10ms to 1h;
+#    # members must agree)
 #    sync_limit: 2s
 #    # How often the leader pings its followers and observers. (duration, from 1ms to 1m)
 #    ping_interval: 200ms
@@ -306,8 +307,9 @@ components:
 #    max_unlogged_bytes: 256MiB
 #    # Prepares a downgrade to release 0.2.0: the leader stores retry results as that release does,
 #    # and each server's /status shows when the downgrade is allowed. Meanwhile, a write to the
-#    # tree with an Idempotency-Key needs a session, and the keys must be increasing numbers. Set
-#    # it on at least one member. (true or false; members must agree)
+#    # tree with an Idempotency-Key needs a session, and the keys must be increasing numbers.
+#    # Although members must otherwise agree, it is enough to set this option on one member. (true
+#    # or false; members must agree)
 #    allow_downgrade: false
 
   # Answers DNS queries (SRV, A and AAAA) for the services of recipe.discovery.
@@ -549,8 +551,8 @@ components:
   gateway_http:
     type: gateway.http
     # Address and port; port 0 takes any free port. Unless `admins` is set, `admin_routes` is
-    # false or access control is on, every client can read the names of ephemeral and watched
-    # znodes and the pages of recipes, and can reset statistics. (host:port)
+    # false or access control is on, every client may use /status, /commands and the pages of
+    # recipes. (host:port)
     listen: "127.0.0.1:2180"
     # Maximum number of connections. At the limit, a new one replaces the one that has been idle
     # the longest, or is refused if all are busy. Watches and waiting calls may use three quarters
@@ -626,7 +628,8 @@ components:
     # session timeout. (duration, from 1ms to 1m)
     touch_interval: 1s
     # Maximum number of unanswered requests of all clients together. Further ones fail with
-    # `throttled`. (number of requests, from 1 to 100000000)
+    # `throttled`. Queued decisions count only against further decisions. (number of requests,
+    # from 1 to 100000000)
     max_waiting: 100000
 
   # Configuration values with history and staged rollouts.
@@ -656,7 +659,8 @@ components:
     # from 0B to 16TiB; reloadable; members must agree)
     max_mount_bytes: 0B
     # Size of the recent call results that are kept for members of release 0.2.0; about twice as
-    # much can be stored. Has no effect once all members are upgraded. (size, from 1KiB to 1GiB)
+    # much can be stored. Has no effect once all members are upgraded and run without
+    # allow_downgrade. (size, from 1KiB to 1GiB)
     remembered_bytes: 8MiB
     # Maximum number of keys in this mount, including deleted ones. (number, from 1 to 1000000;
     # members must agree)
@@ -696,7 +700,8 @@ components:
     # from 0B to 16TiB; reloadable; members must agree)
     max_mount_bytes: 0B
     # Size of the recent call results that are kept for members of release 0.2.0; about twice as
-    # much can be stored. Has no effect once all members are upgraded. (size, from 1KiB to 1GiB)
+    # much can be stored. Has no effect once all members are upgraded and run without
+    # allow_downgrade. (size, from 1KiB to 1GiB)
     remembered_bytes: 8MiB
     # Maximum number of services in this mount. (number, from 1 to 1000; members must agree)
     max_services: 1000
@@ -750,7 +755,8 @@ components:
     # from 0B to 16TiB; reloadable; members must agree)
     max_mount_bytes: 0B
     # Size of the recent call results that are kept for members of release 0.2.0; about twice as
-    # much can be stored. Has no effect once all members are upgraded. (size, from 1KiB to 1GiB)
+    # much can be stored. Has no effect once all members are upgraded and run without
+    # allow_downgrade. (size, from 1KiB to 1GiB)
     remembered_bytes: 8MiB
     # Maximum number of groups in this mount. (number, from 1 to 10000; members must agree)
     max_groups: 1000
@@ -788,7 +794,7 @@ components:
     # from 0B to 16TiB; reloadable; members must agree)
     max_mount_bytes: 0B
     # The naming scheme of lock znodes. Clients of the chosen library can share the locks; lock
-    # znodes of other libraries are rejected. `native`: only callers of the recipe can share them.
+    # znodes with other names are rejected. `native`: only callers of the recipe can share them.
     # (one of curator, kazoo or native; members must agree)
     dialect: curator
     # Maximum holders and waiters of one lock. Further calls to acquire it are refused; ZooKeeper
@@ -800,9 +806,9 @@ components:
     # How long a lock stays unavailable after its holder's session has expired, so that a paused
     # holder has time to notice. (duration, from 0s to 1h; reloadable; members must agree)
     lock_delay: 0s
-    # Subtrees outside of the mount that only a lock's exclusive holder, or a transaction guarded
-    # by its token, may write, as `SUBTREE=LOCK`, such as `/data/orders=/locks/orders`. (list of
-    # texts; reloadable; members must agree)
+    # Subtrees outside of the mount that a client may write only as a lock's exclusive holder, or
+    # in a transaction guarded by the holder's token. Each entry is `SUBTREE=LOCK`, such as
+    # `/data/orders=/locks/orders`. (list of texts; reloadable; members must agree)
     guards: []
     # A file with the key that signs fencing tokens, so that an external store can verify them.
     # Use the same key on all members. (text; reloadable)
@@ -835,7 +841,8 @@ components:
     # from 0B to 16TiB; reloadable; members must agree)
     max_mount_bytes: 0B
     # Size of the recent call results that are kept for members of release 0.2.0; about twice as
-    # much can be stored. Has no effect once all members are upgraded. (size, from 1KiB to 1GiB)
+    # much can be stored. Has no effect once all members are upgraded and run without
+    # allow_downgrade. (size, from 1KiB to 1GiB)
     remembered_bytes: 8MiB
     # The znode format of the queues: that of kazoo's LockingQueue, or of Curator's
     # DistributedQueue. (one of kazoo or curator; members must agree)
@@ -849,11 +856,11 @@ components:
     # Maximum size of one message's data. ZooKeeper clients are not limited. (size, from 1B to
     # 1000KiB; members must agree)
     max_message_bytes: 256KiB
-    # Failed native deliveries after which a message becomes a dead letter; 0: no limit. (number,
-    # from 0 to 1000000; members must agree)
+    # Failed deliveries after which a message becomes a dead letter; 0: no limit. Deliveries to
+    # ZooKeeper clients do not count. (number, from 0 to 1000000; members must agree)
     max_deliveries: 10
-    # Default time for which a native take hides a message from other consumers. (duration, from
-    # 1ms to 24h; members must agree)
+    # Default time for which `take` hides a message from other consumers. (duration, from 1ms to
+    # 24h; members must agree)
     visibility: 30s
     # How long a put's dedup_id is remembered, so that a repeated put adds nothing. (duration,
     # from 1s to 168h; members must agree)
@@ -903,7 +910,7 @@ components:
     # (true or false; members must agree)
     preempt: false
     # Reject clients' direct writes to the scheduler's own records. Changes of ACLs, repairs of
-    # corrupt records and deletions below once/ remain allowed. (true or false; members must
+    # corrupt records and deletions below MOUNT/once remain allowed. (true or false; members must
     # agree)
     protect: true
     # The URL of an Alertmanager, or a compatible receiver, for alerts about runs and tasks that
@@ -939,7 +946,8 @@ components:
     # from 0B to 16TiB; reloadable; members must agree)
     max_mount_bytes: 0B
     # Size of the recent call results that are kept for members of release 0.2.0; about twice as
-    # much can be stored. Has no effect once all members are upgraded. (size, from 1KiB to 1GiB)
+    # much can be stored. Has no effect once all members are upgraded and run without
+    # allow_downgrade. (size, from 1KiB to 1GiB)
     remembered_bytes: 8MiB
     # Maximum number of objects of each kind, such as counters. ZooKeeper clients are not limited.
     # (number, from 1 to 1000000; members must agree)
@@ -975,7 +983,8 @@ components:
     # from 0B to 16TiB; reloadable; members must agree)
     max_mount_bytes: 0B
     # Size of the recent call results that are kept for members of release 0.2.0; about twice as
-    # much can be stored. Has no effect once all members are upgraded. (size, from 1KiB to 1GiB)
+    # much can be stored. Has no effect once all members are upgraded and run without
+    # allow_downgrade. (size, from 1KiB to 1GiB)
     remembered_bytes: 8MiB
     # Maximum number of topics in this mount. (number, from 1 to 1000000; members must agree)
     max_topics: 10000
@@ -1023,7 +1032,8 @@ components:
     # from 0B to 16TiB; reloadable; members must agree)
     max_mount_bytes: 0B
     # Size of the recent call results that are kept for members of release 0.2.0; about twice as
-    # much can be stored. Has no effect once all members are upgraded. (size, from 1KiB to 1GiB)
+    # much can be stored. Has no effect once all members are upgraded and run without
+    # allow_downgrade. (size, from 1KiB to 1GiB)
     remembered_bytes: 8MiB
     # The mount of the queues that rules put events into. (text; members must agree)
     queues: /troupe/queues
