@@ -46,7 +46,7 @@ TEST_CASE("calls need what the lists of jobs and workers allow", "[simulation]")
 }
 
 TEST_CASE("the history of a closed job is closed too", "[simulation]") {
-  world w{1, 1, ", keep_runs: 0s"};
+  world w{1, 1, ", keep_runs: 0s, inherit_acl: true"};
   job_definition job;
   job.name = "j";
   job.tasks = {task("a")};
