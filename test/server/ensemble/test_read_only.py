@@ -172,11 +172,20 @@ class ReadOnly(AccidentCase):
         self.assertIs(http.json("/commands/is_read_only")["read_only"], False)
 
     def test_member_that_starts_without_a_quorum(self):
-        ensemble = self.ensemble(ENABLED + TRIMMED_LOG)
+        # A restarted leader could otherwise send its retained log instead of a snapshot.
+        ensemble = self.ensemble((*ENABLED, *TRIMMED_LOG, "log.retain=0s"))
         self.create(ensemble.address(1), range(10))
         ensemble.end(1, signal.SIGTERM)
         ensemble.wait()
         self.create(ensemble.address(2), range(10, 310))
+        writer = self.connect(ensemble.address(2))
+        missed = writer.ok(wire.exists("/all/10"))["stat"].czxid
+
+        def log_is_trimmed():
+            writer.ok(wire.set_data("/all", b""))  # Only writes cause snapshots.
+            return all(int(ensemble.facts(number, "log")["log_after_zxid"], 16) > missed
+                       for number in (2, 3))
+        wait_until(log_is_trimmed, "logs that no longer have what member 1 lacks")
         ensemble.end(2)
         ensemble.end(3)
         ensemble.start(1)
