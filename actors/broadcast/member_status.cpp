@@ -59,7 +59,8 @@ bool member_status::show_committed(const zab::roster& members) {
 
 std::string member_status::waiting_for(const zab::overview& overview) const {
   if (!overview.leader) return obstacle_.empty() ? "an election" : "an election: " + obstacle_;
-  if (overview.leader == self_) return "its followers to synchronise";
+  if (overview.leader == self_)
+    return "its followers to join and synchronise (the event leading_given_up names any obstacle)";
   return "the synchronisation with server " + std::to_string(overview.leader->value);
 }
 

@@ -68,8 +68,9 @@ std::vector<component_difference> differences_of(const planned_component& from,
     const auto before = value_in(from.options.all(), spec.name);
     const auto after = value_in(to.options.all(), spec.name);
     if (before != after) {
-      found.push_back({spec.name, spec.is_secret ? "a new value" : transition(before, after),
-                       spec.is_reloadable});
+      const char* const hidden = to.options.has(spec.name) ? "a new value" : "removed";
+      found.push_back(
+          {spec.name, spec.is_secret ? hidden : transition(before, after), spec.is_reloadable});
     } else if (value_in(from.file_hashes, spec.name) != value_in(to.file_hashes, spec.name)) {
       found.push_back({spec.name, "the file has changed", spec.is_reloadable});
     }

@@ -77,8 +77,8 @@ void tls_options::check(const option_values& values, std::vector<option_problem>
   if (options.mode == tls_mode::off) return;
   for (const auto& [name, member] : tls_file_options) {
     if (values.has(name) && values.text(name).empty())
-      problems.push_back({name, std::string{name} + " is empty",
-                          "name a file, or remove the option"});
+      problems.push_back(
+          {name, std::string{name} + " is empty", "name a file, or remove the option"});
   }
   for (const auto& suite : options.files.cipher_suites) {
     if (tls::cipher_suites().contains(suite)) continue;

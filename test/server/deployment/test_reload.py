@@ -112,6 +112,11 @@ class OneServer(Commands):
             with answer:
                 return answer.code
 
+    def test_the_http_port_is_named_as_the_wrong_one(self):
+        done = self.troupe("--timeout", "1s", "get", "/", code=4,
+                           server=f"127.0.0.1:{self.http.port}")
+        self.assertIn("answers in another protocol", done.stderr)
+
     def test_a_deleted_super_digest_is_no_longer_accepted(self):
         def read_as_super_user():
             client = self.kazoo(self.server.hosts)
@@ -125,7 +130,7 @@ class OneServer(Commands):
         self.reload()
         self.assertEqual(read_as_super_user(), b"secret")
         self.edit(f" {option},", "")
-        self.assertEqual(self.reload(), {"clients.super_digest": "changed"})
+        self.assertIn("clients.super_digest: removed", self.troupe("reload").stdout)
         self.assertRaises(NoAuthError, read_as_super_user)
 
     def test_every_interface_sees_a_mount_come_move_and_go(self):
