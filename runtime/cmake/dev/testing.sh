@@ -8,7 +8,8 @@ skipped=0
 failures=() # The lines of the closing report.
 # These take minutes to build or run, so `./dev long-test` runs them instead of CI.
 long_tests='^(cmake:subproject|install:headers|package:install)$|^simulation:.*planted in ensembles'
-long_tests+='|^bench:'
+long_tests+='|^bench:|^robustness:load_generator$|^lint:finds_violations$'
+long_tests+='|^clients:(libraries|generator)$|^install:(guide|faulty_plugin)$'
 
 # record_failure NAME LOG: counts a failed step, and keeps its last lines for the closing report.
 record_failure() {
