@@ -86,7 +86,7 @@ public:
     owner_.coordinators_.clear();
     owner_.recipe_hosts_.clear();
     for (const auto& one : owner_.guests_) {
-      if (const auto guest = one.lock()) caf::anon_send_exit(guest, caf::exit_reason::kill);
+      if (const auto guest = one.lock()) caf::anon_send_exit(guest, deployment_ended);
     }
     owner_.guests_.clear();
   }

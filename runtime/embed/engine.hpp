@@ -14,6 +14,8 @@
 #include <thread>
 #include <vector>
 
+#include <caf/exit_reason.hpp>
+
 #include <troupe/embed/deployment.hpp>
 #include <troupe/roles/recipe.hpp>
 
@@ -22,6 +24,10 @@
 #include "runtime/embed/host.hpp"
 
 namespace troupe::embed {
+
+/// The reason of the anonymous exit message that ends the actors of `engine::spawn`. It is not
+/// `kill`, because that would spread to linked actors of the application, which cannot trap it.
+inline constexpr auto deployment_ended = caf::exit_reason::unreachable;
 
 /// Runs a plan. Its thread is the first reactor; everything that other threads ask for is a message
 /// to an actor there. The mutex guards what exists only while the reactor runs.

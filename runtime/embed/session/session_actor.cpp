@@ -9,6 +9,7 @@
 #include <caf/send.hpp>
 #include <caf/system_messages.hpp>
 
+#include "runtime/embed/engine.hpp"
 #include "runtime/embed/session/request_registry.hpp"
 
 namespace troupe::actor_api {
@@ -38,14 +39,17 @@ caf::behavior session_actor::make_behavior() {
     return to_caf_error(reason);
   });
   set_error_handler([](const caf::error&) { /* A stray error concerns only its sender. */ });
-  set_exit_handler([this](const caf::exit_msg&) { begin_close(); });
+  set_exit_handler([this](const caf::exit_msg& exit) {
+    if (current_sender() || exit.reason != embed::deployment_ended) return begin_close();
+    // The reactor is about to end, so there is no time for a close or for `session_finished`.
+    on_lost(session_lost_error("the deployment has ended; spawn a new session on a running one"));
+    quit(exit_reason_);
+  });
   set_down_handler([this](const caf::down_msg& down) {
     if (down.source == owner_.address()) return begin_close();
     subscriptions_->remove_subscriber(down.source);
     cancel_calls_of(down.source);
     transport_->on_down(down.source);
-    // An ending deployment kills this actor next, possibly ahead of `session_finished`.
-    if (phase_ == phase::ended) quit(exit_reason_);
   });
   monitor(owner_);
   return transport_->start().or_else(caf::message_handler{
@@ -61,8 +65,7 @@ caf::behavior session_actor::make_behavior() {
 
 void session_actor::on_exit() {
   if (transport_)
-    on_lost(session_lost_error("the session's actor was killed, or its deployment "
-                               "has ended; spawn a new session on a running deployment"));
+    on_lost(session_lost_error("the session's actor was killed; spawn a new session"));
   drain_deadline_.reset();
   subscriptions_.reset();
   transport_.reset();

@@ -1,4 +1,6 @@
 // An application's mistakes must end neither the coordinator nor a session.
+#include <future>
+
 #include <caf/event_based_actor.hpp>
 
 #include "test/clients/actors/actor_fixture.hpp"
@@ -53,7 +55,33 @@ TEST_CASE("an actor that is linked to a session ends when the session is lost") 
   REQUIRE(response_to<int>(owner, linked, 1).ok());
   owner.self->monitor(linked);
   server.deployment.stop();
-  CHECK(to_call_error(owner.receive<caf::down_msg>().reason).is(client::fault::session_lost));
+  const auto reason = to_call_error(owner.receive<caf::down_msg>().reason);
+  INFO(to_string(reason));
+  CHECK(reason.is(client::fault::session_lost));
+}
+
+TEST_CASE("a deployment that stops before a session first runs does not kill linked actors") {
+  actor_application application;
+  const scratch directory;
+  std::promise<void> resume;
+  auto settings = with_test_plugins();
+  settings.on_ready = [resumed = resume.get_future().share()] { resumed.wait_for(max_test_wait); };
+  embed::deployment deployment{application.system, memory_server(directory.path, route::embedded),
+                               settings};
+  REQUIRE_FALSE(deployment.wait_ready());
+
+  // The deployment's thread is held in `on_ready`, so the session cannot run yet.
+  test_actor owner{application.system, deployment};
+  const auto linked = application.system.spawn(linked_actor, owner.session);
+  REQUIRE(response_to<int>(owner, linked, 1).ok());
+  owner.self->monitor(linked);
+  deployment.request_stop();
+  resume.set_value();
+
+  const auto reason = to_call_error(owner.receive<caf::down_msg>().reason);
+  INFO(to_string(reason));
+  CHECK(reason.is(client::fault::session_lost));
+  CHECK(owner.receive<session_lost>().source == owner.session.address());
 }
 
 TEST_CASE("a request to the coordinator gets its answer as the response") {
