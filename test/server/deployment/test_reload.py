@@ -133,6 +133,29 @@ class OneServer(Commands):
         self.assertIn("clients.super_digest: removed", self.troupe("reload").stdout)
         self.assertRaises(NoAuthError, read_as_super_user)
 
+    def test_a_guard_tells_a_container_from_the_lock_of_a_removed_mount(self):
+        client = self.kazoo(self.server.hosts)
+
+        def guard(path, code=0):
+            self.troupe("multi", "guard", path, str(client.exists(path).czxid), code=code)
+
+        token = self.troupe("lock", "/locks/a", "--", "printenv", "TROUPE_LOCK_TOKEN").stdout
+        self.assertEqual(int(token), client.exists("/locks/a").czxid)
+        self.edit("  locks: { type: recipe.lock, mount: /locks }\n", "")
+        self.assertEqual(self.reload()["locks"], "removed")
+
+        client.create("/app")
+        for path, data, code in (("/top", "", 0), ("/app/data", "x", 0), ("/app/empty", "", 3)):
+            with self.subTest(path):
+                self.troupe("create", "--container", path, data)
+                guard(path)
+                client.create(f"{path}/stays")
+                client.create(f"{path}/goes")
+                guard(path)
+                client.delete(f"{path}/goes")
+                guard(path, code)
+        guard("/locks/a", code=3)
+
     def test_every_interface_sees_a_mount_come_move_and_go(self):
         def count():
             return self.post("/v1/recipes/counters/add", {"name": "n"})

@@ -233,9 +233,21 @@ TEST_CASE("script: add sees what is in flight", "[tree]") {
 
 TEST_CASE("script: without its recipe, a lock refuses the token of its first holder", "[tree]") {
   fixture f;
-  f.write(create("/lock", "", node_kind::container));
-  const auto token = f.stat_of("/lock").czxid;
-  CHECK(f.write(script(guard_op{"/lock", token}, create("/a"))).at(0).error == error_code::fenced);
+  f.write(create("/locks"));
+  f.write(script(create("/locks/a", "", node_kind::container), create("/locks/a/first")));
+  const guard_op guard{"/locks/a", f.stat_of("/locks/a/first").czxid};
+  CHECK(f.write(script(guard)).at(0).error == error_code::ok);
+  // The release is still in flight.
+  const auto released = f.prepare(delete_op{"/locks/a/first"});
+  const auto late = f.prepare(script(guard, create("/late")));
+  f.deliver(released);
+  f.deliver(late);
+  CHECK_FALSE(f.exists("/late"));
+  CHECK(f.write(script(guard)).at(0).error == error_code::fenced);
+  f.write(create("/locks/a/second"));
+  CHECK(f.write(script(guard)).at(0).error == error_code::fenced);
+  f.write(set("/locks/a", "data"));
+  CHECK(f.write(script(guard)).at(0).error == error_code::fenced);
 }
 
 TEST_CASE("script: a guard passes only with the token of the holder", "[tree]") {
