@@ -29,6 +29,17 @@ std::optional<std::int64_t> number_in(std::string_view data) {
   return number;
 }
 
+/// Whether the znode may be a lock that its first holder has left. The lock recipe creates a lock
+/// as a container without data, below its mount, and in one transaction with the first holder's
+/// znode, so the lock's czxid is that holder's token. Current children and later data prove
+/// nothing, because clients can add both to a lock.
+bool may_be_released_lock(std::string_view path, const tree_view::node_facts& node) {
+  if (node.kind != node_kind::container || parent_path(path) == "/") return false;
+  const bool created_with_data = node.stat.version == 0 && !node.data.view().empty();
+  const bool lost_child = node.stat.cversion != node.stat.num_children;
+  return lost_child && !created_with_data;
+}
+
 /// The path of what a step is about; empty if it is about more than one.
 std::string path_in(const script_step& one) {
   return std::visit(overloaded{[](const choose_op&) { return std::string{}; },
@@ -288,8 +299,7 @@ bool script_run::holds(const guard_op& op) {
   if (in_.guards)
     if (const auto known = in_.guards->is_holder(view_, op)) return *known;
   const auto holder = view_.node(op.path);
-  // A lock's container has the czxid of its first holder, and outlives that holder.
-  return holder && holder->kind != node_kind::container && holder->stat.czxid == op.token;
+  return holder && holder->stat.czxid == op.token && !may_be_released_lock(op.path, *holder);
 }
 
 }  // namespace troupe::tree
