@@ -42,6 +42,20 @@ class Keys(MessagingCase):
         self.assertEqual(self.keyed.put(self.tree, b"b").outcome, (422, "key_reused"))
         self.assertEqual(self.keyed.get(self.tree).body, b"a")
 
+    def test_a_numeric_key_does_not_confirm_a_put_at_another_version(self):
+        acl = {"acl": [{"scheme": "world", "id": "anyone", "permissions": "cdrwa"}]}
+        self.api.put(self.tree).ok()
+        session = self.api.session()
+        for number, (path, body) in enumerate(((self.tree, b"a"), (self.tree + "?acl", acl)), 1):
+            with self.subTest(path):
+                keyed = session.with_key(number)
+                first = keyed.put(path, body, {"If-Match": '"0"'}).ok()
+                self.api.put(path, body).ok()
+                self.assertEqual(keyed.put(path, body, {"If-Match": '"0"'}).json, first.json)
+                for other in ('"1"', '"2"'):
+                    reused = keyed.put(path, body, {"If-Match": other})
+                    self.assertEqual((reused.status, reused.json.get("code")), (422, "key_reused"))
+
     def test_a_take_is_repeated_as_long_as_its_message_exists(self):
         for data in (LARGE, "second"):
             self.api.call("queues", "put", queue=self.name, data=data).ok()
