@@ -160,6 +160,15 @@ const std::vector<write_result>& checked_results(const role::api::reply& reply,
   return results;
 }
 
+/// The request id of a numeric Idempotency-Key omits If-Match, because release 0.2.0 must derive
+/// the same id. A result whose version does not follow `expected` is that of another request.
+void check_key_reuse(std::int32_t expected, std::int32_t version, const std::string& path) {
+  if (expected == any_version) return;
+  // Versions wrap around, and skip `any_version`.
+  const auto next = static_cast<std::int32_t>(static_cast<std::uint32_t>(expected) + 1U);
+  if (version != (next == any_version ? 0 : next)) throw error_of(error_code::key_reused, path);
+}
+
 api_response written(unsigned status, const std::string& path, const write_result& result) {
   return json_response(
       {{"path", result.path.empty() ? path : result.path}, {"stat", stat_json(result.stat)}},
@@ -173,10 +182,13 @@ api_plan plan_set_acl(const api_request& request, const std::string& path) {
   auto entries = fields.access_list("acl");
   fields.finish();
   if (!entries) throw fields.invalid("acl", "must be an array");
-  set_acl_op op{path, *std::move(entries), expected_version(request)};
+  const auto expected = expected_version(request);
+  const bool has_key = request.headers.idempotency_key.has_value();
+  set_acl_op op{path, *std::move(entries), expected};
   return {write_action(request, conditional(request, std::move(op)), false),
-          [path](const role::api::reply& reply) {
+          [path, expected, has_key](const role::api::reply& reply) {
             const auto& result = checked_results(reply, path, error_code::bad_version).back();
+            if (has_key) check_key_reuse(expected, result.stat.aversion, path);
             return with_etag(written(200, path, result), result.stat.aversion);
           },
           path};
@@ -201,7 +213,9 @@ api_plan plan_put(const api_request& request, const std::string& path, const api
                  sequential};
   script_step create{node};
   if (flag_parameter(request, "parents")) create.what = create_with_parents_op{node, open_acl()};
-  const script_step set{set_data_op{path, data, expected_version(request)}};
+  const auto expected = expected_version(request);
+  const bool has_key = request.headers.idempotency_key.has_value();
+  const script_step set{set_data_op{path, data, expected}};
   script_op script;
   if (czxid) script.steps.push_back({guard_op{path, *czxid, true}});
   if (only_creates || only_sets)
@@ -215,6 +229,7 @@ api_plan plan_put(const api_request& request, const std::string& path, const api
             const auto& results = checked_results(reply, path, precondition);
             const bool created = only_creates || (!only_sets && results.front().number != 0);
             const auto& node = results.back();
+            if (has_key) check_key_reuse(expected, node.stat.version, path);
             auto response = written(created ? 201 : 200, path, node);
             if (created) response.location = tree_route_of(node.path.empty() ? path : node.path);
             return with_etag(std::move(response), node.stat.version);
