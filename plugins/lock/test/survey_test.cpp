@@ -151,7 +151,7 @@ TEST_CASE("the pages of a list have each lock once", "[survey]") {
   CHECK(listed == expected);
 }
 
-TEST_CASE("a list skips a lock that fits no page, and reports that", "[survey]") {
+TEST_CASE("a list names a lock that fits no page, and omits its claims", "[survey]") {
   seen_world w;
   const auto session = w.tree.open();
   for (int claim = 0; claim < 500; ++claim)
@@ -161,8 +161,11 @@ TEST_CASE("a list skips a lock that fits no page, and reports that", "[survey]")
       w.tree.run([&](auto& tree) { return list_page(tree, w.rules, "/locks", "", nullptr, 2000); });
   CHECK_FALSE(page.listed.complete);
   CHECK(page.next.empty());
-  CHECK(page.listed.locks.size() == 1);
-  CHECK(page.listed.locks.contains("/locks/quiet"));
+  REQUIRE(page.listed.locks.size() == 2);
+  CHECK(page.listed.locks.at("/locks/quiet").claims.size() == 1);
+  const auto& crowded = page.listed.locks.at("/locks/crowded");
+  CHECK(crowded.claims.empty());
+  CHECK(crowded.problem.starts_with("/locks/crowded has 500 children, too many to list"));
 }
 
 }  // namespace

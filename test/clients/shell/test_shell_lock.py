@@ -10,8 +10,9 @@ import signal
 import subprocess
 import tempfile
 import unittest
+import uuid
 
-from support import servers
+from support import servers, wire
 from support.case import main
 from support.ports import free_port
 
@@ -131,6 +132,25 @@ class Locks(unittest.TestCase):
         self.assertRegex(self.server.log_tail(),
                          f"lock_taken_away mount=/locks lock=/locks/d token={token} by=0x")
         self.assertEqual(waiter.communicate(timeout=DEADLINE_S)[0], "my turn\n")
+
+    def test_the_list_names_a_lock_with_too_many_claims_on_any_page(self):
+        client = wire.Wire.open(self.server.address, timeout_ms=40000)
+        self.addCleanup(client.close)
+        for path in ("/locks", "/locks/many"):
+            client.call(wire.create(path))
+        # No page has room for the claims of `a`, or for both `b` and `c`.
+        for name, claims in (("a", 3000), ("b", 1900), ("c", 1900)):
+            client.ok(wire.create(f"/locks/many/{name}"))
+            for _ in range(claims // 100):
+                for xid in [client.submit(wire.create(
+                        f"/locks/many/{name}/_c_{uuid.uuid4()}-lock-", flags=3))
+                        for _ in range(100)]:
+                    client.wait(xid)
+        listed = subprocess.run([servers.troupe_program(), "locks", "list", "/locks/many"],
+                                env=self.environment, text=True, capture_output=True, check=True,
+                                timeout=DEADLINE_S)
+        self.assertRegex(listed.stdout, "/locks/many/c +exclusive +1 +1899 ")
+        self.assertIn("/locks/many/a has 3000 children, too many to list", listed.stdout)
 
     def process(self, told):
         """The process whose id is the next line of `told`; it does not outlive the test."""
