@@ -91,7 +91,8 @@ interface Locks {
   # Lists the locks and semaphores in use at and below `path`, or in the whole mount, that the caller
   # may read. Data above 256 bytes is left out. Unless `next` is empty, pass it as `after` to
   # continue; a semaphore's holders and waiters can be on two pages. `truncated` reports that this
-  # page lacks locks: either they follow, or one has more than about 3,000 claims.
+  # page is incomplete: either locks follow, or one has more than about 3,000 claims and is listed
+  # with a `problem` instead of them.
 }
 
 enum LockKind {
@@ -204,7 +205,7 @@ struct LockStatus {
   semaphore @1 :Bool;          # Each holding claim is one permit.
   permits @2 :UInt32;          # A semaphore's permits. Zero if only its clients know the number.
   claims @3 :List(Claim);      # The holders and waiters, in order.
-  problem @4 :Text;            # Why calls for this lock fail. Empty if they do not.
+  problem @4 :Text;            # Why calls for this lock fail, or claims are missing. Else empty.
 }
 
 enum RefusalKind {

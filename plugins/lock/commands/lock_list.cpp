@@ -23,6 +23,7 @@ void merge_status(const json_value& status, lock_statuses& into) {
   auto& claims = known->second.at("claims");
   claims.insert(claims.end(), status.at("claims").begin(), status.at("claims").end());
   if (status.at("permits") != 0) known->second["permits"] = status.at("permits");
+  if (!status.value("problem", "").empty()) known->second["problem"] = status.at("problem");
 }
 
 void read_pages(workplace& at, const lock_address& address, lock_statuses& into) {

@@ -93,15 +93,14 @@ std::optional<lock_walk::line> ordered_walk::visit(const std::string& path) {
     return parse_lease(rules_.how, name).has_value();
   });
   const auto size = static_cast<std::size_t>(node->stat.num_children);
-  const auto cost = accesses_per_line + accesses_per_claim * size;
+  const auto cost = accesses_per_line + (fits(size) ? accesses_per_claim * size : 0);
   const bool is_shown =
       (is_lock || has_permits) && tree_.policy().grants(reader_, troupe::grant_read, path);
-  const bool fits = cost <= max_line_accesses_;
-  if (!spend(is_shown && fits ? cost : 0)) return std::nullopt;
+  if (!spend(is_shown ? cost : 0)) return std::nullopt;
   last_visited_ = path;
   if (!is_lock) parents_.push_back(std::move(parent));
-  skipped_line_ = skipped_line_ || (is_shown && !fits);
-  if (!is_shown || !fits) return std::nullopt;
+  if (!is_shown) return std::nullopt;
+  has_long_line_ = has_long_line_ || !fits(size);
   return lock_walk::line{path, size, !is_lock};
 }
 

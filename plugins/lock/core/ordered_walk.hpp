@@ -24,11 +24,16 @@ public:
 
   /// Returns nothing at the end, or when the accesses are used up.
   std::optional<lock_walk::line> next();
+  /// Whether the claims of a line of this size fit a page. If they do not, the caller may spend
+  /// only `accesses_per_line` on the line.
+  [[nodiscard]] bool fits(std::size_t size) const noexcept {
+    return accesses_per_line + accesses_per_claim * size <= max_line_accesses_;
+  }
   /// Where another walk can continue: a path that the reader may know. Empty if this walk has
   /// reached the end, or has passed no such path.
   [[nodiscard]] std::string cursor() const { return stopped_ ? last_visited_ : std::string{}; }
-  /// Whether the walk has neither stopped early nor skipped a line that was too long.
-  [[nodiscard]] bool complete() const noexcept { return !stopped_ && !skipped_line_; }
+  /// Whether the walk has neither stopped early nor returned a line that does not fit.
+  [[nodiscard]] bool complete() const noexcept { return !stopped_ && !has_long_line_; }
   [[nodiscard]] std::size_t accesses_left() const noexcept { return left_; }
 
 private:
@@ -58,7 +63,7 @@ private:
   std::vector<open_parent> parents_;  ///< From the root downwards.
   std::string last_visited_;
   bool stopped_ = false;
-  bool skipped_line_ = false;
+  bool has_long_line_ = false;
 };
 
 }  // namespace locks

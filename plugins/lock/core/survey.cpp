@@ -1,6 +1,7 @@
 #include "core/survey.hpp"
 
 #include <algorithm>
+#include <optional>
 #include <utility>
 
 #include <troupe/base/znode_path.hpp>
@@ -66,6 +67,23 @@ void add_claims(troupe::decision_tree& tree, const mount_rules& rules, const loc
     add_holders(tree, rules, line.path, to);
   else
     add_line(tree, rules, line.path, to);
+}
+
+/// Lists the lock or semaphore of a line that fits no page, without the line's claims.
+void add_long_line(troupe::decision_tree& tree, const mount_rules& rules,
+                   const lock_walk::line& line, survey& to) {
+  std::optional<std::string> semaphore;
+  if (line.permits) {
+    semaphore.emplace(rules.how == dialect::kazoo ? line.path : troupe::parent_path(line.path));
+    if (layout_of(rules.how, *semaphore).leases != line.path) return;
+  } else {
+    semaphore = semaphore_of_line(tree, rules, line.path);
+  }
+  auto& lock = to.locks[semaphore.value_or(line.path)];
+  lock.is_semaphore = semaphore.has_value();
+  if (semaphore) lock.permits = permits_of(tree, *semaphore);
+  lock.problem = line.path + " has " + std::to_string(line.size) +
+                 " children, too many to list; `troupe ls` shows them";
 }
 
 /// Follows who waits for whom. Whoever does for ever comes to a ring, and each ring is told once:
@@ -174,8 +192,12 @@ lock_page list_page(troupe::decision_tree& tree, const mount_rules& rules, const
   survey seen;
   seen.now = tree.now();
   ordered_walk walk{tree, rules, path, after, accesses, caller};
-  while (const auto line = walk.next())
-    add_claims(tree, rules, *line, seen);
+  while (const auto line = walk.next()) {
+    if (walk.fits(line->size))
+      add_claims(tree, rules, *line, seen);
+    else
+      add_long_line(tree, rules, *line, seen);
+  }
   seen.complete = walk.complete();
   auto cycles = find_rings(seen, path);
   if (path != rules.path || !after.empty()) {

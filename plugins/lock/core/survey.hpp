@@ -19,7 +19,7 @@ struct used_lock {
   std::int32_t permits = 0;  ///< of a semaphore; zero: only its clients know
   /// In the order of their turns. With a semaphore, those who hold have a permit each.
   std::vector<listed_claim> claims;
-  std::string problem = {};  ///< why everybody is refused who asks for it; empty: nobody is
+  std::string problem = {};  ///< Why calls for the lock fail, or why `claims` is incomplete.
 };
 
 struct survey {
