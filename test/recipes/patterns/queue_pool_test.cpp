@@ -102,6 +102,16 @@ TEST_CASE("queue pool: the reason explains a handler that returns nothing", "[em
   CHECK_THAT(reasons->pop(), Catch::Contains("must return queues::handled"));
 }
 
+TEST_CASE("queue pool: a queue name that is too long is the pool's exit reason", "[embed]") {
+  pattern_world world{"queue", "/troupe/queues"};
+  const auto pool =
+      world.keep(queues::spawn_pool(world.app.system, world.servers,
+                                    {.queue = std::string(256, 'q')}, [] { return caf::actor{}; }));
+  const auto error = to_call_error(exit_reason_of(pool));
+  CHECK(error.is(client::fault::limit_exceeded));
+  CHECK_THAT(error.message, Catch::Contains("use a shorter name"));
+}
+
 TEST_CASE("queue pool: an exit message lets the workers finish, and takes no more", "[embed]") {
   queue_pool_world world{2, {}};
   const auto first = world.started->pop();
