@@ -71,11 +71,17 @@ private:
              is_taking_ = false;
              advance();
            };
+           if (!taken && is_name_too_long(taken.error())) return fail(taken.error());
            if (!taken) return retry(taken.error(), take_again);
            for (const auto& next : taken->messages)
              deliver(next);
            take_again();
          });
+  }
+
+  /// Other limits of a take are the server's options, which a reload can raise.
+  [[nodiscard]] bool is_name_too_long(const call_error& error) const {
+    return error.is(client::fault::limit_exceeded) && error.size == pool_.queue.size();
   }
 
   void deliver(const queues::message& next) {
