@@ -182,8 +182,21 @@ class Ports(CompositionCase):
 
     def test_a_warning_does_not_quote_the_secret_in_its_line(self):
         text = self.expect("warning", "clients", "without authentication",
-                           clients="gateway.zookeeper, super_digest: 'super:hunter2'")
-        self.assertNotIn("hunter2", text)
+                           clients=f"gateway.zookeeper, super_digest: '{servers.SUPER_DIGEST}'")
+        self.assertNotIn(servers.SUPER_DIGEST.removeprefix("super:"), text)
+
+    def test_a_super_digest_that_cannot_match_gets_a_warning(self):
+        def gateway(kind, value):
+            return {"port": f"gateway.{kind}, listen: '127.0.0.1:0', super_digest: '{value}'"}
+        digest = servers.SUPER_DIGEST
+        for kind in ("zookeeper", "rpc"):
+            for value in ("super:hunter2", "super:" + "hunter2" * 4, digest[:-1], digest + " "):
+                text = self.expect("warning", "port", "no login can match", **gateway(kind, value))
+                self.assertNotIn(value.removeprefix("super:"), text)
+            self.expect_nothing(**gateway(kind, digest))
+        log = self.start(**gateway("zookeeper", "super:hunter2")).log()
+        self.assertRegex(log, "warning deployment_warning .*no login can match")
+        self.assertNotIn("hunter2", log)
 
     def test_an_exposed_peer_port_needs_a_secret(self):
         remote = 'peer.tcp, members: { 1: "a.example:2888", 2: "b.example:2888" }'
