@@ -14,6 +14,7 @@
 #include <troupe/sdk/tls_options.hpp>
 
 #include "actors/gateway/rpc/gateway_actor.hpp"
+#include "actors/gateway/sessions/super_digest.hpp"
 
 namespace troupe::rpc {
 namespace {
@@ -188,6 +189,7 @@ sdk::declarations declare_host(const sdk::option_values& values, server_id /*sel
     declared.ports.push_back({"listen", values.address("listen"),
                               !requires_login && !sdk::tls_options::of(values).is_mutual()});
   }
+  gateways::warn_about_super_digest(values, declared);
   return declared;
 }
 

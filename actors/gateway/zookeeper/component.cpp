@@ -13,6 +13,7 @@
 #include <troupe/sdk/login_options.hpp>
 #include <troupe/sdk/tls_options.hpp>
 
+#include "actors/gateway/sessions/super_digest.hpp"
 #include "actors/gateway/zookeeper/gateway_actor.hpp"
 #include "actors/gateway/zookeeper/sasl/sasl_options.hpp"
 #include "actors/gateway/zookeeper/words/four_letter_word.hpp"
@@ -158,7 +159,9 @@ std::vector<sdk::option_problem> check(const sdk::option_values& values) {
 sdk::declarations declare_port(const sdk::option_values& values, server_id /*self*/) {
   const bool anonymous =
       !values.boolean("require_authentication") && !sdk::tls_options::of(values).is_mutual();
-  return {.ports = {{"listen", values.address("listen"), anonymous}}};
+  sdk::declarations declared{.ports = {{"listen", values.address("listen"), anonymous}}};
+  gateways::warn_about_super_digest(values, declared);
+  return declared;
 }
 
 }  // namespace
