@@ -9,6 +9,7 @@ import random
 import shutil
 import signal
 import struct
+import time
 import unittest
 
 from support import servers, wire
@@ -366,6 +367,22 @@ class FirstStart(ImportCase):
         with self.assertRaisesRegex(servers.ServerError, "identity is missing"):
             self.server().start()
         self.assertEqual(self.served_tree({"node.zookeeper_data_dir": self.source}), history.tree())
+
+    def test_sighup_and_sigusr2_wait_for_the_end_of_the_import(self):
+        history = busy_history()
+        pipe = history.save(self.source) / "acceptedEpoch"
+        os.mkfifo(pipe)
+        server = self.importing_server()
+        server.spawn()
+        with open(pipe, "w", encoding="ascii") as epoch:  # The import is reading this file now.
+            pipe.unlink()
+            server.process.send_signal(signal.SIGHUP)
+            server.process.send_signal(signal.SIGUSR2)
+            epoch.write("0")
+        server.wait_for_service(time.monotonic() + servers.START_DEADLINE_S)
+        self.assertEqual(read_tree(wire.Wire.open(server.address)), history.tree())
+        for event in ("warning reload_not_supported", "info status component="):
+            wait_until(lambda event=event: event in server.log(), event)
 
     def test_the_frozen_import_opens(self):
         shutil.copytree(FROZEN / "zookeeper", self.source)
