@@ -33,7 +33,7 @@ void reserve_standard_descriptors() {
 /// The program: the list of built-in types, and the commands on top.
 int main(int argc, char** argv) {
   // Checking the file and loading its plugins take time, in which a reload may be requested.
-  if (argc > 1 && std::string_view{argv[1]} == "run") troupe::cli::block_reload_signal();
+  if (argc > 1 && std::string_view{argv[1]} == "run") troupe::cli::block_nonfatal_signals();
   reserve_standard_descriptors();
   try {
     troupe::sdk::catalog types;

@@ -26,8 +26,10 @@ int open_reload_signals() {
 
 }  // namespace
 
-void block_reload_signal() {
-  const auto signals = reload_signal_set();
+void block_nonfatal_signals() {
+  auto signals = reload_signal_set();
+  ::sigaddset(&signals, SIGHUP);
+  ::sigaddset(&signals, SIGUSR2);
   ::pthread_sigmask(SIG_BLOCK, &signals, nullptr);
 }
 

@@ -8,8 +8,9 @@
 
 namespace troupe::cli {
 
-/// Keeps SIGUSR1 pending instead of letting it end the process. Call it before any thread exists.
-void block_reload_signal();
+/// Keeps SIGUSR1, SIGUSR2 and SIGHUP pending until the server handles them, instead of letting them
+/// end the process. Call it before any thread exists.
+void block_nonfatal_signals();
 
 /// Requests a reload for each SIGUSR1, also for one that came while the signal was only blocked.
 /// It reads a signalfd of its own, because KJ refuses to capture this signal.

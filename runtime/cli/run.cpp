@@ -154,7 +154,7 @@ void shrink_new_stacks() {
 }  // namespace
 
 int run_deployment(const compose::plan& plan, compose::plan_source read_again) {
-  block_reload_signal();
+  block_nonfatal_signals();
   if (const auto conflict = check_port_conflict(plan)) {
     compose::outcome refused;
     refused.reason = conflict->message;
