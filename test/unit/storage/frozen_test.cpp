@@ -7,6 +7,7 @@
 #include <iterator>
 
 #include "actors/storage/core/file_names.hpp"
+#include "actors/storage/files/server_files.hpp"
 #include "test/unit/storage/stored_server.hpp"
 
 namespace troupe::storage::test {
@@ -45,14 +46,14 @@ void write_frozen(testing::sim_disk& disk) {
 }
 
 /// Copies the frozen files onto a simulated disk; gives their paths.
-std::vector<std::string> thaw(testing::sim_disk& disk) {
+std::vector<std::string> thaw(testing::sim_disk& disk, const char* directory = frozen_directory) {
   namespace fs = std::filesystem;
   std::vector<std::string> paths;
-  for (const auto& entry : fs::recursive_directory_iterator{frozen_directory}) {
+  for (const auto& entry : fs::recursive_directory_iterator{directory}) {
     if (!entry.is_regular_file()) continue;
     std::ifstream file{entry.path(), std::ios::binary};
     const std::string bytes{std::istreambuf_iterator<char>{file}, {}};
-    paths.push_back(fs::relative(entry.path(), frozen_directory).string());
+    paths.push_back(fs::relative(entry.path(), directory).string());
     disk.put(paths.back(), bytes);
   }
   return paths;
@@ -96,6 +97,18 @@ TEST_CASE("files of format version 1 are written byte by byte as ever", "[storag
     // What zstd makes of a block may change with its version.
     if (!path.starts_with(snapshot_directory)) CHECK(fresh.content(path) == frozen.content(path));
   }
+}
+
+TEST_CASE("the frozen file of an interrupted founding is read and written", "[storage]") {
+  testing::sim_disk frozen{1}, fresh{1};
+  thaw(frozen);
+  REQUIRE(thaw(frozen, "test/frozen/storage/v1-offered").size() == 1);
+  const auto found = read_epochs(frozen);
+  REQUIRE(found);
+  const auto epochs = found->value_or(epoch_facts{});
+  CHECK(epochs.offered);
+  REQUIRE_FALSE(storage::write_epochs(fresh, epochs, epoch_facts{}).has_value());
+  CHECK(fresh.content(offered_file) == frozen.content(offered_file));
 }
 
 }  // namespace troupe::storage::test
