@@ -7,17 +7,21 @@ import hashlib
 import json
 import pathlib
 import secrets
+import signal
 import socket
 import subprocess
 import tempfile
+import unittest
 
 from kazoo.client import KazooClient
 from kazoo.exceptions import KazooException, NoAuthError
 from kazoo.security import make_acl, make_digest_acl
 
 from support import servers, wire
+from support.api import Api
 from support.case import main
 from support.commands import CommandCase
+from support.ensemble import Ensemble
 from support.http import Http
 from support.pki import Authority
 from support.ports import free_port
@@ -361,6 +365,45 @@ class CertificatesAndSasl(AuditCase):
         self.assertEqual(self.curl("/v1/tree")[0], 401)
         for protocol in ("zookeeper", "native", "http"):
             self.expect(event="login", outcome="denied", protocol=protocol, operation="none")
+
+
+class AbandonedCalls(unittest.TestCase):
+
+    def test_a_deleted_rule_is_audited_although_its_client_has_disconnected(self):
+        ensemble = Ensemble()
+        self.addCleanup(ensemble.remove)
+        file = ensemble.files[1]
+        file.write_text(file.read_text()
+                        + "  audit: { type: audit.file, path: 'audit-${node.id}' }\n")
+        leader = ensemble.start_all()
+        followers = set(ensemble.running) - {leader}
+        api = Api(ensemble.members[leader].http_port)
+        servers.wait_until(lambda: api.serves() and api.call("triggers", "list").status == 200,
+                           "the recipe")
+        api.call("triggers", "define", name="hook", path="/a", queue="events").ok()
+
+        # The deletion cannot commit before its client has left.
+        for member in followers:
+            ensemble.send(member, signal.SIGSTOP)
+        deletion = {"name": "hook", "wait_ms": 25_000}
+        with contextlib.closing(api.start("POST", "/recipes/triggers/delete", deletion)):
+            servers.wait_until(lambda: ensemble.facts(leader, "triggers")["calls_open"] == "1",
+                               "the call")
+        servers.wait_until(lambda: ensemble.facts(leader, "native")["api_requests"] == "0",
+                           "the cancellation")
+        for member in followers:
+            ensemble.send(member, signal.SIGCONT)
+        servers.wait_until(lambda: api.call("triggers", "describe", name="hook").status == 404,
+                           "the deletion")
+
+        log, = file.parent.rglob(f"audit-{leader}")
+
+        def deletions():
+            lines = map(json.loads, log.read_text().split("\n")[:-1])
+            return [(line["outcome"], line["path"]) for line in lines
+                    if line.get("operation") == "delete"]
+        self.assertEqual(servers.wait_until(deletions, "the audit line", 5),
+                         [("unknown", "/troupe/triggers")])
 
 
 if __name__ == "__main__":
