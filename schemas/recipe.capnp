@@ -10,6 +10,10 @@ annotation stands @0xf2c0a7d3916b58e4 (method) :Void;
 # gave up the call of any other method whose answer has capabilities makes it again after a lost
 # connection, with the same request id, to drop what it gives.
 
+annotation audited @0xc81d5e2f7a4b930b (method) :Void;
+# The audit log records every call of this method, whatever its outcome and the option `writes`.
+# The method must not be `jsonHidden`.
+
 # The following annotations shape calls in JSON (docs/use/json-calls.md). None changes the wire
 # format.
 

@@ -63,5 +63,4 @@ struct RecipeAnswer {
   # From 1 to 4; 0: none. The receiver keeps `results` in this slot while the link lasts. Empty
   # `results` stand for those that the slot holds.
   object @11 :Text;              # For the audit log: the path of the call's queue, job or the like.
-  alwaysAudited @12 :Bool;
 }

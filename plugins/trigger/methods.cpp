@@ -65,7 +65,6 @@ void check_definition(sdk::txn& txn, const settings& options, const rule& define
 void define_rule(sdk::txn& txn, const settings& options, Triggers::DefineParams::Reader params,
                  Triggers::DefineResults::Builder /*results*/) {
   const auto node = txn.mount() / params.getRule().getName();
-  txn.always_audit();
   auto defined = find_rule(txn, node.name());
   txn.require(node, defined ? troupe::permission_write : troupe::permission_create);
   if (defined) {
@@ -137,10 +136,8 @@ void pause_rule(sdk::txn& txn, Triggers::PauseParams::Reader params,
 void resume_rule(sdk::txn& txn, Triggers::ResumeParams::Reader params,
                  Triggers::ResumeResults::Builder /*results*/) {
   auto changed = open_rule(txn, params.getName(), troupe::permission_write);
-  if (txn.caller() && txn.policy().is_revoked(changed.identities()) && is_same_user(txn, changed)) {
+  if (txn.caller() && txn.policy().is_revoked(changed.identities()) && is_same_user(txn, changed))
     changed.owner = *txn.caller();
-    txn.always_audit();
-  }
   changed.paused.clear();
   changed.retry_at_ms = changed.minute_start_ms = 0;
   save_rule(txn, changed);
@@ -214,7 +211,6 @@ void purge(sdk::txn& txn, Triggers::PurgeParams::Reader params,
 void delete_rule(sdk::txn& txn, Triggers::DeleteParams::Reader params,
                  Triggers::DeleteResults::Builder /*results*/) {
   const auto node = txn.mount() / params.getName();
-  txn.always_audit();
   txn.require(node, troupe::permission_delete);
   // The record is not read, so that a corrupt rule can be deleted.
   const auto record = rules_parent(txn) / node.name();

@@ -57,7 +57,7 @@ struct DeadLetter {
 interface Triggers {
   # Stored rules that turn changes of znodes into messages, runs of jobs, and calls of webhooks.
 
-  define @0 (rule :Rule $Recipe.jsonInline) -> () $Recipe.sessionless;
+  define @0 (rule :Rule $Recipe.jsonInline) -> () $Recipe.sessionless $Recipe.audited;
   # Creates or replaces a rule. The rule reads and acts with the caller's identities.
 
   describe @1 (name :Text $Recipe.jsonRequired)
@@ -71,7 +71,7 @@ interface Triggers {
   pause @3 (name :Text $Recipe.jsonRequired) -> () $Recipe.sessionless;
   # Stops a rule's actions. Its events are kept.
 
-  resume @4 (name :Text $Recipe.jsonRequired) -> () $Recipe.sessionless;
+  resume @4 (name :Text $Recipe.jsonRequired) -> () $Recipe.sessionless $Recipe.audited;
   # Continues a rule's actions at once, also after a loop or a failure. If the caller owns the rule,
   # the rule takes the caller's current credentials, such as a new token.
 
@@ -88,7 +88,8 @@ interface Triggers {
         -> (events :UInt32) $Recipe.sessionless;
   # Deletes a rule's pending events, or its dead letters.
 
-  delete @8 (call :Recipe.CallOptions, name :Text $Recipe.jsonRequired) -> () $Recipe.sessionless;
+  delete @8 (call :Recipe.CallOptions, name :Text $Recipe.jsonRequired)
+         -> () $Recipe.sessionless $Recipe.audited;
   # Deletes a rule with its events.
 }
 

@@ -10,11 +10,9 @@ void recipe_actor::alias_grants(const std::string& parts, const std::string& obj
   aliases_.push_back({mount_ + "/" + parts, mount_ + "/" + objects});
 }
 
-void recipe_actor::audit_as(std::uint64_t call, std::string object, bool always) {
+void recipe_actor::audit_as(std::uint64_t call, std::string object) {
   const auto found = calls_.find(call);
-  if (found == calls_.end()) return;
-  found->second.object = std::move(object);
-  found->second.always_audited = always;
+  if (found != calls_.end()) found->second.object = std::move(object);
 }
 
 /// Runs before a call's handler. Returns false if it has refused the call.

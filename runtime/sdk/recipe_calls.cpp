@@ -259,7 +259,7 @@ void recipe_actor::answer(std::uint64_t call, blob results,
                           std::vector<std::uint64_t> capabilities) {
   auto one = take_call(call);
   if (!one) return;
-  refusal_facts about{.object = std::move(one->object), .always_audited = one->always_audited};
+  refusal_facts about{.object = std::move(one->object)};
   tell(one->from, {one->number,
                    error_code::ok,
                    {},
@@ -277,7 +277,6 @@ void recipe_actor::refuse(std::uint64_t call, error_code error, std::string why,
   auto one = take_call(call);
   if (!one) return;
   if (about.object.empty()) about.object = std::move(one->object);
-  about.always_audited = about.always_audited || one->always_audited;
   tell(one->from, {one->number, error, std::move(why), {}, {}, {}, std::move(about)});
 }
 

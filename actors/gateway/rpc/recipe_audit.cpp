@@ -16,9 +16,10 @@ public:
   audited_sink& operator=(const audited_sink&) = delete;
 
   void answered(role::recipe::answered&& answer, std::uint64_t generation) override {
-    record_.error = answer.error;
+    // The gateway reports the end of a session without a zxid, while the call may still commit.
+    const bool is_abandoned = answer.error == error_code::session_expired && answer.zxid.value == 0;
+    record_.error = is_abandoned ? error_code::operation_timeout : answer.error;
     record_.zxid = answer.zxid;
-    record_.is_mandatory = answer.about.always_audited;
     if (!answer.about.object.empty()) record_.path = answer.about.object;
     if (!answer.about.path.empty()) record_.path = answer.about.path;
     if (is_denial(answer.error)) record_.reason = answer.why;
@@ -46,6 +47,7 @@ std::unique_ptr<recipe_sink> audited(const std::shared_ptr<sdk::auditor>& audit,
                       audit->method_name(mount, call.interface_id, call.method),
                       mount,
                       error_code::operation_timeout};
+  record.is_mandatory = audit->is_always_audited(mount, call.interface_id, call.method);
   return std::make_unique<audited_sink>(audit, std::move(record), std::move(sink));
 }
 

@@ -27,11 +27,14 @@ public:
 
   std::string method_name(const std::string& mount, std::uint64_t interface_id,
                           std::uint16_t method) override {
-    if (const auto schema = schemas_.find(mount); schema != schemas_.end()) {
-      for (const auto& known : schema->second.methods())
-        if (known.interface_id == interface_id && known.ordinal == method) return known.name;
-    }
-    return "method_" + std::to_string(method);
+    const auto* const known = find_method(mount, interface_id, method);
+    return known ? known->name : "method_" + std::to_string(method);
+  }
+
+  bool is_always_audited(const std::string& mount, std::uint64_t interface_id,
+                         std::uint16_t method) override {
+    const auto* const known = find_method(mount, interface_id, method);
+    return known && known->is_audited;
   }
 
   void on_sending(const role::tree::read& reads, const role::broadcast::submit& writes,
@@ -99,6 +102,15 @@ private:
       return {.protocol = protocol, .caller = caller, .session = session, .zxid = state};
     }
   };
+
+  [[nodiscard]] const json_method* find_method(const std::string& mount, std::uint64_t interface_id,
+                                               std::uint16_t method) const {
+    const auto schema = schemas_.find(mount);
+    if (schema == schemas_.end()) return nullptr;
+    for (const auto& known : schema->second.methods())
+      if (known.interface_id == interface_id && known.ordinal == method) return &known;
+    return nullptr;
+  }
 
   void submit(std::vector<audit_record> records) {
     if (records.empty()) return;

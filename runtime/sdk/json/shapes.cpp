@@ -160,7 +160,8 @@ void schema_shapes::add_method(capnp::InterfaceSchema::Method method) {
                       .ordinal = method.getOrdinal(),
                       .has_options = shape.options.has_value(),
                       .needs_session = needs_session,
-                      .sessionless = !needs_session && annotation(proto, sessionless_id)});
+                      .sessionless = !needs_session && annotation(proto, sessionless_id),
+                      .is_audited = annotation(proto, audited_id).has_value()});
   shapes_.push_back(std::move(shape));
 }
 

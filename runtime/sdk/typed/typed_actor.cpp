@@ -32,7 +32,6 @@ blob run_handler(const recipe::served& method, txn& in, const blob& params,
   const auto with_object = [&in](refusal_facts about) {
     if (auto grants = in.take_grants(); about.object.empty() && !grants.empty())
       about.object = std::move(grants.front().path);
-    about.always_audited = in.is_always_audited();
     return about;
   };
   try {
@@ -128,7 +127,6 @@ void typed_actor::run(const running_call& running) {
         result.changed = in.has_changes();
         result.after_commit = in.take_after_commit();
         result.grants = in.take_grants();
-        result.always_audited = in.is_always_audited();
         if (result.changed && !result.waits_for && !result.runs_again) {
           record.remember(result.results, in.payloads(), result.grants);
           legacy_calls::remember(in, record.options_id(), result.results, remembered);
@@ -147,7 +145,7 @@ void typed_actor::ran(std::uint64_t number, std::string_view method,
   if (found == running_.end()) return;
   auto& running = found->second;
   if (outcome.value == nullptr) {
-    audit_as(number, outcome.about.object, outcome.about.always_audited);
+    audit_as(number, outcome.about.object);
     if (outcome.about.results.size() == 0)
       refuse(number, outcome.error, outcome.why);
     else
@@ -157,7 +155,7 @@ void typed_actor::ran(std::uint64_t number, std::string_view method,
   const auto& result = *outcome.value;
   running.note = result.note;
   if (result.runs_again) return run(running);
-  if (!result.grants.empty()) audit_as(number, result.grants.front().path, result.always_audited);
+  if (!result.grants.empty()) audit_as(number, result.grants.front().path);
   if (result.waits_for && running.may_wait) {
     if (!require_grants(number, result.grants)) return drop(number);
     running.parked = true;

@@ -50,7 +50,6 @@ private:
     bool changed = false;
     txn::actions after_commit = {};
     std::vector<required_grant> grants = {};
-    bool always_audited = false;
     std::string note = {};
   };
 

@@ -73,7 +73,6 @@ void put(wire::RecipeMessage::Builder into, const remote_answer& from) {
   answer.setSize(about.size);
   if (!about.object.empty())
     put_text([&](unsigned n) { return answer.initObject(n); }, about.object);
-  answer.setAlwaysAudited(about.always_audited);
 }
 
 identities who_of(wire::RecipeCall::Reader from) {
@@ -114,7 +113,6 @@ remote_answer answer_of(wire::RecipeAnswer::Reader from) {
   answer.what.zxid = {from.getZxid()};
   answer.what.about = {text_of(from.getPath()), from.getLimit(), from.getSize()};
   answer.what.about.object = text_of(from.getObject());
-  answer.what.about.always_audited = from.getAlwaysAudited();
   return answer;
 }
 

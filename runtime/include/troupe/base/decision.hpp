@@ -26,7 +26,6 @@ struct refusal_facts {
   blob results = {};
   /// For the audit log: the path of the queue, job or other object that a recipe's call is about.
   std::string object = {};
-  bool always_audited = false;  ///< The audit log records the call also without `writes`.
 };
 
 /// A call needs a grant of at least one of the `permission` bits `wanted` on `path`.

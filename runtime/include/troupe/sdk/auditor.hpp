@@ -22,6 +22,11 @@ public:
   /// Returns the name of a recipe's method, or its ordinal if the recipe has no schema for it.
   virtual std::string method_name(const std::string& mount, std::uint64_t interface_id,
                                   std::uint16_t method) = 0;
+  /// Whether the recipe's schema marks the method with `$Recipe.audited`.
+  virtual bool is_always_audited(const std::string& /*mount*/, std::uint64_t /*interface_id*/,
+                                 std::uint16_t /*method*/) {
+    return false;
+  }
 
   /// `caller` includes the new identity, if the login gave one.
   void login(audit_protocol protocol, identities caller, session_id session, const char* method,

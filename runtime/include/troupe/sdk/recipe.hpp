@@ -200,8 +200,7 @@ protected:
   /// is refused at once, and `on_cancel` runs. The first path names the call in the audit log.
   bool require_grants(std::uint64_t call, std::vector<required_grant> grants);
   /// Names the object of a call in the audit log, in place of the mount.
-  /// @param always the log records the call also without its option `writes`.
-  void audit_as(std::uint64_t call, std::string object, bool always = false);
+  void audit_as(std::uint64_t call, std::string object);
 
   /// In `on_released`: what goes on for longer, such as a decision that is tried again, keeps this
   /// to its end. Null elsewhere.
@@ -232,7 +231,6 @@ private:
     identities caller = {};
     std::vector<required_grant> grants = {};  ///< Checked again whenever the policy changes.
     std::string object = {};                  ///< See `audit_as`.
-    bool always_audited = false;
   };
   /// What is counted of every recipe.
   struct counters {

@@ -139,8 +139,6 @@ public:
   /// the caller may read `parent` or has a grant below it.
   void require_list(const znode& parent, std::string_view after = {});
   [[nodiscard]] const access_policy& policy() const { return tree_.policy(); }
-  /// Has the audit log record this call also without its option `writes`.
-  void always_audit() noexcept { always_audited_ = true; }
 
   // ---------------------------------------------------------------- reading
 
@@ -257,7 +255,6 @@ public:
   void run_for_caller(const std::function<void()>& handler, bool writes = false);
   /// The grants that this run has required. The first path is the call's object.
   [[nodiscard]] std::vector<required_grant> take_grants() { return std::move(grants_); }
-  [[nodiscard]] bool is_always_audited() const noexcept { return always_audited_; }
 
 private:
   void require_object(const znode& object, std::string_view acl_node, std::int32_t wanted);
@@ -287,7 +284,6 @@ private:
   std::string used_root_;              ///< The deepest znode above all uses while `is_unchecked_`.
   std::int32_t used_permissions_ = 0;  ///< `permission_read` and `permission_write`, of those uses.
   std::optional<std::pair<std::string, bool>> listed_parent_;  ///< And whether its ACL gives READ.
-  bool always_audited_ = false;
 };
 
 }  // namespace troupe::sdk
