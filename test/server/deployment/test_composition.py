@@ -185,6 +185,12 @@ class Ports(CompositionCase):
                            clients=f"gateway.zookeeper, super_digest: '{servers.SUPER_DIGEST}'")
         self.assertNotIn(servers.SUPER_DIGEST.removeprefix("super:"), text)
 
+    def test_an_error_does_not_quote_the_secret_in_its_line(self):
+        for options, message in (("super_digest: hunter2", "must begin with"),
+                                 ("super_digest: 'super:hunter2', lisen: 1", "has no option")):
+            text = self.expect("error", "clients", message, clients=f"gateway.zookeeper, {options}")
+            self.assertNotIn("hunter2", text)
+
     def test_a_super_digest_that_cannot_match_gets_a_warning(self):
         def gateway(kind, value):
             return {"port": f"gateway.{kind}, listen: '127.0.0.1:0', super_digest: '{value}'"}
