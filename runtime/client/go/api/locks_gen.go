@@ -40,7 +40,8 @@ func (c Locks) Claims(ctx context.Context, p LocksClaimsParams) (LocksClaimsResu
 // List: Lists the locks and semaphores in use at and below `path`, or in the whole mount, that the
 // caller may read. Data above 256 bytes is left out. Unless `next` is empty, pass it as `after` to
 // continue; a semaphore's holders and waiters can be on two pages. `truncated` reports that this
-// page lacks locks: either they follow, or one has more than about 3,000 claims.
+// page is incomplete: either locks follow, or one has more than about 3,000 claims and is listed
+// with a `problem` instead of them.
 func (c Locks) List(ctx context.Context, p LocksListParams) (LocksListResult, error) {
 	return Send[LocksListResult](ctx, c.Caller, Recipe(c.Component, "list", false), p)
 }
@@ -204,7 +205,7 @@ type LocksLockStatus struct {
 	Path   string       `json:"path"`
 	// A semaphore's permits. Zero if only its clients know the number.
 	Permits int64 `json:"permits"`
-	// Why calls for this lock fail. Empty if they do not.
+	// Why calls for this lock fail, or claims are missing. Else empty.
 	Problem string `json:"problem"`
 	// Each holding claim is one permit.
 	Semaphore bool `json:"semaphore"`

@@ -65,8 +65,8 @@ class Locks(_api.Calls[_api.CallerT]):
         """Lists the locks and semaphores in use at and below `path`, or in the whole mount, that
         the caller may read. Data above 256 bytes is left out. Unless `next` is empty, pass it as
         `after` to continue; a semaphore's holders and waiters can be on two pages. `truncated`
-        reports that this page lacks locks: either they follow, or one has more than about 3,000
-        claims.
+        reports that this page is incomplete: either locks follow, or one has more than about 3,000
+        claims and is listed with a `problem` instead of them.
         """
         return _api.recipe(self, "list", ListResult, {"after": after, "path": path})
 
@@ -252,7 +252,7 @@ class LockStatus:
     """
     claims: The holders and waiters, in order.
     permits: A semaphore's permits. Zero if only its clients know the number.
-    problem: Why calls for this lock fail. Empty if they do not.
+    problem: Why calls for this lock fail, or claims are missing. Else empty.
     semaphore: Each holding claim is one permit.
     """
     claims: list[Claim]

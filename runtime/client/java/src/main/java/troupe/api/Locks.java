@@ -47,7 +47,8 @@ public final class Locks {
    * Lists the locks and semaphores in use at and below `path`, or in the whole mount, that the
    * caller may read. Data above 256 bytes is left out. Unless `next` is empty, pass it as `after`
    * to continue; a semaphore's holders and waiters can be on two pages. `truncated` reports that
-   * this page lacks locks: either they follow, or one has more than about 3,000 claims.
+   * this page is incomplete: either locks follow, or one has more than about 3,000 claims and is
+   * listed with a `problem` instead of them.
    */
   public ListResult list(ListParams params) {
     return Route.recipe(component, "list", false).send(caller, params, ListResult.class);
@@ -233,7 +234,7 @@ public final class Locks {
   /**
    * @param claims The holders and waiters, in order.
    * @param permits A semaphore's permits. Zero if only its clients know the number.
-   * @param problem Why calls for this lock fail. Empty if they do not.
+   * @param problem Why calls for this lock fail, or claims are missing. Else empty.
    * @param semaphore Each holding claim is one permit.
    */
   public record LockStatus(List<Claim> claims, String path, long permits, String problem,
