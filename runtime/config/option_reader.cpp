@@ -82,7 +82,6 @@ private:
   }
 
   void read(const option_spec& spec, const located_entry& entry) {
-    if (spec.is_secret) errors_.hide_line(entry.value.where);
     places_.push_back({spec.name, entry.value.where});
     for (std::size_t i = 0; i < entry.value.items.size(); ++i)
       places_.push_back({spec.name + '[' + std::to_string(i) + ']', entry.value.items[i].where});

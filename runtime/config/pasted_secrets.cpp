@@ -88,10 +88,16 @@ void refuse_pasted_secrets(located_value& root, const environment& variables, bo
     data_dir = variables("HOME").value_or("~") + path.substr(1);
   auto* components = root.find("components");
   if (components == nullptr) return;
-  for (auto& component : components->value.entries)
-    for (auto& option : component.value.entries)
+  for (auto& component : components->value.entries) {
+    for (auto& option : component.value.entries) {
       if (names_file_with_secret(component.value, option.key.text))
         refuse_pasted_secret(component.key.text, option, data_dir, files_are_local, errors);
+      // The value of these options is itself a secret, or a password in place of its digest.
+      if ((option.key.text == "secret" || option.key.text == "super_digest") &&
+          !option.value.broken)
+        errors.hide_line(option.value.where);
+    }
+  }
 }
 
 }  // namespace troupe::config
