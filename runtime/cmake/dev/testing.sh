@@ -9,7 +9,8 @@ failures=() # The lines of the closing report.
 # These take minutes to build or run, so `./dev long-test` runs them instead of CI.
 long_tests='^(cmake:subproject|install:headers|package:install)$|^simulation:.*planted in ensembles'
 long_tests+='|^bench:|^robustness:load_generator$|^lint:finds_violations$'
-long_tests+='|^clients:(libraries|generator)$|^install:(guide|faulty_plugin)$'
+long_tests+='|^clients:(libraries|generator)$|^install:(example|guide|faulty_plugin)$'
+long_tests+='|^embedded:installed$|^console:(recipe|server)_pages$'
 
 # record_failure NAME LOG: counts a failed step, and keeps its last lines for the closing report.
 record_failure() {
@@ -98,7 +99,7 @@ test_everything() {
   # A background job ignores Ctrl-C.
   # shellcheck disable=SC2064
   trap "pkill -TERM -P $linter; exit 130" INT TERM
-  run_ctest release 100 -E "$long_tests"
+  run_ctest release 50 -E "$long_tests"
   must lint "$lint_log" await "$linter" "$lint_log" && passed=$((passed + 1))
   trap - INT TERM
 }
