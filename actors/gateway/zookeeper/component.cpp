@@ -149,10 +149,7 @@ std::vector<sdk::option_problem> check(const sdk::option_values& values) {
   }
   sdk::check_login_options(values, problems);
   check_sasl_options(values, problems);
-  if (values.has("super_digest") && !values.text("super_digest").starts_with("super:")) {
-    problems.push_back({"super_digest", "super_digest must begin with \"super:\"",
-                        "write super:BASE64(SHA1(\"super:password\"))"});
-  }
+  gateways::check_super_digest(values, problems);
   return problems;
 }
 

@@ -199,6 +199,7 @@ class Ports(CompositionCase):
             for value in ("super:hunter2", "super:" + "hunter2" * 4, digest[:-1], digest + " "):
                 text = self.expect("warning", "port", "no login can match", **gateway(kind, value))
                 self.assertNotIn(value.removeprefix("super:"), text)
+                self.assertIn("| openssl sha1 -binary | base64", text)
             self.expect_nothing(**gateway(kind, digest))
         log = self.start(**gateway("zookeeper", "super:hunter2")).log()
         self.assertRegex(log, "warning deployment_warning .*no login can match")
