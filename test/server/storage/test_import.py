@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 """`troupe import`, `troupe export` and the import at the first start, on generated files."""
 
+import contextlib
 import copy
 import json
 import os
@@ -418,9 +419,20 @@ class Members(unittest.TestCase):
             self.ensemble.start(number)
         self.ensemble.wait()
 
+    def reconnect(self, number, seen):
+        """Resumes the session as a client that has seen zxid `seen`. Like a real client, it tries
+        again while the member has not applied that much and therefore closes the connection."""
+        def attempt():
+            with contextlib.suppress(wire.Closed):
+                return wire.Wire.open(self.ensemble.address(number), 20_000, self.session, seen,
+                                      password=password_of(self.session))
+            return None
+        return wait_until(attempt, f"the session at member {number}")
+
     def assert_all_serve(self, history):
         for number in self.ensemble.running:
-            client = resume(self.ensemble.address(number), self.session)
+            # ZooKeeper's replies carry the start of its epoch, even if the epoch has no write.
+            client = self.reconnect(number, seen=history.epoch << 32)
             self.assertEqual(read_tree(client), history.tree())
             self.assertGreater(client.last_zxid, history.epoch << 32)
             self.assertNotRegex(self.ensemble.log_path(number).read_text(), " error ")
