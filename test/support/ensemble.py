@@ -159,6 +159,14 @@ class Ensemble:
         except AssertionError as gave_up:
             raise AssertionError(f"{gave_up}: {self.modes()}\n{self.tails()}") from gave_up
 
+    def wait_until_durable(self):
+        """Waits until every running member has all committed writes on its own disk. A member may
+        answer a client earlier, as soon as a quorum of the others has the write."""
+        def zxids(name):
+            return [int(self.facts(number, "broadcast")[name], 16) for number in self.running]
+        committed = max(zxids("committed_zxid"))
+        wait_until(lambda: min(zxids("durable_zxid")) >= committed, "the writes on every disk")
+
     def log_path(self, number):
         return self.members[number].log_path
 

@@ -100,8 +100,7 @@ class History(unittest.TestCase):
         ensemble.start_all()
         self.client(ensemble.hosts).create("/all")
         self.write(self.client(ensemble.hosts), ["before"])
-        wait_until(lambda: len({ensemble.facts(n, "broadcast")["committed_zxid"]
-                                for n in ensemble.ports}) == 1, "all to have it")
+        ensemble.wait_until_durable()
         for number in ensemble.ports:
             ensemble.end(number)
         for number in (1, 3):

@@ -66,6 +66,7 @@ class Restores(HistoryCase):
         self.addCleanup(ensemble.remove)
         ensemble.start_all()
         self.create(ensemble.address(4), range(3))
+        ensemble.wait_until_durable()
         for number in (1, 2, 3):
             self.empty(ensemble, number)
         offsets = {n: len(ensemble.log_path(n).read_text()) for n in (1, 2, 3)}
@@ -135,6 +136,7 @@ class Recoveries(HistoryCase):
         old = self.ensemble(settings)
         self.old_id = self.ensemble_id(old)
         self.create(old.address(3), range(3))
+        old.wait_until_durable()
         for number in (1, 2, 3):
             old.end(number)
         new = self.stopped_ensemble(settings)

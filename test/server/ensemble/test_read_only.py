@@ -223,6 +223,7 @@ class ReadOnly(AccidentCase):
     def test_quarantined_or_empty_member_does_not_serve(self):
         ensemble = self.ensemble(ENABLED)
         self.create(ensemble.address(1), range(50))
+        ensemble.wait_until_durable()
         for number in ensemble.running:
             ensemble.end(number)
         directory = self.directory(ensemble, 1)
@@ -238,6 +239,7 @@ class ReadOnly(AccidentCase):
     def test_mode_is_off_by_default(self):
         ensemble = self.ensemble(ENABLED[1:])
         self.create(ensemble.address(1), range(1))
+        ensemble.wait_until_durable()
         for number in ensemble.running:
             ensemble.end(number)
         self.assert_does_not_serve(ensemble)

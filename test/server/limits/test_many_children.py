@@ -157,7 +157,7 @@ class Crowd(Many):
             most = max(most, self.rss_mib())
 
         # Lists are made one after another; when one that is asked for now is here, the others are.
-        reader = hostile.greeted(self.address)
+        reader = hostile.greeted(self.address, timeout_ms=40000)  # It sends no pings.
         reader.settimeout(120)
         self.assertEqual(len(self.listed(reader, parent)), 20 + COUNT * (4 + NAME_BYTES))
         reader.close()

@@ -49,6 +49,7 @@ class Restore(AccidentCase):
     def test_a_restored_ensemble_inherits_the_raised_epoch(self):
         ensemble = self.ensemble()
         self.create(ensemble.address(2), range(3))
+        ensemble.wait_until_durable()
         for number in (2, 1, 3):
             ensemble.end(number, signal.SIGTERM)
         for number in (1, 3):
