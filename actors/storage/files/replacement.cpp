@@ -69,7 +69,8 @@ result<std::optional<loss>> read_loss(sdk::disk& disk) {
   if (bad) {
     return failure{disk.full_path(damaged_file) +
                    ": this marker of a quarantined history is corrupt: " + *bad +
-                   ". Start this member with an empty data directory"};
+                   ". Keep a copy of the data directory. Then, if the other members have a "
+                   "leader, start this one with an empty data directory"};
   }
   return std::optional{loss{static_cast<std::uint32_t>(facts[0].value), facts[1].value == 1}};
 }

@@ -73,7 +73,7 @@ int show_claims(const lock_wish& wish, lock_calls& door, workplace& at) {
                 all);
   if (all.empty() && (wish.path.ends_with("/list") || wish.path.ends_with("/ls")))
     at.err << "troupe: this is the lock " << harmless(wish.path)
-           << ", which is free; `troupe locks` lists all locks\n";
+           << ", which is free; `troupe locks` lists the locks in use\n";
   return exit_ok;
 }
 

@@ -83,7 +83,7 @@ void add_long_line(troupe::decision_tree& tree, const mount_rules& rules,
   lock.is_semaphore = semaphore.has_value();
   if (semaphore) lock.permits = permits_of(tree, *semaphore);
   lock.problem = line.path + " has " + std::to_string(line.size) +
-                 " children, too many to list; `troupe ls` shows them";
+                 " children, too many to list; `troupe ls PATH` shows them";
 }
 
 /// Follows who waits for whom. Whoever does for ever comes to a ring, and each ring is told once:

@@ -72,7 +72,8 @@ int barrier_remove(recipe_client& client, const arguments& given) {
 int barrier_wait(recipe_client& client, const arguments& given) {
   const auto results = wait_for_instance(client, "wait_barrier", given);
   return conclude(client, results, results.at("open") == true,
-                  "the barrier is still closed after --wait; `troupe barrier remove` opens it");
+                  "the barrier is still closed after --wait; "
+                  "`troupe barrier remove NAME` opens it");
 }
 
 int barrier_enter(recipe_client& client, const arguments& given) {

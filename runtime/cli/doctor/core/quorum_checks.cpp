@@ -112,7 +112,7 @@ private:
           "check the network between these two members; an election may need that link");
       add(severity::unknown, check::report, {member.id},
           "was not checked, because the queried member has no link to it",
-          "ask the leader with --server");
+          "run `troupe doctor --server` with the leader's address");
       return;
     }
     const auto stall = std::ranges::find(state_.open_stalls, member.id, &quarantine::member);
