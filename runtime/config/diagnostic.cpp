@@ -6,6 +6,7 @@
 #include <troupe/base/text.hpp>
 
 #include "runtime/config/key_text.hpp"
+#include "runtime/config/secret_values.hpp"
 
 namespace troupe::config {
 
@@ -120,21 +121,25 @@ void report::print(std::string& out, const diagnostic& what) const {
   if (from.numbered && what.where.line > 0) {
     out += ':' + std::to_string(what.where.line) + ':' + std::to_string(what.where.column);
   }
-  out += ": error: " + printable(what.message) + '\n';
   const bool whole = what.where.line == 0;
+  const auto source_line = whole ? "" : line_of(from.text, what.where.line);
+  const auto secrets = find_secret_values(
+      what.where.line > 1 ? line_of(from.text, what.where.line - 1) : "", source_line);
+  out += ": error: " + printable(omit_quoted_secrets(what.message, secrets)) + '\n';
   auto number = from.numbered && !whole ? std::to_string(what.where.line) : std::string{};
   number.insert(0, number.size() < 5 ? 5 - number.size() : 0, ' ');
   const std::string margin(number.size(), ' ');
   const bool hidden = std::ranges::any_of(hidden_lines_, [&](const place& line) {
     return line.source == what.where.source && line.line == what.where.line;
   });
-  if (!whole && !hidden) {
-    const auto masked = mask_keys(line_of(from.text, what.where.line));
+  if (!whole && !hidden && secrets.empty()) {
+    const auto masked = mask_keys(source_line);
     const auto lines = cut(masked, what.where.column - 1, what.where.length);
     out += number + (lines.shown.empty() ? " |\n" : " | " + lines.shown + '\n');
     out += margin + " | " + lines.carets + '\n';
   }
-  if (!what.hint.empty()) out += margin + " = hint: " + printable(what.hint) + '\n';
+  if (!what.hint.empty())
+    out += margin + " = hint: " + printable(omit_quoted_secrets(what.hint, secrets)) + '\n';
 }
 
 std::string report::text() const {

@@ -92,10 +92,6 @@ void refuse_pasted_secrets(located_value& root, const environment& variables, bo
     for (auto& option : component.value.entries) {
       if (names_file_with_secret(component.value, option.key.text))
         refuse_pasted_secret(component.key.text, option, data_dir, files_are_local, errors);
-      // The value of these options is itself a secret, or a password in place of its digest.
-      if ((option.key.text == "secret" || option.key.text == "super_digest") &&
-          !option.value.broken)
-        errors.hide_line(option.value.where);
     }
   }
 }

@@ -7,7 +7,6 @@ namespace troupe::config {
 
 /// Reports such options without showing their values. It must run before any check that quotes an
 /// option. If the files are on this machine, a plain word that names no file counts as a secret.
-/// It also keeps errors from quoting a line with the option `secret` or `super_digest`.
 void refuse_pasted_secrets(located_value& root, const environment& variables, bool files_are_local,
                            report& errors);
 

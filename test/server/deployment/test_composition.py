@@ -191,6 +191,30 @@ class Ports(CompositionCase):
             text = self.expect("error", "clients", message, clients=f"gateway.zookeeper, {options}")
             self.assertNotIn("hunter2", text)
 
+    def test_a_mistake_in_its_key_or_syntax_does_not_reveal_a_secret(self):
+        secret = "hunter2hunter2hunter2"
+        self.write(**ENSEMBLE)
+        others = re.sub(r"  peers: .*\n", "", self.file.read_text())
+        peers = f"  peers:\n    type: peer.tcp\n    members: {MEMBERS}\n"
+        for line in ("secrte: X", "Secret: X", "shared_secret: X", "password: X", "secret:X",
+                     "secret = X", "secret X", " secret: X", "\tsecret: X", 'secret: "X',
+                     "secret: @X", "secret: *X", "secret: !X", "secret: [X]", "secret: a: X",
+                     "secret: ${X", "secret:\n      @X", "secret: X\n    secret: X"):
+            with self.subTest(line):
+                self.file.write_text(f"{others}{peers}    {line.replace('X', secret)}\n")
+                text = self.troupe("check", code=2)
+                self.assertRegex(text, r"server.yaml:1[34]:\d+: error: ")
+                self.assertNotIn("hunter2", text)
+        self.file.write_text(others + peers)
+        for key in ("peers.secrte=", "pers.secret=", "peers.secret:", "peers.secret "):
+            with self.subTest(key):
+                self.assertNotIn("hunter2", self.troupe("check", "--set", key + secret, code=2))
+
+    def test_an_error_quotes_a_line_that_only_refers_to_a_secret(self):
+        for option in ("secret: '${UNSET_IN_THIS_TEST}'", "secret_file: /dev/null, secret_fiel: 1"):
+            self.write(**{**ENSEMBLE, "peers": f"peer.tcp, {option}, members: {MEMBERS}"})
+            self.assertIn(option, self.troupe("check", code=2))
+
     def test_a_super_digest_that_cannot_match_gets_a_warning(self):
         def gateway(kind, value):
             return {"port": f"gateway.{kind}, listen: '127.0.0.1:0', super_digest: '{value}'"}
