@@ -132,7 +132,8 @@ class History(unittest.TestCase):
 
     def test_leader_hands_over(self):
         # A leader gives handing over up after half of it, which one slow sync could take.
-        ensemble = self.made(["broadcast.sync_limit=10s"])
+        # The successor, which needs several syncs, starts an election after half of ping_interval.
+        ensemble = self.made(["broadcast.sync_limit=10s", "broadcast.ping_interval=4s"])
         leader = ensemble.start_all()
         others = [number for number in ensemble.ports if number != leader]
         client = self.client(ensemble.hosts_of(*others))

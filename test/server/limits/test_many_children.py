@@ -143,6 +143,8 @@ class Crowd(Many):
     server_options = {"options": {"clients.max_held_bytes": f"{LIMIT_MIB}MiB"}}
 
     def test_crowd(self):
+        # Neither the witness nor the reader sends pings while the server makes all the lists.
+        self.witness = self.wire(timeout_ms=40000)
         parent = self.path + "/many"
         self.witness.ok(wire.create(parent, b""))
         self.make(parent)
@@ -157,7 +159,7 @@ class Crowd(Many):
             most = max(most, self.rss_mib())
 
         # Lists are made one after another; when one that is asked for now is here, the others are.
-        reader = hostile.greeted(self.address, timeout_ms=40000)  # It sends no pings.
+        reader = hostile.greeted(self.address, timeout_ms=40000)
         reader.settimeout(120)
         self.assertEqual(len(self.listed(reader, parent)), 20 + COUNT * (4 + NAME_BYTES))
         reader.close()
