@@ -63,6 +63,8 @@ foreach(part headers example)
                       ARGUMENTS ${part} "${CMAKE_BINARY_DIR}")
 endforeach()
 troupe_process_test(install:guide plugins/test_guide.py 600 ARGUMENTS "${CMAKE_BINARY_DIR}")
+troupe_process_test(install:component_guide plugins/test_component_guide.py 600
+                    ARGUMENTS "${CMAKE_BINARY_DIR}")
 foreach(part subproject case_names)
   troupe_process_test(cmake:${part} plugins/test_${part}.py 3600)
 endforeach()

@@ -9,7 +9,7 @@ failures=() # The lines of the closing report.
 # These take minutes to build or run, so `./dev long-test` runs them instead of CI.
 long_tests='^(cmake:subproject|install:headers|package:install)$|^simulation:.*planted in ensembles'
 long_tests+='|^bench:|^robustness:load_generator$|^lint:finds_violations$'
-long_tests+='|^clients:(libraries|generator)$|^install:(example|guide|faulty_plugin)$'
+long_tests+='|^clients:(libraries|generator)$|^install:(example|guide|component_guide|faulty_plugin)$'
 long_tests+='|^embedded:installed$|^console:(recipe|server)_pages$'
 
 # record_failure NAME LOG: counts a failed step, and keeps its last lines for the closing report.
