@@ -125,7 +125,7 @@ void report::print(std::string& out, const diagnostic& what) const {
   const auto source_line = whole ? "" : line_of(from.text, what.where.line);
   const auto secrets = find_secret_values(
       what.where.line > 1 ? line_of(from.text, what.where.line - 1) : "", source_line);
-  out += ": error: " + printable(omit_quoted_secrets(what.message, secrets)) + '\n';
+  out += ": error: " + printable(omit_secrets(what.message, secrets)) + '\n';
   auto number = from.numbered && !whole ? std::to_string(what.where.line) : std::string{};
   number.insert(0, number.size() < 5 ? 5 - number.size() : 0, ' ');
   const std::string margin(number.size(), ' ');
@@ -139,7 +139,7 @@ void report::print(std::string& out, const diagnostic& what) const {
     out += margin + " | " + lines.carets + '\n';
   }
   if (!what.hint.empty())
-    out += margin + " = hint: " + printable(omit_quoted_secrets(what.hint, secrets)) + '\n';
+    out += margin + " = hint: " + printable(omit_secrets(what.hint, secrets)) + '\n';
 }
 
 std::string report::text() const {

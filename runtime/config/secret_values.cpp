@@ -25,14 +25,28 @@ bool is_key(std::string_view text, std::size_t start, std::size_t stop) {
   if (text[next] == ':' || text[next] == '=') return true;
   const auto before = text.substr(0, start).find_last_not_of(" \t");
   return next > stop && (before == std::string_view::npos ||
-                         std::string_view{"\n{,."}.find(text[before]) != std::string_view::npos);
+                         std::string_view{"\n{,"}.find(text[before]) != std::string_view::npos);
 }
 
-/// `${NAME}` is the recommended way to give a secret, and reveals nothing.
+/// Returns the value at the start of `text`. It ends at a comment, at the next key of a flow
+/// mapping, or with its line. Quotes are ignored, because the mistake may be among them.
+std::string_view value_at(std::string_view text) {
+  text = text.substr(0, std::min(text.find('\n'), text.find(" #")));
+  for (auto comma = text.find(", "); comma != std::string_view::npos;
+       comma = text.find(", ", comma + 1)) {
+    const auto stop = text.find_first_not_of(key_characters, comma + 2);
+    if (stop != std::string_view::npos && stop > comma + 2 && text.substr(stop).starts_with(": "))
+      return text.substr(0, comma);
+  }
+  return text;
+}
+
+/// Whether `value` is only `${NAME}`, the recommended way to give a secret, which reveals nothing.
 bool is_variable(std::string_view value) {
-  const auto end = value.find('}');
-  return value.starts_with("${") && end != std::string_view::npos &&
-         value.substr(0, end).find(':') == std::string_view::npos;
+  value.remove_prefix(std::min(value.find_first_not_of("\"'"), value.size()));
+  const auto end = value.find_first_of(":}");
+  return value.starts_with("${") && end != std::string_view::npos && value[end] == '}' &&
+         value.find_first_not_of(" \t\"',}", end) == std::string_view::npos;
 }
 
 }  // namespace
@@ -43,30 +57,26 @@ std::vector<std::string> find_secret_values(std::string_view previous_line, std:
   for (auto start = text.find_first_of(key_characters); start != std::string::npos;) {
     auto stop = std::min(text.find_first_not_of(key_characters, start), text.size());
     if (names_secret(text.substr(start, stop - start)) && is_key(text, start, stop)) {
-      const auto value = text.find_first_not_of(" \t\n:=\"'[{", stop);
-      if (value == std::string::npos) break;
-      stop = std::min(text.find_first_of(" \t\n,\"']}", value), text.size());
-      if (value > previous_line.size() && stop > value &&
-          !is_variable(std::string_view{text}.substr(value, stop - value + 1)))
-        values.push_back(text.substr(value, stop - value));
+      stop = text.find_first_not_of(" \t\n:=", text.find_first_not_of("\"'", stop));
+      if (stop == std::string::npos) break;
+      const auto value = value_at(std::string_view{text}.substr(stop));
+      if (stop > previous_line.size() && !is_variable(value)) values.emplace_back(value);
+      stop += value.size();
     }
     start = text.find_first_of(key_characters, stop);
   }
   return values;
 }
 
-std::string omit_quoted_secrets(std::string message, const std::vector<std::string>& secrets) {
-  // A long quotation is cut, so only the start is compared. A shorter value could be any word.
-  constexpr std::size_t compared_size = 8;
+std::string omit_secrets(std::string message, const std::vector<std::string>& secrets) {
+  constexpr std::size_t min_match = 8;  // A shorter part of a secret could be any word.
   for (const auto& secret : secrets) {
-    if (secret.size() < compared_size) continue;
-    const auto start = secret.substr(0, compared_size);
-    for (auto at = message.find(start); at != std::string::npos; at = message.find(start, at + 1)) {
-      const auto open = message.rfind('"', at);
-      const auto close = message.find('"', at);
-      if (open == std::string::npos || close == std::string::npos) continue;
-      message.replace(open + 1, close - open - 1, "...");
-      at = open;
+    for (std::size_t at = 0; at < message.size(); ++at) {
+      std::size_t size = 0;
+      while (at + size < message.size() &&
+             secret.find(std::string_view{message}.substr(at, size + 1)) != std::string::npos)
+        ++size;
+      if (size >= min_match) message.replace(at, size, "...");
     }
   }
   return message;

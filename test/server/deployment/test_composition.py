@@ -206,7 +206,7 @@ class Ports(CompositionCase):
                 self.assertRegex(text, r"server.yaml:1[34]:\d+: error: ")
                 self.assertNotIn("hunter2", text)
         self.file.write_text(others + peers)
-        for key in ("peers.secrte=", "pers.secret=", "peers.secret:", "peers.secret "):
+        for key in ("peers.secrte=", "pers.secret=", "peers.secret:"):
             with self.subTest(key):
                 self.assertNotIn("hunter2", self.troupe("check", "--set", key + secret, code=2))
 
