@@ -8,12 +8,13 @@
 namespace troupe::config {
 namespace {
 
-constexpr std::string_view key_characters = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz_";
+constexpr std::string_view key_characters =
+    "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz_-";
 
 /// Accepts `secret` and `super_digest`, their misspellings, and guesses such as `shared_secret`.
 bool names_secret(std::string key) {
   std::ranges::transform(key, key.begin(), [](unsigned char c) { return std::tolower(c); });
-  if (key.ends_with("_file")) return false;
+  if (key.ends_with("file")) return false;
   return key.ends_with("secret") || key.ends_with("password") ||
          !sdk::nearest(key, {"secret", "super_digest"}).empty();
 }
@@ -41,12 +42,14 @@ std::string_view value_at(std::string_view text) {
   return text;
 }
 
-/// Whether `value` is only `${NAME}`, the recommended way to give a secret, which reveals nothing.
-bool is_variable(std::string_view value) {
-  value.remove_prefix(std::min(value.find_first_not_of("\"'"), value.size()));
-  const auto end = value.find_first_of(":}");
-  return value.starts_with("${") && end != std::string_view::npos && value[end] == '}' &&
-         value.find_first_not_of(" \t\"',}", end) == std::string_view::npos;
+/// Replaces each `${NAME}` by a line end. An error may name a variable, but not its default.
+std::string without_variables(std::string_view value) {
+  std::string rest{value};
+  for (auto at = rest.find("${"); at != std::string::npos; at = rest.find("${", at + 1)) {
+    const auto end = rest.find_first_of(":} ", at);
+    if (end != std::string::npos && rest[end] == '}') rest.replace(at, end + 1 - at, "\n");
+  }
+  return rest;
 }
 
 }  // namespace
@@ -60,7 +63,10 @@ std::vector<std::string> find_secret_values(std::string_view previous_line, std:
       stop = text.find_first_not_of(" \t\n:=", text.find_first_not_of("\"'", stop));
       if (stop == std::string::npos) break;
       const auto value = value_at(std::string_view{text}.substr(stop));
-      if (stop > previous_line.size() && !is_variable(value)) values.emplace_back(value);
+      auto literal = without_variables(value);
+      const bool only_variables =
+          literal != value && literal.find_first_not_of(" \t\n\"',}") == std::string::npos;
+      if (stop > previous_line.size() && !only_variables) values.push_back(std::move(literal));
       stop += value.size();
     }
     start = text.find_first_of(key_characters, stop);

@@ -199,7 +199,8 @@ class Ports(CompositionCase):
         for line in ("secrte: X", "Secret: X", "shared_secret: X", "password: X", "secret:X",
                      "secret = X", "secret X", " secret: X", "\tsecret: X", 'secret: "X',
                      "secret: @X", "secret: *X", "secret: !X", "secret: [X]", "secret: a: X",
-                     "secret: ${X", "secret:\n      @X", "secret: X\n    secret: X"):
+                     "super-digest: 'X", "secret: ${X",
+                     "secret:\n      @X", "secret: X\n    secret: X"):
             with self.subTest(line):
                 self.file.write_text(f"{others}{peers}    {line.replace('X', secret)}\n")
                 text = self.troupe("check", code=2)
@@ -214,6 +215,8 @@ class Ports(CompositionCase):
         for option in ("secret: '${UNSET_IN_THIS_TEST}'", "secret_file: /dev/null, secret_fiel: 1"):
             self.write(**{**ENSEMBLE, "peers": f"peer.tcp, {option}, members: {MEMBERS}"})
             self.assertIn(option, self.troupe("check", code=2))
+        self.write(clients="gateway.zookeeper, super_digest: 'super:${UNSET_IN_THIS_TEST}'")
+        self.assertIn("variable UNSET_IN_THIS_TEST is not set", self.troupe("check", code=2))
 
     def test_a_super_digest_that_cannot_match_gets_a_warning(self):
         def gateway(kind, value):
