@@ -75,7 +75,7 @@ void tree_builder::check(const YAML::Mark& mark, const std::string& tag) {
   // The parser's own tags: `?` for plain scalars, `!` for quoted ones, none for collections.
   if (!tag.empty() && tag != "?" && tag != "!") {
     errors_.error(lines_.at(mark), "YAML tags (!name) are not supported",
-                  "remove the tag");
+                  "remove the tag, or put quotes around a value that starts with !");
   }
 }
 

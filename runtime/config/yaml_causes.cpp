@@ -29,6 +29,31 @@ std::size_t find_open_quote(std::string_view text) {
   return found;
 }
 
+/// The parser takes the next value's opening quote for the end of an open quote, and fails in that
+/// line. Returns the position of the open quote. `line` is a part of `text`.
+std::size_t find_quote_closed_by(std::string_view line, std::string_view text) {
+  const auto first = line.find_first_of("\"'");
+  if (first == nowhere || first == 0 || line[first - 1] != ' ') return nowhere;
+  const auto before = text.substr(0, static_cast<std::size_t>(line.data() - text.data()));
+  const auto open = before.rfind(line[first]);
+  if (open == nowhere) return nowhere;
+  const auto key = before.substr(0, open).substr(before.rfind('\n', open) + 1);
+  return key.ends_with(": ") && key.find_first_of("#\"'") == nowhere ? open : nowhere;
+}
+
+/// The parser notices `key:value` or `key=value` only in the next line. Returns the position of
+/// that separator in the line before `line`, which is a part of `text`.
+std::size_t find_bad_separator_before(std::string_view line, std::string_view text) {
+  auto before = text.substr(0, static_cast<std::size_t>(line.data() - text.data()));
+  before = before.substr(0, before.find_last_not_of(" \r\n") + 1);
+  const auto key = before.find_first_not_of(' ', before.rfind('\n') + 1);
+  const auto key_end = before.find_first_not_of("abcdefghijklmnopqrstuvwxyz_", key);
+  if (key_end == nowhere || key_end == key || before.find(": ", key) != nowhere) return nowhere;
+  const auto separator = before.find_first_not_of(' ', key_end);
+  const bool has_value = separator + 1 < before.size();
+  return has_value && (before[separator] == ':' || before[separator] == '=') ? separator : nowhere;
+}
+
 /// Returns an unquoted `[IPv6]:port` in the line, or an empty view.
 std::string_view find_bare_address(std::string_view line) {
   const auto close = line.find("]:");
@@ -87,6 +112,15 @@ std::optional<diagnostic> find_syntax_cause(const YAML::Exception& error, std::s
       return diagnostic{place_of_byte(text, found + 1, lines),
                         "this is not valid YAML: there is a no-break space (U+00A0)",
                         "type an ordinary space"};
+  if (const auto open = find_quote_closed_by(line, text); open != nowhere)
+    return diagnostic{place_of_byte(text, open, lines),
+                      "this is not valid YAML: a quote is not closed", "add the closing quote"};
+  if (const auto separator = find_bad_separator_before(line, text);
+      separator != nowhere &&
+      (error.msg == YAML::ErrorMsg::MAP_VALUE || error.msg == YAML::ErrorMsg::END_OF_MAP))
+    return diagnostic{place_of_byte(text, separator, lines),
+                      "this is not valid YAML: a key must be followed by a colon and a space",
+                      "write key: value"};
   return std::nullopt;
 }
 

@@ -40,6 +40,21 @@ TEST_CASE("escapes are decoded in double quotes only", "[config]") {
   }
 }
 
+TEST_CASE("a mistake that the parser notices later is reported in its own line", "[config]") {
+  using namespace troupe::config;
+  using Catch::Contains;
+  const auto errors_with = [](const std::string& line) {
+    report errors;
+    const auto text = "a:\n  b: 1\n  " + line + "\n  c: 2\n  d: \"x\"\n  e: 'y'\n";
+    CHECK_FALSE(read_yaml(errors.add_source({"f", text}), errors));
+    return errors.text();
+  };
+  for (const auto* line : {"path: \"/etc", "path: '/etc"})
+    CHECK_THAT(errors_with(line), Contains("f:3:9: ") && Contains("a quote is not closed"));
+  for (const auto* line : {"path:/etc", "path=/etc", "pat = /etc"})
+    CHECK_THAT(errors_with(line), Contains("f:3:7: ") && Contains("a colon and a space"));
+}
+
 TEST_CASE("aliases count towards every limit", "[config]") {
   using namespace troupe::config;
   const auto error_of = [](const std::string& text, yaml_limits limits) {
