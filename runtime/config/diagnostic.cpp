@@ -76,6 +76,17 @@ excerpt cut(std::string_view line, std::size_t column, std::size_t length) {
   return result;
 }
 
+/// The secrets near `where`, whose line is `line`. The search is bounded, because one line can be
+/// the whole file.
+std::vector<std::string> secrets_near(std::string_view text, std::string_view line, place where) {
+  constexpr std::size_t reach = 2048;
+  auto previous = where.line > 1 && where.column <= reach ? line_of(text, where.line - 1) : "";
+  if (previous.size() > reach) previous.remove_prefix(previous.size() - reach);
+  for (std::size_t column = reach; column < where.column && !line.empty(); ++column)
+    take_character(line);
+  return find_secret_values(previous, line.substr(0, 4 * reach));
+}
+
 std::string listed(const std::vector<std::string>& words, const char* last) {
   std::string out;
   for (std::size_t i = 0; i < words.size(); ++i) {
@@ -123,8 +134,7 @@ void report::print(std::string& out, const diagnostic& what) const {
   }
   const bool whole = what.where.line == 0;
   const auto source_line = whole ? "" : line_of(from.text, what.where.line);
-  const auto secrets = find_secret_values(
-      what.where.line > 1 ? line_of(from.text, what.where.line - 1) : "", source_line);
+  const auto secrets = secrets_near(from.text, source_line, what.where);
   out += ": error: " + printable(omit_secrets(what.message, secrets)) + '\n';
   auto number = from.numbered && !whole ? std::to_string(what.where.line) : std::string{};
   number.insert(0, number.size() < 5 ? 5 - number.size() : 0, ' ');

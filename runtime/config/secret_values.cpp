@@ -47,7 +47,8 @@ std::string without_variables(std::string_view value) {
   std::string rest{value};
   for (auto at = rest.find("${"); at != std::string::npos; at = rest.find("${", at + 1)) {
     const auto end = rest.find_first_of(":} ", at);
-    if (end != std::string::npos && rest[end] == '}') rest.replace(at, end + 1 - at, "\n");
+    if (end == std::string::npos) break;
+    if (rest[end] == '}') rest.replace(at, end + 1 - at, "\n");
   }
   return rest;
 }

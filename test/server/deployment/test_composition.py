@@ -211,6 +211,12 @@ class Ports(CompositionCase):
             with self.subTest(key):
                 self.assertNotIn("hunter2", self.troupe("check", "--set", key + secret, code=2))
 
+    def test_a_huge_line_of_secrets_is_refused_without_quoting_them(self):
+        self.file.write_text("{ " + "secret: hunter2, " * 60_000 + "}\n")
+        text = self.troupe("check", code=2)
+        self.assertIn('duplicate key "secret"', text)
+        self.assertNotIn("hunter2", text)
+
     def test_an_error_quotes_a_line_that_only_refers_to_a_secret(self):
         for option in ("secret: '${UNSET_IN_THIS_TEST}'", "secret_file: /dev/null, secret_fiel: 1"):
             self.write(**{**ENSEMBLE, "peers": f"peer.tcp, {option}, members: {MEMBERS}"})
