@@ -207,6 +207,9 @@ struct attach_sessions {
 struct attach_lane {
   std::uint32_t number = 0;
   tree::lane lane;
+  /// The lane serves ZooKeeper's protocol. Unless access control is on, its recursive watches also
+  /// report readable znodes below a znode that the client may not list.
+  bool zookeeper_watches = false;
 };
 
 /// A piece of recovered state; answered by `loaded`.
