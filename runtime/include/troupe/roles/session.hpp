@@ -65,6 +65,9 @@ struct resume {
   bool verify_only = false;
   /// Refuse a session that was imported from ZooKeeper, because its password follows from its id.
   bool refuse_imported = false;
+  /// Ask the leader whether the session is alive, and leave its owner and deadline as they are. A
+  /// gateway sets this while the client has not logged in, and resumes again after the login.
+  bool check_only = false;
 };
 /// Those who asked for these resumes are gone: no answer is wanted, and none of them is asked for
 /// again at a later leader, where it would take the session from wherever its client is by then.

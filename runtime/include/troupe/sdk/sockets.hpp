@@ -7,6 +7,8 @@
 
 #include <kj/async-io.h>
 
+#include <troupe/base/result.hpp>
+
 namespace troupe::sdk {
 
 /// Who is at the other end of a connection: a literal address and a port.
@@ -19,6 +21,17 @@ struct peer_name {
 /// the machine itself. An error of a real socket is never taken for that, because the address is an
 /// identity.
 std::optional<peer_name> peer_of(kj::AsyncIoStream& socket);
+
+/// Returns the id of the user that owns the other end of a connection within this machine, or
+/// nothing if no process holds that end any more. It does not block, and fails if the kernel cannot
+/// be asked. On a network without addresses, the owner is `own_user_id`.
+result<std::optional<std::uint32_t>> peer_owner_of(kj::AsyncIoStream& socket);
+
+/// The effective user id of this process.
+std::uint32_t own_user_id();
+
+/// Returns the id for a user's name or number; nothing if the machine has no such name. Blocks.
+std::optional<std::uint32_t> user_id_of(const std::string& user);
 
 /// Lets the kernel probe the silent connections that this socket accepts.
 void keep_alive(kj::ConnectionReceiver& socket);
