@@ -63,4 +63,5 @@ struct RecipeAnswer {
   # From 1 to 4; 0: none. The receiver keeps `results` in this slot while the link lasts. Empty
   # `results` stand for those that the slot holds.
   object @11 :Text;              # For the audit log: the path of the call's queue, job or the like.
+  resultGone @12 :Bool;          # The call is a retry whose first result is no longer stored.
 }

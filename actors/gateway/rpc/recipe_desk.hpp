@@ -138,6 +138,7 @@ private:
     std::uint64_t link = 0;
     std::optional<remote_answer> early = {};  ///< shows what is not applied here
     monotonic_time begun = {};                ///< when the client made it
+    bool in_doubt = false;                    ///< An earlier attempt may have taken effect.
   };
   /// Of a client of another server's gateway, while this server leads.
   struct guest {

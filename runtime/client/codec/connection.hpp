@@ -57,6 +57,7 @@ struct asked {
   operation what;
   freshness how_new;
   std::uint64_t request_id = 0;  ///< of a write that may be asked again
+  bool in_doubt = false;         ///< An earlier attempt of this write may have taken effect.
 };
 
 struct answers {

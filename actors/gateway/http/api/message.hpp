@@ -75,7 +75,8 @@ struct api_error {
   std::string field = {};                     ///< The place in the JSON body.
   std::optional<std::size_t> operation = {};  ///< The index of the failed operation of a txn.
   troupe::zxid zxid = {};
-  std::string allow = {};  ///< The allowed methods, with status 405.
+  std::string allow = {};    ///< The allowed methods, with status 405.
+  bool result_gone = false;  ///< With status 504: a further retry gets the same error.
 };
 
 /// The document of the admin command `watches`. If that is not available, it has no such list.

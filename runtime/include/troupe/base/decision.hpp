@@ -26,6 +26,9 @@ struct refusal_facts {
   blob results = {};
   /// For the audit log: the path of the queue, job or other object that a recipe's call is about.
   std::string object = {};
+  /// With `operation_timeout`: the request is a retry whose first result is no longer stored, so
+  /// every further retry gets the same error.
+  bool result_gone = false;
 };
 
 /// A call needs a grant of at least one of the `permission` bits `wanted` on `path`.

@@ -49,4 +49,13 @@ enum class error_code : std::int32_t {
 /// other numbers.
 std::string_view to_string(error_code code) noexcept;
 
+/// Whether a server can refuse a recipe call with `code` before it looks for the call's retry
+/// record. Such a refusal does not show that an earlier attempt had no effect.
+constexpr bool may_precede_retry_lookup(error_code code) noexcept {
+  return code == error_code::throttled || code == error_code::not_read_only ||
+         code == error_code::quarantined || code == error_code::no_auth ||
+         code == error_code::auth_failed || code == error_code::unimplemented ||
+         code == error_code::system_error;
+}
+
 }  // namespace troupe

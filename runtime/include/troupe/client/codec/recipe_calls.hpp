@@ -56,7 +56,7 @@ public:
     std::optional<milliseconds> wait = {};  ///< nothing: what is left of the call's own time
     bool takes_back = false;                ///< nobody wants what it gives
     std::uint64_t sent_in = 0;              ///< the connection of the last try; zero: not yet tried
-    bool again = false;                     ///< tried in more than one connection
+    bool again = false;                     ///< An earlier try may have taken effect.
     bool answered = false;                  ///< also by a refusal: nothing is to be given back
     int not_leader = 0;                     ///< how often that was said
     backoff pause{milliseconds{500}};
