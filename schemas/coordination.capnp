@@ -61,6 +61,7 @@ struct ServerFacts {
   mounts @8 :List(Mount);      # the recipes that this server has mounted
   waitingFor @9 :Text;         # in the mode `starting`: why the server does not serve; for people
   accessMode @10 :Access.Mode;
+  featureLevel @11 :UInt8;     # The ensemble's feature level; 0 if it is unknown.
 }
 
 struct Mount {

@@ -32,6 +32,7 @@ struct PeerHello {
   probe @15 :Bool;             # The handshake only compares histories, and makes no link.
   fault @16 :Data;             # Of a probe: a HandlerFault of the sender, which the proof covers.
   takesReports @17 :Bool;      # The sender understands report and clients frames.
+  level @18 :UInt8;            # The program's feature level. 0 before 0.4.0: the flags tell it.
 }
 
 struct PeerOrigin {

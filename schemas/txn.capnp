@@ -16,14 +16,16 @@ struct Txn {
   requestId @7 :UInt64;        # of native clients, for retries; otherwise 0
   kind @8 :TxnKind;
   changes @9 :List(Change);
-  support @10 :MemberSupport;  # Set when the leader notices a change.
+  support @10 :MemberSupport;  # The ensemble's new feature level, if it changes.
 }
 
-# Whether the members have the retry store, which releases before 0.3.0 lack.
+# A feature level. From level 4 on, the number is the level; release 0.3.0 refuses those numbers.
 enum MemberSupport {
   unknown @0;
-  all @1;
-  notAll @2;
+  all @1;                      # Level 3.
+  notAll @2;                   # Level 2 or lower.
+  reserved3 @3;
+  level4 @4;
 }
 
 enum TxnKind {

@@ -43,6 +43,8 @@ struct ZabMessage {
   ensemble @27 :UInt64;        # 0: the sender has none yet.
   ensembleStrict @28 :Bool;    # Every member has stored the id.
   excludesOlderReleases @30 :Bool;  # Releases before 0.3.0 must not get the sender's history.
+  # From 4 on, the lowest feature level that may get the sender's history. Otherwise 0.
+  requiredLevel @31 :UInt8;
 }
 
 struct Join {
@@ -55,6 +57,8 @@ struct Join {
   canReconfigure @6 :Bool;
   hasRetryStore @7 :Bool;
   allowsDowngrade @8 :Bool;
+  level @9 :UInt8;             # The program's feature level. 0 before 0.4.0: the flags tell it.
+  maxLevel @10 :UInt8;         # The sender's option max_level, or 0.
 }
 
 struct MembershipRecord {

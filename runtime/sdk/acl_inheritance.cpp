@@ -54,6 +54,7 @@ public:
     return tree_.has_room(path, bytes);
   }
   retry_access* retries() noexcept override { return tree_.retries(); }
+  level_status levels() override { return tree_.levels(); }
 
 private:
   decision_tree& tree_;

@@ -108,6 +108,7 @@ public:
     policy_ = gateways::admin_policy{std::move(admins), core_.access()};
   }
   [[nodiscard]] const access_policy& access() const noexcept { return *core_.access(); }
+  [[nodiscard]] feature_level ensemble_level() const noexcept { return core_.ensemble_level(); }
   /// Call it before `on` with the same output of the tree.
   [[nodiscard]] gateways::access_change
   use_policy(const std::shared_ptr<const access_policy>& next);

@@ -180,6 +180,7 @@ public:
   [[nodiscard]] zxid delivered() const noexcept { return delivered_; }
   /// The tree has applied at least this.
   [[nodiscard]] zxid applied() const noexcept { return applied_; }
+  [[nodiscard]] feature_level ensemble_level() const noexcept { return ensemble_level_; }
 
 private:
   struct write_route {
@@ -233,6 +234,7 @@ private:
   role::broadcast::serving_changed server_;
   zxid delivered_;
   zxid applied_;
+  feature_level ensemble_level_ = feature_level::none;
   disk_hint hint_{role::broadcast::submit::disk_bound_again / 2};
   bool turn_pending_ = false;
   session_turn turn_;

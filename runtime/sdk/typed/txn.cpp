@@ -91,6 +91,10 @@ void txn::note_payload(const std::string& path, const blob& data) {
   if (data.size() >= payload::min_bytes) payloads_.push_back({path, data});
 }
 
+void txn::require_level(feature_level level, std::string_view feature) {
+  tree_.require_level(level, feature);
+}
+
 bool txn::has_older_members() {
   const auto* const store = tree_.retries();
   return store != nullptr && store->has_older_members();

@@ -120,6 +120,17 @@ public:
   [[nodiscard]] virtual zxid next_zxid() const = 0;
   /// The time that its transaction will carry. Replays never ask a clock.
   [[nodiscard]] virtual wall_time now() const = 0;
+
+  /// The ensemble's feature level. A view that wraps another one must forward it.
+  [[nodiscard]] virtual level_status levels() { return {program_level}; }
+  /// Whether the decision may store what only programs of `level` or higher understand.
+  [[nodiscard]] bool has_level(feature_level level) { return levels().level >= level; }
+  /// Throws `decision_refused` with `unimplemented`, unless `has_level`. The error begins with
+  /// `feature`, and names the member to upgrade.
+  void require_level(feature_level level, std::string_view feature) {
+    if (const auto status = levels(); status.level < level)
+      throw decision_refused{error_code::unimplemented, level_refusal(feature, level, status)};
+  }
 };
 
 /// Data that one recipe hands to another within a single transaction: a message for a queue, or the
@@ -185,6 +196,12 @@ public:
   }
   /// The retry store. Null on a tree for tests.
   [[nodiscard]] virtual retry_access* retries() noexcept { return nullptr; }
+  /// A wrapper that forwards only `retries`, as in release 0.3.0, reports at most that level.
+  [[nodiscard]] level_status levels() override {
+    const auto* const store = retries();
+    if (store == nullptr) return {program_level};
+    return {store->has_older_members() ? feature_level::v0_2 : feature_level::v0_3};
+  }
 
   static constexpr std::size_t most_bytes = 4 << 20;
 };

@@ -105,7 +105,8 @@ struct txn {
   std::uint64_t request_id = 0;  ///< of native clients, for retries; zero otherwise
   txn_kind kind = txn_kind::create;
   std::vector<txn_change> changes;
-  member_support support = member_support::unknown;  ///< Set when the leader notices a change.
+  member_support support = member_support::unknown;  ///< Unused; `level` replaces it.
+  feature_level level = feature_level::none;         ///< The ensemble's new level, if it changes.
 };
 
 /// How many results the origin of a transaction is told.

@@ -81,6 +81,7 @@ struct end {
   /// Not `epochs.member`: this server must not vote (ZOOKEEPER-261, 2325, 3056).
   bool blank = true;
   bool excludes_older_releases = false;  ///< The value of the newest `append`.
+  feature_level required_level = feature_level::none;  ///< The value of the newest `append`.
 };
 }  // namespace recovery
 
@@ -216,8 +217,10 @@ struct append {
   /// And not before everything that waits on this thread now was done: what the sender has to say
   /// to others leaves first.
   bool alone = false;
-  /// Releases before 0.3.0 must not open this history. Storage records a change first.
+  /// Whether `required_level` is at least 3, for components that were written for release 0.3.0.
   bool excludes_older_releases = false;
+  /// Programs of a lower level must not open this history. Storage records a change first.
+  feature_level required_level = feature_level::none;
 };
 
 /// Makes the epochs durable; answered by `epochs_written`. One at a time. If there is no space,

@@ -40,7 +40,11 @@ struct prepared {
   bool unasked = false;  ///< the reaper's, not the answer to a `prepare`
   bool lingers = false;  ///< nobody waits for any of it: see `decision_tree::let_linger`
   std::vector<proposal> proposals;
-  troupe::older_releases older_releases = older_releases::unchanged;
+  troupe::older_releases older_releases = older_releases::unchanged;  ///< See `required_level`.
+  /// The lowest level of a program that may get the history with these proposals. `none`: the
+  /// proposals need nothing. A value below 3 says that the whole history needs no more than that.
+  feature_level required_level = feature_level::none;
+  feature_level level = feature_level::none;  ///< The ensemble's level after these proposals.
 };
 /// To the broadcast: the piece given by `load` is in the tree. `failure` is empty, or says what is
 /// wrong with the piece, and then the tree must not be used.
@@ -50,6 +54,8 @@ struct loaded {
   /// equal in all copies of that history, and 0 while the tree has no secret.
   std::uint64_t lineage = 0;
   membership_record members = {};  ///< The data of `/zookeeper/config` in the state so far.
+  /// The level that the state so far requires for good, or `none`.
+  feature_level required_level = feature_level::none;
 };
 /// To the broadcast: what the tree comes to after this transaction. Told of every 512th of an
 /// epoch, beginning with the first: the same ones on every member, so that they can be compared.
@@ -130,6 +136,7 @@ struct output {
   /// Set in a lane's first output, and whenever the policy has changed or a token has expired. It
   /// holds for `items` already. Until the first one, a lane uses `access_policy::none`.
   std::shared_ptr<const access_policy> policy = {};
+  feature_level level = feature_level::none;  ///< The ensemble's level, or `none` for no news.
 };
 
 /// Numbers for monitoring, and the lists behind ZooKeeper's dump and wch* commands, filled only
@@ -232,6 +239,7 @@ struct lead {
   bool ensemble = false;  ///< writes may come through other servers, see `session_owned`
   /// The other members elect a new leader if one `prepare` takes much longer. Zero: no limit.
   nanoseconds max_prepare_time{0};
+  level_status offer = {};  ///< As in `prepare`. It holds until the first of those.
 };
 /// To the leading tree of an ensemble, from the session component: from now on the session's writes
 /// come through `server`. Those through any other are refused with `session_moved`. Of a session of
@@ -252,7 +260,8 @@ struct prepare {
   std::vector<request> requests;
   /// For each `member_request`: its index, ascending, and what the broadcast has decided.
   std::vector<std::pair<std::size_t, member_ruling>> rulings = {};
-  member_support support = member_support::all;
+  member_support support = member_support::all;  ///< Counts only if `offer` has no level.
+  level_status offer = {};  ///< The lowest level that a connected member offers.
 };
 
 /// Committed transactions and refusals, in order. The outcome of each whose origin is this server

@@ -30,7 +30,9 @@ public:
 
   /// The request id in the call's `CallOptions`, or zero.
   [[nodiscard]] std::uint64_t options_id() const noexcept { return options_id_; }
-  /// Whether a member of release 0.2.0, which has no retry store, may receive the retry.
+  /// Whether every member that may receive the retry has `level` or a higher one.
+  [[nodiscard]] bool has_level(feature_level level) const { return tree_.has_level(level); }
+  /// The same as `!has_level(feature_level::v0_3)`.
   [[nodiscard]] bool has_older_members() const;
 
 private:

@@ -396,6 +396,7 @@ public:
     return whole_.has_room(path, bytes);
   }
   retry_access* retries() noexcept override { return whole_.retries(); }
+  level_status levels() override { return whole_.levels(); }
 
 private:
   void must_be_inside(std::string_view path) const;

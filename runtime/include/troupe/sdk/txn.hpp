@@ -248,7 +248,12 @@ public:
     blob data;
   };
   [[nodiscard]] const std::vector<payload>& payloads() const noexcept { return payloads_; }
-  /// Whether a member of release 0.2.0 may become the leader.
+  /// Whether the handler may store what only programs of `level` or higher understand.
+  [[nodiscard]] bool has_level(feature_level level) { return tree_.has_level(level); }
+  /// Refuses the call unless `has_level`. The error begins with `feature`, and names the member to
+  /// upgrade.
+  void require_level(feature_level level, std::string_view feature);
+  /// The same as `!has_level(feature_level::v0_3)`.
   [[nodiscard]] bool has_older_members();
   /// Runs `handler` for a caller, and then applies the default check if it has checked nothing.
   /// `writes` says that the call counts as a write even if it changes nothing.

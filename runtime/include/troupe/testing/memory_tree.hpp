@@ -63,6 +63,7 @@ public:
   error_code remove(std::string_view path, std::int32_t version) override;
   error_code set_data(std::string_view path, blob data, std::int32_t version) override;
   void let_linger() noexcept override { lingers_ = true; }
+  [[nodiscard]] level_status levels() override { return ensemble_level; }
 
   /// Runs `f(*this)` as one transaction, and gives what it returns. A nested call joins the outer
   /// transaction.
@@ -101,6 +102,7 @@ public:
   void restore(state earlier) { now_ = std::move(earlier); }
 
   statistics stats;
+  level_status ensemble_level = {program_level};  ///< A test of an older layout lowers it.
 
 private:
   /// Commits in its destructor, or rolls back if an exception ends its scope.
