@@ -189,6 +189,9 @@ public:
   /// Stores a small value for at least `lifetime`, such as the result for a deduplication id. The
   /// key must be new.
   void remember(std::string_view key, std::string_view value, milliseconds lifetime);
+  /// Stores the call's results for its retries even if the call changes nothing, at the cost of a
+  /// write. For a call whose delayed copy could do harm after the caller's next call.
+  void keep_results() noexcept { keeps_results_ = true; }
   /// Lets another recipe act on a message in this transaction. Its refusal refuses the call.
   void send(recipe_message message);
 
@@ -237,6 +240,7 @@ public:
   using actions = std::vector<std::function<void()>>;
   [[nodiscard]] actions take_after_commit() { return std::move(after_commit_); }
   [[nodiscard]] bool has_changes() const noexcept { return writes_ > 0; }
+  [[nodiscard]] bool keeps_results() const noexcept { return keeps_results_; }
   [[nodiscard]] std::size_t writes() const noexcept { return writes_; }
   /// The znode `.sdk` below the mount, which holds timers and remembered keys. `create` makes it,
   /// with an ACL that allows clients nothing.
@@ -289,6 +293,7 @@ private:
   std::string used_root_;              ///< The deepest znode above all uses while `is_unchecked_`.
   std::int32_t used_permissions_ = 0;  ///< `permission_read` and `permission_write`, of those uses.
   std::optional<std::pair<std::string, bool>> listed_parent_;  ///< And whether its ACL gives READ.
+  bool keeps_results_ = false;
 };
 
 }  // namespace troupe::sdk

@@ -55,6 +55,9 @@ struct recipe_contract {
   std::vector<std::string> session_scoped = {};
   /// False if the recipe recognises a retry by its own znodes, and so only while these exist.
   bool keeps_retry_records = true;
+  /// Without `keeps_retry_records`: a delayed attempt changes nothing even after later calls have
+  /// deleted those znodes.
+  bool ignores_late_attempts = false;
 };
 
 /// Runs the samples on three simulated servers, once or more for each check. Returns one line for
