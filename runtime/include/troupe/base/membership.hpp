@@ -48,6 +48,8 @@ std::string with_version(std::string lines, zxid version);
 
 /// Parses `server.`, `group.`, `weight.` and `version` entries, separated by commas or line ends.
 result<member_list> parse_members(std::string_view text);
+/// Whether `text` has that syntax. `parse_members` also refuses what exceeds Troupe's limits.
+bool has_member_syntax(std::string_view text);
 /// Returns why no ensemble can run with these members, or nothing.
 std::optional<std::string> find_problem(const member_list& list);
 
