@@ -31,6 +31,8 @@ struct promise_progress {
   bool is_new = false;          ///< The learner had not promised this epoch before.
   std::uint64_t last_ping = 0;  ///< The newest ping when the promise arrived.
   epoch_promised report;
+  bool joined_before_epoch = false;  ///< It was present when the leader chose its epoch.
+  bool backs_founder = false;        ///< At a founder's claim, it counted even if it was empty.
 };
 
 /// The part of a learner that `synchronizer` writes. A token is zero while no request is open.
