@@ -7,6 +7,7 @@
 #include <variant>
 #include <vector>
 
+#include <troupe/base/check.hpp>
 #include <troupe/base/txn.hpp>
 
 #include "actors/tree/codec/txn_codec.hpp"
@@ -47,6 +48,7 @@ inline constexpr std::uint32_t lane = 7;
 /// number in the lane, and the time moves on by one millisecond.
 struct fixture {
   explicit fixture(const tree_options& options = {}) : tree_(options) {
+    enable_audits();
     tree_.set_server({1}, 1);
     tree_.lead(1, "a secret of the deployment");
     write(create_session_op{milliseconds{4000}}, alice);

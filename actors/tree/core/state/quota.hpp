@@ -1,6 +1,7 @@
 /// Quotas: where they are, what is used, what is allowed.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -55,6 +56,7 @@ public:
   };
 
   [[nodiscard]] bool empty() const noexcept { return entries_.empty(); }
+  [[nodiscard]] std::size_t size() const noexcept { return entries_.size(); }
   [[nodiscard]] const entry* find(std::string_view subject) const;
   /// The deepest path with limits that is `path` or above it; empty if there is none.
   [[nodiscard]] std::string_view deepest_limits(std::string_view path) const;

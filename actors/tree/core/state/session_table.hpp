@@ -83,9 +83,13 @@ public:
     if (found == sessions_.end()) return false;
     return found->second.ephemerals.insert(std::move(path));
   }
-  void disown(session_id session, const std::string& path) {
-    if (const auto found = sessions_.find(session); found != sessions_.end())
-      found->second.ephemerals.erase(path);
+  /// False if the session did not own `path`.
+  bool disown(session_id session, const std::string& path) {
+    const auto found = sessions_.find(session);
+    if (found == sessions_.end()) return false;
+    const auto before = found->second.ephemerals.size();
+    found->second.ephemerals.erase(path);
+    return found->second.ephemerals.size() < before;
   }
 
   [[nodiscard]] const absl::btree_map<session_id, entry>& all() const noexcept { return sessions_; }
