@@ -181,7 +181,10 @@ std::vector<watcher_id> applier::take_data_watchers(std::string_view path) {
     bool searched = false;
     std::vector<std::pair<std::size_t, const acl*>> lists = {};  ///< With the length of each path.
   } closed{path};
-  return watches_.take_data(path, [this, &closed](const identities& caller, std::string_view top) {
+  return watches_.take_data(path, [this, &closed](watcher_id watcher, const identities& caller,
+                                                  std::string_view top) {
+    if (state_.access().mode() != access_mode::on && watches_.is_zookeeper_lane(watcher.lane))
+      return true;
     if (!std::exchange(closed.searched, true)) {
       auto above = parent_path(closed.path);
       for (auto* parent = state_.find(above); parent; parent = state_.nodes().parent(*parent)) {

@@ -46,7 +46,8 @@ private:
   void add_result(const node* which = nullptr, const std::string* path = nullptr);
   /// `which` is the node after the change.
   void keep(kept_change::kind what, const std::string& path, const blob& data, const node& which);
-  /// A recursive watch reaches `path` only through znodes that its caller may list.
+  /// A recursive watch reaches `path` only through znodes that its caller may list. One from
+  /// ZooKeeper's port passes all znodes, unless access control is on.
   std::vector<watcher_id> take_data_watchers(std::string_view path);
   /// Sends the event to those of `watchers` who may read under `list`.
   void fire(event_kind kind, std::string_view path, std::vector<watcher_id> watchers,

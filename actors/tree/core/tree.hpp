@@ -78,6 +78,9 @@ public:
     listings_.drop_lane(lane);
     std::erase_if(held_closes_, [lane](const auto& held) { return held.second.lane == lane; });
   }
+  void set_zookeeper_lane(std::uint32_t lane, bool is_zookeeper) {
+    watches_.set_zookeeper_lane(lane, is_zookeeper);
+  }
   /// Runs a read, or parks it. The result becomes an effect.
   void read(std::uint32_t lane, read_request request);
   /// Whether a read that comes with this number of a write has to wait.

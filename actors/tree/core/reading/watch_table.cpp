@@ -236,7 +236,7 @@ std::vector<watcher_id> watch_table::take_data(std::string_view path, const reac
     if (const auto where = find(above); where != slab_memory::none)
       for (const auto one : at(where).watchers) {
         const auto& watcher = watchers_[one >> kind_bits];
-        if ((one & watch_recursive) != 0 && (!reaches || reaches(watcher.who, above)))
+        if ((one & watch_recursive) != 0 && (!reaches || reaches(watcher.id, watcher.who, above)))
           recipients.push_back(watcher.id);
       }
   }

@@ -57,11 +57,22 @@ public:
   void remove_all(watcher_id watcher);
   /// Removes all watchers of a lane.
   void remove_lane(std::uint32_t lane);
+  /// Records `role::tree::attach_lane::zookeeper_watches`, which outlasts `remove_lane`.
+  void set_zookeeper_lane(std::uint32_t lane, bool is_zookeeper) {
+    if (is_zookeeper)
+      zookeeper_lanes_.insert(lane);
+    else
+      zookeeper_lanes_.erase(lane);
+  }
+  [[nodiscard]] bool is_zookeeper_lane(std::uint32_t lane) const {
+    return zookeeper_lanes_.contains(lane);
+  }
 
   /// Watchers that data-table events at `path` go to, recursive ones of its ancestors included;
   /// their one-shot watches are consumed. `reaches` says whether a caller's recursive watch on an
   /// ancestor counts.
-  using reach_test = std::function<bool(const identities& caller, std::string_view ancestor)>;
+  using reach_test =
+      std::function<bool(watcher_id watcher, const identities& caller, std::string_view ancestor)>;
   std::vector<watcher_id> take_data(std::string_view path, const reach_test& reaches = {});
   /// The same for the child table, which knows no recursion.
   std::vector<watcher_id> take_child(std::string_view path);
@@ -136,6 +147,7 @@ private:
   absl::flat_hash_map<watcher_id, std::uint32_t> numbers_;
   std::vector<connection> watchers_;  ///< by number
   std::vector<std::uint32_t> free_numbers_;
+  absl::flat_hash_set<std::uint32_t> zookeeper_lanes_;
   std::uint64_t entries_ = 0;
   std::uint64_t recursive_ = 0;
   std::uint64_t watching_ = 0;
