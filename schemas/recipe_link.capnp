@@ -64,4 +64,5 @@ struct RecipeAnswer {
   # `results` stand for those that the slot holds.
   object @11 :Text;              # For the audit log: the path of the call's queue, job or the like.
   resultGone @12 :Bool;          # The call is a retry whose first result is no longer stored.
+  afterLookup @13 :Bool;         # The recipe has found no retry record of the refused call.
 }

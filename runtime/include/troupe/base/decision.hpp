@@ -29,6 +29,8 @@ struct refusal_facts {
   /// With `operation_timeout`: the request is a retry whose first result is no longer stored, so
   /// every further retry gets the same error.
   bool result_gone = false;
+  /// The recipe has looked for the call's retry record before this refusal, and has found none.
+  bool after_lookup = false;
 };
 
 /// A call needs a grant of at least one of the `permission` bits `wanted` on `path`.
