@@ -42,7 +42,6 @@ private:
     blob results = {};                        ///< Of that run.
     timer deadline = {};
     std::string note = {};  ///< From the `run_again` of its last run.
-    bool changed = false;   ///< An earlier run has committed a change.
   };
   struct run_result {
     blob results;

@@ -201,6 +201,9 @@ protected:
   bool require_grants(std::uint64_t call, std::vector<required_grant> grants);
   /// Names the object of a call in the audit log, in place of the mount.
   void audit_as(std::uint64_t call, std::string object);
+  /// Notes that the call has committed a change and stays open. If a limit, a quarantine or a
+  /// revocation ends it later, its caller gets `operation_timeout`: the outcome is unknown.
+  void note_effect(std::uint64_t call);
 
   /// In `on_released`: what goes on for longer, such as a decision that is tried again, keeps this
   /// to its end. Null elsewhere.
@@ -231,6 +234,7 @@ private:
     identities caller = {};
     std::vector<required_grant> grants = {};  ///< Checked again whenever the policy changes.
     std::string object = {};                  ///< See `audit_as`.
+    bool has_effect = false;                  ///< See `note_effect`.
   };
   /// What is counted of every recipe.
   struct counters {
