@@ -181,6 +181,7 @@ public:
   /// The tree has applied at least this.
   [[nodiscard]] zxid applied() const noexcept { return applied_; }
   [[nodiscard]] feature_level ensemble_level() const noexcept { return ensemble_level_; }
+  void use_level(feature_level level) noexcept { ensemble_level_ = level; }
 
 private:
   struct write_route {
