@@ -7,7 +7,6 @@
 #include <vector>
 
 #include <troupe/base/blob.hpp>
-#include <troupe/base/feature_level.hpp>
 #include <troupe/base/ids.hpp>
 #include <troupe/base/member_report.hpp>
 #include <troupe/roles/handle.hpp>
@@ -67,7 +66,6 @@ struct link {
   std::uint64_t number = 0;
   /// The release of a connected member that is too old to send reports; otherwise empty.
   std::string older_release = {};
-  feature_level level = feature_level::none;  ///< Of a connected member's program.
 };
 
 /// The links to all other members. It replaces the previous list.

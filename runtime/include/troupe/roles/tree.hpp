@@ -44,7 +44,6 @@ struct prepared {
   /// The lowest level of a program that may get the history with these proposals. `none`: the
   /// proposals need nothing. A value below 3 says that the whole history needs no more than that.
   feature_level required_level = feature_level::none;
-  feature_level level = feature_level::none;  ///< The ensemble's level after these proposals.
 };
 /// To the broadcast: the piece given by `load` is in the tree. `failure` is empty, or says what is
 /// wrong with the piece, and then the tree must not be used.
