@@ -194,7 +194,7 @@ class Calls(AioCase):
                                    client.queue(self.name).consume(print), return_exceptions=True)
             await self.wait_for_claims(2)
             await client.close()
-            self.assertEqual(client._port.jobs | client._port.cleanups, set())
+            self.assertEqual(client._port.jobs() | client._port.cleanups(), set())
             self.assertEqual(list(map(type, await soon(waits))),
                              [list, troupe.SessionExpired, troupe.Closed])
             await self.wait_for_claims(1)

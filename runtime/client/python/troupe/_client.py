@@ -70,7 +70,7 @@ class Recipe:
 
 class Client:
     """Made by `connect`. Threads may share a client, which sends their writes to the tree one at a
-    time. A forked process needs its own."""
+    time. In a forked child, the client opens its own connections and sessions."""
 
     def __init__(self, core: client.Client) -> None:
         self._core = core

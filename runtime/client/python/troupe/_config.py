@@ -174,8 +174,9 @@ class Config:
                         elif subscription.is_deleted:
                             runner.pause(POLL_S)  # `get` cannot wait for a missing key.
             finally:
-                with contextlib.suppress(Error):  # The end of the session has the same effect.
-                    self._call("unsubscribe", key=key, subscriber=name)
+                if not runner.is_inherited:
+                    with contextlib.suppress(Error):  # The end of the session has the same effect.
+                        self._call("unsubscribe", key=key, subscriber=name)
 
 
 class _Subscription:

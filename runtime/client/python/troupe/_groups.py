@@ -147,7 +147,7 @@ class Membership:
 
     def _leave(self) -> None:
         try:
-            if self._session is not None:
+            if self._session is not None and not self._runner.is_inherited:
                 self._call.in_session(self._session)("leave", incarnation=str(self.incarnation))
         except INTERRUPTIONS as error:
             log.warning("%s may be reported as failed, because it could not leave: %s",

@@ -10,6 +10,7 @@ from types import TracebackType
 
 from ._core import locks
 from ._core.port import Result
+from ._fork import PerProcess
 from ._threads import Parameters, blocking, run
 from ._values import Json
 
@@ -62,19 +63,19 @@ class Lock:
 
     def __init__(self, new_block: Callable[[], Block]) -> None:
         self._new_block = new_block
-        self._mutex = threading.Lock()
+        self._mutex = PerProcess(threading.Lock)
         self._blocks: list[tuple[int, Block]] = []  # The open ones, each with its thread's id.
 
     def __enter__(self) -> HeldLock:
         block = self._new_block()
         held = _enter(block)
-        with self._mutex:
+        with self._mutex():
             self._blocks.append((threading.get_ident(), block))
         return held
 
     def __exit__(self, kind: type[BaseException] | None, error: BaseException | None,
                  trace: TracebackType | None) -> None:
-        with self._mutex:
+        with self._mutex():
             own = [entry for entry in self._blocks if entry[0] == threading.get_ident()]
             entry = (own or self._blocks)[-1]  # A thread pool may enter and leave in two threads.
             self._blocks.remove(entry)

@@ -36,6 +36,10 @@ class Runner:
     def is_stopping(self) -> bool:
         return self._core.is_stopping
 
+    @property
+    def is_inherited(self) -> bool:
+        return self._core.is_inherited
+
     def retry(self, action: Callable[[], Result], intent: Intent = Intent.WORK) -> Result:
         return run(self._core.retry(_as_coroutine(action), intent))
 

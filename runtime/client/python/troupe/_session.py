@@ -7,7 +7,8 @@ from ._threads import blocking, run
 
 
 class Session:
-    """Owns ephemeral znodes and locks. A lost session never recovers."""
+    """Owns ephemeral znodes and locks. A lost session never recovers. A forked child sees its
+    parent's sessions as lost."""
 
     def __init__(self, core: session.Session) -> None:
         self.id = core.id

@@ -11,6 +11,7 @@ from typing import Any, TextIO
 
 from ._core.port import Port
 from ._errors import Error
+from ._fork import PerProcess
 from ._log import log
 
 MAX_TAIL_BYTES = 64 << 10  # The scheduler keeps no more of one attempt.
@@ -23,14 +24,14 @@ class TaskLog:
     """The log of one attempt. Any thread may write to it, also with `print(file=task.log)`."""
 
     def __init__(self) -> None:
-        self._mutex = threading.RLock()  # A finaliser or a signal handler may print.
+        self._mutex = PerProcess(threading.RLock)  # A finaliser or a signal handler may print.
         self._unsent = bytearray()
         self._written = 0
 
     def write(self, data: str | bytes) -> int:
         """Never waits for the network. Output that the log cannot hold replaces older output."""
         encoded = data.encode(errors="backslashreplace") if isinstance(data, str) else data
-        with self._mutex:
+        with self._mutex():
             self._written += len(encoded)
             self._unsent += encoded[-MAX_TAIL_BYTES:]
             del self._unsent[:-MAX_TAIL_BYTES]
@@ -40,7 +41,7 @@ class TaskLog:
         """Does nothing: the worker sends the log once a second."""
 
     def _take(self) -> tuple[int, bytes]:
-        with self._mutex:
+        with self._mutex():
             data, self._unsent = self._unsent, bytearray()
             return self._written - len(data), bytes(data)
 
@@ -80,12 +81,12 @@ class _StandardStreams:
     """Keeps the tees in place while at least one task of the process runs."""
 
     def __init__(self) -> None:
-        self._mutex = threading.Lock()
+        self._mutex = PerProcess(threading.Lock)
         self._tasks = 0
         self._tees: dict[str, _Tee] = {}
 
     def __enter__(self) -> None:
-        with self._mutex:
+        with self._mutex():
             self._tasks += 1
             if self._tasks > 1:
                 return
@@ -100,7 +101,7 @@ class _StandardStreams:
                 _replace_stream(name, stream, self._tees[name])
 
     def __exit__(self, *_: object) -> None:
-        with self._mutex:
+        with self._mutex():
             self._tasks -= 1
             if self._tasks == 0:
                 for name, tee in self._tees.items():

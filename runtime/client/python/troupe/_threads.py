@@ -14,6 +14,7 @@ from typing import Any, Concatenate, ParamSpec, cast
 
 from ._core.port import Event, Head, Member, Result, Work
 from ._errors import Error
+from ._fork import Origin, PerProcess, detach_socket, reset_in_children
 
 Parameters = ParamSpec("Parameters")
 
@@ -49,6 +50,11 @@ class _Connection:
             raise
         self._socket: socket.socket = self._http.sock
         self._response: http.client.HTTPResponse | None = None
+        self._origin = Origin()
+        reset_in_children(self)
+
+    def _forget_parent(self) -> None:
+        detach_socket(self._socket.fileno())
 
     def set_timeout(self, seconds: float) -> None:
         self._socket.settimeout(seconds)
@@ -62,16 +68,20 @@ class _Connection:
         return Head(response.status, response.reason, response.headers)
 
     async def read(self) -> bytes:
-        assert self._response is not None
-        return self._response.read()
+        return self._own_response().read()
 
     async def readline(self) -> bytes:
+        return self._own_response().readline()
+
+    def _own_response(self) -> http.client.HTTPResponse:
+        if self._origin.is_inherited:
+            raise ConnectionAbortedError("the connection belongs to the parent process")
         assert self._response is not None
-        return self._response.readline()
+        return self._response
 
     def finish(self) -> bool:
         response, self._response = self._response, None
-        if response is None:
+        if response is None or self._origin.is_inherited:
             return False
         was_read = response.isclosed() and not response.chunked
         response.close()
@@ -79,15 +89,21 @@ class _Connection:
 
     def is_reusable(self) -> bool:
         """An idle connection is readable only if it was closed."""
-        return self._http.sock is not None and not _is_readable(self._socket)
+        return (not self._origin.is_inherited and self._http.sock is not None
+                and not _is_readable(self._socket))
 
     def abort(self) -> None:
+        if self._origin.is_inherited:
+            return
         with contextlib.suppress(OSError):
             # SSLSocket.shutdown would let the other thread continue without TLS.
             socket.socket.shutdown(self._socket, socket.SHUT_RDWR)
 
     def close(self) -> None:
-        self._http.close()
+        if self._origin.is_inherited:
+            self._socket.close()  # A thread of the parent may have locked the response's buffer.
+        else:
+            self._http.close()
 
 
 def _is_readable(link: socket.socket) -> bool:
@@ -98,12 +114,25 @@ def _is_readable(link: socket.socket) -> bool:
     return bool(poller.poll(0))
 
 
+class _Event(threading.Event):
+    def __init__(self) -> None:
+        super().__init__()
+        reset_in_children(self)
+
+    def _forget_parent(self) -> None:
+        was_set = self.is_set()
+        super().__init__()  # A waiter of the parent may have held the event's mutex.
+        if was_set:
+            self.set()
+
+
 class _Mutex:
     def __init__(self, holders: int) -> None:
-        self._lock: Any = threading.Lock() if holders == 1 else threading.Semaphore(holders)
+        self._lock: PerProcess[Any] = PerProcess(
+            lambda: threading.Lock() if holders == 1 else threading.Semaphore(holders))
 
     async def run(self, action: Callable[[], Awaitable[Result]]) -> Result:
-        with self._lock:
+        with self._lock():
             return await action()
 
 
@@ -150,7 +179,7 @@ class ThreadPort:
         return _Connection(member, timeout, tls)
 
     def event(self) -> Event:
-        return threading.Event()
+        return _Event()
 
     async def wait(self, event: Event, timeout: float | None) -> bool:
         return cast(threading.Event, event).wait(timeout)

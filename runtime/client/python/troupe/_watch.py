@@ -4,6 +4,7 @@ import threading
 from collections.abc import Iterator
 
 from ._core import watch
+from ._fork import PerProcess
 from ._threads import run
 from ._values import Event
 
@@ -13,11 +14,11 @@ class Watch(Iterator[Event]):
 
     def __init__(self, core: watch.Watch) -> None:
         self._core = core
-        self._reading = threading.RLock()  # A signal handler may close the watch.
+        self._reading = PerProcess(threading.RLock)  # A signal handler may close the watch.
 
     def __next__(self) -> Event:
         try:
-            with self._reading:
+            with self._reading():
                 return run(self._core.__anext__())
         except StopAsyncIteration:
             raise StopIteration from None
@@ -25,7 +26,7 @@ class Watch(Iterator[Event]):
     def close(self) -> None:
         """Ends the watch. Any thread may call it."""
         self._core._interrupt()
-        with self._reading:
+        with self._reading():
             self._core.close()
 
     def __enter__(self) -> "Watch":

@@ -7,6 +7,7 @@ import urllib.parse
 from collections.abc import Sequence
 
 from .._errors import Closed
+from .._fork import PerProcess
 from .port import Connection, Event, Member, Port
 
 MAX_IDLE_CONNECTIONS = 8
@@ -43,7 +44,7 @@ class Connections:
             tls = ssl.create_default_context()
         self._tls = tls
         # Re-entrant, because the garbage collector may release an abandoned watch at any time.
-        self._mutex = threading.RLock()
+        self._mutex = PerProcess(threading.RLock)
         self._closed = False
         self._idle: list[Connection] = []  # All of them lead to the current member.
         self._busy: dict[Connection, Event] = {}  # With the event that cancels each.
@@ -61,7 +62,7 @@ class Connections:
         if cancel.is_set():
             raise Closed("the request was cancelled")
         connection = self._take_idle(member) or await self._port.connect(member, timeout, self._tls)
-        with self._mutex:
+        with self._mutex():
             if not self._closed and not cancel.is_set():
                 if follows and member != self.current:
                     connection.close()
@@ -74,7 +75,7 @@ class Connections:
         raise Closed("the client is closed")
 
     def _take_idle(self, member: Member) -> Connection | None:
-        with self._mutex:
+        with self._mutex():
             if self._closed:
                 raise Closed("the client is closed")
             while self._idle and member == self.current:
@@ -85,7 +86,7 @@ class Connections:
         return None
 
     def release(self, connection: Connection, reuse: bool) -> None:
-        with self._mutex:
+        with self._mutex():
             del self._busy[connection]
             self._following.discard(connection)
             if (reuse and not self._closed and connection.member == self.current
@@ -110,7 +111,7 @@ class Connections:
         """Moves to the next member. A silent member also loses its waiting calls and watches."""
         if len(self.members) == 1:
             return
-        with self._mutex:
+        with self._mutex():
             if failed == self.current:
                 self.current = self.members[(self.members.index(failed) + 1) % len(self.members)]
                 self._unanswered_since = None
@@ -121,14 +122,14 @@ class Connections:
 
     def cancel(self, event: Event) -> None:
         """Sets the event and aborts the requests that were sent with it."""
-        with self._mutex:
+        with self._mutex():
             event.set()
             for connection, cancel in self._busy.copy().items():
                 if cancel is event:
                     connection.abort()
 
     def close(self) -> None:
-        with self._mutex:
+        with self._mutex():
             self._closed = True
             self._close_idle()
             for connection in self._busy.copy():

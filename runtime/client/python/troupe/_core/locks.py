@@ -9,6 +9,7 @@ import uuid
 from collections.abc import AsyncIterator, Awaitable, Callable
 
 from .._errors import Error, LockLost, LockTimeout, OutcomeUnknown, SessionExpired, Stopped
+from .._fork import PerProcess
 from .._log import log
 from .._signals import CHECK_INTERVAL_S
 from .._values import Json, to_bytes
@@ -49,7 +50,7 @@ class HeldLock:
         self._claim = {"path": claim.path, "token": str(token)}
         self._runner = runner  # Only a leader has one.
         self._block_thread = threading.current_thread()
-        self._mutex = threading.Lock()
+        self._mutex = PerProcess(threading.Lock)
         self._ended = self._port.event()  # Set once, by the loss or by the end of the block.
         self._notify: Callable[[], Awaitable[object]] | None = None  # Calls `on_lost`.
 
@@ -84,7 +85,7 @@ class HeldLock:
 
     def _end(self) -> bool:
         """Returns true for the first caller only."""
-        with self._mutex:
+        with self._mutex():
             is_first = not self._ended.is_set()
             self._ended.set()
             return is_first
@@ -116,14 +117,15 @@ class HeldLock:
         await self._report_loss()
 
     async def _report_loss(self) -> None:
-        if self._end():
+        if self._end() and not self._session._origin.is_inherited:
             log.warning("the lock %s with token %d is lost", self.path, self.token)
             if self._notify is not None:
                 await self._notify()
 
     async def _report_pending_loss(self) -> None:
         """Calls `on_lost` while the block is open, because it may cancel the block's task."""
-        if self._session.lost and not self._ended.is_set():
+        if (self._session.lost and not self._ended.is_set()
+                and not self._session._origin.is_inherited):
             await self._port.clean_up(self._report_loss())
 
     async def _release(self) -> bool:
@@ -177,6 +179,9 @@ async def hold(new_session: Callable[[], Awaitable[Session]],
         yield held
     finally:
         was_held = await held._release()
+    if session._origin.is_inherited:
+        raise LockLost(f"the lock {claim.path} with token {held.token} belongs to the parent "
+                       "process; a forked child must exit inside the block")
     if not was_held:
         raise LockLost(f"the lock {claim.path} with token {held.token} was lost before its block "
                        "ended; another client may have held it meanwhile")

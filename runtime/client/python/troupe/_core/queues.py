@@ -10,6 +10,7 @@ import uuid
 from collections.abc import Callable, Iterable, Iterator
 
 from .._errors import Error, Fenced, Stopped
+from .._fork import Origin
 from .._lifecycle import INTERRUPTIONS, Intent, Limits, Outage
 from .._log import log
 from .._values import Json, bytes_in
@@ -150,13 +151,13 @@ class Queue:
             return
         if entries:
             self._unclaimed += entries
-            self._port.spawn(self._port.clean_up(self._return(entries)), "troupe-queue")
+            self._port.spawn(self._port.clean_up(self._return(entries, Origin())), "troupe-queue")
 
-    async def _return(self, entries: list[Unclaimed]) -> None:
+    async def _return(self, entries: list[Unclaimed], origin: Origin) -> None:
         """Waits first, because the server counts a returned message as a failed delivery."""
         await self._port.wait(self._sessions.closed, HANDOVER_S)
         for entry in entries:
-            if entry in self._unclaimed:
+            if entry in self._unclaimed and not origin.is_inherited:
                 self._unclaimed.remove(entry)
                 with contextlib.suppress(Error):  # The visibility timeout has the same effect.
                     await entry.message.nack(reason="the take was cancelled")
@@ -225,7 +226,8 @@ async def _handle(runner: Runner, sessions: Sessions, message: Message,
             await port.shielded(runner.retry(
                 lambda: message.nack(delay=retry_delay, reason=reason), Intent.FINISH))
     except BaseException:
-        await port.clean_up(message.nack(reason="the consumer was stopped"))
+        if not runner.is_inherited:
+            await port.clean_up(message.nack(reason="the consumer was stopped"))
         raise
     else:
         if message._settled:
@@ -246,6 +248,8 @@ def _kept_invisible(sessions: Sessions, message: Message, visibility: float) -> 
                         Limits(sessions.limits.session_timeout), log.warning)
         session, due = sessions.shared.last, time.monotonic() + visibility / 3
         while not await sessions.port.wait(done, min(SESSION_CHECK_S, visibility / 3)):
+            if origin.is_inherited:  # The child runs its parent's event loop.
+                return
             if time.monotonic() < due and session is not None and not session.lost:
                 continue
             try:
@@ -259,7 +263,7 @@ def _kept_invisible(sessions: Sessions, message: Message, visibility: float) -> 
                 log.info("cannot extend the visibility of message %s: %s", message.id, error)
                 return
 
-    done = sessions.port.event()
+    done, origin = sessions.port.event(), Origin()
     try:
         sessions.port.spawn(extend(), "troupe-queue")
         yield

@@ -4,6 +4,7 @@ import dataclasses
 import functools
 
 from .._errors import AuthFailed, Closed, Error, NoNode, SessionExpired, Stopped
+from .._fork import reset_in_children
 from .._log import log
 from .._values import Json
 from .calls import POLL_S, Calls
@@ -43,6 +44,10 @@ class Registrations:
         self._mutex = sessions.port.mutex()
         self._kept: dict[InstanceKey, _Kept] = {}
         self._has_job = False
+        reset_in_children(self)
+
+    def _forget_parent(self) -> None:
+        self._kept, self._has_job = {}, False
 
     async def register(self, component: str, service: str, request: Json) -> str:
         """Registers an instance, and returns its id. An instance with a TTL needs no care."""

@@ -6,6 +6,7 @@ import time
 from collections.abc import Awaitable, Callable
 
 from .._errors import Closed, Error, MaxOutageExceeded, Stopped
+from .._fork import Origin, PerProcess
 from .._lifecycle import CONNECTION_ERRORS, INTERRUPTIONS, Intent, Outage, Phase
 from .._log import log
 from .._signals import CHECK_INTERVAL_S, termination
@@ -19,6 +20,8 @@ class Runner:
     The helper's loop runs in a `with` block of the runner, and calls `should_stop` between two
     pieces of work. After a SIGTERM, leaving that block raises SystemExit. A helper without such a
     loop passes `drains=False`, and signals do not affect it. Nor do they affect asyncio helpers.
+
+    A loop belongs to the process that began it. In a forked child, its next step raises Closed.
     """
 
     def __init__(self, sessions: Sessions, subject: str, stop: Callable[[], bool] | None = None, *,
@@ -26,13 +29,14 @@ class Runner:
         self.subject = subject
         self._sessions = sessions
         self._stop = stop
+        self._loop_origin = Origin() if drains else None
         self._port = sessions.port
         self._drains = drains and self._port.handles_signals
         limits = sessions.limits
         self._outage = Outage(
             subject, limits if obeys_max_outage else dataclasses.replace(limits, max_outage=None),
             lambda line: log.warning("%s", line))
-        self._outage_mutex = threading.Lock()
+        self._outage_mutex = PerProcess(threading.Lock)
 
     def __enter__(self) -> "Runner":
         return self
@@ -53,11 +57,22 @@ class Runner:
     def is_stopping(self) -> bool:
         return self._drains and termination.phase is not Phase.RUNNING or self._has_stop_request()
 
+    @property
+    def is_inherited(self) -> bool:
+        """Whether this process is a forked child of the one that runs the helper's loop."""
+        return self._loop_origin is not None and self._loop_origin.is_inherited
+
+    def _refuse_child(self) -> None:
+        if self.is_inherited:
+            raise Closed(f"{self.subject} belongs to the parent process; a forked child must exit "
+                         "or start its own")
+
     def _has_stop_request(self) -> bool:
         return self._stop is not None and self._stop()
 
     def should_stop(self) -> bool:
         """Returns `is_stopping`. A SIGTERM now waits for the calling thread to ask again."""
+        self._refuse_child()
         if self._drains:
             termination.attach(self)
         return self.is_stopping
@@ -82,12 +97,12 @@ class Runner:
             raise Closed(f"the client of {self.subject} is closed") from None
         # A SIGTERM must not make finished work run again. A second one ends the wait.
         is_stopping = self._has_stop_request() if intent is Intent.FINISH else self.is_stopping
-        with self._outage_mutex:
+        with self._outage_mutex():
             return self._outage.failed(error, time.monotonic(), intent, is_stopping)
 
     def succeeded(self) -> None:
         """Ends the outage that `interrupted` has begun."""
-        with self._outage_mutex:
+        with self._outage_mutex():
             self._outage.succeeded(time.monotonic())
 
     async def pause(self, seconds: float) -> None:
@@ -119,6 +134,7 @@ class Runner:
     async def _repeat(self, action: Callable[[], Awaitable[Result]], intent: Intent,
                       errors: tuple[type[Error], ...]) -> Result:
         while True:
+            self._refuse_child()
             try:
                 result = await action()
             except MaxOutageExceeded:  # From a retry inside the action.

@@ -4,6 +4,7 @@ import threading
 from collections.abc import Collection
 
 from .._errors import Closed, Error, NoNode, Stopped
+from .._fork import PerProcess, reset_in_children
 from .._log import log
 from .._picker import Instance, Picker, Strategy
 from .._values import Json
@@ -51,14 +52,23 @@ class Balancer:
     def __init__(self, sessions: Sessions, call: Calls, name: str) -> None:
         self._call = call
         self._name = name
-        self._mutex = threading.Lock()
+        self._mutex = PerProcess(threading.Lock)
         self._instances: dict[str, Instance] = {}
         self._picker = Picker()
         self._version = "0"
         self._failure: Error | None = None  # The error that has ended the updates.
-        self._closed = threading.Event()
-        self._runner = Runner(sessions, f"the balancer of the service {name}", self._closed.is_set,
+        self._closed = False
+        self._port = sessions.port
+        self._is_followed = False  # A job of this process updates the list.
+        self._runner = Runner(sessions, f"the balancer of the service {name}", lambda: self._closed,
                               drains=False)
+        reset_in_children(self)
+
+    def _forget_parent(self) -> None:
+        # The fork may have interrupted an update.
+        self._is_followed, self._version, self._picker = False, "0", Picker()
+        for instance in self._instances.values():
+            self._picker.set(instance)
 
     def __enter__(self) -> "Balancer":
         return self
@@ -68,20 +78,20 @@ class Balancer:
 
     def close(self) -> None:
         """Stops following the service. The updates end after the current call."""
-        self._closed.set()
+        self._closed = True
 
     def instances(self) -> list[Instance]:
         """Returns all instances, whatever their state."""
-        with self._mutex:
-            self._raise_failure()
+        with self._mutex():
+            self._keep_following()
             return sorted(self._instances.values(), key=lambda instance: instance.id)
 
     def pick(self, strategy: Strategy = "weighted", *, key: str = "", zone: str = "", tag: str = "",
              canary_tag: str = "", canary_percent: int = 0,
              exclude: Collection[str] = ()) -> Instance:
         """The same as `Service.pick`, without a request."""
-        with self._mutex:
-            self._raise_failure()
+        with self._mutex():
+            self._keep_following()
             chosen = self._picker.pick(strategy, key, zone, tag, canary_tag, canary_percent,
                                        _strings(exclude))
         if chosen is None:
@@ -89,15 +99,19 @@ class Balancer:
                          "instances() shows the state of each")
         return chosen
 
-    def _raise_failure(self) -> None:
+    def _keep_following(self) -> None:
+        """Raises the error that has ended the updates, or starts them in this process."""
         if self._failure is not None:
             raise self._failure
+        if not self._is_followed and not self._closed:
+            self._port.spawn(self._follow(), "troupe-balancer")
+            self._is_followed = True
 
     async def _update(self, wait: float) -> None:
         results = await _list_in_pages(self._call, version=self._version,
                                        wait_ms=milliseconds(wait))
         listed = {fields["id"]: _instance_from(fields) for fields in results["instances"]}
-        with self._mutex:
+        with self._mutex():
             gone = self._instances.keys() - listed if results["complete"] else results["removed"]
             for instance_id in gone:
                 self._instances.pop(instance_id, None)
@@ -109,7 +123,7 @@ class Balancer:
 
     async def _follow(self) -> None:
         try:
-            while not self._closed.is_set():
+            while not self._closed:
                 await self._runner.retry(lambda: self._update(POLL_S))
         except Stopped:
             return
@@ -187,7 +201,7 @@ class Service:
         """Starts to follow the service, for local picks."""
         balancer = Balancer(self._sessions, self._call, self.name)
         await balancer._update(wait=0)
-        self._sessions.port.spawn(balancer._follow(), "troupe-balancer")
+        balancer._keep_following()
         return balancer
 
     async def delete(self) -> None:

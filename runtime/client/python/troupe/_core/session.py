@@ -9,6 +9,7 @@ import uuid
 import weakref
 
 from .._errors import AuthFailed, Closed, Error, SessionExpired
+from .._fork import Origin, PerProcess
 from .._lifecycle import Limits
 from .._log import log
 from .._values import Json, encode_json
@@ -25,11 +26,13 @@ def now() -> float:
 
 
 class Session:
-    """Owns ephemeral znodes and locks. A lost session never recovers."""
+    """Owns ephemeral znodes and locks. A lost session never recovers. A forked child sees its
+    parent's sessions as lost."""
 
     def __init__(self, transport: Transport, opened: Json) -> None:
         self._transport = transport
         self._port = transport.port
+        self._origin = Origin()
         self.id = int(opened["id"])
         self.timeout: float = opened["timeout_ms"] / 1000  #: In seconds, as the server granted it.
         self._header = {"Troupe-Session": opened["token"]}
@@ -54,6 +57,8 @@ class Session:
     @property
     def lost(self) -> bool:
         """Whether the session has ended, or has gone unconfirmed for its whole timeout."""
+        if self._origin.is_inherited:
+            return True
         if not self._ended.is_set() and now() >= self._deadline:
             self._end()
         return self._ended.is_set()
@@ -98,6 +103,8 @@ class Session:
 
     async def _delete(self) -> None:
         """Ends a lost session on the server too, where a new leader has restarted its timeout."""
+        if self._origin.is_inherited:
+            return
         with contextlib.suppress(SessionExpired):
             await self._transport.send(Request("DELETE", "/v1/sessions", headers=self._header))
 
@@ -122,6 +129,9 @@ class Session:
         except Closed:
             if not self.lost:
                 raise
+        if self._origin.is_inherited:
+            raise SessionExpired(f"session {self.id} belongs to the parent process; a forked child "
+                                 "must take its own locks and memberships")
         if self._rejection is not None:
             raise AuthFailed(str(self._rejection), self._rejection.problem)
         raise SessionExpired(f"session {self.id} was closed, has expired, or reached no member "
@@ -157,14 +167,14 @@ class Sessions:
         self.port = transport.port
         self.closed = self.port.event()
         self._transport = transport
-        self._mutex = threading.Lock()
+        self._mutex = PerProcess(threading.Lock)
         self._opened: weakref.WeakSet[Session] = weakref.WeakSet()
         self.shared = RenewedSession(self)
 
     async def open(self) -> Session:
         if not self.closed.is_set():
             session = await Session._open(self._transport, self.limits.session_timeout)
-            with self._mutex:
+            with self._mutex():
                 if not self.closed.is_set():
                     self._opened.add(session)
                     return session
@@ -173,7 +183,7 @@ class Sessions:
 
     def refuse_new(self) -> list[Session]:
         """Makes `open` raise Closed, and returns the sessions that may still be open."""
-        with self._mutex:
+        with self._mutex():
             self.closed.set()
             return list(self._opened)
 

@@ -11,6 +11,7 @@ import urllib.parse
 from collections.abc import Sequence
 
 from .._errors import AuthFailed, Closed, Error, OutcomeUnknown, TlsError, Unavailable, error_from
+from .._fork import Origin
 from .._log import log
 from .._login import Login
 from .._tls import rejection
@@ -66,9 +67,12 @@ class Attempts:
         self._backoff = FIRST_BACKOFF_S
         self._in_doubt = False  # An attempt may have changed something.
         self._attempt_start = time.monotonic()
+        self._origin = Origin()
 
     def timeout(self) -> float:
         """Returns the seconds that a member gets for the next attempt, beside the wait."""
+        if self._origin.is_inherited:
+            raise Closed("the request belongs to the parent process")
         return max(min(self._share, self._deadline - time.monotonic()), MAX_BACKOFF_S)
 
     async def failed(self, exchange: "Exchange", error: Exception) -> None:

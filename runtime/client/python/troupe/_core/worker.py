@@ -12,6 +12,7 @@ from collections.abc import Callable, Sequence
 from typing import Any
 
 from .._errors import Closed, Error, NoAuth, NodeExists, Stopped
+from .._fork import Origin
 from .._lifecycle import INTERRUPTIONS, Intent
 from .._log import log
 from .._task_log import LogSender, TaskLog, capturing
@@ -32,6 +33,8 @@ class _Registration:
         #: In which the worker has last registered. None before the first registration.
         self.session: Session | None = None
         self.port = sessions.port
+        self.origin = Origin()
+        self._sessions = sessions
         self._is_draining = False  # As the scheduler knows it.
         # A lost session would keep the name, and get new tasks, until it expires.
         self._own = RenewedSession(sessions, deletes_lost=True)
@@ -61,6 +64,10 @@ class _Registration:
     async def call(self, method: str, /, **parameters: object) -> Json:
         """Repeats the call until it is answered, also in the sessions of later registrations."""
         while True:
+            if self.origin.is_inherited:
+                if method != "describe_task":
+                    raise Closed("the worker belongs to the parent process")
+                return await self.call_in(await self._sessions.shared(), method, **parameters)
             if (session := self.session) is not None and not session.lost:
                 try:
                     return await self.call_in(session, method, **parameters)
@@ -178,14 +185,16 @@ class _Attempt:
                 "state": "succeeded", "output": b"" if result is None else to_bytes(result),
                 "items": [to_bytes(item) for item in self.task.items]}
         except BaseException as error:  # Even SystemExit ends only this attempt.
-            if self._port.is_cancellation(error):  # The loop ends; the task has not failed.
+            # The task has not failed if a forked child or the event loop ends.
+            if self._registration.origin.is_inherited or self._port.is_cancellation(error):
                 raise
             log.exception("task %s failed", self._identity["name"])
             message = "".join(traceback.format_exception_only(type(error), error)).strip()
             outcome = {"state": "failed", "error_class": type(error).__name__,
                        "output": message.encode(errors="replace")[:MAX_ERROR_BYTES]}
         finally:
-            await sender.finish()
+            if not self._registration.origin.is_inherited:
+                await sender.finish()
             self._returned.set()
         return outcome if self.has_work else None
 

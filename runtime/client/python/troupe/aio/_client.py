@@ -12,6 +12,7 @@ from .._core.session import RenewedSession, Session
 from .._core.transport import Transport
 from .._core.watch import Watch
 from .._core.worker import Task, Worker
+from .._fork import Origin
 from .._lifecycle import Limits
 from .._tls import File
 from .._values import Json, to_bytes
@@ -68,13 +69,15 @@ class Recipe:
 
 
 class Client(client.Client):
-    """Made by `connect`. The tasks of one event loop may share a client."""
+    """Made by `connect`. The tasks of one event loop may share a client. In a forked child, the
+    client opens its own connections and sessions, in the child's event loop."""
 
     def __init__(self, port: AsyncioPort, transport: Transport, limits: Limits) -> None:
         super().__init__(transport, limits)
         self._port = port
         self._spare_sessions: list[RenewedSession] = []  # These sessions hold no lock.
         self._closing: asyncio.Task[None] | None = None
+        self._origin = Origin()
 
     async def _start(self) -> "Client":
         try:
@@ -93,13 +96,16 @@ class Client(client.Client):
     async def close(self) -> None:
         """Ends all sessions with their locks and ephemeral znodes, and all watches and helpers."""
         async def close_in_order(caller: asyncio.Task[Any] | None) -> None:
-            await settle(self._port.cleanups, caller)
+            await settle(self._port.cleanups(), caller)
             # All at once, so that no waiter of this client gets a lock that another one frees.
             await asyncio.gather(*(session.close() for session in self._sessions.refuse_new()))
-            await settle(self._port.cleanups, caller)
+            await settle(self._port.cleanups(), caller)
             await self._sessions.close()
-            await settle(self._port.jobs, caller)
+            await settle(self._port.jobs(), caller)
 
+        if self._origin.is_inherited and not self._port.jobs():
+            await self._sessions.close()  # A child that leaves its parent's block has no loop.
+            return
         if self._closing is None:
             self._closing = asyncio.create_task(close_in_order(asyncio.current_task()))
         await asyncio.shield(self._closing)

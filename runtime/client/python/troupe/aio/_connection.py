@@ -9,6 +9,7 @@ from collections.abc import Callable
 from typing import cast
 
 from .._core.port import Head, Member
+from .._fork import Origin, detach_socket, reset_in_children
 from ._response import ResponseParser
 
 MAX_UNREAD_BYTES = 256 << 10  # Beyond this, a watch without a reader stops receiving.
@@ -26,6 +27,15 @@ class Connection(asyncio.Protocol):
         self._timeout = timeout
         self._active_at = self._loop.time()  # The timeout runs from here, across cancellations.
         self._waiter: asyncio.Future[None] | None = None
+        self._origin = Origin()
+        reset_in_children(self)
+
+    def _forget_parent(self) -> None:
+        # Closing the transport would change the selector, which the parent's loop shares.
+        transport, self._transport, self._waiter = self._transport, None, None
+        self._error = ConnectionAbortedError("the connection belongs to the parent process")
+        if transport is not None and (link := transport.get_extra_info("socket")) is not None:
+            detach_socket(link.fileno())
 
     async def open(self, tls: ssl.SSLContext | None) -> None:
         address = urllib.parse.urlsplit(f"//{self.member.host}")
@@ -105,8 +115,8 @@ class Connection(asyncio.Protocol):
         return response is not None and response.allows_reuse and self.is_reusable()
 
     def is_reusable(self) -> bool:
-        return (self._transport is not None and self._transport.is_reading()
-                and not self._transport.get_write_buffer_size())
+        return (not self._origin.is_inherited and self._transport is not None
+                and self._transport.is_reading() and not self._transport.get_write_buffer_size())
 
     def abort(self) -> None:
         self._end(ConnectionAbortedError("the client has closed the connection"))

@@ -11,6 +11,7 @@ from typing import Any, cast
 
 from .._core.port import Event, Member, Result, Work
 from .._errors import Error
+from .._fork import PerProcess, reset_in_children
 from ._connection import Connection
 
 CLEANUP_WAIT_S = 3.0  # How long a cancelled caller, or `close`, waits for a cleanup.
@@ -22,12 +23,22 @@ def _current_task() -> asyncio.Task[Any]:
     return task
 
 
+class _Event(asyncio.Event):
+    def __init__(self) -> None:
+        super().__init__()
+        reset_in_children(self)
+
+    def _forget_parent(self) -> None:
+        self._loop = None  # asyncio has bound the event to the loop of its first waiter.
+
+
 class _Mutex:
     def __init__(self, holders: int) -> None:
-        self._semaphore = asyncio.Lock() if holders == 1 else asyncio.Semaphore(holders)
+        self._semaphore: PerProcess[asyncio.Lock | asyncio.Semaphore] = PerProcess(
+            lambda: asyncio.Lock() if holders == 1 else asyncio.Semaphore(holders))
 
     async def run(self, action: Callable[[], Awaitable[Result]]) -> Result:
-        async with self._semaphore:
+        async with self._semaphore():
             return await action()
 
 
@@ -60,8 +71,9 @@ class AsyncioPort:
     max_calls: int | None = 32
 
     def __init__(self) -> None:
-        self.jobs: set[asyncio.Task[Any]] = set()
-        self.cleanups: set[asyncio.Task[Any]] = set()  # They need the client to stay open.
+        self.jobs: PerProcess[set[asyncio.Task[Any]]] = PerProcess(set)
+        # These tasks need the client to stay open.
+        self.cleanups: PerProcess[set[asyncio.Task[Any]]] = PerProcess(set)
 
     async def connect(self, member: Member, timeout: float,
                       tls: ssl.SSLContext | None) -> Connection:
@@ -70,7 +82,7 @@ class AsyncioPort:
         return connection
 
     def event(self) -> Event:
-        return asyncio.Event()
+        return _Event()
 
     async def wait(self, event: Event, timeout: float | None) -> bool:
         if not event.is_set():
@@ -85,11 +97,11 @@ class AsyncioPort:
         return _Mutex(holders)
 
     def spawn(self, work: Work[object], name: str) -> _Job:
-        return _Job(_start(work, name, self.jobs))
+        return _Job(_start(work, name, self.jobs()))
 
     async def shielded(self, work: Work[Result],
                        undo: Callable[[Result], Work[object]] | None = None) -> Result:
-        task = _start(work, "troupe-cleanup", self.cleanups)
+        task = _start(work, "troupe-cleanup", self.cleanups())
         try:
             await asyncio.wait([task])
         except asyncio.CancelledError:
@@ -98,7 +110,7 @@ class AsyncioPort:
         return task.result()
 
     async def clean_up(self, work: Work[object]) -> None:
-        await asyncio.wait([_start(_ignoring_errors(work), "troupe-cleanup", self.cleanups)],
+        await asyncio.wait([_start(_ignoring_errors(work), "troupe-cleanup", self.cleanups())],
                            timeout=CLEANUP_WAIT_S)
 
     async def complete(self, result: object, cancel: Event | None = None) -> object:
