@@ -43,7 +43,7 @@ def raises(kind, function):
 
 def wait_until(condition):
     while not condition():
-        time.sleep(0.01)
+        time.sleep(0.01)  # polling
 """
 
 
@@ -272,7 +272,7 @@ class Asyncio(ForkCase):
                 assert (await anext(watch)).data == b"child"
                 await service.register("127.0.0.1", 2)
                 while len(balancer.instances()) < 2:
-                    await asyncio.sleep(0.01)
+                    await asyncio.sleep(0.01)  # polling
                 async with client.lock(NAME + "-child"):
                     pass
                 await client.close()
