@@ -3,10 +3,13 @@
 #include <future>
 #include <optional>
 #include <random>
+#include <stdexcept>
 #include <thread>
+#include <tuple>
 #include <utility>
 
 #include <kj/async-io.h>
+#include <unistd.h>
 
 #include <troupe/client/unfiltered_network.hpp>
 
@@ -34,6 +37,8 @@ public:
   own_thread& operator=(const own_thread&) = delete;
 
   [[nodiscard]] const kj::Executor& executor() const noexcept { return *executor_; }
+  /// Whether this process is a forked child, which lacks the thread.
+  [[nodiscard]] bool is_inherited() const noexcept { return ::getpid() != process_; }
   /// On that thread:
   [[nodiscard]] client::session& session() noexcept { return *session_; }
   [[nodiscard]] kj::Timer& timer() noexcept { return *timer_; }
@@ -54,6 +59,7 @@ private:
     stop_ = nullptr;
   }
 
+  const pid_t process_ = ::getpid();
   std::thread thread_;
   const kj::Executor* executor_ = nullptr;
   // Of that thread, and only while it runs:
@@ -64,9 +70,17 @@ private:
 
 blocking_session::blocking_session(settings how, listener told)
     : thread_(std::make_unique<own_thread>(std::move(how), std::move(told))) {}
-blocking_session::~blocking_session() = default;
+blocking_session::~blocking_session() {
+  // A child can neither stop the parent's thread nor free what that thread owns.
+  if (thread_->is_inherited()) std::ignore = thread_.release();
+}
 
-const kj::Executor& blocking_session::executor() const { return thread_->executor(); }
+const kj::Executor& blocking_session::executor() const {
+  if (thread_->is_inherited())
+    throw std::logic_error{"this session belongs to the parent process; a forked child must "
+                           "connect for itself"};
+  return thread_->executor();
+}
 session& blocking_session::inner() const { return thread_->session(); }
 
 bool blocking_session::wait_until_connected(milliseconds at_most, std::string* why) {
@@ -113,6 +127,7 @@ problem blocking_session::close() {
 }
 
 session_state blocking_session::state() const {
+  if (thread_->is_inherited()) return session_state::closed;
   return call([](session& one) { return one.state(); });
 }
 session_id blocking_session::id() const {

@@ -2,8 +2,12 @@
 // Words are separated by single blanks.
 #include <iostream>
 #include <sstream>
+#include <stdexcept>
 #include <string>
 #include <vector>
+
+#include <sys/wait.h>
+#include <unistd.h>
 
 #include <troupe/client/blocking_session.hpp>
 #include <troupe/client/token.hpp>
@@ -30,6 +34,25 @@ troupe::create_op create_op(std::istringstream& words) {
   if (kind == "ephemeral") op.kind = troupe::node_kind::ephemeral;
   op.sequential = kind == "sequential";
   return op;
+}
+
+/// Returns the wait status of a child that tries to close its copy of the session, and destroys it.
+int close_in_child(client::blocking_session& session) {
+  const auto child = ::fork();
+  if (child == 0) {
+    ::alarm(20);  // Ends a child that waits for the parent's thread.
+    try {
+      session.close();
+    } catch (const std::logic_error&) {
+      const bool is_closed = session.state() == client::session_state::closed;
+      session.~blocking_session();
+      ::_exit(is_closed ? 0 : 2);
+    }
+    ::_exit(1);
+  }
+  int status = -1;
+  ::waitpid(child, &status, 0);
+  return status;
 }
 
 std::string run(client::blocking_session& session, const std::string& line) {
@@ -91,6 +114,7 @@ std::string run(client::blocking_session& session, const std::string& line) {
   if (verb == "session") return "ok " + troupe::to_string(session.id());
   if (verb == "rejected")
     return session.call([](client::session& inner) { return inner.is_rejected(); }) ? "yes" : "no";
+  if (verb == "fork") return "ok " + std::to_string(close_in_child(session));
   if (verb == "close") {
     session.close();
     return "ok";

@@ -106,6 +106,12 @@ class OneServer(NativeCase):
         self.assertEqual(native.ok("create", "/n/s-", "x", "sequential").split()[1],
                          "/n/s-0000000002")
 
+    def test_a_forked_child_fails_at_once_and_leaves_the_session_alone(self):
+        native = self.native(self.address)
+        native.ok("create", "/parent", "1", "ephemeral")
+        self.assertEqual(native("fork"), "ok 0")
+        native.ok("delete", "/parent")
+
     def test_counting_together(self):
         """The one adds, the other compares and sets: nothing is lost."""
         native, kazoo = self.native(self.address), self.kazoo(self.server.hosts)
