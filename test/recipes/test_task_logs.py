@@ -5,15 +5,14 @@ import json
 import os
 import select
 import subprocess
-import unittest
 
 from support import servers
 from support.case import main
 from support.commands import DEADLINE_S, CommandCase
 from support.ensemble import Ensemble
+from support.release import PREVIOUS_PROGRAM, upgrades_from
 from support.servers import wait_until
 
-PREVIOUS_PROGRAM = os.environ.get("TROUPE_PREVIOUS_PROGRAM")
 NUMBERS = "".join(f"{number}\n" for number in range(1, 20001))
 
 
@@ -178,7 +177,7 @@ class Upgrade(LogCase):
         self.wait_for_text("worker.log", "finish the upgrade")
         self.assertIn("no output of attempt 1", self.logs("a").stderr)
 
-    @unittest.skipUnless(PREVIOUS_PROGRAM, "./dev upgrade-test runs this case")
+    @upgrades_from("0.2.0")
     def test_a_worker_sends_logs_once_all_members_are_upgraded(self):
         ensemble = Ensemble()
         new_program = ensemble.programs[1]

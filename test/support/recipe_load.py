@@ -21,8 +21,9 @@ def expect(actual, wanted, what):
 class Caller:
     """One session. It sends each request to the next member, until a member gives a result."""
 
-    def __init__(self, ensemble):
-        self._members = itertools.cycle(Api(ensemble.http(n).port) for n in ensemble.ports)
+    def __init__(self, ensemble, login=None):
+        """`login` has the headers that authenticate each request."""
+        self._members = itertools.cycle(Api(ensemble.http(n).port, login) for n in ensemble.ports)
         self._keys = itertools.count(1)
         self.headers = {}
         self.headers = {"Troupe-Session": self.post("/sessions", {"timeout_ms": 40_000})["token"]}
@@ -159,13 +160,14 @@ USES = (use_tree, use_lock, use_scheduler, use_queue, use_topic, use_trigger, us
 class RecipeLoad:
     """Runs each of USES in a thread and a session of its own, for the length of a with block."""
 
-    def __init__(self, ensemble):
+    def __init__(self, ensemble, login=None):
+        self._login = login
         self._stopping = threading.Event()
         self._rounds = dict.fromkeys(USES, 0)
         self._workers = [Worker(self._run, use, ensemble) for use in USES]
 
     def _run(self, use, ensemble):
-        for _ in use(Caller(ensemble)):
+        for _ in use(Caller(ensemble, self._login)):
             self._rounds[use] += 1
             if self._stopping.wait(PAUSE_S):
                 return

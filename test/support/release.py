@@ -1,9 +1,11 @@
 """Runs a server with the files of an earlier release and reads its state."""
 
 import json
+import os
 import pathlib
 import subprocess
 import time
+import unittest
 
 from kazoo.client import KazooClient
 
@@ -14,9 +16,24 @@ from .ports import free_port
 
 FROZEN = servers.ROOT / "test" / "frozen" / "release-0.1.0"
 FROZEN_0_2 = FROZEN.with_name("release-0.2.0")
+FROZEN_0_3 = FROZEN.with_name("release-0.3.0")
 STORAGE_KEY = bytes(range(32)).hex()  # The key of the frozen encrypted directory.
 OWNER = "ann:secret"  # The digest identity that may read every stored znode.
 DEADLINE_S = 60
+# `./dev upgrade-test` sets both.
+PREVIOUS_PROGRAM = os.environ.get("TROUPE_PREVIOUS_PROGRAM")
+PREVIOUS_RELEASE = os.environ.get("TROUPE_PREVIOUS_RELEASE")
+
+
+def upgrades_from(*releases):
+    """Skips a case unless PREVIOUS_PROGRAM is one of these releases."""
+    return unittest.skipUnless(PREVIOUS_PROGRAM and PREVIOUS_RELEASE in releases,
+                               f"./dev upgrade-test {' or '.join(releases)} runs this case")
+
+
+def expected_of(frozen, name):
+    """Reads what the release in the folder `frozen` has answered."""
+    return json.loads((frozen / "expected" / f"{name}.json").read_text("utf-8"))
 
 
 class Server(servers.Troupe):
@@ -31,6 +48,7 @@ class Server(servers.Troupe):
                                   "http.listen": f"127.0.0.1:{self.api.port}"},
                          program=str(program))
         self._clients = []
+        self._login = {}
         if now is not None:
             self._shift_clock(now)
 
@@ -47,6 +65,11 @@ class Server(servers.Troupe):
         file.write_text(STORAGE_KEY + "\n")
         self.options.update({"log.encryption_key_file": file, "log.compression": "zstd"})
 
+    def log_in(self, token):
+        """Sends the token with all later commands and HTTP requests."""
+        self.api = self.api.with_headers({"Authorization": f"Bearer {token}"})
+        self._login = {"TROUPE_AUTH_TOKEN": token}
+
     def wait_for_recipes(self):
         servers.wait_until(lambda: Http(self.api.port).answers("/health") and self.api.serves(),
                            "all components to serve")
@@ -57,7 +80,8 @@ class Server(servers.Troupe):
     def run(self, *words, expect=0):
         """Runs a command of the program against this server and returns its output."""
         done = subprocess.run(self.command_line(*words), capture_output=True, text=True,
-                              stdin=subprocess.DEVNULL, timeout=DEADLINE_S, check=False)
+                              stdin=subprocess.DEVNULL, env=os.environ | self._login,
+                              timeout=DEADLINE_S, check=False)
         if done.returncode != expect:
             raise AssertionError(f"troupe {' '.join(map(str, words))} exited with "
                                  f"{done.returncode}, not {expect}: {done.stdout}{done.stderr}")
@@ -87,7 +111,7 @@ class Server(servers.Troupe):
 def dump_tree(server):
     """Maps every path to its data, ACL and stat. Data is decoded as Latin-1, which is lossless.
 
-    It leaves out `.sdk`, which no client may read.
+    It leaves out `.sdk` and the access policy, which no client may read.
     """
     client = server.connect(auth_data=[("digest", OWNER)])
     nodes = {}
@@ -101,7 +125,7 @@ def dump_tree(server):
             "stat": stat._asdict(),
         }
         pending += (f"{path.rstrip('/')}/{child}" for child in client.get_children(path)
-                    if child != ".sdk")
+                    if child != ".sdk" and (path, child) != ("/zookeeper", "access"))
     return dict(sorted(nodes.items()))
 
 

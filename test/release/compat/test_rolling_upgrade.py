@@ -1,13 +1,11 @@
 #!/usr/bin/python3
 """Members are upgraded one by one, from 0.1.0 and from the previous release, and downgraded."""
 
-import itertools
 import os
 import re
 import shutil
 import signal
 import socket
-import sys
 import unittest
 
 from support import servers
@@ -17,7 +15,8 @@ from support.case import main
 from support.doctor import DoctorCase
 from support.ensemble import Ensemble
 from support.ports import free_port
-from support.recipe_load import Caller, RecipeLoad, expect_same_result
+from support.recipe_load import Caller, expect_same_result
+from support.release import PREVIOUS_PROGRAM, upgrades_from
 from support.restores import HistoryCase
 from support.secure import run_troupe
 
@@ -25,7 +24,6 @@ from support.secure import run_troupe
 OLD_HELLO = servers.ROOT / "test" / "frozen" / "peer" / "hello-3-to-1-0.1.0.bin"
 HELLO, REFUSAL = 1, 4
 OLD_PROGRAM = os.environ.get("TROUPE_OLD_PROGRAM")
-PREVIOUS_PROGRAM = os.environ.get("TROUPE_PREVIOUS_PROGRAM")
 
 
 class RollingUpgrade(AccidentCase):
@@ -87,9 +85,10 @@ class RollingUpgrade(AccidentCase):
 
 
 class Downgrade(AccidentCase):
-    """Older releases refuse a history whose retry records they would ignore."""
+    """Older releases refuse a history whose retry records or feature level they would ignore."""
 
     SHORT_WINDOW, ALLOW = "tree.retry_window=3s", "broadcast.allow_downgrade=true"
+    HOLD = "broadcast.max_level=3"
     CREATE = {"operations": [{"op": "create", "path": "/keyed-", "sequential": True}]}
 
     def wait_for_downgrade(self, ensemble, state):
@@ -156,8 +155,8 @@ class Downgrade(AccidentCase):
         api.with_key("second").call("queues", "put", queue="q", data="a").ok()
         self.assertRegex(identity.read_text(), "^troupe-identity 1\n")
 
-    @unittest.skipUnless(PREVIOUS_PROGRAM, "./dev upgrade-test runs this case")
-    def test_the_previous_release_reads_retained_history_but_cannot_send_it(self):
+    @upgrades_from("0.2.0")
+    def test_release_0_2_reads_retained_history_but_cannot_send_it(self):
         ensemble = self.ensemble(TRIMMED_LOG)
         self.create(ensemble.address(1), range(300))
         self.restart(ensemble, 3, TRIMMED_LOG, PREVIOUS_PROGRAM)
@@ -168,8 +167,8 @@ class Downgrade(AccidentCase):
                       run_troupe("--server", old, "changes", "/all", code=3).stderr)
         self.assertIn("create /all/0 ", run_troupe("--server", new, "changes", "/all").stdout)
 
-    @unittest.skipUnless(PREVIOUS_PROGRAM, "./dev upgrade-test runs this case")
-    def test_a_member_of_the_previous_release_has_a_version_and_no_report(self):
+    @upgrades_from("0.2.0")
+    def test_a_member_of_release_0_2_has_a_version_and_no_report(self):
         ensemble = self.ensemble()
         self.restart(ensemble, 3, [], PREVIOUS_PROGRAM)
         ensemble.wait()
@@ -180,8 +179,8 @@ class Downgrade(AccidentCase):
         self.assertEqual(difference["values"][1], {"value": "0.2.0", "members": [3]})
         self.assertNotIn("does not know", ensemble.log_path(3).read_text())
 
-    @unittest.skipUnless(PREVIOUS_PROGRAM, "./dev upgrade-test runs this case")
-    def test_with_the_previous_release(self):
+    @upgrades_from("0.2.0")
+    def test_back_to_release_0_2(self):
         ensemble = self.ensemble([self.SHORT_WINDOW])
         self.keyed_write(ensemble, 1, "first").ok()
         self.wait_for_downgrade(ensemble, "blocked")
@@ -207,8 +206,41 @@ class Downgrade(AccidentCase):
                 expect_same_result(caller.post(*request), first, request[0])
         self.assertEqual(caller.post("/recipes/queues/stats", {"queue": "q"})["ready"], 3)
 
+    @upgrades_from("0.3.0")
+    def test_release_0_3_is_refused_once_max_level_is_gone(self):
+        def wait_for_level(level):
+            servers.wait_until(lambda: all(ensemble.facts(number, "tree")["feature_level"] == level
+                                           for number in ensemble.running), f"level {level}", 30)
 
-@unittest.skipUnless(PREVIOUS_PROGRAM, "./dev upgrade-test runs this case")
+        ensemble = Ensemble()
+        self.addCleanup(ensemble.remove)
+        ensemble.programs = dict.fromkeys(ensemble.ports, PREVIOUS_PROGRAM)
+        self.create(ensemble.address(ensemble.start_all()), range(3))
+        for number, settings in ((1, [self.HOLD]), (2, []), (3, [])):
+            self.restart(ensemble, number, settings)
+            ensemble.wait()
+        self.keyed_write(ensemble, 2, "first").ok()
+        wait_for_level("3")
+        self.restart(ensemble, 3, [], PREVIOUS_PROGRAM)  # One member's option holds the level.
+        ensemble.wait()
+        for number in (3, 1):
+            self.restart(ensemble, number, [])
+            ensemble.wait()
+        wait_for_level("4")
+        ensemble.wait_until_durable()
+
+        self.restart(ensemble, 3, [], PREVIOUS_PROGRAM)
+        self.assertEqual(ensemble.wait_for_end(3), 1)
+        self.wait_for_log(ensemble, 3, "0.4.0 or later")
+        # The refusal has left the directory as it was: members 2 and 3 are the quorum.
+        ensemble.end(1, signal.SIGTERM)
+        ensemble.programs[3] = servers.troupe_program()
+        ensemble.start(3)
+        ensemble.wait()
+        self.assertEqual(self.created(ensemble.address(3)), list(range(3)))
+
+
+@upgrades_from("0.2.0", "0.3.0")
 class RestoreDuringUpgrade(HistoryCase):
 
     def test_members_of_the_previous_release_are_evidence(self):
@@ -233,82 +265,22 @@ class RestoreDuringUpgrade(HistoryCase):
                 self.assertEqual(self.created(ensemble.address(witness)), list(range(3)))
 
 
-@unittest.skipUnless(PREVIOUS_PROGRAM, "./dev upgrade-test runs this case")
-class UpgradeUnderLoad(unittest.TestCase):
-
-    def setUp(self):
-        self.ensemble = Ensemble(settings=[f"native.super_digest={servers.SUPER_DIGEST}"])
-        self.addCleanup(self.ensemble.remove)
-        self.ensemble.programs = dict.fromkeys(self.ensemble.ports, PREVIOUS_PROGRAM)
-        self.ensemble.start_all()
-        self.in_session, self.sessionless = Caller(self.ensemble), Caller(self.ensemble)
-        self.sessionless.headers = {}
-        self.keys = itertools.count(1)
-
-    def lead(self, number):
-        def leads():
-            if self.ensemble.wait() == number:
-                return True
-            admin = Api(self.ensemble.http(number).port).as_user("super:test")
-            response = admin.post("/members/transfer-leader", {"id": number})
-            self.assertIn(response.status, (200, 409, 503, 504), response.body)
-            return False
-        servers.wait_until(leads, f"member {number} to lead", 30, 0.1)
-
-    def upgrade(self, number):
-        self.assertEqual(self.ensemble.end(number, signal.SIGTERM), 0)
-        self.ensemble.programs[number] = servers.troupe_program()
-        self.ensemble.start_all()
-
-    def crash(self, number):
-        self.ensemble.end(number)
-        self.ensemble.wait()
-        self.ensemble.start_all()
-
-    def keyed_calls(self):
-        """Yields calls to the tree and to both kinds of recipe, whose second run would differ."""
-        create = {"op": "create", "path": "/keyed-", "sequential": True}
-        yield self.in_session, ("/txn", {"operations": [create]}, next(self.keys))
-        for caller in (self.in_session, self.sessionless):
-            run = {"job": "keyed", "key": str(next(self.keys))}
-            for method, body in (("queues/put", {"queue": "keyed", "data": "x"}),
-                                 ("queues/take", {"queue": "keyed", "visibility_ms": 600_000}),
-                                 ("sync/add", {"name": "keyed"}),
-                                 ("tasks/start_run", run)):
-                yield caller, (f"/recipes/{method}", body, next(self.keys))
-
-    def take_step(self, load, action, number):
-        """Calls from before the step are retried after it, through every member."""
-        print(f"step: {action.__name__} {number}", file=sys.stderr)
-        calls = [(caller, request, caller.post(*request)) for caller, request in self.keyed_calls()]
-        action(number)
-        load.advance()
-        for (caller, request, first), _ in itertools.product(calls, self.ensemble.ports):
-            expect_same_result(caller.post(*request), first, request[0])
-
-    def test_every_call_takes_effect_once(self):
-        self.sessionless.post("/recipes/tasks/define_job", {
-            "job": {"name": "keyed", "tasks": [{"name": "t", "labels": ["absent"]}]}})
-        self.lead(3)
-        steps = [(self.upgrade, 1), (self.lead, 1), (self.lead, 2), (self.lead, 1),
-                 (self.crash, 1),  # Only old members can succeed this leader.
-                 (self.upgrade, 2), (self.lead, 2), (self.lead, 3),
-                 (self.upgrade, 3), (self.lead, 3)]
-        try:
-            with RecipeLoad(self.ensemble) as load:
-                load.advance()
-                for step in steps:
-                    self.take_step(load, *step)
-            self.assertEqual(self.ensemble.ended(), [])
-        except Exception:
-            print(self.ensemble.tails(), file=sys.stderr)
-            raise
-
-
 class DoctorDuringUpgrade(DoctorCase):
 
-    @unittest.skipUnless(PREVIOUS_PROGRAM, "./dev upgrade-test runs this case")
-    def test_a_member_of_the_previous_release(self):
+    @upgrades_from("0.3.0")
+    def test_a_member_of_release_0_3(self):
+        ensemble = self.ensemble()
+        ensemble.programs[3] = PREVIOUS_PROGRAM
+        ensemble.start_all()
+        for port in ensemble.native_ports.values():
+            self.native = f"127.0.0.1:{port}"
+            servers.wait_until(
+                lambda: "0.3.0 on member 3" in self.troupe("doctor", code=None).stdout,
+                "the difference of the versions", poll_s=0.1)
+            self.troupe("doctor", code=1)
+
+    @upgrades_from("0.2.0")
+    def test_a_member_of_release_0_2(self):
         ensemble = self.ensemble()
         ensemble.programs[3] = PREVIOUS_PROGRAM
         ensemble.start_all()

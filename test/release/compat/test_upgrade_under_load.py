@@ -1,0 +1,184 @@
+#!/usr/bin/python3
+"""Three members change their release one by one, while clients use the tree and all recipes."""
+
+import itertools
+import signal
+import sys
+import unittest
+
+from support import servers
+from support.access import ANONYMOUS, Access
+from support.api import Api
+from support.case import main
+from support.ensemble import Ensemble
+from support.recipe_load import Caller, RecipeLoad, expect, expect_same_result
+from support.release import PREVIOUS_PROGRAM, PREVIOUS_RELEASE, upgrades_from
+
+MAX_STEPS = 12
+SUPER_USER = f"native.super_digest={servers.SUPER_DIGEST}"
+
+
+# Each generator below begins its work under the previous release, and continues it after each step.
+
+def keep_users(access):
+    def status(token, member, path):
+        def answer():
+            response = access.api(token, member).get(f"/tree{path}")
+            return response.status < 500 and response.status
+        return servers.wait_until(answer, f"an answer of member {member}")
+
+    access.troupe("create", "/shop")
+    ann, revoked = (access.add_user(name, "read /shop") for name in ("ann", "bob"))
+    access.troupe("token", "revoke", revoked)
+    while True:
+        for member in access.ports:
+            expect([status(token, member, "/shop") for token in (ann, revoked, ANONYMOUS)]
+                   + [status(ann, member, "/troupe")], [200, 401, 401, 403],
+                   f"the statuses of member {member}")
+        yield
+
+
+def keep_task_log(caller):
+    caller.call("tasks/define_job", job={"name": "logged", "tasks": [
+        {"name": "t", "labels": ["logged"]}]})
+    caller.call("tasks/register", worker="logger", labels=["logged"], jobs=["logged"])
+    run = caller.call("tasks/start_run", job="logged", key="a")["run"]
+    task, = servers.wait_until(
+        lambda: caller.call("tasks/poll", worker="logger", wait_ms=1000)["assignments"], "the task")
+    attempt, text = {name: task[name] for name in ("name", "attempt", "fence")}, ""
+    caller.call("tasks/report", worker="logger", reports=[attempt | {"state": "running"}])
+    for step in itertools.count():
+        line = f"step {step} {'.' * 1000}\n"
+        caller.call("tasks/append_logs", worker="logger",
+                    chunks=[attempt | {"offset": len(text), "data": line}])
+        text += line
+        yield expect(caller.call("tasks/read_log", job="logged", run=run, task="t")["text"], text,
+                     "the task's log")
+
+
+def keep_messages_in_flight(caller):
+    caller.call("queues/put", queue="kept", messages=[{"data": "x"}] * (MAX_STEPS + 1))
+    messages = caller.call("queues/take", queue="kept", max=MAX_STEPS + 1, visibility_ms=3_600_000,
+                           release_with_session=True)["messages"]
+    while True:
+        caller.call("queues/ack", queue="kept", receipt=messages.pop()["receipt"])
+        stats = caller.call("queues/stats", queue="kept")
+        yield expect((stats["ready"], stats["in_flight"]), (0, len(messages)), "the queue's counts")
+
+
+def keep_lock(caller):
+    path = "/troupe/locks/kept"
+    token = caller.call("locks/acquire", locks=[{"path": path}])["locks"][0]["token"]
+    while True:
+        yield caller.post("/txn", {"operations": [{"op": "guard", "path": path, "token": token}]})
+
+
+@upgrades_from("0.2.0", "0.3.0")
+class UpgradeUnderLoad(unittest.TestCase):
+
+    def setUp(self):
+        self.ensemble = Ensemble(settings=[SUPER_USER])
+        self.addCleanup(self.ensemble.remove)
+        self.ensemble.programs = dict.fromkeys(self.ensemble.ports, PREVIOUS_PROGRAM)
+        self.ensemble.start_all()
+        self.login, self.kept = None, []
+        if PREVIOUS_RELEASE != "0.2.0":
+            access = Access({number: (member.native_port, member.http_port)
+                             for number, member in self.ensemble.members.items()})
+            access.enable()
+            self.login = access.api().headers
+            self.kept = [keep_users(access), keep_task_log(self.caller())]
+        self.kept += [keep_messages_in_flight(self.caller()), keep_lock(self.caller())]
+        self.in_session, self.sessionless = self.caller(), self.caller()
+        self.sessionless.headers = {}
+        self.keys = itertools.count(1)
+
+    def caller(self):
+        return Caller(self.ensemble, self.login)
+
+    def lead(self, number):
+        def leads():
+            if self.ensemble.wait() == number:
+                return True
+            admin = Api(self.ensemble.http(number).port).as_user("super:test")
+            response = admin.post("/members/transfer-leader", {"id": number})
+            self.assertIn(response.status, (200, 409, 503, 504), response.body)
+            return False
+        servers.wait_until(leads, f"member {number} to lead", 30, 0.1)
+
+    def restart(self, number, program, *settings):
+        self.assertEqual(self.ensemble.end(number, signal.SIGTERM), 0)
+        self.ensemble.programs[number] = program
+        self.ensemble.settings = [SUPER_USER, *settings]
+        self.ensemble.start_all()
+
+    def upgrade(self, number):
+        self.restart(number, servers.troupe_program())
+
+    def upgrade_at_level_3(self, number):
+        self.restart(number, servers.troupe_program(), "broadcast.max_level=3")
+
+    def downgrade(self, number):
+        self.restart(number, PREVIOUS_PROGRAM)
+
+    def crash(self, number):
+        self.ensemble.end(number)
+        self.ensemble.wait()
+        self.ensemble.start_all()
+
+    def keyed_calls(self):
+        """Yields calls to the tree and to both kinds of recipe, whose second run would differ."""
+        create = {"op": "create", "path": "/keyed-", "sequential": True}
+        yield self.in_session, ("/txn", {"operations": [create]}, next(self.keys))
+        for caller in (self.in_session, self.sessionless):
+            run = {"job": "keyed", "key": str(next(self.keys))}
+            for method, body in (("queues/put", {"queue": "keyed", "data": "x"}),
+                                 ("queues/take", {"queue": "keyed", "visibility_ms": 600_000}),
+                                 ("sync/add", {"name": "keyed"}),
+                                 ("tasks/start_run", run)):
+                yield caller, (f"/recipes/{method}", body, next(self.keys))
+
+    def advance(self, load):
+        load.advance()
+        for work in self.kept:
+            next(work)
+
+    def take_step(self, load, action, number):
+        """Calls from before the step are retried after it, through every member."""
+        print(f"step: {action.__name__} {number}", file=sys.stderr)
+        calls = [(caller, request, caller.post(*request)) for caller, request in self.keyed_calls()]
+        action(number)
+        self.advance(load)
+        for (caller, request, first), _ in itertools.product(calls, self.ensemble.ports):
+            expect_same_result(caller.post(*request), first, request[0])
+
+    def take_steps(self, *steps):
+        self.sessionless.post("/recipes/tasks/define_job", {
+            "job": {"name": "keyed", "tasks": [{"name": "t", "labels": ["absent"]}]}})
+        self.lead(3)
+        try:
+            with RecipeLoad(self.ensemble, self.login) as load:
+                self.advance(load)
+                for step in steps:
+                    self.take_step(load, *step)
+            self.assertEqual(self.ensemble.ended(), [])
+        except Exception:
+            print(self.ensemble.tails(), file=sys.stderr)
+            raise
+
+    def test_every_call_takes_effect_once(self):
+        self.take_steps((self.upgrade, 1), (self.lead, 1), (self.lead, 2), (self.lead, 1),
+                        (self.crash, 1),  # Only old members can succeed this leader.
+                        (self.upgrade, 2), (self.lead, 2), (self.lead, 3),
+                        (self.upgrade, 3), (self.lead, 3), (self.crash, 3))
+
+    @upgrades_from("0.3.0")
+    def test_max_level_keeps_the_way_back(self):
+        self.take_steps(*((self.upgrade_at_level_3, number) for number in (1, 2, 3)),
+                        (self.lead, 1), (self.crash, 1),
+                        (self.downgrade, 1), (self.lead, 1), (self.downgrade, 2), (self.lead, 3),
+                        (self.downgrade, 3))
+
+
+if __name__ == "__main__":
+    main()
