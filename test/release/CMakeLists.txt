@@ -76,5 +76,6 @@ if(TARGET plugin_scheduler)
   troupe_process_test(install:faulty_plugin plugins/test_faulty_plugin.py 600
                       ENVIRONMENT "TROUPE_BUILD=${CMAKE_BINARY_DIR}")
   troupe_process_test(compat:stored_state compat/test_stored_state.py 120)
+  troupe_process_test(compat:stored_histories compat/test_stored_histories.py 120)
   troupe_process_test(compat:stored_recipes compat/test_stored_recipes.py 180)
 endif()

@@ -7,8 +7,9 @@ import subprocess
 import tempfile
 import unittest
 
+from support import interfaces
 from support.case import main
-from support.release import DEADLINE_S, FROZEN, FROZEN_0_2, Server
+from support.release import DEADLINE_S, FROZEN, FROZEN_0_2, FROZEN_0_3, Server, expected_of
 
 WITH_SCHEDULER = not os.environ.get("TROUPE_WITHOUT_SCHEDULER")
 
@@ -50,12 +51,17 @@ class InstalledApi(unittest.TestCase):
         return file
 
     def test_every_header_schema_and_cmake_file_is_still_installed(self):
-        paths = {path for release in (FROZEN, FROZEN_0_2)
+        paths = {path for release in (FROZEN, FROZEN_0_2, FROZEN_0_3)
                  for path in (release / "installed_paths.txt").read_text("utf-8").splitlines()}
         if not WITH_SCHEDULER:
             paths.remove("share/troupe/schemas/scheduler.capnp")
         self.assertIn("include/troupe/client/lock.hpp", paths)
         self.assertEqual([path for path in paths if not (self.prefix / path).is_file()], [])
+
+    def test_schemas_have_only_grown(self):
+        frozen = expected_of(FROZEN_0_3, "schemas")
+        facts = {fact for fact in frozen if WITH_SCHEDULER or not fact.startswith("scheduler.")}
+        self.assertEqual(facts - set(interfaces.schemas(self.prefix)), set())
 
     def test_the_plugin_and_the_client_build_and_work(self):
         plugin = self.build(FROZEN / "plugin")

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""The current program opens the data of release 0.2.0, and answers as that release did."""
+"""The current program opens the data of releases 0.2.0 and 0.3.0, and answers as they did."""
 
 import json
 import shutil
@@ -8,28 +8,31 @@ import unittest
 
 from support.answers import AGES, GENERATED, MESSAGES, answer, comparable, offered
 from support.case import main
-from support.release import DEADLINE_S, FROZEN_0_2, Server, assert_same_tree, dump_tree
+from support.release import (DEADLINE_S, FROZEN_0_2, FROZEN_0_3, Server, assert_same_tree,
+                             dump_tree, expected_of)
 from support.servers import troupe_program, wait_until
 
 WAIT_MS = 20_000
 
 
-def expected(name):
-    return json.loads((FROZEN_0_2 / "expected" / f"{name}.json").read_text("utf-8"))
-
-
-class StoredRecipes(unittest.TestCase):
+class Release020(unittest.TestCase):
     maxDiff = None
+    frozen = FROZEN_0_2
+
+    def expected(self, name):
+        return expected_of(self.frozen, name)
 
     def open(self, source="stored", at="time"):
-        self.server = Server(troupe_program(), FROZEN_0_2 / "deployment.yaml",
-                             expected("context")[at])
+        self.server = Server(troupe_program(), self.frozen / "deployment.yaml",
+                             self.expected("context")[at])
+        if (tokens := self.expected("context").get("tokens")) and source != "faulted":
+            self.server.log_in(tokens["root"])
         if source.endswith(".backup"):
             for words in (["verify"], ["restore", "--data-dir", self.server.data_dir]):
-                subprocess.run([troupe_program(), "backup", *words, FROZEN_0_2 / source],
+                subprocess.run([troupe_program(), "backup", *words, self.frozen / source],
                                timeout=DEADLINE_S, check=True)
         else:
-            shutil.copytree(FROZEN_0_2 / source, self.server.data_dir)
+            shutil.copytree(self.frozen / source, self.server.data_dir)
         if source == "encrypted":
             self.server.encrypt()
         self.enterContext(self.server).wait_for_recipes()
@@ -45,7 +48,7 @@ class StoredRecipes(unittest.TestCase):
 
     def replay_reads(self, *words):
         """Replays the HTTP reads whose path has one of the words."""
-        self.replay([(request, frozen) for request, frozen in expected("reads")
+        self.replay([(request, frozen) for request, frozen in self.expected("reads")
                      if isinstance(request, list)
                      and any(word in request[1] for word in words)], MESSAGES | AGES)
 
@@ -66,32 +69,32 @@ class StoredRecipes(unittest.TestCase):
 
     def test_znodes_and_answers_are_unchanged(self):
         self.open()
-        self.assert_tree(expected("tree"))
-        self.assertEqual(set(expected("offered")) - set(offered(self.server)), set())
-        self.replay(expected("reads"), MESSAGES | AGES)
+        self.assert_tree(self.expected("tree"))
+        self.assertEqual(set(self.expected("offered")) - set(offered(self.server)), set())
+        self.replay(self.expected("reads"), MESSAGES | AGES)
 
     def test_sessions_tokens_and_receipts_continue_their_work(self):
         self.open()
-        self.replay(expected("writes"), MESSAGES | GENERATED)
+        self.replay(self.expected("writes"), MESSAGES | GENERATED)
 
     def test_a_retry_gets_the_first_result_and_changes_nothing(self):
         self.open()
-        self.replay(expected("retries"))
+        self.replay(self.expected("retries"))
         # The old records must also outlive a record and a snapshot of the current program.
-        session = self.server.api.with_headers(expected("context")["session"])
+        session = self.server.api.with_headers(self.expected("context")["session"])
         for api in (session, self.server.api):
-            api.with_key("new").call("sync", "add", name="new").ok()
+            api.with_key("new").call("topics", "publish", topic="new", data="x").ok()
         self.server.run("backup", "save", self.server.data_dir.with_name("discarded"))
         self.server.stop()
         self.server.start().wait_for_recipes()
-        self.replay(expected("retries"))
+        self.replay(self.expected("retries"))
         self.replay_reads("/tree", "/queues", "/sync", "/config", "/tasks")
 
     def test_the_encrypted_directory_has_the_same_state(self):
         self.open("encrypted")
-        marker = {"/app/marker": expected("context")["encrypted_marker"]}
-        self.assert_tree(expected("tree") | marker)
-        self.replay(expected("retries"))
+        marker = {"/app/marker": self.expected("context")["encrypted_marker"]}
+        self.assert_tree(self.expected("tree") | marker)
+        self.replay(self.expected("retries"))
         self.replay_reads("/tree", "/queues", "/config", "/tasks")
 
     def test_the_backup_restores(self):
@@ -113,7 +116,7 @@ class StoredRecipes(unittest.TestCase):
 
     def test_the_end_of_the_stored_session_releases_what_it_held(self):
         self.open()
-        self.server.api.delete("/sessions", expected("context")["session"]).ok()
+        self.server.api.delete("/sessions", self.expected("context")["session"]).ok()
         self.assertEqual(self.take("bound"), ["bound"])
         self.assertEqual(self.server.api.claims("/troupe/locks/backup"), [])
         wait_until(lambda: self.call("groups", "describe", group="crawlers")["size"] == 0,
@@ -128,6 +131,28 @@ class StoredRecipes(unittest.TestCase):
             events = [json.loads(message["data"])
                       for message in self.call("topics", "read", topic=name)["messages"]]
             self.assertEqual([event.get("data") for event in events], ["before", "after"])
+
+
+class Release030(Release020):
+    """Access control is on. The reads and writes include users, task logs and more locks."""
+
+    frozen = FROZEN_0_3
+
+    def test_a_stored_token_expires(self):
+        self.open(at="timers_due")
+        tokens = self.expected("context")["tokens"]
+        for purpose, status in (("billing", 200), ("expiring", 401)):
+            login = {"Authorization": f"Bearer {tokens[purpose]}"}
+            self.assertEqual(self.server.api.get("/tree/app/config", login).status, status)
+
+    def test_stored_faults_and_notices_are_kept_and_end_with_the_upgrade(self):
+        self.open("faulted")
+        wait_until(lambda: not list(self.server.data_dir.glob("handler_fault.*")), "the notice")
+        frozen = self.expected("quarantine")
+        self.assertEqual(comparable(self.server.api.get("/tree/zookeeper/quarantine").ok().json,
+                                    frozen), frozen)
+        self.assertEqual(self.server.api.get("/quarantines").ok().json["quarantines"], [])
+        self.call("config", "set", key="slow", data="[]")
 
 
 class Comparison(unittest.TestCase):
