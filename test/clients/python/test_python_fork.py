@@ -3,9 +3,11 @@
 alone. Each case is a program of its own, because its children unwind the whole stack."""
 
 import os
+import shutil
 import signal
 import subprocess
 import sys
+import tempfile
 import textwrap
 
 from support.case import main
@@ -49,12 +51,18 @@ def wait_until(condition):
 
 class ForkCase(PythonCase):
 
+    @classmethod
+    def setUpClass(cls):
+        super().setUpClass()
+        # The programs share the byte code of a copy, so that only the first one compiles it.
+        cls.package = cls.enterClassContext(tempfile.TemporaryDirectory())
+        shutil.copytree(PACKAGE / "troupe", f"{cls.package}/troupe")
+
     def run_source(self, source):
         name = self._testMethodName[5:45]
-        with subprocess.Popen([sys.executable, "-BSuc", PRELUDE + source, self.url, name],
+        with subprocess.Popen([sys.executable, "-Suc", PRELUDE + source, self.url, name],
                               stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
-                              env={**os.environ, "PYTHONPATH": str(PACKAGE)},
-                              start_new_session=True) as program:
+                              env={"PYTHONPATH": self.package}, start_new_session=True) as program:
             try:
                 output = program.communicate(timeout=DEADLINE_S)[0]
             except subprocess.TimeoutExpired:
