@@ -15,6 +15,7 @@
 #include <troupe/sdk/log.hpp>
 
 #include "actors/broadcast/codec/txn_origin.hpp"
+#include "actors/broadcast/level_start.hpp"
 #include "actors/broadcast/local_actor.hpp"
 #include "actors/broadcast/zab_actor.hpp"
 
@@ -31,9 +32,22 @@ sdk::option_spec downgrade_option() {
              "release does, and each server's /status shows when the downgrade is allowed. "
              "Meanwhile, a write to the tree with an Idempotency-Key needs a session, and "
              "the keys must be increasing numbers. Although members must otherwise agree, it is "
-             "enough to set this option on one member.")
+             "enough to set this option on one member. No downgrade is possible once the "
+             "feature level has been 4.")
       .must_agree()
       .by_default(false);
+}
+
+sdk::option_spec max_level_option() {
+  return sdk::option_spec::integer(
+             "max_level",
+             "Holds the feature level during an upgrade: with 3, release 0.3.0 can still open the "
+             "data and join. It does not lower a level that has been reached. Without this option, "
+             "the level rises as soon as all members are upgraded.")
+      .not_required()
+      .for_example("3")
+      .between(static_cast<std::int64_t>(feature_level::v0_3),
+               static_cast<std::int64_t>(program_level));
 }
 
 void warn_of_downgrade(const sdk::component_context& context) {
@@ -104,7 +118,7 @@ sdk::component_type local_type() {
           "epoch used before, so that zxids and fencing tokens of locks keep growing.")
           .by_default(1)
           .between(1, 2'000'000'000),
-      downgrade_option()};
+      max_level_option(), downgrade_option()};
   type.check = [](const sdk::option_values& options) -> std::vector<sdk::option_problem> {
     if (!options.has("supersede") || parse_ensemble_id(options.text("supersede"))) return {};
     return {{"supersede", "an ensemble id has 16 hexadecimal digits, not all of them 0",
@@ -168,6 +182,7 @@ std::vector<sdk::option_spec> zab_options() {
                   "quorum. Above this limit plus keep_bytes, the member stops.")
           .by_default(std::int64_t{256} * 1024 * 1024)
           .between(1024, std::int64_t{64} * 1024 * 1024 * 1024),
+      max_level_option(),
       downgrade_option(),
   };
 }
@@ -187,7 +202,7 @@ zab::settings settings_of(const sdk::component_context& context) {
   settings.most_gathered = 512;
   settings.commit_delay = context.options.duration("commit_delay");
   settings.keep_bytes = context.options.bytes("keep_bytes");
-  settings.allows_downgrade = context.options.boolean("allow_downgrade");
+  settings.offer = own_level_offer(context.options);
   return settings;
 }
 

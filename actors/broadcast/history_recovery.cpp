@@ -49,6 +49,7 @@ void history_recovery::finish(recovery::end end) {
 void history_recovery::tree_loaded(const role::tree::loaded& answer) {
   lineage_ = answer.lineage;
   members_ = answer.members;
+  required_level_ = answer.required_level;
 }
 
 zab::history history_recovery::take_history() {

@@ -40,6 +40,7 @@ public:
   /// The lineage and the members of the state that the tree has loaded last.
   [[nodiscard]] std::uint64_t lineage() const noexcept { return lineage_; }
   [[nodiscard]] const membership_record& members() const noexcept { return members_; }
+  [[nodiscard]] feature_level required_level() const noexcept { return required_level_; }
 
 private:
   void finish(role::storage::recovery::end end);
@@ -50,6 +51,7 @@ private:
   bool complete_ = false;
   std::uint64_t lineage_ = 0;
   membership_record members_;
+  feature_level required_level_ = feature_level::none;
 };
 
 [[nodiscard]] constexpr zab::epochs to_core(const role::storage::epochs& stored) noexcept {

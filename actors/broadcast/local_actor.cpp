@@ -13,6 +13,7 @@
 #include <troupe/sdk/origin_file.hpp>
 
 #include "actors/broadcast/core/empty_write.hpp"
+#include "actors/broadcast/level_start.hpp"
 #include "actors/broadcast/member_requests.hpp"
 
 namespace troupe::broadcast {
@@ -41,7 +42,7 @@ local_actor::local_actor(caf::actor_config& config, sdk::reactor_unit& home,
       server_(context.deployment.server), disk_(context.ports.disk),
       leave_ensemble_(context.options.boolean("leave_ensemble")),
       supersede_(superseded_ensemble(context.options)),
-      allow_downgrade_(context.options.boolean("allow_downgrade")),
+      offer_(own_level_offer(context.options)),
       min_epoch_(static_cast<std::uint32_t>(context.options.integer("min_epoch"))),
       epoch_limit_(static_cast<std::uint32_t>(context.options.integer("epoch_transactions"))),
       in_flight_(context.metrics->gauge("troupe_broadcast_proposals_in_flight",
@@ -130,6 +131,7 @@ void local_actor::tree_loaded(const role::tree::loaded& message) {
     return;
   }
   has_former_members_ = !message.members.text.empty();
+  required_level_ = std::max(required_level_, message.required_level);
   if (phase_ == phase::recovering) {
     storage_.send(storage::recover_next{});
   } else {
@@ -149,7 +151,7 @@ void local_actor::take_piece(storage::recovery::end& end) {
   if (const auto bad = disk_.remove(ensemble_file); bad && end.epochs.shared)
     return fail(bad->message);
   recovered_end_ = end;
-  excludes_older_releases_ = end.excludes_older_releases;
+  required_level_ = recover_required_level(end, required_level_, offer_);
   history_known_ = true;
   // A quorum of one: what is durable here is committed, known to be or not.
   phase_ = phase::committing_rest;
@@ -217,7 +219,8 @@ void local_actor::lead() {
   phase_ = phase::serving;
   if (!space_) return settle_space();
   leading_ = has_led_ = true;
-  tree_.send(role::tree::lead{epochs_.current, entropy_.secret(32)});
+  tree_.send(role::tree::lead{epochs_.current, entropy_.secret(32), false, nanoseconds{0},
+                              offer_.status_of(server_)});
   log::info("leading",
             {{"epoch", epochs_.current}, {"last_zxid", to_string(order_.last_proposed())}});
   for (const auto& one : listeners_)
@@ -230,7 +233,7 @@ void local_actor::lead() {
 }
 
 void local_actor::poll_for_downgrade() {
-  if (!allow_downgrade_ || !excludes_older_releases_) return;
+  if (!offer_.allow_downgrade || required_level_ != feature_level::v0_3) return;
   downgrade_poll_ = timers_.after(downgrade_poll_interval, [this] {
     if (phase_ == phase::serving && leading_ && !withdrawing_) prepare({{empty_write()}});
     poll_for_downgrade();
@@ -258,7 +261,8 @@ void local_actor::submit(role::broadcast::submit& message) {
 
 void local_actor::prepare(role::tree::prepare batch) {
   ++preparing_;
-  batch.support = allow_downgrade_ ? member_support::not_all : member_support::all;
+  batch.offer = offer_.status_of(server_);
+  batch.support = support_of(batch.offer);
   tree_.send(std::move(batch));
 }
 
@@ -317,8 +321,7 @@ void local_actor::refuse(std::vector<role::tree::request>& requests) {
 void local_actor::prepared(role::tree::prepared& message) {
   if (message.epoch != epochs_.current || !leading_) return;  // of a time when it still led
   if (!message.unasked) --preparing_;
-  if (message.older_releases != older_releases::unchanged)
-    excludes_older_releases_ = message.older_releases == older_releases::excluded;
+  required_level_ = required_after(required_level_, message.required_level);
   linger(message.lingers);
   order_.proposed(std::move(message.proposals));
   if (withdrawing_) return settle_space();
@@ -346,15 +349,18 @@ void local_actor::advance() {
   const bool bound = disk_bound();
   held_ = bound && preparing_ > 0 && !held_;
   if (!held_ && !lingers_) {
-    if (auto txns = order_.take_appends(); !txns.empty())
-      storage_.send(storage::append{std::move(txns), order_.committed(), bound, false,
-                                    excludes_older_releases_});
+    if (auto txns = order_.take_appends(); !txns.empty()) append(std::move(txns), bound);
   }
   if (auto committed = order_.take_deliveries(); !committed.empty()) {
     tree_.send(role::tree::deliver{std::move(committed)});
   }
   if (phase_ == phase::stopping) finish_if_drained();
   if (phase_ == phase::serving && !early_.empty()) next_epoch_if_drained();
+}
+
+void local_actor::append(std::vector<encoded_txn> txns, bool may_block) {
+  storage_.send(storage::append{std::move(txns), order_.committed(), may_block, false,
+                                required_level_ >= feature_level::v0_3, required_level_});
 }
 
 bool local_actor::epoch_is_full() const {
@@ -375,7 +381,7 @@ void local_actor::finish_if_drained() {
   // Storage takes nothing before it has given out all that it recovered.
   if (!history_known_) return finish();
   // The log notes how far everything is committed, so that a clean start replays nothing twice.
-  storage_.send(storage::append{{}, order_.committed(), false, false, excludes_older_releases_});
+  append({}, false);
   finish();
 }
 

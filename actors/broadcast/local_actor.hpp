@@ -9,6 +9,7 @@
 #include <troupe/roles/tree.hpp>
 #include <troupe/sdk/component_context.hpp>
 
+#include "actors/broadcast/core/level_offer.hpp"
 #include "actors/broadcast/core/local_order.hpp"
 
 namespace troupe::broadcast {
@@ -37,6 +38,7 @@ private:
   void take_epoch();
   void lead();
   void poll_for_downgrade();
+  void append(std::vector<encoded_txn> txns, bool may_block);
   [[nodiscard]] bool epoch_is_full() const;
   void next_epoch_if_drained();
 
@@ -66,7 +68,7 @@ private:
   sdk::disk& disk_;
   const bool leave_ensemble_;      ///< The operator allows this server to take a member's history.
   const std::uint64_t supersede_;  ///< The ensemble that this history replaces, or 0.
-  const bool allow_downgrade_;     ///< The tree must write what release 0.2.0 can read.
+  const level_offer offer_;
   const std::uint32_t min_epoch_;  ///< No new epoch is lower; at least 1.
   const std::uint32_t epoch_limit_;
   const sdk::gauge in_flight_, leading_now_, writable_;  ///< counter at which a new epoch is taken
@@ -84,7 +86,7 @@ private:
   bool held_ = false;                 ///< what is proposed waits for more of the same turn
   bool lingers_ = false;              ///< nobody waits for anything of it
   sdk::timer linger_end_, downgrade_poll_;
-  bool excludes_older_releases_ = false;  ///< As in `role::storage::append`.
+  feature_level required_level_ = feature_level::none;  ///< As in `role::storage::append`.
   bool withdrawing_ = false;     ///< space ran out, and the tree has not answered everything yet
   std::uint64_t preparing_ = 0;  ///< batches that the tree has not answered yet
   std::vector<role::tree::request> early_;  ///< came before this server serves

@@ -6,6 +6,9 @@ sections:
     disk_lags:
       meaning: This member's disk hangs, so it does not count towards the quorum.
       action: Fix the disk.
+    downgrade_impossible:
+      meaning: The server has `max_level` or `allow_downgrade`, but its data has already reached a higher feature level.
+      action: Restart without the option. An older release needs a [backup from before the upgrade](../operate/operations.md#downgrade).
     downgrade_requested:
       meaning: The server has started with `allow_downgrade`.
       action: Finish the [downgrade](../operate/operations.md#downgrade), or restart without the option.

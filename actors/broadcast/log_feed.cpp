@@ -12,7 +12,9 @@ namespace storage = role::storage;
 
 storage::append log_feed::make_append(std::vector<encoded_txn> txns, zxid committed,
                                       bool disk_bound) const {
-  return {std::move(txns), committed, disk_bound, disk_bound, excludes_older_releases_};
+  return {
+      std::move(txns), committed, disk_bound, disk_bound, required_level_ >= feature_level::v0_3,
+      required_level_};
 }
 
 std::optional<storage::append> log_feed::append(effect::append& effect, monotonic_time now) {
@@ -42,8 +44,8 @@ storage::install_abandon log_feed::abandon_install() {
 
 storage::append log_feed::marker(zxid committed) const { return make_append({}, committed, false); }
 
-bool log_feed::exclude_older_releases(bool excluded) noexcept {
-  return std::exchange(excludes_older_releases_, excluded) != excluded;
+bool log_feed::require_level(feature_level level) noexcept {
+  return std::exchange(required_level_, level) != level;
 }
 
 storage::truncate log_feed::truncate(zxid after) {

@@ -39,10 +39,10 @@ public:
   [[nodiscard]] std::optional<role::storage::install_begin>
   begin_install(const zab::effect::install_begin& effect);
   [[nodiscard]] role::storage::install_abandon abandon_install();
-  /// Returns an append without transactions. It records `committed` and the exclusion.
+  /// Returns an append without transactions. It records `committed` and the required level.
   [[nodiscard]] role::storage::append marker(zxid committed = {}) const;
   /// Sets the value that all later appends carry. Returns true if it has changed.
-  bool exclude_older_releases(bool excluded) noexcept;
+  bool require_level(feature_level level) noexcept;
   /// Until `end`, other clients need this thread, so storage must not wait for the disk on it.
   void keep_thread_free_until(monotonic_time end) noexcept { thread_needed_until_ = end; }
 
@@ -64,7 +64,7 @@ private:
                                                   bool disk_bound) const;
 
   const std::size_t max_kept_bytes_;
-  bool excludes_older_releases_ = false;  ///< The newest value that storage has been sent.
+  feature_level required_level_ = feature_level::none;  ///< The newest that storage has been sent.
   monotonic_time thread_needed_until_;
   bool truncating_ = false;  ///< Storage accepts no change until it has answered.
   bool refilling_ = false;  ///< The truncation only asks where the log ends. Implies `truncating_`.

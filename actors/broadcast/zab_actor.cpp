@@ -154,8 +154,8 @@ void zab_actor::start_core_if_ready() {
   const auto epochs = to_core(recovery_.end().epochs);
   core_.emplace(settings_, recovery_.take_history(), epochs, ports_.clock.now());
   core_->loaded_members(recovery_.members());
-  core_->exclude_older_releases(recovery_.end().excludes_older_releases);
-  log_.exclude_older_releases(recovery_.end().excludes_older_releases);
+  core_->require_level(
+      recover_required_level(recovery_.end(), recovery_.required_level(), settings_.offer));
   if (auto error = recovery_.check_members(core_->members(), settings_.voters, ports_.disk))
     return fail(*std::move(error));
   identity_->load(epochs);
@@ -209,8 +209,8 @@ void zab_actor::tick() {
   if (!snapshots_.replaces_history()) send_if(storage_, log_.begin_refill(core_->log().last()));
   // A member that catches up receives more than its disk takes, and serves only when all is logged.
   if (auto error = log_.overflow(core_->log()); error && core_->serves()) fail(*std::move(error));
-  if (serving_.leads() && downgrade_.take_due(*core_, pauses_.last_step()))
-    prepare({empty_write()});
+  if (auto due = serving_.leads() ? levels_.take_due(*core_, pauses_.last_step()) : std::nullopt)
+    prepare(*std::move(due));
   tick_timer_ = tick_after(tick_interval());
 }
 
@@ -223,8 +223,8 @@ void zab_actor::carry_out_effects() {
   if (outbox_.links().empty()) follow_members();
   if (const auto own = identity_->take_affiliation(core_->on_disk(), recovery_.lineage()))
     attach_to_peers(own);
-  // Ahead of the effects, because a snapshot can bring retry records without any append.
-  if (log_.exclude_older_releases(core_->excludes_older_releases())) storage_.send(log_.marker());
+  // Ahead of the effects, because a snapshot can bring data of a new level without any append.
+  if (log_.require_level(core_->required_level())) storage_.send(log_.marker());
   for (auto& any : core_->take_effects())
     carry_out(any);
   outbox_.flush([this](role::peer::send&& messages) { peers_.send(std::move(messages)); });
@@ -312,8 +312,8 @@ void zab_actor::carry_out(zab::any_effect& any) {
 }
 
 void zab_actor::lead(std::uint32_t epoch) {
-  tree_.send(
-      role::tree::lead{epoch, ports_.entropy.secret(32), true, settings_.sync_limit * 3 / 4});
+  tree_.send(role::tree::lead{epoch, ports_.entropy.secret(32), true, settings_.sync_limit * 3 / 4,
+                              levels_.take_offer(*core_)});
   log::info("leading", {{"epoch", epoch}, {"last_zxid", to_string(core_->log().last())}});
   if (auto batch = member_requests_.publication(core_->members())) send_to_tree(*std::move(batch));
 }
@@ -451,7 +451,8 @@ void zab_actor::prepare(std::vector<write_request> requests) {
 
 void zab_actor::send_to_tree(role::tree::prepare batch) {
   joins_.batch_sent();
-  batch.support = core_->retry_support();
+  batch.offer = levels_.take_offer(*core_);
+  batch.support = support_of(batch.offer);
   tree_.send(std::move(batch));
 }
 
@@ -459,9 +460,8 @@ void zab_actor::prepared(role::tree::prepared& message) {
   const auto heir =
       message.unasked ? server_id{} : member_requests_.prepared(message, joins_.batch_answered());
   step([&] {
-    if (message.older_releases != older_releases::unchanged && core_->leads() &&
-        core_->on_disk().current == message.epoch)
-      core_->exclude_older_releases(message.older_releases == older_releases::excluded);
+    if (core_->leads() && core_->on_disk().current == message.epoch)
+      core_->require_level(required_after(core_->required_level(), message.required_level));
     core_->proposed(message.epoch, std::move(message.proposals));
     if (heir != server_id{} && core_->leads()) core_->hand_over("a handover was requested", heir);
   });

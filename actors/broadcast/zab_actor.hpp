@@ -9,9 +9,10 @@
 #include <troupe/sdk/component_context.hpp>
 
 #include "actors/broadcast/core/join_queue.hpp"
-#include "actors/broadcast/downgrade_poll.hpp"
 #include "actors/broadcast/ensemble_identity.hpp"
 #include "actors/broadcast/history_recovery.hpp"
+#include "actors/broadcast/level_poll.hpp"
+#include "actors/broadcast/level_start.hpp"
 #include "actors/broadcast/local_writes.hpp"
 #include "actors/broadcast/log_feed.hpp"
 #include "actors/broadcast/member_links.hpp"
@@ -114,7 +115,7 @@ private:
   snapshot_transfers snapshots_;
   local_writes writes_{server_, 2 * settings_.message_bytes};
   join_queue joins_;
-  downgrade_poll downgrade_;
+  level_poll levels_;
   serving_state serving_{server_};
   pause_detector pauses_{settings_.sync_limit, tick_interval()};
   member_status status_{server_, settings_.lease > nanoseconds{0}};

@@ -5,10 +5,9 @@
 namespace troupe::peer {
 namespace {
 
-/// No release sends its version in the hello, but each has added fields to it.
-std::string older_release_of(const hello& other) {
-  if (other.takes_reports) return {};
-  return other.has_ensemble_ids ? "0.2.0" : "0.1.0";
+/// A newer release sends its version in its reports.
+std::string older_release_of(feature_level level) {
+  return level < feature_level::v0_3 ? first_release_of(level) : std::string{};
 }
 
 }  // namespace
@@ -34,7 +33,7 @@ void report_relay::set_members(server_id self, const std::set<server_id>& member
 void report_relay::link_up(const connection& link) {
   const auto found = links_.find(link.server());
   if (link.on() != carrying_channel || found == links_.end()) return;
-  found->second = {link.server(), link.number(), older_release_of(link.other())};
+  found->second = {link.server(), link.number(), older_release_of(link.other().level)};
   publish();
 }
 

@@ -14,7 +14,8 @@ sections:
       action: Go on with the [downgrade](../operate/operations.md#downgrade).
     downgrade_blocked:
       meaning: >-
-        Access control or new retry records are in use, so releases before 0.3.0 refuse the data directory.
+        Older releases refuse the data directory from now on: the feature level has risen, or access control or new
+        retry records exclude releases before 0.3.0.
     encryption_complete:
       meaning: Every segment and snapshot is encrypted with the key `key_id`.
       action: Retire older keys.

@@ -114,6 +114,7 @@ void wal_actor::on_open(std::shared_ptr<recovery> source) {
 messages::recovery::end wal_actor::recovery_end() const {
   const auto& epochs = parts_->epochs.stored();
   auto history = parts_->ranges.description(0);
+  const auto required = parts_->appender.releases().required_level();
   return {.epochs = {epochs.accepted, epochs.current, epochs.member, epochs.shared,
                      epochs.offered},
           .last = history.last.zxid,
@@ -122,7 +123,8 @@ messages::recovery::end wal_actor::recovery_end() const {
           .log_after = history.log_after,
           .epoch_ends = std::move(history.epoch_ends),
           .blank = !epochs.member,
-          .excludes_older_releases = parts_->appender.releases().excludes_older_releases()};
+          .excludes_older_releases = required >= feature_level::v0_3,
+          .required_level = required};
 }
 
 bool wal_actor::admit(const char* message, bool ready) {
@@ -191,7 +193,7 @@ void wal_actor::report(std::uint64_t token) {
   status_fields fields;
   if (parts_) {
     const auto& log = parts_->directory.log;
-    const bool excluded = parts_->appender.releases().excludes_older_releases();
+    const bool excluded = parts_->appender.releases().required_level() != feature_level::none;
     fields = {{"last_zxid", to_text(log.appended())},
               {"durable_zxid", to_text(log.durable())},
               {"committed_zxid", to_text(log.committed())},

@@ -75,11 +75,12 @@ void lane_outputs::send(bool to_all, const role::tree::session_listener& session
   for (auto& [number, output] : outputs_) {
     output.applied = applied_;
     output.policy = policy;
+    output.level = level_;
     lanes_.at(number).send(std::move(output));
   }
   if (!to_all) return;
   for (const auto& [number, lane] : lanes_)
-    if (!outputs_.contains(number)) lane.send(role::tree::output{applied_, {}, policy});
+    if (!outputs_.contains(number)) lane.send(role::tree::output{applied_, {}, policy, level_});
 }
 
 }  // namespace troupe::tree

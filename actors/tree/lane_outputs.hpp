@@ -16,8 +16,8 @@ class lane_outputs {
 public:
   using lanes = std::map<std::uint32_t, role::tree::lane>;
 
-  lane_outputs(zxid applied, const std::string& secret, const lanes& to)
-      : applied_(applied), secret_(secret), lanes_(to) {}
+  lane_outputs(zxid applied, feature_level level, const std::string& secret, const lanes& to)
+      : applied_(applied), level_(level), secret_(secret), lanes_(to) {}
 
   /// Makes room for so many effects in each output that gets one. Most servers have one lane.
   void expect(std::size_t effects) noexcept { expected_ = effects; }
@@ -42,6 +42,7 @@ private:
   void put(std::uint32_t lane, Item item);
 
   const zxid applied_;
+  const feature_level level_;
   const std::string& secret_;
   const lanes& lanes_;
   std::map<std::uint32_t, role::tree::output> outputs_;

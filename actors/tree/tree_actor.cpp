@@ -19,6 +19,13 @@ namespace log = sdk::log;
 
 namespace {
 
+/// A broadcast that was written for release 0.3.0 sets only `support`.
+level_status offer_in(const role::tree::prepare& batch) {
+  if (batch.offer.level != feature_level::none || batch.support == member_support::unknown)
+    return batch.offer;
+  return {batch.support == member_support::all ? feature_level::v0_3 : feature_level::v0_2};
+}
+
 tree_options options_of(const sdk::option_values& values, sdk::disk& disk) {
   const auto& schemes = values.list("acl_schemes");
   const auto allows = [&](const char* scheme) {
@@ -117,7 +124,8 @@ caf::behavior tree_actor::make_behavior() {
         tree_.lane_began(m.number);
         lanes_[m.number] = m.lane;
         if (ready_)
-          m.lane.send(role::tree::output{tree_.committed().applied(), {}, publisher_.published()});
+          m.lane.send(role::tree::output{tree_.committed().applied(), {}, publisher_.published(),
+                                         shown_level()});
       },
       [this](role::tree::set_admins& m) {
         tree_.committed().access().set_admins(std::move(m.admins));
@@ -178,9 +186,13 @@ void tree_actor::lead(role::tree::lead& message) {
   told_exhausted_ = false;
   tree_.lead(message.epoch, std::move(message.secret), message.ensemble);
   tree_.preparing().deadline().set(message.max_prepare_time, [this] { return clock_.now(); });
+  tree_.preparing().level().observe(message.offer);
   // At once: ZooKeeper's clients may have seen a zxid that is above the last imported one.
   if (auto decided = tree_.preparing().complete_import(clock_.wall()))
     propose_unasked(*std::move(decided));
+  // A single server waits for its first write, so that a start alone closes no way back.
+  if (message.ensemble) record_level(clock_.wall());
+  if (message.offer.level != feature_level::none) flush_policy();  // Gateways show the level.
   schedule_reap();
   schedule_session_end();
 }
@@ -226,6 +238,15 @@ void tree_actor::propose_unasked(txn decided) {
   message.epoch = tree_.preparing().epoch();
   message.unasked = true;
   message.proposals.push_back(propose(std::move(decided)));
+  send_prepared(std::move(message));
+}
+
+void tree_actor::send_prepared(role::tree::prepared message) {
+  const auto required = tree_.preparing().take_required_level();
+  message.required_level = required;
+  if (required != feature_level::none)
+    message.older_releases =
+        required < feature_level::v0_3 ? older_releases::admitted : older_releases::excluded;
   sequencer_.send(std::move(message));
 }
 
@@ -238,7 +259,7 @@ void tree_actor::prepare(role::tree::prepare& message) {
   answer.lingers = !message.requests.empty();
   answer.proposals.reserve(message.requests.size());
   tree_.preparing().deadline().begin_batch();
-  tree_.preparing().retries().observe(message.support);
+  tree_.preparing().level().observe(offer_in(message));
   tree_.committed().retries().advance(answer.epoch, now);
   auto ruling = message.rulings.begin();
   for (auto& one : message.requests) {
@@ -251,14 +272,18 @@ void tree_actor::prepare(role::tree::prepare& message) {
     else
       answer.proposals.emplace_back(std::move(std::get<verdict>(outcome)));
   }
-  answer.older_releases = tree_.preparing().report_older_releases();
   tell_complaints();
   publisher_.log_missing_grants();
   if (tree_.preparing().exhausted() && !std::exchange(told_exhausted_, true))
     log::error("zxids_exhausted", {{"epoch", answer.epoch},
                                    {"effect", "writes are refused until a new epoch begins"},
                                    {"do", "restart this server, and report a bug"}});
-  sequencer_.send(std::move(answer));
+  send_prepared(std::move(answer));
+  record_level(now);
+}
+
+void tree_actor::record_level(wall_time now) {
+  if (auto decided = tree_.preparing().record_level(now)) propose_unasked(*std::move(decided));
 }
 
 std::variant<txn, verdict> tree_actor::prepare_one(role::tree::request& asked, wall_time now,
@@ -399,7 +424,13 @@ void tree_actor::advance_lists() {
 // ------------------------------------------------------------------- output
 
 lane_outputs tree_actor::new_outputs() const {
-  return {tree_.committed().applied(), tree_.committed().secret(), lanes_};
+  return {tree_.committed().applied(), shown_level(), tree_.committed().secret(), lanes_};
+}
+
+feature_level tree_actor::shown_level() const {
+  if (tree_.preparing().leading()) return tree_.preparing().level().status().level;
+  if (tree_.committed().applied() == zxid{}) return feature_level::none;
+  return std::max(tree_.committed().level().current(), feature_level::v0_2);
 }
 
 void tree_actor::flush() {
@@ -414,7 +445,9 @@ void tree_actor::flush() {
   // it with what their clients have seen elsewhere.
   const auto applied = tree_.committed().applied();
   const auto policy = ready_ ? publisher_.take_change() : nullptr;
-  outputs.send(std::exchange(told_applied_, applied) != applied || policy, sessions_, policy);
+  const auto level = shown_level();
+  const bool has_news = std::exchange(told_level_, level) != level || policy;
+  outputs.send(std::exchange(told_applied_, applied) != applied || has_news, sessions_, policy);
   publisher_.log_missing_grants();
   schedule_lists();
 }

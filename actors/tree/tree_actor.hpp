@@ -82,6 +82,8 @@ private:
   void continue_session_end();
   role::tree::proposal propose(txn&& decided);
   void propose_unasked(txn decided);
+  void record_level(wall_time now);
+  void send_prepared(role::tree::prepared message);
 
   void deliver(role::tree::deliver& message);
   bool deliver_one(const encoded_txn& committed);
@@ -94,6 +96,8 @@ private:
   void flush();
   void flush_policy();
   [[nodiscard]] lane_outputs new_outputs() const;
+  /// The level to show to operators; `none` while a follower's history is empty.
+  [[nodiscard]] feature_level shown_level() const;
   void tell_everything();
 
   // tree_actor_reports.cpp
@@ -147,6 +151,7 @@ private:
   zxid last_snapshot_;
   wall_time last_snapshot_at_;
   zxid told_applied_;  ///< what the lanes know
+  feature_level told_level_ = feature_level::none;
   bool ready_ = false;
   bool told_exhausted_ = false;
 };

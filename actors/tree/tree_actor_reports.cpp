@@ -185,6 +185,14 @@ void tree_actor::report_status(std::uint64_t token) {
        {"proposals_in_flight", std::to_string(own_.size())},
        {"snapshot_in_progress", snapshot_ ? "true" : "false"},
        {"last_snapshot_zxid", to_string(last_snapshot_)}}};
+  if (const auto level = shown_level(); level != feature_level::none)
+    report.facts.emplace_back("feature_level", to_string(level));
+  if (const auto status = preparing.level().status();
+      preparing.leading() && status.level < program_level) {
+    report.facts.emplace_back("level_obstacle", level_obstacle(status));
+    if (status.absent && status.limit == level_limit::none)
+      report.facts.emplace_back("level_awaits", std::to_string(status.absent->value));
+  }
   size_.report(tree_, report.facts);
   supervisor_.send(std::move(report));
 }

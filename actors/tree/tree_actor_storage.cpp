@@ -56,7 +56,8 @@ void tree_actor::load(role::tree::load& message) {
                "start this one with an empty data directory; if it is the only member, restore a "
                "backup";
   sequencer_.send(role::tree::loaded{std::move(failure), lineage_of(tree_.committed().secret()),
-                                     members_in(tree_.committed())});
+                                     members_in(tree_.committed()),
+                                     tree_.committed().level().required()});
 }
 
 std::string tree_actor::load_piece(const storage::recovery::snapshot_begin& piece) {

@@ -388,10 +388,8 @@ schema_info key_store::set_schema(std::string_view text) {
   schema_info checked;
   require_valid(key_, [&] { checked = check_schema(text); });
   // An older leader would refuse every value of the key.
-  if (txn_.has_older_members() && !is_usable_by_release_0_2(text))
-    sdk::txn::refuse(error_code::unimplemented,
-                     key_ + ": this schema needs release 0.3.0 on all members, without "
-                            "allow_downgrade; finish the upgrade first");
+  if (!txn_.has_level(troupe::feature_level::v0_3) && !is_usable_by_release_0_2(text))
+    txn_.require_level(troupe::feature_level::v0_3, key_ + ": this schema");
   for (const auto revision : {state_.current, state_.staged}) {
     work_budget budget;
     if (revision != 0)

@@ -19,16 +19,16 @@ std::string level_obstacle(const level_status& status) {
     break;
   }
   if (!status.absent) return {};
-  return "member " + std::to_string(status.absent->value) +
-         " is absent; start it with release " + first_release_of(program_level) + ", or remove it";
+  return "member " + std::to_string(status.absent->value) + " is absent; start it with release " +
+         first_release_of(program_level) + ", or remove it";
 }
 
 std::string level_refusal(std::string_view feature, feature_level needed,
                           const level_status& status) {
   const auto obstacle = level_obstacle(status);
   return std::string{feature} + " needs feature level " + to_string(needed) + " (release " +
-         first_release_of(needed) + " or later on all members): " +
-         (obstacle.empty() ? "finish the upgrade first" : obstacle);
+         first_release_of(needed) + " or later on all members); finish the upgrade first" +
+         (obstacle.empty() ? "" : ": " + obstacle);
 }
 
 }  // namespace troupe

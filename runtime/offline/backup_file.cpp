@@ -135,6 +135,7 @@ result<restored_backup> restore_backup(const restore_options& options) {
   plan.tree_digest = tree->state().digest();
   plan.current_epoch = std::max(tree->last().epoch() + restore_epoch_gap, options.min_epoch);
   plan.accepted_epoch = plan.current_epoch;
+  plan.required_level = tree->state().level().required();
   plan.keys = *directory_keys;
   plan.compress = options.compress;
   plan.extra_files.emplace_back(origin_file, encode_origin({.kind = origin_kind::restored,

@@ -99,7 +99,7 @@ std::optional<failure> fill_directory(sdk::disk& disk, sdk::entropy& entropy,
   for (const auto& [name, content] : plan.extra_files) {
     if (const auto bad = sdk::replace_file(disk, name, content)) return failure{bad->message};
   }
-  if (const auto bad = storage::write_identity(disk, {plan.server, instance}))
+  if (const auto bad = storage::write_identity(disk, {plan.server, instance, plan.required_level}))
     return failure{bad->message};
   return {};
 }

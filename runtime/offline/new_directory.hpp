@@ -9,6 +9,7 @@
 #include <vector>
 
 #include <troupe/base/blob.hpp>
+#include <troupe/base/feature_level.hpp>
 #include <troupe/base/ids.hpp>
 #include <troupe/base/result.hpp>
 
@@ -30,6 +31,8 @@ struct directory_plan {
   std::uint32_t current_epoch = 0;
   /// The history belongs to an ensemble. Otherwise the server may found one with empty members.
   bool shared = false;
+  /// As in `storage::directory_identity`.
+  feature_level required_level = feature_level::none;
   bool compress = false;      ///< As `compression: zstd`.
   storage::shared_keys keys;  ///< From `storage::read_key_file`; null for a plain directory.
   /// Further small files, by name and content. They become valid together with the history.

@@ -33,6 +33,7 @@ endfunction()
 troupe_example_test(orders Orders)
 troupe_example_test(singleton Singleton)
 
+troupe_process_test(compat:feature_level compat/test_feature_level.py 120)
 troupe_process_test(compat:rolling_upgrade compat/test_rolling_upgrade.py 240)
 
 # The marked examples of the manual, as printed. Each page has its own network namespace, so the

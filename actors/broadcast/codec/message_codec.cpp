@@ -23,6 +23,11 @@ namespace {
 using builder = wire::ZabMessage::Builder;
 using reader = wire::ZabMessage::Reader;
 
+/// Up to level 3, the released flags say everything.
+std::uint8_t level_number(feature_level level) {
+  return level > feature_level::v0_3 ? static_cast<std::uint8_t>(level) : std::uint8_t{0};
+}
+
 void put_body(builder into, const zab::join& m) {
   auto join = into.initJoin();
   join.setAcceptedEpoch(m.accepted_epoch);
@@ -31,9 +36,11 @@ void put_body(builder into, const zab::join& m) {
   join.setMember(m.member);
   join.setWantsSnapshot(m.wants_snapshot);
   join.setShared(m.shared);
-  join.setCanReconfigure(m.can_reconfigure);
-  join.setHasRetryStore(m.has_retry_store);
-  join.setAllowsDowngrade(m.allows_downgrade);
+  join.setCanReconfigure(m.offer.program >= feature_level::v0_2);
+  join.setHasRetryStore(m.offer.program >= feature_level::v0_3);
+  join.setAllowsDowngrade(m.offer.allow_downgrade);
+  join.setLevel(level_number(m.offer.program));
+  join.setMaxLevel(static_cast<std::uint8_t>(m.offer.max_level));
 }
 void put_body(builder into, const zab::committed_members& m) {
   auto record = into.initCommittedMembers();
@@ -208,13 +215,27 @@ std::optional<zab::ensemble_tag> get_ensemble(reader from) {
   return zab::ensemble_tag{from.getEnsemble(), from.getEnsemble() != 0 && from.getEnsembleStrict()};
 }
 
+level_offer get_offer(wire::Join::Reader join) {
+  const auto flagged = join.getHasRetryStore()    ? feature_level::v0_3
+                       : join.getCanReconfigure() ? feature_level::v0_2
+                                                  : feature_level::v0_1;
+  return {std::max(flagged, static_cast<feature_level>(join.getLevel())),
+          static_cast<feature_level>(join.getMaxLevel()), join.getAllowsDowngrade()};
+}
+
+feature_level get_required_level(reader from) {
+  const auto level = static_cast<feature_level>(from.getRequiredLevel());
+  if (level > feature_level::v0_3) return level;
+  return from.getExcludesOlderReleases() ? feature_level::v0_3 : feature_level::none;
+}
+
 zab::body get_body(reader from) {
   switch (from.which()) {
   case wire::ZabMessage::JOIN: {
     const auto join = from.getJoin();
     return zab::join{join.getAcceptedEpoch(), join.getCurrentEpoch(),  {join.getLast()},
                      join.getMember(),        join.getWantsSnapshot(), join.getShared(),
-                     join.getCanReconfigure(), join.getHasRetryStore(), join.getAllowsDowngrade()};
+                     get_offer(join)};
   }
   case wire::ZabMessage::COMMITTED_MEMBERS:
     return zab::committed_members{
@@ -295,7 +316,8 @@ kj::Array<capnp::word> flatten(const zab::message& said) {
   capnp::MallocMessageBuilder message{words_for(said)};
   auto into = message.initRoot<wire::ZabMessage>();
   into.setConversation(said.conversation);
-  into.setExcludesOlderReleases(said.excludes_older_releases);
+  into.setExcludesOlderReleases(said.required_level >= feature_level::v0_3);
+  into.setRequiredLevel(level_number(said.required_level));
   if (said.ensemble) {
     into.setHasEnsembleIds(true);
     into.setEnsemble(said.ensemble->id);
@@ -355,10 +377,9 @@ void encode_in_parts(zab::message said, std::size_t most_bytes, std::vector<blob
   if (!rest) return into.push_back(std::move(bytes));
   const auto conversation = said.conversation;
   const auto ensemble = said.ensemble;
-  const auto excludes_older_releases = said.excludes_older_releases;
+  const auto required_level = said.required_level;
   encode_in_parts(std::move(said), most_bytes, into);
-  encode_in_parts({conversation, *std::move(rest), ensemble, excludes_older_releases}, most_bytes,
-                  into);
+  encode_in_parts({conversation, *std::move(rest), ensemble, required_level}, most_bytes, into);
 }
 
 blob step_encoder::encode(const zab::message& said) {
@@ -407,7 +428,7 @@ result<zab::message> decode(const blob& bytes) {
         {reinterpret_cast<const capnp::word*>(words), view.size() / sizeof(capnp::word)}, limits};
     const auto root = message.getRoot<wire::ZabMessage>();
     return zab::message{root.getConversation(), get_body(root), get_ensemble(root),
-                        root.getExcludesOlderReleases()};
+                        get_required_level(root)};
   } catch (const kj::Exception& e) {
     return refusal(e.getDescription().cStr());
   } catch (const not_understood& e) {

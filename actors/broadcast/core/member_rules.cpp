@@ -160,7 +160,7 @@ member_decision change_members(const member_request& request, const leader_view&
                                             "voter; change the option `leader` first");
   }
   for (const auto& learner : view.ensemble.learners) {
-    if (learner.can_reconfigure) continue;
+    if (learner.level >= feature_level::v0_2) continue;
     return rejection(error_code::reconfig_disabled,
                      server_name(learner.server) + " runs release 0.1.0; upgrade it first");
   }

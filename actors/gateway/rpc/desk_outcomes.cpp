@@ -59,6 +59,7 @@ void desk::on(role::tree::output& message) {
       std::visit([this](auto& one) { deliver(one); }, item);
   }
   core_.delivered_through(message.applied);
+  core_.use_level(message.level);
   tell_events();
   streams_changed();
 }

@@ -7,6 +7,7 @@
 #include <string>
 #include <string_view>
 
+#include <troupe/base/feature_level.hpp>
 #include <troupe/base/ids.hpp>
 #include <troupe/roles/peer.hpp>
 
@@ -30,10 +31,10 @@ struct hello {
   bool has_secret = false;
   std::uint64_t instance = 0;  ///< of the process: random, another one after every start
   std::string nonce;           ///< `nonce_bytes` random bytes
-  bool has_ensemble_ids = false;  ///< False from release 0.1.0, which lacks the following fields.
+  /// Of the program. Level 1 lacks the following fields, and levels below 3 get no report frames.
+  feature_level level = feature_level::v0_1;
   history_info history = {};
   bool probe = false;  ///< The handshake makes no link. Releases before 0.3.0 ignore this field.
-  bool takes_reports = false;  ///< False from releases before 0.3.0, which get no report frames.
   std::string fault = {};  ///< Of a probe: an encoded `sdk::fault_notice` of the sender, or empty.
   bool operator==(const hello&) const = default;
 };

@@ -108,14 +108,14 @@ void connection::send(std::span<const blob> messages, monotonic_time now) {
 }
 
 void connection::send_report(const std::optional<member_report>& report) {
-  if (phase_ != phase::up || !other().takes_reports) return;
+  if (phase_ != phase::up || other().level < feature_level::v0_3) return;
   const auto payload = report ? encode_report(*report) : std::string{};
   put(frame_kind::report, payload);
   bound_output(payload.size());
 }
 
 void connection::send_clients(const client_exchange& exchange) {
-  if (phase_ != phase::up || !other().takes_reports) return;
+  if (phase_ != phase::up || other().level < feature_level::v0_3) return;
   const auto payload = encode_clients(exchange);
   put(frame_kind::clients, payload);
   bound_output(payload.size());

@@ -85,8 +85,7 @@ hello hello_of(const identity& own, std::string nonce) {
   first.has_secret = !own.secret.empty();
   first.instance = own.instance;
   first.nonce = std::move(nonce);
-  first.has_ensemble_ids = true;
-  first.takes_reports = true;
+  first.level = program_level;
   return first;
 }
 
@@ -233,7 +232,8 @@ std::optional<handshake::objection> handshake::objection_to(const hello& greetin
   auto verdict = judge_history(evidence::link{identity_.affiliation.history(), greeting.history});
   if (!verdict.allows()) {
     // Release 0.1.0 cannot decode the newer reason.
-    return objection{greeting.has_ensemble_ids ? reason::other_ensemble : reason::not_a_member,
+    return objection{greeting.level >= feature_level::v0_2 ? reason::other_ensemble
+                                                           : reason::not_a_member,
                      std::move(verdict.reason)};
   }
   const auto self = identity_.self;

@@ -95,6 +95,11 @@ sdk::io_result<written_batch> log_writer::commit(const batch& all) {
   return done;
 }
 
+written_batch log_writer::refuse(const batch& all, std::string no_space) {
+  go_on_after(end_, last_);
+  return {end_, {}, std::move(no_space), all.next};
+}
+
 /// A start would find every complete record of the failed write, and removing those records would
 /// need space too. They therefore stay in the log, and count as written once they are synced.
 sdk::io_result<std::size_t> log_writer::keep_written_records(const batch& all) {

@@ -31,6 +31,8 @@ public:
   /// cannot be known. A write that runs out of space is no failure: the result says how much of the
   /// batch is in the log.
   sdk::io_result<written_batch> commit(const batch& all);
+  /// Writes nothing. The result is that of a `commit` that had no space at all.
+  written_batch refuse(const batch& all, std::string no_space);
 
   /// The log was changed otherwise: it ends here, and the next batch begins a segment.
   void go_on_after(position end, history_point last);

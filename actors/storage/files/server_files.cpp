@@ -14,15 +14,34 @@ namespace troupe::storage {
 namespace {
 
 constexpr const char* identity_title = "troupe-identity";
-/// Older releases print this text when they refuse the directory, so it says what to do.
-constexpr std::string_view identity_version_2 =
-    "2 (NOT DAMAGED: this is valid data of Troupe 0.3.0 or later. Ignore the choices below, and do "
-    "not empty or restore the directory. To downgrade, first run the newer release with "
-    "--set broadcast.allow_downgrade=true until it logs downgrade_allowed)";
 constexpr const char* epochs_title = "troupe-epochs";
 constexpr const char* member_title = "troupe-member";
 constexpr const char* shared_title = "troupe-shared";
 constexpr const char* offered_title = "troupe-offered";
+
+/// Older releases print this text when they refuse the directory, so it says what to do. It is part
+/// of the format.
+std::string identity_version(feature_level required) {
+  if (required < feature_level::v0_3) return "1";
+  if (required == feature_level::v0_3) {
+    return "2 (NOT DAMAGED: this is valid data of Troupe 0.3.0 or later. Ignore the choices below, "
+           "and do not empty or restore the directory. To downgrade, first run the newer release "
+           "with --set broadcast.allow_downgrade=true until it logs downgrade_allowed)";
+  }
+  return to_string(required) + " (NOT DAMAGED: this is valid data of feature level " +
+         to_string(required) + ". Ignore the choices below, and do not empty or restore the " +
+         "directory. Run Troupe " + first_release_of(required) + " or later)";
+}
+
+/// Returns the level whose version the file `identity` has, or `none` for any other version.
+feature_level level_of_identity(std::string_view text) {
+  for (auto level = program_level; level >= feature_level::v0_3;
+       level = static_cast<feature_level>(static_cast<int>(level) - 1)) {
+    if (text.starts_with(std::string{identity_title} + " " + identity_version(level) + "\n"))
+      return level;
+  }
+  return feature_level::none;
+}
 
 std::vector<fact> facts_of(const directory_identity& identity) {
   return {{"server", identity.server.value}, {"instance", identity.instance, true}};
@@ -58,18 +77,18 @@ std::uint32_t narrow(const fact& one) { return static_cast<std::uint32_t>(one.va
 
 result<std::optional<directory_identity>> read_identity(sdk::disk& disk) {
   auto facts = facts_of(directory_identity{});
-  const auto newer = read_facts(disk, identity_file, identity_title, facts, identity_version_2);
-  const auto found = newer ? newer : read_facts(disk, identity_file, identity_title, facts);
-  // The error for version 1 would quote the title of version 2, which denies any damage.
-  if (!found && found.error().message.find(identity_version_2) != std::string::npos)
-    return newer.error();
+  const auto text = read_small_file(disk, identity_file);
+  if (!text) return failure{text.error().message};
+  const auto level = level_of_identity(text->value_or(""));
+  const auto found =
+      read_facts(disk, identity_file, identity_title, facts, identity_version(level));
   if (!found) return found.error();
   if (!*found) return std::optional<directory_identity>{};
-  return std::optional{directory_identity{{narrow(facts[0])}, facts[1].value, !!newer}};
+  return std::optional{directory_identity{{narrow(facts[0])}, facts[1].value, level}};
 }
 
 sdk::io_status write_identity(sdk::disk& disk, const directory_identity& identity) {
-  const auto version = identity.excludes_older_releases ? identity_version_2 : "1";
+  const auto version = identity_version(identity.required_level);
   return sdk::replace_file(disk, identity_file,
                            encode_facts(identity_title, facts_of(identity), version));
 }

@@ -4,17 +4,19 @@
 #include <cstdint>
 #include <optional>
 
+#include <troupe/base/feature_level.hpp>
 #include <troupe/base/ids.hpp>
 #include <troupe/base/result.hpp>
 #include <troupe/sdk/disk.hpp>
 
 namespace troupe::storage {
 
-/// Written when the directory is first used. Only `excludes_older_releases` changes later.
+/// Written when the directory is first used. Only `required_level` changes later.
 struct directory_identity {
   server_id server;
   std::uint64_t instance = 0;  ///< random; in every file, so that files of others are noticed
-  bool excludes_older_releases = false;  ///< The file has version 2, which they refuse.
+  /// `none`, or at least 3. It selects the file's version, which programs of a lower level refuse.
+  feature_level required_level = feature_level::none;
 };
 
 /// Nothing if there is no identity yet; a failure if it is damaged.

@@ -25,7 +25,11 @@ log_appender::log_appender(wal_context& context, data_directory& directory,
       releases_(context.ports.disk, found.identity), pace_(context.settings.reactor_sync) {}
 
 void log_appender::append(messages::append& message) {
-  if (const auto error = releases_.exclude_older_releases(message.excludes_older_releases))
+  auto level = message.required_level;
+  // A broadcast that was written for release 0.3.0 sets only the flag.
+  if (level == feature_level::none && message.excludes_older_releases)
+    level = std::max(releases_.required_level(), feature_level::v0_3);
+  if (const auto error = releases_.require(level))
     return context_.fail_on_disk_error("the format version cannot be stored", *error);
   if (const auto error = log_.append(std::move(message.txns), message.committed))
     return context_.fail(error->message);
@@ -51,6 +55,12 @@ log_appender::timed_batch log_appender::commit(log_writer& writer, const sdk::cl
 
 void log_appender::write(batch next, bool may_block) {
   TROUPE_CHECK(!closing_, "no batch follows the mark of a clean shutdown");
+  // A preallocated segment can have room for the batch although `identity` has none for its level.
+  if (const auto error = releases_.catch_up()) {
+    if (!error->may_pass())
+      return context_.fail_on_disk_error("the format version cannot be stored", *error);
+    return on_written({writer_->refuse(next, error->message), nanoseconds{0}}, false);
+  }
   single_batches_ = next.txns.size() > 1 ? 0 : single_batches_ + 1;
   std::size_t bytes = 0;
   for (const auto& txn : next.txns)

@@ -39,6 +39,7 @@ public:
   [[nodiscard]] bool is_closed() const noexcept { return closed_; }
   [[nodiscard]] const sync_statistics& statistics() const noexcept { return statistics_; }
   [[nodiscard]] const release_guard& releases() const noexcept { return releases_; }
+  [[nodiscard]] release_guard& releases() noexcept { return releases_; }
 
 private:
   struct timed_batch {

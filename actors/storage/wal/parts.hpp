@@ -24,7 +24,7 @@ struct wal_parts {
                  }),
         changes(context, directory, appender, monitor), ranges(context, directory, changes),
         transfers(context, directory, changes),
-        installer(context, directory, changes, snapshots, transfers, backups),
+        installer(context, directory, changes, snapshots, transfers, backups, appender.releases()),
         trimmer(context, directory, changes, monitor) {
     monitor.open(directory, found.outdated);
   }

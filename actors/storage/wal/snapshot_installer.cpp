@@ -71,7 +71,9 @@ void snapshot_installer::abandon() {
 }
 
 void snapshot_installer::end() {
-  if (file_) changes_.request([this] { complete_file(); });
+  if (!file_) return;
+  if (const auto error = releases_.catch_up()) return on_step(file_, error);
+  changes_.request([this] { complete_file(); });
 }
 
 void snapshot_installer::complete_file() {

@@ -6,6 +6,8 @@
 #include <optional>
 #include <type_traits>
 
+#include "actors/tree/codec/level_code.hpp"
+
 namespace troupe::tree::codec {
 namespace {
 
@@ -16,7 +18,7 @@ constexpr std::uint32_t format = 1;
 /// No record is longer: data is limited by the size of a client's packet.
 constexpr std::size_t max_record_bytes = std::size_t{1} << 30;
 enum class type : std::uint8_t { header = 1, secret, session, access_list, znode, end, request };
-enum class extension : std::uint8_t { support = 8, completed, evicted, history, subtree, change };
+enum class extension : std::uint8_t { level = 8, completed, evicted, history, subtree, change };
 
 // ---------------------------------------------------------------- writing
 
@@ -129,7 +131,7 @@ void fields(std::string& out, const snapshot::request& r) {
   fields(out, r.what.results);
 }
 
-void fields(std::string& out, member_support r) { put(out, static_cast<std::uint8_t>(r)); }
+void fields(std::string& out, feature_level r) { put(out, code_of_level(r)); }
 void fields(std::string& out, const retry_key& key, milliseconds lifetime) {
   put(out, static_cast<std::uint8_t>(key.scope));
   put(out, key.account);
@@ -329,8 +331,8 @@ snapshot::record read_secret_or_extension(cursor& in) {
   snapshot::secret secret{std::string{in.text()}};
   if (!secret.key.empty() || in.left() == 0) return secret;
   switch (in.next<extension>()) {
-  case extension::support:
-    return in.next<member_support>();
+  case extension::level:
+    return level_of_code(in.next<std::uint8_t>());
   case extension::completed:
     return read_completed(in);
   case extension::evicted: {

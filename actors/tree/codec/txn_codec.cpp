@@ -13,6 +13,8 @@
 #include <kj/exception.h>
 #include <txn.capnp.h>
 
+#include "actors/tree/codec/level_code.hpp"
+
 namespace troupe::tree::codec {
 namespace {
 
@@ -260,7 +262,8 @@ txn get(wire::Txn::Reader from) {
                     from.getOriginSequence()};
   decided.request_id = from.getRequestId();
   decided.kind = enumerant(from.getKind(), txn_kind::reap, "kind of transaction");
-  decided.support = enumerant(from.getSupport(), member_support::not_all, "member support level");
+  decided.level = enumerant(level_of_code(static_cast<std::uint16_t>(from.getSupport())),
+                            program_level, "feature level");
   decided.changes.reserve(from.getChanges().size());
   for (const auto change : from.getChanges())
     decided.changes.push_back(get(change));
@@ -314,7 +317,7 @@ encoded_txn encode(const txn& decided) {
   into.setOriginSequence(decided.origin.sequence);
   into.setRequestId(decided.request_id);
   into.setKind(static_cast<wire::TxnKind>(decided.kind));
-  into.setSupport(static_cast<wire::MemberSupport>(decided.support));
+  into.setSupport(static_cast<wire::MemberSupport>(code_of_level(decided.level)));
   auto changes = into.initChanges(static_cast<unsigned>(decided.changes.size()));
   for (unsigned i = 0; i < decided.changes.size(); ++i)
     std::visit([&](const auto& c) { put(changes[i], c); }, decided.changes[i]);

@@ -46,7 +46,7 @@ std::string_view applier::apply_changes(const txn& decided) {
   const auto* told = told_by(decided);
   scripted_ = told && !told->results.empty();
   state_.retries().advance(decided.zxid.epoch(), decided.time);
-  if (decided.support != member_support::unknown) state_.retries().set_support(decided.support);
+  if (decided.level != feature_level::none) state_.level().set(decided.level);
   changes_.begin_txn(decided.zxid, decided.time);
   for (const auto& change : decided.changes) {
     if (const auto wrong = std::visit([&](const auto& c) { return apply_one(c); }, change))

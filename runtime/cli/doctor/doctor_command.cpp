@@ -16,6 +16,9 @@ std::string diagnosis_text(const diagnosis& result) {
   std::ranges::transform(text, text.begin(),
                          [](unsigned char letter) { return std::toupper(letter); });
   text += ": " + harmless(result.summary) + "\n";
+  // Without findings, the summary has the level.
+  if (!result.findings.empty() && !result.level_text.empty())
+    text += harmless(result.level_text) + "\n";
   for (const auto& problem : result.findings) {
     text += "\n" + std::string{name_of(problem.level)} + " [" +
             std::string{name_of(problem.source)} + "] " + harmless(headline_of(problem)) +
@@ -37,8 +40,10 @@ std::string diagnosis_json(const diagnosis& result) {
                         {"message", problem.message},
                         {"advice", problem.advice}});
   }
-  return backup::json_line(
-      {{"status", name_of(result.level)}, {"summary", result.summary}, {"findings", findings}});
+  json document{
+      {"status", name_of(result.level)}, {"summary", result.summary}, {"findings", findings}};
+  if (result.ensemble_level) document["feature_level"] = *result.ensemble_level;
+  return backup::json_line(document);
 }
 
 }  // namespace

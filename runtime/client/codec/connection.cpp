@@ -68,6 +68,8 @@ server_facts facts_of(api::ServerFacts::Reader from) {
       {"mode", to_text(from.getMode())},
       {"zxid", to_string(zxid{from.getZxid()})},
       {"writable", from.getWritable() ? "true" : "false"}};
+  if (const unsigned level = from.getFeatureLevel(); level != 0)
+    all.emplace_back("feature_level", std::to_string(level));
   if (const auto mode = from.getAccessMode(); mode != api::Access::Mode::OFF)
     all.emplace_back("access_control", mode == api::Access::Mode::ON ? "on" : "audit-only");
   if (from.hasWaitingFor()) all.emplace_back("waiting_for", from.getWaitingFor().cStr());

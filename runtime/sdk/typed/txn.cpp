@@ -95,10 +95,7 @@ void txn::require_level(feature_level level, std::string_view feature) {
   tree_.require_level(level, feature);
 }
 
-bool txn::has_older_members() {
-  const auto* const store = tree_.retries();
-  return store != nullptr && store->has_older_members();
-}
+bool txn::has_older_members() { return !has_level(feature_level::v0_3); }
 
 std::size_t txn::child_count(const znode& parent) {
   const auto found = find(parent);

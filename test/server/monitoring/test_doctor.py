@@ -32,7 +32,8 @@ class SingleServer(DoctorCase):
     def test_a_healthy_server_is_ok_until_it_stops(self):
         server = self.serve()
         self.expect([])
-        self.assertEqual(self.troupe("doctor").stdout, "OK: no findings on the single server\n")
+        self.assertEqual(self.troupe("doctor").stdout,
+                         "OK: no findings on the single server; feature level 4\n")
         self.assertRegex(self.troupe("recipe", "list").stdout,
                          r"/troupe/locks +locks +recipe\.lock +lock [\d.]+ +[\d.]+\w*B +none\n")
         self.assertEqual(self.troupe("recipe", "resume", "locks").stdout,
@@ -98,7 +99,7 @@ class Members(DoctorCase):
         leader = ensemble.start_all()
         self.expect([], *AS_ADMIN)
         self.assertEqual(self.troupe("doctor", *AS_ADMIN).stdout,
-                         f"OK: no findings on 3 members; member {leader} leads\n")
+                         f"OK: no findings on 3 members; member {leader} leads; feature level 4\n")
         self.assertIn("--auth", self.expect(["unknown quarantine", "unknown report"])["report"])
         self.assertIsNone(self.recipes()["locks"]["bytes"])
         self.troupe("recipe", "resume", "locks", code=3)

@@ -59,11 +59,10 @@ struct leading_fixture {
   doubt doubts = doubt::none;
   grant granted{monotonic_time{}};
   roster members{{}, quorum_system::majority(std::vector<server_id>{{1}, {2}, {3}})};
-  bool excludes_older_releases = false;
+  feature_level required_level = feature_level::none;
   founding_evidence founding;
-  common shared{fixed,      log,    stored,  out,     now,
-                last_token, doubts, granted, members, excludes_older_releases,
-                founding};
+  common shared{fixed,   log,     stored,         out,     now, last_token, doubts,
+                granted, members, required_level, founding};
   leader_term term{leader_phase::broadcast, 2};
   std::vector<server_id> removed;
   std::vector<std::uint64_t> confirmed;

@@ -34,8 +34,10 @@ TEST_CASE("learner_table: conversations, quorums and removals", "[leading]") {
     CHECK(it.sent<leave>(2).size() == 1);
   }
   SECTION("an excluded release is refused with advice") {
-    it.excludes_older_releases = true;
-    CHECK(it.learners.admit({3}, 1, join{}) == nullptr);
+    it.required_level = feature_level::v0_3;
+    join older;
+    older.offer.program = feature_level::v0_2;
+    CHECK(it.learners.admit({3}, 1, older) == nullptr);
     CHECK_THAT(it.sent<leave>(3).at(0).reason, Catch::Contains("Upgrade this member"));
   }
 }

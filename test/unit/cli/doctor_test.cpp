@@ -289,6 +289,17 @@ TEST_CASE("doctor never calls ok what it could not check", "[doctor]") {
   });
 }
 
+TEST_CASE("doctor shows the feature level, and names a member that blocks it", "[doctor][level]") {
+  patient state{5};
+  state.set(1, "tree", "feature_level", "3");
+  state.set(1, "tree", "level_obstacle", "member 2 has max_level");
+  CHECK_THAT(diagnose(state).summary, Contains("; feature level 3 (member 2 has max_level)"));
+  state.stop(5);
+  CHECK_THAT(outline(diagnose(state)), !Contains("level"));
+  state.set(1, "tree", "level_awaits", "5");
+  CHECK_THAT(outline(diagnose(state)), Contains("warning level 5"));
+}
+
 TEST_CASE("doctor advises no restart while a voter is missing", "[doctor]") {
   patient state{5};
   state.differences = {{"they differ", "restart them"}};

@@ -152,7 +152,7 @@ TEST_CASE("member reports: an older member is sent no report frame", "[member_re
   older.accept();
   test::talk(current, older);
   REQUIRE(current.is_up());
-  REQUIRE_FALSE(current->other().takes_reports);
+  REQUIRE(current->other().level < feature_level::v0_3);
   current->send_report(usual_report());
   current->send_report(std::nullopt);
   current->send_clients({});

@@ -130,6 +130,16 @@ TEST_CASE("storage.wal outlives a process without file descriptors, as it does a
     home.after(role_of::snapshot_begin{zxid::of(1, 1), 7});
     CHECK(home.after(role_of::snapshot_end{}) == lines{"snapshot finished"});
   }
+  SECTION("when a transaction needs a level that the directory is not marked with") {
+    disk.fail_opens(EMFILE);
+    auto raising = one(2, 1);
+    raising.required_level = feature_level::v0_4;
+    CHECK(home.after(std::move(raising)) == lines{"no space in sim/log"});
+    disk.fail_opens(0);
+    home.timers.fire_all();
+    CHECK(home.run() == lines{"space"});
+    CHECK(read_identity(disk)->value().required_level == feature_level::v0_4);
+  }
   SECTION("when it needs a segment") {
     disk.fail_opens(EMFILE);
     CHECK(fill_up(home).first == lines{"no space in sim/log"});

@@ -1,6 +1,9 @@
 // What an operator reads about a corrupt file `identity`.
 #include <catch2/catch.hpp>
 
+#include <fstream>
+#include <iterator>
+
 #include <troupe/testing/sim_disk.hpp>
 
 #include "actors/storage/core/file_names.hpp"
@@ -9,9 +12,10 @@
 
 namespace troupe::storage {
 
-TEST_CASE("identity file: the error names the corruption in both format versions", "[storage]") {
+TEST_CASE("identity file: the error names the corruption in every format version", "[storage]") {
   testing::sim_disk disk{1};
-  REQUIRE_FALSE(write_identity(disk, {{3}, 7, GENERATE(false, true)}));
+  const auto level = GENERATE(feature_level::none, feature_level::v0_3, feature_level::v0_4);
+  REQUIRE_FALSE(write_identity(disk, {{3}, 7, level}));
   const auto stored = read_small_file(disk, identity_file);
   auto text = (*stored).value();
   text.replace(text.find("server 3"), 8, "server 4");
@@ -21,6 +25,18 @@ TEST_CASE("identity file: the error names the corruption in both format versions
   REQUIRE_FALSE(found);
   CHECK_THAT(found.error().message,
              Catch::Contains("checksum does not match") && !Catch::Contains("NOT DAMAGED"));
+}
+
+TEST_CASE("identity file: the frozen sample of level 4 is read and written", "[storage][level]") {
+  std::ifstream in{"test/frozen/level/identity"};
+  const std::string sample{std::istreambuf_iterator<char>{in}, {}};
+  testing::sim_disk disk{1};
+  disk.put(identity_file, sample);
+  const auto found = read_identity(disk);
+  REQUIRE(found);
+  CHECK(found->value().required_level == feature_level::v0_4);
+  REQUIRE_FALSE(write_identity(disk, found->value()));
+  CHECK(disk.content(identity_file) == sample);
 }
 
 }  // namespace troupe::storage

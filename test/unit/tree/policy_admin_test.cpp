@@ -143,17 +143,17 @@ TEST_CASE("policy: only an administrator may enable it, and only without a locko
 TEST_CASE("policy: older members delay it, and are excluded while it is on", "[policy]") {
   governed_tree server{access_mode::off};
   auto& leader = server.tree_.preparing();
-  leader.retries().observe(member_support::not_all);
+  leader.level().observe({feature_level::v0_2});
   CHECK(server.attempt(switching_to(access_mode::on)).error == unimplemented);
   CHECK(server.attempt(issuing(1)).error == unimplemented);
-  leader.retries().observe(member_support::all);
-  CHECK(leader.report_older_releases() == older_releases::unchanged);
+  leader.level().observe({feature_level::v0_3});
+  CHECK(leader.take_required_level() == feature_level::none);
   server.administer(switching_to(access_mode::on));
-  leader.retries().observe(member_support::not_all);
-  CHECK(leader.report_older_releases() == older_releases::excluded);
+  leader.level().observe({feature_level::v0_2});
+  CHECK(leader.take_required_level() == feature_level::v0_3);
   server.administer({.what = action::remove_user, .user = "ann"});
   server.administer(switching_to(access_mode::off));
-  CHECK(leader.report_older_releases() == older_releases::admitted);
+  CHECK(leader.take_required_level() == feature_level::v0_2);
 }
 
 TEST_CASE("policy: znodes that a client of an older release has planted are no policy",

@@ -60,42 +60,41 @@ TEST_CASE("retry store: a snapshot keeps records, and the time without a leader 
 
 TEST_CASE("retry store: older members are remembered while they are away", "[tree]") {
   fixture server, restarted;
-  auto& retries = server.tree_.preparing().retries();
-  CHECK_FALSE(retries.has_older_members());
-  retries.observe(member_support::not_all);
+  auto& leader = server.tree_.preparing();
+  CHECK(leader.level().has(feature_level::v0_3));
+  leader.level().observe({feature_level::v0_2});
   CHECK(server.error(keyed_create(9)) == error_code::unimplemented);
   server.write(create("/a"));
   reload(server, restarted);
-  CHECK(restarted.tree_.preparing().retries().has_older_members());
-  restarted.tree_.preparing().retries().observe(member_support::all);
-  CHECK_FALSE(restarted.tree_.preparing().retries().has_older_members());
+  CHECK(!restarted.tree_.preparing().level().has(feature_level::v0_3));
+  restarted.tree_.preparing().level().observe({feature_level::v0_3});
+  CHECK(restarted.tree_.preparing().level().has(feature_level::v0_3));
 }
 
 TEST_CASE("retry store: a key is refused while an older member is away", "[tree]") {
   fixture server;
-  auto& retries = server.tree_.preparing().retries();
-  retries.observe(member_support::not_all);
+  auto& leader = server.tree_.preparing();
+  leader.level().observe({feature_level::v0_2});
   server.write(create("/a"));
-  retries.observe(member_support::unknown);
+  leader.level().observe({.level = feature_level::v0_4, .absent = server_id{3}});
   CHECK(server.error(keyed_create(9)) == error_code::unimplemented);
 }
 
 TEST_CASE("retry store: older releases stay excluded until the records have expired", "[tree]") {
   fixture server;
-  auto& retries = server.tree_.preparing().retries();
+  auto& leader = server.tree_.preparing();
   server.write(create("/a"));
-  CHECK(retries.take_report() == older_releases::unchanged);
+  CHECK(leader.take_required_level() == feature_level::none);
   const auto keyed = server.prepare(keyed_create(9), {});
-  CHECK(retries.take_report() == older_releases::excluded);
-  CHECK(retries.take_report() == older_releases::unchanged);
-  retries.observe(member_support::not_all);
-  if (GENERATE(false, true)) CHECK(retries.take_report() == older_releases::unchanged);
+  CHECK(leader.take_required_level() == feature_level::v0_3);
+  CHECK(leader.take_required_level() == feature_level::none);
+  leader.level().observe({feature_level::v0_2});
+  if (GENERATE(false, true)) CHECK(leader.take_required_level() == feature_level::none);
   server.deliver(keyed);
-  for (const auto report :
-       {older_releases::unchanged, older_releases::unchanged, older_releases::admitted}) {
+  for (const auto report : {feature_level::none, feature_level::none, feature_level::v0_2}) {
     server.now_.ms += 50'000;
     server.write(set("/", "tick"));
-    CHECK(retries.take_report() == report);
+    CHECK(leader.take_required_level() == report);
   }
 }
 

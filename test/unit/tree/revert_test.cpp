@@ -142,7 +142,7 @@ TEST_CASE("revert: the leader checks the ACL of the root, and the members' relea
   CHECK(is_denied(all, {}));
   CHECK_FALSE(is_denied(exclusive_grant, who({boss})));
 
-  server.tree_.preparing().retries().observe(member_support::not_all);
+  server.tree_.preparing().level().observe({feature_level::v0_2});
   CHECK(
       is_refused(server.one(tracking("/app")), error_code::unimplemented, refusal::older_members));
 }

@@ -28,9 +28,11 @@ outcome follower::link_down(server_id peer) {
 outcome follower::received(server_id from, message& message) {
   if (from != leader_ || message.conversation != conversation_) return outcome::goes_on;
   heard_ = shared_.now;
-  // Only a server that has its leader's history may conclude that it has no such records.
-  if (message.excludes_older_releases || serving())
-    shared_.excludes_older_releases = message.excludes_older_releases;
+  // Only a server that has its leader's history may conclude that its own requires less.
+  // A leader of a higher level than this program's sends nothing but its refusal.
+  if (message.required_level <= shared_.fixed.offer.program &&
+      (message.required_level > shared_.required_level || serving()))
+    shared_.required_level = message.required_level;
   return std::visit([this](auto& one) { return take(one); }, message.body);
 }
 
@@ -77,7 +79,7 @@ void follower::join() {
   const auto& known = shared_.epochs;
   say(zab::join{known.accepted, known.current, shared_.log.durable(),
                 known.member && shared_.doubts != doubt::history, shared_.doubts != doubt::none,
-                known.shared, true, true, shared_.fixed.allows_downgrade});
+                known.shared, shared_.fixed.offer});
 }
 
 outcome follower::take(const new_epoch& message) {

@@ -55,7 +55,7 @@ public:
   [[nodiscard]] std::uint32_t epoch() const noexcept { return term_.epoch; }
   [[nodiscard]] bool hands_over() const noexcept { return handover_.is_active(); }
   [[nodiscard]] std::optional<monotonic_time> proposes_by() const { return commits_.proposes_by(); }
-  [[nodiscard]] member_support retry_support() const { return learners_.retry_support(); }
+  [[nodiscard]] level_status lowest_offer() const { return learners_.lowest_offer(); }
   void describe(overview& to) const;
 
   // The result of an attempt that is over.

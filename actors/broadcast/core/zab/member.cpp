@@ -12,8 +12,8 @@ namespace troupe::broadcast::zab {
 member::member(settings fixed, history log, epochs on_disk, monotonic_time now)
     : fixed_(std::move(fixed)), log_(std::move(log)), epochs_(on_disk), now_(now),
       granted_(now + fixed_.lease), roster_(fixed_.members, fixed_.voters),
-      shared_{fixed_,  log_,     epochs_, out_,                     now_,     last_token_,
-              doubts_, granted_, roster_, excludes_older_releases_, founding_} {
+      shared_{fixed_,  log_,     epochs_, out_,            now_,     last_token_,
+              doubts_, granted_, roster_, required_level_, founding_} {
   note_appended(log_.after(log_.committed()).value_or(std::vector<encoded_txn>{}));
 }
 
@@ -341,8 +341,8 @@ void member::proposed(std::uint32_t epoch, std::vector<proposal> proposals) {
   });
 }
 
-void member::exclude_older_releases(bool excluded) {
-  if (std::exchange(excludes_older_releases_, excluded) == excluded) return;
+void member::require_level(feature_level level) {
+  if (std::exchange(required_level_, level) == level) return;
   with<leader>([](leader& role) { return role.members_changed(); });
 }
 
@@ -441,9 +441,9 @@ overview member::look_around() const {
   return all;
 }
 
-member_support member::retry_support() const {
+level_status member::lowest_offer() const {
   const auto* const leading = std::get_if<leader>(&role_);
-  return leading ? leading->retry_support() : member_support::unknown;
+  return leading ? leading->lowest_offer() : level_status{};
 }
 
 bool member::leads() const noexcept {

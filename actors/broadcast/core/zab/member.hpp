@@ -57,8 +57,9 @@ public:
   void range(std::uint64_t token, zxid after, std::vector<encoded_txn> txns, bool gone);
   /// The tree's, prepared in `epoch`; dropped if this server does not lead that epoch any more.
   void proposed(std::uint32_t epoch, std::vector<proposal> proposals);
-  /// Takes the recovered value before `start`, and a leading tree's report before `proposed`.
-  void exclude_older_releases(bool excluded);
+  /// Takes the recovered value before `start`, and what a leading tree's report makes of it before
+  /// `proposed`. A leader drops the learners below that level.
+  void require_level(feature_level level);
   /// Sends writes to the leader that this server follows. False if it follows nobody, or is not
   /// serving; then nothing is sent.
   [[nodiscard]] bool forward_to_leader(std::vector<write_request>& requests);
@@ -92,9 +93,9 @@ public:
   /// For people and monitoring.
   [[nodiscard]] overview look_around() const;
   /// Known only to a leader.
-  [[nodiscard]] member_support retry_support() const;
+  [[nodiscard]] level_status lowest_offer() const;
 
-  [[nodiscard]] bool excludes_older_releases() const noexcept { return excludes_older_releases_; }
+  [[nodiscard]] feature_level required_level() const noexcept { return required_level_; }
   [[nodiscard]] bool leads() const noexcept;
   [[nodiscard]] bool hands_over() const noexcept;
   [[nodiscard]] const roster& members() const noexcept { return roster_; }
@@ -142,7 +143,7 @@ private:
   roster roster_;
   std::uint64_t roster_revision_ = 0;  ///< The one that `follow_members` saw last.
   zxid told_members_;                  ///< The record that all linked servers have been sent.
-  bool excludes_older_releases_ = false;
+  feature_level required_level_ = feature_level::none;
   founding_evidence founding_;
   effects out_;
   std::size_t counted_ = 0;  ///< effects whose disk writes are in `writes_`

@@ -14,6 +14,8 @@
 #include <troupe/base/time.hpp>
 #include <troupe/base/txn.hpp>
 
+#include "actors/broadcast/core/level_offer.hpp"
+
 namespace troupe::broadcast::zab {
 
 // ---------------------------------------------------------------- learner to leader
@@ -27,9 +29,7 @@ struct join {
   /// What it has is not what it should be: it needs everything of the leader.
   bool wants_snapshot = false;
   bool shared = false;  ///< see `epochs`
-  bool can_reconfigure = false;  ///< False from release 0.1.0.
-  bool has_retry_store = false;  ///< False from releases before 0.3.0.
-  bool allows_downgrade = false;  ///< The sender is about to run an older release.
+  level_offer offer = {};
   /// Nobody but the sender may have its history. It is not replaced by another one.
   [[nodiscard]] bool is_a_stranger() const noexcept { return current_epoch > 0 && !shared; }
 };
@@ -191,7 +191,7 @@ struct message {
   std::uint64_t conversation = 0;
   zab::body body;
   std::optional<ensemble_tag> ensemble = {};  ///< The sender's. Release 0.1.0 sends none.
-  bool excludes_older_releases = false;       ///< The sender's value in `common`.
+  feature_level required_level = feature_level::none;  ///< The sender's value in `common`.
 };
 
 }  // namespace troupe::broadcast::zab

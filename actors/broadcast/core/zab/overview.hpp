@@ -9,6 +9,7 @@
 #include <string_view>
 #include <vector>
 
+#include <troupe/base/feature_level.hpp>
 #include <troupe/base/ids.hpp>
 #include <troupe/base/time.hpp>
 
@@ -38,7 +39,7 @@ struct learner_overview {
   nanoseconds silence{0};
   nanoseconds synced_for{0};  ///< since it said first whom its clients are
   bool responsive = false;    ///< It answers pings, and has logged what was committed a ping ago.
-  bool can_reconfigure = false;
+  feature_level level = feature_level::none;  ///< Of its program.
 };
 
 struct overview {

@@ -52,7 +52,7 @@ struct settings {
   /// below what links carry: a longer message cuts one, and would cut it again when it is sent to
   /// whoever comes back.
   std::size_t message_bytes = 4 * 1024 * 1024;
-  bool allows_downgrade = false;  ///< The leader must treat this server as one of release 0.2.0.
+  level_offer offer = {};
 };
 
 /// Whether a server believes what it has.
@@ -79,14 +79,13 @@ struct common {
   const doubt& doubts;
   grant& granted;  ///< by this server to a leader
   const roster& members;
-  /// The history may have retry records that releases before 0.3.0 would ignore. A learner takes
-  /// the value from its leader before it receives such a record.
-  bool& excludes_older_releases;
+  /// The lowest level of a program that may get the history; `none`, or at least 3. A learner takes
+  /// the value from its leader before it receives anything that needs it.
+  feature_level& required_level;
   founding_evidence& founding;
 
   void send(server_id to, std::uint64_t conversation, body&& what) const {
-    out.emplace_back(
-        effect::send{to, message{conversation, std::move(what), {}, excludes_older_releases}});
+    out.emplace_back(effect::send{to, message{conversation, std::move(what), {}, required_level}});
   }
   void note(std::string event, std::string reason) const {
     out.emplace_back(effect::note{std::move(event), std::move(reason)});

@@ -109,6 +109,7 @@ public:
     facts.setMode(to_wire(board.server().mode));
     facts.setZxid(board.applied().value);
     facts.setWritable(board.server().writable);
+    facts.setFeatureLevel(static_cast<std::uint8_t>(board.ensemble_level()));
     facts.setAccessMode(static_cast<api::Access::Mode>(board.access().mode()));
     if (!link_->waiting_for.empty()) facts.setWaitingFor(link_->waiting_for.c_str());
     auto limits = facts.initLimits();

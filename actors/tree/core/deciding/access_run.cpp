@@ -40,7 +40,7 @@ std::string not_admin_reason(const access_policy& policy, const identities& call
 
 }  // namespace
 
-write_result draft_access(const check_context& in, const access_op& op, bool has_older_members,
+write_result draft_access(const check_context& in, const access_op& op, const level_status& levels,
                           std::vector<txn_change>& into) {
   if (in.session && !in.pending.is_open(in.session)) return {error_code::session_expired, {}, {}};
   const auto& access = in.pending.access();
@@ -55,10 +55,9 @@ write_result draft_access(const check_context& in, const access_op& op, bool has
             "roles; move its data elsewhere, then delete the znode",
             {}};
   }
-  if (has_older_members && !is_withdrawal(op)) {
+  if (levels.level < feature_level::v0_3 && !is_withdrawal(op)) {
     return {error_code::unimplemented,
-            "access control needs release 0.3.0 or later on all members, each started without "
-            "allow_downgrade; finish the upgrade first",
+            level_refusal("access control", feature_level::v0_3, levels),
             {}};
   }
   const auto change = plan_change(access.policy(), op, in.who, in.pending.draft_time());

@@ -9,6 +9,6 @@ namespace troupe::tree {
 
 /// Returns the operation's only result. A change that takes effect goes into the draft and `into`.
 [[nodiscard]] write_result draft_access(const check_context& in, const access_op& op,
-                                        bool has_older_members, std::vector<txn_change>& into);
+                                        const level_status& levels, std::vector<txn_change>& into);
 
 }  // namespace troupe::tree

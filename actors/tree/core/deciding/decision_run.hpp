@@ -12,6 +12,7 @@
 #include <troupe/base/txn.hpp>
 
 #include "actors/tree/core/deciding/overlay.hpp"
+#include "actors/tree/core/deciding/pending_level.hpp"
 #include "actors/tree/core/options.hpp"
 #include "actors/tree/core/state/node_finder.hpp"
 
@@ -24,6 +25,7 @@ struct decision_services {
   const mount_guards& receivers;
   const size_budget& budget;
   retry_access& retries;
+  const pending_level& level;
 };
 
 /// What a creation adds to a transaction, about: its path, data and access control list.
@@ -63,6 +65,9 @@ public:
   void spare_reserve() noexcept override { spares_reserve_ = true; }
   bool has_room(std::string_view path, std::size_t bytes) override;
   retry_access* retries() noexcept override { return services_ ? &services_->retries : nullptr; }
+  level_status levels() override {
+    return services_ ? services_->level.status() : level_status{committed_.level().current()};
+  }
 
   /// Counts accesses; over the budget, throws.
   void spend(std::size_t accesses);

@@ -33,14 +33,7 @@ void pending_retries::add(retry_record record) {
   draft_ = std::make_shared<const retry_record>(std::move(record));
 }
 
-member_support pending_retries::recorded() const noexcept {
-  return proposed_ != member_support::unknown ? proposed_ : committed_.retries().support();
-}
-
-void pending_retries::proposed(txn& decided, bool founds) {
-  // A new ensemble has no older members, even if one of them has not started yet.
-  const auto now = founds && support() == member_support::unknown ? member_support::all : support();
-  if (now != recorded()) decided.support = proposed_ = now;
+void pending_retries::proposed(const txn& decided) {
   const auto* const answer =
       decided.changes.empty() ? nullptr : std::get_if<change::answered>(&decided.changes.back());
   if (answer == nullptr || !answer->retry) return;
@@ -49,10 +42,11 @@ void pending_retries::proposed(txn& decided, bool founds) {
   if (!has_older_members()) has_new_record_ = true;
 }
 
-older_releases pending_retries::take_report() {
+feature_level pending_retries::take_required_level() {
   if (!has_older_members()) downgrade_at_.reset();
-  if (std::exchange(has_new_record_, false)) return older_releases::excluded;
-  if (support() != member_support::not_all) return older_releases::unchanged;
+  if (std::exchange(has_new_record_, false)) return feature_level::v0_3;
+  if (level_.recorded().current() != feature_level::v0_2 || !has_older_members())
+    return feature_level::none;
   const auto& store = committed_.retries();
   if (!downgrade_at_) {
     // A record does not say whether it has a copy, so all existing ones must expire.
@@ -60,7 +54,7 @@ older_releases pending_retries::take_report() {
     for (const auto& [at, record] : in_flight_)
       downgrade_at_ = std::max(*downgrade_at_, store.age() + record->lifetime);
   }
-  return store.age() >= *downgrade_at_ ? older_releases::admitted : older_releases::unchanged;
+  return store.age() >= *downgrade_at_ ? feature_level::v0_2 : feature_level::none;
 }
 
 void pending_retries::applied(zxid at) {
@@ -74,7 +68,6 @@ void pending_retries::clear() {
   index_.clear();
   has_new_record_ = false;
   downgrade_at_.reset();
-  seen_ = proposed_ = member_support::unknown;
 }
 
 }  // namespace troupe::tree

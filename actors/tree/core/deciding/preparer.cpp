@@ -64,6 +64,7 @@ void preparer::lead(std::uint32_t epoch, std::string secret, bool ensemble) {
   TROUPE_CHECK(epoch > committed_.applied().epoch(), "a new leader has a higher epoch");
   overlay_.clear();
   budget_.clear();
+  level_.clear();
   retries_.clear();
   owners_.begin(ensemble);
   reverts_.clear();
@@ -77,6 +78,7 @@ void preparer::lead(std::uint32_t epoch, std::string secret, bool ensemble) {
 void preparer::stop() {
   overlay_.clear();
   budget_.clear();
+  level_.clear();
   retries_.clear();
   owners_.begin(false);
   reverts_.clear();
@@ -258,7 +260,7 @@ std::variant<txn, verdict> preparer::prepare_revert(const write_request& request
         request.origin, request.session, last_proposed_, {std::move(result)}, txn_kind::multi};
   };
   const auto in = context_of(request);
-  if (auto refusal = check_revert(in, revert, retries_.has_older_members()))
+  if (auto refusal = check_revert(in, revert, level_.status().level))
     return answer(*std::move(refusal));
   if (revert.steps.empty())
     return answer({reverts_.track(request.session, revert, last_proposed_), {}, {}});
@@ -286,8 +288,7 @@ std::variant<txn, verdict> preparer::prepare_access(const write_request& request
                                                     const access_op& op, wall_time now) {
   auto decided = begin(request, txn_kind::multi, now);
   const auto before = decided.changes.size();
-  auto result =
-      draft_access(context_of(request), op, retries_.has_older_members(), decided.changes);
+  auto result = draft_access(context_of(request), op, level_.status(), decided.changes);
   if (result.error != error_code::ok || decided.changes.size() == before) {
     overlay_.drop();
     return verdict{
@@ -300,10 +301,19 @@ std::variant<txn, verdict> preparer::prepare_access(const write_request& request
   return decided;
 }
 
-older_releases preparer::report_older_releases() {
-  const auto report = retries_.take_report();
+std::optional<txn> preparer::record_level(wall_time now) {
+  if (!level_.has_unrecorded_change() || !secret_.empty() || exhausted()) return std::nullopt;
+  auto decided = begin({}, txn_kind::multi, now);
+  decided.changes.emplace_back(change::checked{"/"});
+  finish(decided);
+  return decided;
+}
+
+feature_level preparer::take_required_level() {
+  auto level = retries_.take_required_level();
   // An older release would serve every client without asking for a grant.
-  return overlay_.access().mode() == access_mode::on ? older_releases::excluded : report;
+  if (overlay_.access().mode() == access_mode::on) level = feature_level::v0_3;
+  return std::max(level, level_.recorded().required());
 }
 
 /// ZooKeeper's clients know no error for this, so the log says what they are not told.
@@ -367,7 +377,8 @@ void preparer::finish(txn& decided) {
         told && told->remembered)
       overlay_.remember(decided.session, decided.request_id);
   budget_.proposed(last_, overlay_.growth());
-  retries_.proposed(decided, !secret_.empty());
+  level_.proposed(decided, !secret_.empty());
+  retries_.proposed(decided);
   if (!reverts_.empty()) reverts_.observe(decided, overlay_);
   overlay_.merge();
   secret_.clear();

@@ -47,7 +47,7 @@ public:
   preparer(const state& committed, const tree_options& options)
       : committed_(committed), options_(options), overlay_(committed),
         guards_(committed, options, overlay_), budget_(committed, options.max_bytes),
-        retries_(committed, options) {}
+        level_(committed.level()), retries_(committed, options, level_) {}
   preparer(const preparer&) = delete;
   preparer& operator=(const preparer&) = delete;
 
@@ -86,12 +86,16 @@ public:
   [[nodiscard]] kept_replies& replies() noexcept { return replies_; }
   [[nodiscard]] mount_guards& guards() noexcept { return guards_; }
   [[nodiscard]] prepare_deadline& deadline() noexcept { return deadline_; }
-  [[nodiscard]] pending_retries& retries() noexcept { return retries_; }
+  [[nodiscard]] pending_level& level() noexcept { return level_; }
+  [[nodiscard]] const pending_level& level() const noexcept { return level_; }
   [[nodiscard]] size_budget& budget() noexcept { return budget_; }
   [[nodiscard]] const size_budget& budget() const noexcept { return budget_; }
 
-  /// Whether releases before 0.3.0 may serve the transactions proposed since the last call.
-  [[nodiscard]] older_releases report_older_releases();
+  /// A transaction that only records the feature level, if that has changed. An empty history
+  /// leaves it to its first transaction.
+  std::optional<txn> record_level(wall_time now);
+  /// Returns `role::tree::prepared::required_level` for the transactions since the last call.
+  [[nodiscard]] feature_level take_required_level();
 
   /// Transactions up to `at` are in the committed state.
   void applied(zxid at);
@@ -163,6 +167,7 @@ private:
   overlay overlay_;
   mount_guards guards_;
   size_budget budget_;
+  pending_level level_;
   pending_retries retries_;
   prepare_deadline deadline_;
   kept_replies replies_;

@@ -35,7 +35,7 @@ std::variant<txn, verdict> preparer::decide(const write_request& request, const 
 }
 
 preparer::outcome preparer::run(const write_request& request, const decision& what, txn& into) {
-  const decision_services services{guards_, budget_, retries_};
+  const decision_services services{guards_, budget_, retries_, level_};
   decision_run view{committed_, options_, overlay_, into.changes, &services};
   (void)retries_.take_draft();  // A decision that was refused may have left one.
   const auto failed = [&](error_code error, const char* why, const char* client_advice = "") {
@@ -108,7 +108,7 @@ std::optional<verdict> preparer::check_key(const write_request& request, const r
     return refuse(request, evicted.error(), 0, kind);
   }
   // An older member would not keep the record, and could repeat the write after its upgrade.
-  if (!retries_.has_older_members()) return std::nullopt;
+  if (level_.has(feature_level::v0_3)) return std::nullopt;
   auto refusal = refuse(request, error_code::unimplemented, 0, kind);
   refusal.results.front().number = 1;  // Tells this refusal from that of an operation.
   return refusal;

@@ -100,12 +100,12 @@ write_result revert_refusal(error_code error, revert_op::refusal reason, std::st
 }
 
 std::optional<write_result> check_revert(const check_context& in, const revert_op& revert,
-                                         bool has_older_members) {
+                                         feature_level level) {
   if (!in.session || !in.pending.is_open(in.session))
     return write_result{error_code::session_expired, {}, {}};
   if (!in.pending.access().admits(revert.required, *in.pending.look("/").acl, in.who))
     return revert_refusal(error_code::no_auth, revert_op::refusal::not_admin);
-  if (has_older_members)
+  if (level < feature_level::v0_3)
     return revert_refusal(error_code::unimplemented, revert_op::refusal::older_members);
   if (!is_valid_path(revert.path) || !is_revertible(in.committed, revert.path))
     return write_result{error_code::bad_arguments, {}, {}};

@@ -21,7 +21,7 @@ inline constexpr std::string_view counter_child_name = "troupe-undo";
 
 /// Checks the caller and the subtree's path. Returns the refusal, if any.
 [[nodiscard]] std::optional<write_result>
-check_revert(const check_context& in, const revert_op& revert, bool has_older_members);
+check_revert(const check_context& in, const revert_op& revert, feature_level level);
 
 /// Drafts the steps without regard to ACLs, and appends their changes. Quotas, guards and the
 /// limit of a transaction apply. After an error, the result has the path of the failed step.

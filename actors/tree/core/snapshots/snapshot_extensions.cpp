@@ -7,19 +7,25 @@
 
 namespace troupe::tree {
 
-extension_source::extension_source(const retry_store& retries, const change_feed* feed, zxid at)
-    : retries_(retries), at_(at), support_(retries.support()), cursor_(retry_store::cursor{}),
+extension_source::extension_source(const retry_store& retries, const level_record& level,
+                                   const change_feed* feed, zxid at)
+    : retries_(retries), at_(at), level_(level), cursor_(retry_store::cursor{}),
       feed_(feed != nullptr ? feed->save() : change_feed::contents{}) {}
 
 bool extension_source::advance(const consumer& take) {
-  return advance_retries(take) || advance_feed(take);
+  return advance_level(take) || advance_retries(take) || advance_feed(take);
+}
+
+/// The loader derives the required level as the applier does: from having seen it.
+bool extension_source::advance_level(const consumer& take) {
+  const auto level = std::exchange(level_, level_record{});
+  if (level.current() == feature_level::none) return false;
+  if (level.required() > level.current()) take(level.required());
+  take(level.current());
+  return true;
 }
 
 bool extension_source::advance_retries(const consumer& take) {
-  if (support_ != member_support::unknown) {
-    take(std::exchange(support_, member_support::unknown));
-    return true;
-  }
   auto entry = cursor_ ? retries_.next(*cursor_, at_) : std::nullopt;
   if (entry)
     std::visit([&](auto& stored) { take(std::move(stored)); }, *entry);

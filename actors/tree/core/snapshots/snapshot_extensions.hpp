@@ -1,4 +1,4 @@
-/// The part of a snapshot that releases before 0.3.0 skip: the retry store and the change feed.
+/// The part of a snapshot that releases before 0.3.0 skip: level, retry store and change feed.
 #pragma once
 
 #include <cstddef>
@@ -11,6 +11,7 @@
 
 #include "actors/tree/core/reading/change_feed.hpp"
 #include "actors/tree/core/snapshots/snapshot_record.hpp"
+#include "actors/tree/core/state/level_record.hpp"
 
 namespace troupe::tree {
 
@@ -20,7 +21,8 @@ public:
   using consumer = std::function<void(const snapshot::record&)>;
 
   /// `retries` must outlive it. `feed` may be null.
-  extension_source(const retry_store& retries, const change_feed* feed, zxid at);
+  extension_source(const retry_store& retries, const level_record& level, const change_feed* feed,
+                   zxid at);
   extension_source(const extension_source&) = delete;
   extension_source& operator=(const extension_source&) = delete;
 
@@ -28,12 +30,13 @@ public:
   bool advance(const consumer& take);
 
 private:
+  bool advance_level(const consumer& take);
   bool advance_retries(const consumer& take);
   bool advance_feed(const consumer& take);
 
   const retry_store& retries_;
   const zxid at_;
-  member_support support_;                     ///< `unknown` once it is given.
+  level_record level_;                         ///< Empty once it is given.
   std::optional<retry_store::cursor> cursor_;  ///< Unset behind the last retry record.
   change_feed::contents feed_;
   std::size_t next_window_ = 0;

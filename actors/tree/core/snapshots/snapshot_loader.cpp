@@ -52,10 +52,9 @@ std::string snapshot_loader::add_one(const snapshot::request& r) {
   return {};
 }
 
-std::string snapshot_loader::add_one(member_support r) {
-  if (r > member_support::not_all)
-    return "the snapshot has an unknown value in its record of the members' releases";
-  state_.retries_.set_support(r);
+std::string snapshot_loader::add_one(feature_level level) {
+  if (level > program_level) return "the snapshot has a feature level that this release lacks";
+  state_.level_.set(level);
   return {};
 }
 

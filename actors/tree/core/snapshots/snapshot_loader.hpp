@@ -32,7 +32,7 @@ private:
   std::string add_one(const snapshot::znode& r);
   std::string add_one(const snapshot::end& r);
   std::string add_one(const snapshot::request& r);
-  std::string add_one(member_support r);
+  std::string add_one(feature_level level);
   std::string add_one(const completed_request& r);
   std::string add_one(const evicted_requests& r);
   template <class FeedRecord>

@@ -83,7 +83,7 @@ struct followed_change {
 /// Those behind `request` are extensions.
 /// New kinds only at the end: the place is the number in the format.
 using record = std::variant<header, secret, session, access_list, znode, end, request,
-                            member_support, completed_request, evicted_requests, change_history,
+                            feature_level, completed_request, evicted_requests, change_history,
                             followed_subtree, followed_change>;
 
 }  // namespace snapshot

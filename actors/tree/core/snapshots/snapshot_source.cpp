@@ -12,7 +12,8 @@ snapshot_source::snapshot_source(state& of, consumer take, const change_feed* fe
       mark_(static_cast<std::uint8_t>(of.snapshot_mark_ + 1)), end_{of.nodes().size(),
                                                                     of.sessions().size(),
                                                                     of.digest()},
-      cursor_(&of.nodes_.root()), secret_{of.secret()}, extensions_(of.retries(), feed, at_) {
+      cursor_(&of.nodes_.root()), secret_{of.secret()},
+      extensions_(of.retries(), of.level(), feed, at_) {
   TROUPE_CHECK(!of.observer_, "only one snapshot of the tree is in progress at a time");
   of.observer_ = this;
   of.snapshot_mark_ = mark_;

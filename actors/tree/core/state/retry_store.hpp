@@ -69,10 +69,6 @@ public:
   /// Returns the age at which the lifetime of every entry so far has ended.
   [[nodiscard]] milliseconds last_expiry() const noexcept { return last_expiry_; }
 
-  /// Returns the leaders' latest report about the members.
-  [[nodiscard]] member_support support() const noexcept { return support_; }
-  void set_support(member_support support) noexcept { support_ = support; }
-
   /// An account's entries expire in their order, so an owner has one for each class of lifetimes.
   struct account_id {
     retry_scope scope = retry_scope::session;
@@ -129,8 +125,7 @@ private:
   std::size_t evictable_bytes_ = 0;  ///< The part in requests outside `retry_scope::caller`.
   milliseconds age_{0}, last_expiry_{0};
   std::uint32_t epoch_ = 0;
-  wall_time time_;  ///< The time in `epoch_` that `age_` corresponds to.
-  member_support support_ = member_support::unknown;
+  wall_time time_;                         ///< The time in `epoch_` that `age_` corresponds to.
   mutable std::size_t largest_bytes_ = 0;  ///< Of one account; valid until `largest_until_`.
   mutable milliseconds largest_until_{0};
 };

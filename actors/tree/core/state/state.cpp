@@ -53,6 +53,7 @@ void state::clear() {
   quotas_.clear();
   mounts_.reset();
   retries_.clear();
+  level_ = {};
   reapable_.clear();
   applied_ = {};
   digest_ = ephemeral_count_ = approximate_bytes_ = 0;

@@ -13,6 +13,7 @@
 #include "actors/tree/core/policy/authorizer.hpp"
 #include "actors/tree/core/state/acl_table.hpp"
 #include "actors/tree/core/state/child_order.hpp"
+#include "actors/tree/core/state/level_record.hpp"
 #include "actors/tree/core/state/mount_table.hpp"
 #include "actors/tree/core/state/node_store.hpp"
 #include "actors/tree/core/state/quota.hpp"
@@ -80,6 +81,8 @@ public:
   [[nodiscard]] const mount_table& mounts() const noexcept { return mounts_; }
   [[nodiscard]] const retry_store& retries() const noexcept { return retries_; }
   [[nodiscard]] retry_store& retries() noexcept { return retries_; }
+  [[nodiscard]] const level_record& level() const noexcept { return level_; }
+  [[nodiscard]] level_record& level() noexcept { return level_; }
   [[nodiscard]] const authorizer& access() const noexcept { return access_; }
   [[nodiscard]] authorizer& access() noexcept { return access_; }
   [[nodiscard]] const node_store& nodes() const noexcept { return nodes_; }
@@ -136,6 +139,7 @@ private:
   quota_table quotas_;
   mount_table mounts_;
   retry_store retries_;
+  level_record level_;
   authorizer access_;
   absl::flat_hash_set<const node*> reapable_;
   zxid applied_;

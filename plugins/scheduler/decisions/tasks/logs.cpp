@@ -74,10 +74,7 @@ const attempt_record& find_logged_attempt(const task_outcome& task, std::uint32_
 }  // namespace
 
 void append_logs(book& with, const std::string& worker, const std::vector<log_chunk>& chunks) {
-  if (const auto* const retries = with.tree().retries(); retries && retries->has_older_members())
-    refuse(troupe::error_code::unimplemented,
-           "task logs need release 0.3.0 or later on all members, each started without "
-           "allow_downgrade; finish the upgrade");
+  with.tree().require_level(troupe::feature_level::v0_3, "storing task logs");
   log_store logs{with.tree(), with.paths(), with.common().max_log_bytes};
   for (const auto& chunk : chunks)
     if (is_attempt_of_worker(with, worker, chunk))

@@ -82,6 +82,35 @@ finding quarantine_finding(const quarantine& entry) {
           advice + ". See docs/extend/plugin-faults.md"};
 }
 
+/// An older release or an option holds the level on purpose. An absent member may be forgotten.
+void check_level(const ensemble_state& state, std::vector<finding>& findings) {
+  const auto* const leader = state.leader();
+  const auto* const tree = leader != nullptr ? leader->component("tree") : nullptr;
+  const auto absent = tree != nullptr ? number_in(tree->status, "level_awaits") : std::nullopt;
+  if (!absent) return;
+  findings.push_back(
+      {severity::warning,
+       check::level,
+       {server_id{static_cast<std::uint32_t>(*absent)}},
+       "is absent, and keeps the feature level at " + text_in(tree->status, "feature_level"),
+       "start it with the release of the other members, or remove it from the "
+       "ensemble. See docs/operate/operations.md#feature-level"});
+}
+
+/// A leader of an older release reports no level, but its newer followers do.
+void add_level(const ensemble_state& state, diagnosis& result) {
+  const auto* const leader = state.leader();
+  for (const auto& member : state.members) {
+    const auto* const tree = member.component("tree");
+    const auto level = tree != nullptr ? number_in(tree->status, "feature_level") : std::nullopt;
+    if (!level || (result.ensemble_level && &member != leader)) continue;
+    const auto obstacle = text_in(tree->status, "level_obstacle");
+    result.ensemble_level = level;
+    result.level_text =
+        "feature level " + std::to_string(*level) + (obstacle.empty() ? "" : " (" + obstacle + ")");
+  }
+}
+
 /// Returns whether it is safe to restart a member.
 bool check_ensemble(const ensemble_state& state, std::vector<finding>& findings) {
   const auto& asked = *state.asked;
@@ -107,6 +136,7 @@ bool check_ensemble(const ensemble_state& state, std::vector<finding>& findings)
   }
   for (const auto& [message, advice] : state.differences)
     findings.push_back({severity::warning, check::difference, {}, message, advice, true});
+  check_level(state, findings);
   if (state.quarantines_gap)
     findings.push_back(unchecked(check::quarantine, "quarantines", *state.quarantines_gap));
   for (const auto& entry : state.quarantines)
@@ -130,13 +160,15 @@ std::vector<finding> merge_members(std::vector<finding> findings) {
 }
 
 std::string summary_without_findings(const ensemble_state& state,
-                                     const std::vector<std::string>& ignored) {
+                                     const std::vector<std::string>& ignored,
+                                     const std::string& level_text) {
   std::string summary = "no findings";
   if (state.members.size() > 1) summary += " on " + count_text(std::ssize(state.members), "member");
   if (const auto* const leader = state.leader()) {
     summary += state.members.size() > 1 ? "; " + members_text({leader->id}) + " leads"
                                         : " on the single server";
   }
+  if (!level_text.empty()) summary += "; " + level_text;
   for (const auto& name : ignored)
     summary += (&name == &ignored.front() ? "; ignored: " : ", ") + name;
   return summary;
@@ -159,12 +191,18 @@ diagnosis diagnose(const ensemble_state& state, const std::vector<std::string>& 
   std::ranges::stable_sort(findings, [](const finding& a, const finding& b) {
     return a.level != b.level ? a.level > b.level : a.source < b.source;
   });
-  if (findings.empty()) return {severity::ok, summary_without_findings(state, ignored), {}};
-  auto summary = headline_of(findings.front());
+  diagnosis result;
+  add_level(state, result);
+  if (findings.empty()) {
+    result.summary = summary_without_findings(state, ignored, result.level_text);
+    return result;
+  }
+  result.summary = headline_of(findings.front());
   if (findings.size() > 1)
-    summary += " (and " + count_text(std::ssize(findings) - 1, "more finding") + ")";
-  const auto level = findings.front().level;
-  return {level, std::move(summary), std::move(findings)};
+    result.summary += " (and " + count_text(std::ssize(findings) - 1, "more finding") + ")";
+  result.level = findings.front().level;
+  result.findings = std::move(findings);
+  return result;
 }
 
 std::string_view name_of(severity level) {

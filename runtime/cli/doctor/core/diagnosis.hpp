@@ -1,6 +1,8 @@
 /// Turns the state of an ensemble into findings (docs/operate/doctor.md).
 #pragma once
 
+#include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -11,9 +13,11 @@
 namespace troupe::cli::doctor {
 
 struct diagnosis {
-  severity level = severity::ok;  ///< The highest of the findings.
-  std::string summary;            ///< One line, without the level.
-  std::vector<finding> findings;  ///< The most severe first.
+  severity level = severity::ok;                    ///< The highest of the findings.
+  std::string summary;                              ///< One line, without the level.
+  std::vector<finding> findings;                    ///< The most severe first.
+  std::optional<std::int64_t> ensemble_level = {};  ///< Empty unless a member has reported it.
+  std::string level_text = {};  ///< That level and what holds it back, or empty.
 };
 
 /// A part of the state that is missing gives an `unknown` finding, so `ok` means that every check

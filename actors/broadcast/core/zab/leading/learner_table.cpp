@@ -14,7 +14,7 @@ learner* learner_table::admit(server_id server, std::uint64_t conversation, cons
   auto& added = learners_[server];
   added.id = server;
   added.conversation = conversation;
-  if (const char* objection = objection_to(server, request)) {
+  if (const auto objection = objection_to(server, request); !objection.empty()) {
     drop(added, objection);
     return nullptr;
   }
@@ -24,16 +24,23 @@ learner* learner_table::admit(server_id server, std::uint64_t conversation, cons
   return &added;
 }
 
-const char* learner_table::objection_to(server_id server, const join& request) const {
+std::string learner_table::objection_to(server_id server, const join& request) const {
   if (!shared_.members.admits(server)) return "the server is not a member; add it, or stop it";
-  if (shared_.members.is_dynamic() && !request.can_reconfigure)
+  const auto level = request.offer.program;
+  if (const auto required = shared_.required_level;
+      required > feature_level::v0_3 && level < required) {
+    return "this ensemble has feature level " + to_string(required) + ", and this member has " +
+           to_string(level) + ". Upgrade this member to release " + first_release_of(required) +
+           " or later";
+  }
+  if (shared_.members.is_dynamic() && level < feature_level::v0_2)
     return "release 0.1.0 cannot join an ensemble that has been reconfigured; upgrade this member";
-  if (shared_.excludes_older_releases && !request.has_retry_store) {
+  if (level < shared_.required_level) {
     return "this ensemble has retry records that releases before 0.3.0 cannot read. Upgrade this "
            "member; or restart an upgraded member with allow_downgrade: true on broadcast.zab, "
            "and wait for the event downgrade_allowed";
   }
-  return nullptr;
+  return {};
 }
 
 learner* learner_table::find(server_id server) {
@@ -92,13 +99,13 @@ void learner_table::drop_silent() {
 void learner_table::apply_members(std::uint32_t epoch) {
   for_each([&](learner& each) {
     const bool votes = shared_.members.voters().is_voter(each.id);
-    const char* objection = objection_to(each.id, each.joined);
+    auto objection = objection_to(each.id, each.joined);
     // As an observer it could ignore a later promise, or become a member without being vouched for.
-    if (objection == nullptr && votes && !each.votes &&
+    if (objection.empty() && votes && !each.votes &&
         (each.joined.accepted_epoch > epoch || !each.accepted()))
       objection = "the observer becomes a voter, and joins again as one";
     each.votes = votes;
-    if (objection != nullptr) drop(each, objection);
+    if (!objection.empty()) drop(each, objection);
   });
 }
 
@@ -124,17 +131,18 @@ learner_overview learner_table::describe(const learner& subject, bool responsive
           shared_.now - subject.heard_at,
           shared_.now - subject.first_touch_at.value_or(shared_.now),
           responsive,
-          subject.joined.can_reconfigure};
+          subject.joined.offer.program};
 }
 
-member_support learner_table::retry_support() const {
-  if (shared_.fixed.allows_downgrade) return member_support::not_all;
-  for (const auto& each : all())
-    if (!each.joined.has_retry_store || each.joined.allows_downgrade)
-      return member_support::not_all;
+level_status learner_table::lowest_offer() const {
+  auto lowest = shared_.fixed.offer.status_of(shared_.fixed.self);
+  for (const auto& each : all()) {
+    if (const auto offer = each.joined.offer.status_of(each.id); offer.level < lowest.level)
+      lowest = offer;
+  }
   for (const auto& [id, entry] : shared_.members.everyone().members)
-    if (id != shared_.fixed.self && !learners_.contains(id)) return member_support::unknown;
-  return member_support::all;
+    if (!lowest.absent && id != shared_.fixed.self && !learners_.contains(id)) lowest.absent = id;
+  return lowest;
 }
 
 }  // namespace troupe::broadcast::zab

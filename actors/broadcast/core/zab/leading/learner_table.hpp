@@ -124,11 +124,12 @@ public:
   void dismiss(const std::string& reason, server_id successor);
 
   [[nodiscard]] learner_overview describe(const learner& subject, bool responsive) const;
-  [[nodiscard]] member_support retry_support() const;
+  /// The lowest level that this server or a learner offers, and the first member that is absent.
+  [[nodiscard]] level_status lowest_offer() const;
 
 private:
-  /// Returns why the server cannot be a learner here, or null.
-  [[nodiscard]] const char* objection_to(server_id server, const join& request) const;
+  /// Returns why the server cannot be a learner here, or an empty text.
+  [[nodiscard]] std::string objection_to(server_id server, const join& request) const;
 
   const common& shared_;
   std::function<void(server_id)> on_removal_;

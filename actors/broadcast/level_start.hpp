@@ -1,0 +1,19 @@
+/// What both broadcasts do about the feature level when they start.
+#pragma once
+
+#include <troupe/roles/storage.hpp>
+#include <troupe/sdk/component_context.hpp>
+
+#include "actors/broadcast/core/level_offer.hpp"
+
+namespace troupe::broadcast {
+
+/// Reads the options `max_level` and `allow_downgrade`.
+[[nodiscard]] level_offer own_level_offer(const sdk::option_values& options);
+
+/// Returns the level that the recovered history requires, by the mark of its storage and by what
+/// the tree has loaded. Warns if `own` asks for a way back that is closed.
+[[nodiscard]] feature_level recover_required_level(const role::storage::recovery::end& stored,
+                                                   feature_level loaded, const level_offer& own);
+
+}  // namespace troupe::broadcast

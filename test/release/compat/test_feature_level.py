@@ -1,0 +1,183 @@
+#!/usr/bin/python3
+"""The feature level rises when all members offer more, and then keeps release 0.3.0 out."""
+
+import json
+import os
+import pathlib
+import signal
+import subprocess
+import unittest
+
+from support import servers
+from support.accidents import TRIMMED_LOG
+from support.api import Api
+from support.case import main
+from support.restores import HistoryCase
+
+PREVIOUS_PROGRAM = os.environ.get("TROUPE_PREVIOUS_PROGRAM")
+HOLD = "broadcast.max_level=3"
+CREATE = {"operations": [{"op": "create", "path": "/keyed-", "sequential": True}]}
+
+
+def is_marked(directory):
+    return (directory / "identity").read_text().startswith("troupe-identity 4 ")
+
+
+def run(program, *words):
+    return subprocess.run([program, *map(str, words)], capture_output=True, text=True, check=False,
+                          timeout=60)
+
+
+class LevelCase(HistoryCase):
+
+    @staticmethod
+    def ask(ensemble, number, *words):
+        address = f"127.0.0.1:{ensemble.native_ports[number]}"
+        return json.loads(
+            run(servers.troupe_program(), "--server", address, "--json", *words).stdout)
+
+    @staticmethod
+    def restart(ensemble, number, settings=(), program=None):
+        if number in ensemble.running:
+            ensemble.end(number, signal.SIGTERM)
+        ensemble.settings = list(settings)
+        ensemble.programs[number] = program or servers.troupe_program()
+        ensemble.start(number)
+
+    def expect_level(self, ensemble, level):
+        """Opens no session, so it also shows that the level needs no client's write."""
+        upgraded = [number for number in ensemble.running
+                    if ensemble.programs[number] != PREVIOUS_PROGRAM]
+        servers.wait_until(lambda: all(ensemble.facts(number, "tree").get("feature_level")
+                                       == str(level) for number in upgraded), f"level {level}")
+        servers.wait_until(lambda: all(is_marked(self.directory(ensemble, number)) == (level == 4)
+                                       for number in ensemble.running), "the directories' marks")
+
+    @staticmethod
+    def expect_obstacle(ensemble, text):
+        servers.wait_until(
+            lambda: text in ensemble.facts(ensemble.wait(), "tree").get("level_obstacle", ""), text)
+
+
+class Rise(LevelCase):
+
+    def test_it_waits_for_the_option_and_for_an_absent_member(self):
+        ensemble = self.ensemble([HOLD, *TRIMMED_LOG])
+        self.create(ensemble.address(1), range(3))
+        self.restart(ensemble, 1, TRIMMED_LOG)
+        self.restart(ensemble, 2, TRIMMED_LOG)
+        self.expect_obstacle(ensemble, "member 3 has max_level")
+        self.expect_level(ensemble, 3)
+        self.assertEqual(str(self.ask(ensemble, 1, "status")["feature_level"]), "3")
+
+        ensemble.end(3, signal.SIGTERM)
+        self.expect_obstacle(ensemble, "member 3 is absent")
+        diagnosis = self.ask(ensemble, ensemble.wait(), "doctor")
+        self.assertEqual(diagnosis["feature_level"], 3)
+        self.assertEqual([found["members"] for found in diagnosis["findings"]
+                          if found["check"] == "level"], [[3]])
+
+        ensemble.start_all()
+        self.expect_level(ensemble, 4)
+        for number in ensemble.ports:
+            self.assertEqual(str(self.ask(ensemble, number, "status")["feature_level"]), "4")
+
+        # An empty member gets the level with a snapshot, and its option takes nothing back.
+        self.create(ensemble.address(1), range(3, 300))
+        self.empty(ensemble, 3)
+        self.restart(ensemble, 3, [HOLD, *TRIMMED_LOG])
+        ensemble.wait()
+        self.wait_for_log(ensemble, 3, "snapshot_received")
+        self.expect_level(ensemble, 4)
+
+    def test_it_rises_when_the_absent_member_is_removed(self):
+        settings = ["broadcast.reconfig=true", f"native.super_digest={servers.SUPER_DIGEST}"]
+        ensemble = self.ensemble([HOLD, *settings])
+        self.create(ensemble.address(1), range(3))
+        ensemble.end(3)
+        for number in (1, 2):
+            self.restart(ensemble, number, settings)
+        self.expect_obstacle(ensemble, "member 3 is absent")
+        self.troupe("--server", f"127.0.0.1:{ensemble.native_ports[1]}", "--auth",
+                    "digest:super:test", "member", "remove", 3)
+        self.expect_level(ensemble, 4)
+
+        self.restore(ensemble, 3, self.save(ensemble, 1))
+        self.assertTrue(is_marked(self.directory(ensemble, 3)))
+
+    def test_a_single_server(self):
+        server = self.single({"broadcast.max_level": "3"})
+        for option, marked in (("3", False), ("4", True), ("3", True)):
+            server.set_option("broadcast.max_level", option)
+            server.start()
+            self.create(server.address, [])
+            self.assertEqual(is_marked(server.data_dir), marked)
+            self.assertEqual(server.stop(), 0)
+        self.assertEqual(server.log().count("downgrade_impossible"), 1)
+
+
+@unittest.skipUnless(PREVIOUS_PROGRAM, "./dev upgrade-test runs these cases")
+class WithPreviousRelease(LevelCase):
+
+    def previous_ensemble(self):
+        ensemble = self.stopped_ensemble(TRIMMED_LOG)
+        ensemble.programs = dict.fromkeys(ensemble.ports, PREVIOUS_PROGRAM)
+        ensemble.start_all()
+        self.create(ensemble.address(1), range(3))
+        return ensemble
+
+    def replace_all(self, ensemble, settings, program=None):
+        for number in ensemble.ports:
+            self.restart(ensemble, number, settings, program)
+            ensemble.wait()
+
+    def previous_restores(self, ensemble):
+        """Returns the outcome of the previous release's restore of a new backup."""
+        return run(PREVIOUS_PROGRAM, "backup", "restore", self.save(ensemble, 1), "--data-dir",
+                   pathlib.Path(ensemble.folder, "restored"))
+
+    def test_a_held_level_keeps_the_way_back(self):
+        ensemble = self.previous_ensemble()
+        self.replace_all(ensemble, [HOLD, *TRIMMED_LOG])
+        self.expect_level(ensemble, 3)
+        first = Api(ensemble.http(1).port).with_key("k").post("/txn", CREATE).ok()
+        self.create(ensemble.address(1), range(3, 300))
+        self.assertEqual(self.previous_restores(ensemble).returncode, 0)
+
+        self.empty(ensemble, 1)  # It needs a snapshot that this release has written.
+        self.replace_all(ensemble, TRIMMED_LOG, PREVIOUS_PROGRAM)
+        self.wait_for_log(ensemble, 1, "snapshot_received")
+        for number in ensemble.ports:
+            self.assertEqual(self.created(ensemble.address(number)), list(range(300)))
+            self.assertEqual(
+                Api(ensemble.http(number).port).with_key("k").post("/txn", CREATE).ok(), first)
+
+    def test_the_last_upgrade_keeps_the_previous_release_out(self):
+        ensemble = self.previous_ensemble()
+        for number in (1, 2):
+            self.restart(ensemble, number, TRIMMED_LOG)
+            ensemble.wait()
+        ensemble.end(3, signal.SIGTERM)
+        ensemble.wait()
+        ensemble.start_all()
+        self.expect_obstacle(ensemble, "member 3 runs an older release")
+        self.expect_level(ensemble, 3)
+        self.restart(ensemble, 3, TRIMMED_LOG)
+        ensemble.wait()
+        self.expect_level(ensemble, 4)
+        self.assertNotEqual(self.previous_restores(ensemble).returncode, 0)
+
+        self.restart(ensemble, 3, TRIMMED_LOG, PREVIOUS_PROGRAM)
+        self.assertEqual(ensemble.wait_for_end(3), 1)
+        self.assertIn("Run Troupe 0.4.0 or later", self.wait_for_log(ensemble, 3, "NOT DAMAGED"))
+        self.empty(ensemble, 3)
+        ensemble.start(3)
+        self.wait_for_log(ensemble, 3, "Upgrade this member to release 0.4.0")
+        self.assertIsNone(ensemble.mode(3))
+        self.restart(ensemble, 3, TRIMMED_LOG)
+        ensemble.wait()
+        self.assertEqual(self.created(ensemble.address(3)), list(range(3)))
+
+
+if __name__ == "__main__":
+    main()
