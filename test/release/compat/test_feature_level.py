@@ -140,7 +140,7 @@ class WithPreviousRelease(LevelCase):
         ensemble = self.previous_ensemble()
         self.replace_all(ensemble, [HOLD, *TRIMMED_LOG])
         self.expect_level(ensemble, 3)
-        first = Api(ensemble.http(1).port).with_key("k").post("/txn", CREATE).ok()
+        first = Api(ensemble.http(1).port).with_key("k").post("/txn", CREATE).ok().json
         self.create(ensemble.address(1), range(3, 300))
         self.assertEqual(self.previous_restores(ensemble).returncode, 0)
 
@@ -150,7 +150,8 @@ class WithPreviousRelease(LevelCase):
         for number in ensemble.ports:
             self.assertEqual(self.created(ensemble.address(number)), list(range(300)))
             self.assertEqual(
-                Api(ensemble.http(number).port).with_key("k").post("/txn", CREATE).ok(), first)
+                Api(ensemble.http(number).port).with_key("k").post("/txn", CREATE).ok().json,
+                first)
 
     def test_the_last_upgrade_keeps_the_previous_release_out(self):
         ensemble = self.previous_ensemble()
