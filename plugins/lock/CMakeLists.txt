@@ -29,9 +29,14 @@ troupe_add_plugin(
           core/access.cpp
           core/acquire.cpp
           core/blocking.cpp
+          core/calls/call_decision.cpp
+          core/calls/call_state.cpp
+          core/calls/call_table.cpp
+          core/calls/call_tracker.cpp
+          core/calls/grant_ledger.cpp
+          core/calls/lock_call.cpp
+          core/calls/turn_monitor.cpp
           core/claims.cpp
-          core/desk.cpp
-          core/desk_outcomes.cpp
           core/dialect.cpp
           core/election.cpp
           core/folders.cpp
@@ -49,6 +54,7 @@ troupe_add_plugin(
           core/ranks.cpp
           core/refusal.cpp
           core/release.cpp
+          core/release_records.cpp
           core/revocations.cpp
           core/semaphore.cpp
           core/subtrees.cpp
@@ -64,6 +70,7 @@ troupe_add_plugin(
            commands/lock_verbs.cpp commands/term_output.cpp
   COMMAND_LIBRARIES nlohmann_json::nlohmann_json
   TESTS test/acquire_test.cpp
+        test/attempts_test.cpp
         test/budget_test.cpp
         test/client_test.cpp
         test/commands_test.cpp
@@ -71,6 +78,7 @@ troupe_add_plugin(
         test/desk_property_test.cpp
         test/desk_test.cpp
         test/dialect_test.cpp
+        test/exhaustive_test.cpp
         test/ghost_test.cpp
         test/fencing_token_test.cpp
         test/guard_test.cpp
@@ -89,8 +97,10 @@ troupe_add_plugin(
         test/survey_test.cpp
         test/token_floor_test.cpp
         test/wait_graph_test.cpp
+        test/support/call_model.cpp
         test/support/competitors.cpp
         test/support/desk_world.cpp
+        test/support/state_digest.cpp
         test/support/codec/lock_caller.cpp)
 # troupe/recipes/lock_monitor.hpp; client/ installs it.
 target_include_directories(plugin_lock_structs

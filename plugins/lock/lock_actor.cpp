@@ -40,14 +40,15 @@ troupe::sdk::counter outcomes(troupe::sdk::component_context& context, const cha
 }
 
 /// A full mount refuses new claims, but they may use the reserve of a full tree.
-void limit_new_claims(troupe::decision_tree& tree, const mount_rules& rules, const desk_ask& ask) {
+void limit_new_claims(troupe::decision_tree& tree, const mount_rules& rules,
+                      const call_decision& ask) {
   const bool claims =
       std::holds_alternative<acquire_ask>(ask) || std::holds_alternative<permits_ask>(ask);
   if (claims && !tree.has_room(rules.path, 1) && tree.has_room("/", 1)) tree.spare_reserve();
 }
 
 /// Unlike a full disk, a full tree or mount lasts until an operator acts.
-bool is_tree_full(const troupe::sdk::decided<desk_outcome>& reply) {
+bool is_tree_full(const troupe::sdk::decided<decision_outcome>& reply) {
   return reply.error == error_code::not_read_only && reply.about.limit != 0;
 }
 
@@ -67,7 +68,7 @@ refusal refusal_of(error_code error, const std::string& why) {
 lock_actor::lock_actor(caf::actor_config& config, troupe::sdk::reactor_unit& home,
                        troupe::sdk::component_context& context, std::string token_key)
     : recipe_actor(config, home, context), rules_(rules_of(context.options)),
-      token_key_(std::move(token_key)), desk_(rules_), observers_(rules_),
+      token_key_(std::move(token_key)), tracker_(rules_), observers_(rules_),
       granted_(outcomes(context, "granted")), refused_(outcomes(context, "refused")),
       deadlocks_(outcomes(context, "deadlock")),
       orphans_(context.metrics->counter("lock_orphans_total",
@@ -85,7 +86,7 @@ lock_actor::lock_actor(caf::actor_config& config, troupe::sdk::reactor_unit& hom
 void lock_actor::on_reconfigure(const troupe::sdk::option_values& options) {
   token_key_ = options.has("token_key_file") ? read_token_key(options.text("token_key_file")) : "";
   rules_ = rules_of(options);
-  desk_.use(rules_);
+  tracker_.use(rules_);
   guard(std::make_shared<const dialect_guard>(rules_, subtrees_of(options)));
 }
 
@@ -96,24 +97,21 @@ void lock_actor::on_exit() {
   plain_waits_ = nullptr;
   observing_.clear();
   look_again_.clear();
-  give_backs_.clear();
-  dropped_.clear();
   revoking_.clear();
   session_ends_ = nullptr;
   recipe_actor::on_exit();
+  tracker_ = call_tracker{rules_};  // Unfinished releases now report `not_leader`.
 }
 
 void lock_actor::on_leader(bool leading) {
-  desk_.clear({refusal_kind::not_leader, "this server is no longer the leader; retry"});
-  desk_.take_effects();  // the base answers
+  // The base answers the open calls. A late drop of an earlier term's lease must match no new one.
+  if (leading) ++lead_;
+  tracker_ = call_tracker{rules_, lead_ << 40U};
   waits_.set(0.0);
   waiting_.clear();
   retries_.clear();
   pauses_.clear();
   plain_waits_ = nullptr;
-  give_backs_.clear();
-  dropped_.clear();
-  leases_.clear();
   observers_.clear();
   observing_.clear();
   look_again_.clear();
@@ -122,9 +120,7 @@ void lock_actor::on_leader(bool leading) {
   session_ends_ = nullptr;
   revoking_.clear();
   releasing_now_.clear();
-  if (!leading) return;
-  ++lead_;
-  if (!context().options.boolean("inherit_acl")) return;
+  if (!leading || !context().options.boolean("inherit_acl")) return;
   // An operator can set the mount's ACL before the first lock. If this decision fails, the first
   // lock or the next leader creates the mount.
   transact(
@@ -138,8 +134,8 @@ void lock_actor::on_leader(bool leading) {
 
 void lock_actor::on_change(const troupe::sdk::recipe_change& change) {
   const bool deleted = change.kind == troupe::event_kind::node_deleted;
-  if (deleted) tell_loss(change);
-  desk_.changed(change.path, deleted, change.zxid);
+  if (const auto lost = tracker_.changed(change.path, deleted, change.zxid))
+    tell_loss(*lost, change.zxid);
   carry_out();
   using kind = election::change_kind;
   const bool made = change.kind == troupe::event_kind::node_created;
@@ -153,7 +149,7 @@ void lock_actor::on_change(const troupe::sdk::recipe_change& change) {
 }
 
 void lock_actor::on_cancel(std::uint64_t call) {
-  desk_.cancel(call);
+  tracker_.cancel(call);
   carry_out();
   observers_.cancel(call);
   tell_observers();
@@ -162,7 +158,7 @@ void lock_actor::on_cancel(std::uint64_t call) {
 
 void lock_actor::on_forget(std::uint64_t call) {
   waiting_.erase(call);
-  desk_.forget(call);
+  tracker_.forget(call);
   carry_out();
   observing_.erase(call);
   observers_.forget(call);
@@ -177,29 +173,23 @@ void lock_actor::acquire(const recipe_call& call) {
   for (const auto& lock : read.ask.locks)
     grants.push_back({lock.path, troupe::grant_write});
   if (!require_grants(call.number, std::move(grants))) return;
-  begin_wait(call.number,
-             {method::acquire, {}, read.ask.who, read.ask.request, nullptr, read.takes_back,
-              read.detached},
-             read.timeout_ms);
-  desk_.acquire(call.number, std::move(read.ask));
+  begin_wait(call.number, {method::acquire, {}, nullptr, read.takes_back}, read.timeout_ms);
+  tracker_.acquire(call.number, std::move(read.ask));
   carry_out();
 }
 
 void lock_actor::acquire_permits(const recipe_call& call) {
   auto read = read_acquire_permits(call);
   if (!require_grants(call.number, {{read.ask.path, troupe::grant_write}})) return;
-  begin_wait(call.number,
-             {method::acquire_permits, read.ask.path, read.ask.who, read.ask.request, nullptr,
-              false, read.detached},
-             read.timeout_ms);
-  desk_.acquire(call.number, std::move(read.ask));
+  begin_wait(call.number, {method::acquire_permits, read.ask.path, nullptr}, read.timeout_ms);
+  tracker_.acquire(call.number, std::move(read.ask));
   carry_out();
 }
 
 void lock_actor::begin_wait(std::uint64_t call, waiting_call what, std::int64_t timeout_ms) {
   if (timeout_ms > 0) {
     what.limit = after(troupe::milliseconds{std::min(timeout_ms, longest_wait_ms)}, [this, call] {
-      desk_.time_out(call);
+      tracker_.time_out(call);
       carry_out();
     });
   }
@@ -207,80 +197,78 @@ void lock_actor::begin_wait(std::uint64_t call, waiting_call what, std::int64_t 
 }
 
 void lock_actor::carry_out() {
-  auto effects = desk_.take_effects();
+  auto effects = tracker_.take_effects();
   for (const auto& one : effects.answers)
     answer_call(one);
-  for (auto& [number, held] : std::exchange(dropped_, {}))
-    drop(number, std::move(held));
-  for (auto& one : effects.decisions) {
-    // Of what a wait leaves, the party may have got something by another call.
-    if (auto* const end = std::get_if<withdraw_ask>(&one.ask))
-      std::erase_if(end->nodes, [&](const std::string& node) {
-        return leases_.has_others(node, end->ask.request);
-      });
-    decide_again(one.ticket, one.ask);
-  }
+  for (auto& one : effects.decisions)
+    submit_decision(std::move(one));
   for (const auto& one : effects.pauses)
     pauses_[one.path] = after(one.length, [this, path = one.path] {
       const auto timer = pauses_.extract(path);  // it lasts until this has run
-      desk_.wake(path);
+      tracker_.wake(path);
       carry_out();
     });
-  waits_.set(static_cast<double>(desk_.waiting()));
-  if (!plain_waits_ && desk_.needs_plain_waits())
+  waits_.set(static_cast<double>(tracker_.waiting()));
+  if (!plain_waits_ && tracker_.needs_plain_waits())
     plain_waits_ = after(std::chrono::seconds{1}, [this] { look_for_plain_waits(); });
 }
 
 /// Nobody tells of them. As long as somebody needs to know, the next look follows.
 void lock_actor::look_for_plain_waits() {
   const auto timer = std::move(plain_waits_);  // it lasts until this has run
-  if (!desk_.needs_plain_waits()) return;
+  if (!tracker_.needs_plain_waits()) return;
   using outcome = std::vector<plain_line>;
   transact(
       "plain_waits",
       [rules = rules_](troupe::decision_tree& tree) { return find_plain_waits(tree, rules); },
       [this](const troupe::sdk::decided<outcome>& reply) {
-        desk_.plain_waits(reply.value == nullptr ? outcome{} : *reply.value);
+        tracker_.plain_waits(reply.value == nullptr ? outcome{} : *reply.value);
         carry_out();
       });
 }
 
-/// Also again, if the server was too busy: a place in a line must not be left behind.
-void lock_actor::decide_again(std::uint64_t ticket, const desk_ask& ask) {
-  const auto rules = rules_;
+/// A throttled decision is retried, because no claim may stay behind. No client repeats the release
+/// of a dropped lease, so that is also retried after an unknown outcome.
+void lock_actor::submit_decision(call_tracker::decision decision) {
+  const auto* const label = name_of(decision.ask);
+  const bool releases = std::holds_alternative<lease_release>(decision.ask);
   transact(
-      std::holds_alternative<withdraw_ask>(ask) ? "withdraw" : "desk",
-      [rules, ask](troupe::decision_tree& tree) {
+      label,
+      [rules = rules_, ask = std::move(decision.ask)](troupe::decision_tree& tree) {
         limit_new_claims(tree, rules, ask);
         return decide(tree, rules, ask);
       },
-      [this, ticket, ask](const troupe::sdk::decided<desk_outcome>& reply) {
+      [this, ticket = decision.ticket,
+       releases](const troupe::sdk::decided<decision_outcome>& reply) {
+        const bool unknown = reply.error == error_code::operation_timeout;
         if (reply.value != nullptr) {
-          desk_.decided(ticket, *reply.value, reply.as_of);
-        } else if (passes(reply.error) && !is_tree_full(reply)) {
-          retries_[ticket] = after(retry_delay, [this, ticket, ask] {
+          tracker_.decided(ticket, *reply.value, reply.as_of);
+        } else if (releases ? unknown || passes(reply.error)
+                            : passes(reply.error) && !is_tree_full(reply)) {
+          retries_[ticket] = after(retry_delay, [this, ticket] {
             const auto timer = retries_.extract(ticket);  // it lasts until this has run
-            decide_again(ticket, ask);
+            tracker_.retry(ticket);
+            carry_out();
           });
         } else {
           auto reason = refusal_of(reply.error, reply.why);
           reason.mount_is_full = is_tree_full(reply) && !reply.about.path.empty();
           reason.quarantined = reply.error == error_code::quarantined;
-          desk_.failed(ticket, std::move(reason));
+          reason.outcome_unknown = unknown;
+          tracker_.failed(ticket, std::move(reason));
         }
         carry_out();
       });
 }
 
-void lock_actor::answer_call(const desk::answer& one) {
+void lock_actor::answer_call(const call_tracker::answer& one) {
   auto found = waiting_.extract(one.call);
   if (found.empty()) return;
   const auto& call = found.mapped();
   if (const auto* why = std::get_if<refusal>(&one.result)) {
     (why->kind == refusal_kind::deadlock ? deadlocks_ : refused_).add();
     if (why->quarantined) return refuse(one.call, error_code::quarantined, why->why);
-    // It was made again, and its client takes what it got before for lost.
-    drop(leases_.of_call(call.who.session, call.request), nullptr);
+    if (why->outcome_unknown) return refuse(one.call, error_code::operation_timeout, why->why);
     if (why->kind == refusal_kind::not_leader)
       return refuse(one.call, error_code::not_leader, why->why);
     if (why->kind == refusal_kind::no_auth) return refuse(one.call, error_code::no_auth, why->why);
@@ -288,30 +276,24 @@ void lock_actor::answer_call(const desk::answer& one) {
     return answer(one.call, write_refused(call.of, *why));
   }
   granted_.add();
-  lease held{
-      call.who.session, call.request, call.of == method::acquire_permits, {}, call.who.owner};
-  held.detached = call.detached;
   if (const auto* permits = std::get_if<permits_taken>(&one.result)) {
-    held.tokens.push_back({call.path, permits->token, permits->leases});
-    auto encoded = write_granted(call.path, *permits, new_lease(std::move(held)));
+    auto encoded = write_granted(call.path, *permits, one.lease);
     return answer(one.call, std::move(encoded.bytes), std::move(encoded.capabilities));
   }
   const auto& locks = std::get<std::vector<taken>>(one.result);
   if (call.takes_back)  // those that this very call has made were nobody's before
     orphans_.add(static_cast<std::uint64_t>(
         std::count_if(locks.begin(), locks.end(), [](const taken& lock) { return !lock.made; })));
-  for (const auto& lock : locks)
-    held.tokens.push_back({lock.path, lock.token, {below(lock.path, lock.name)}});
-  auto encoded = write_granted(call.of, locks, new_lease(std::move(held)));
+  auto encoded = write_granted(call.of, locks, one.lease);
   answer(one.call, std::move(encoded.bytes), std::move(encoded.capabilities));
 }
 
 void lock_actor::add_facts(std::vector<std::pair<std::string, std::string>>& facts) {
   facts.emplace_back("dialect", to_string(rules_.how));
-  facts.emplace_back("calls_waiting", std::to_string(desk_.waiting()));
+  facts.emplace_back("calls_waiting", std::to_string(tracker_.waiting()));
   facts.emplace_back("observers_waiting", std::to_string(observers_.waiting()));
   facts.emplace_back("elections_observed", std::to_string(observers_.elections()));
-  facts.emplace_back("leases", std::to_string(leases_.size()));
+  facts.emplace_back("leases", std::to_string(tracker_.grants().leases().size()));
   facts.emplace_back("sessions_with_losses", std::to_string(losses_.losers().size()));
 }
 

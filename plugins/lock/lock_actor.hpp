@@ -1,4 +1,4 @@
-/// The component: a thin actor around the desk and the decisions.
+/// The component: a thin actor around the call tracker and the decisions.
 #pragma once
 
 #include <chrono>
@@ -14,8 +14,7 @@
 #include <troupe/sdk/recipe.hpp>
 
 #include "codec/locks_codec.hpp"
-#include "core/desk.hpp"
-#include "core/leases.hpp"
+#include "core/calls/call_tracker.hpp"
 #include "core/losses.hpp"
 #include "core/observers.hpp"
 #include "core/revocations.hpp"
@@ -45,11 +44,8 @@ private:
   struct waiting_call {
     method of = method::acquire;
     std::string path;  ///< of permits
-    party who;
-    std::uint64_t request = 0;
     troupe::sdk::timer limit;
     bool takes_back = false;  ///< it will drop what it gets
-    bool detached = false;    ///< It receives no capability.
   };
   struct observing_call {
     troupe::identities rights;
@@ -60,8 +56,8 @@ private:
   void acquire_permits(const troupe::sdk::recipe_call& call);
   void begin_wait(std::uint64_t call, waiting_call what, std::int64_t timeout_ms);
   void carry_out();
-  void answer_call(const desk::answer& one);
-  void decide_again(std::uint64_t ticket, const desk_ask& ask);
+  void answer_call(const call_tracker::answer& one);
+  void submit_decision(call_tracker::decision decision);
   void look_for_plain_waits();
 
   // lock_calls.cpp: the others.
@@ -85,6 +81,7 @@ private:
 
   // lock_revoke.cpp: those about holders that are to give up.
   void revoke(const troupe::sdk::recipe_call& call);
+  void request_release(const troupe::sdk::recipe_call& call, const revoke_call& ask);
   void begin_grace(const troupe::sdk::recipe_call& call, const revoke_call& ask);
   void take_away(std::uint64_t call, const revoke_call& ask, troupe::session_id by);
   void await_revoke(const troupe::sdk::recipe_call& call);
@@ -96,23 +93,16 @@ private:
 
   // lock_losses.cpp: how sessions hear that something was taken away.
   void await_loss(const troupe::sdk::recipe_call& call);
-  void tell_loss(const troupe::sdk::recipe_change& deletion);
+  void tell_loss(const lease_book::lost_token& gone, troupe::zxid at);
   void look_for_ends_later();
   void look_for_ends();
   void forget_ended(std::vector<troupe::session_id> sessions);
 
-  /// Held until something is given back that a client dropped.
-  using until_released = std::shared_ptr<const void>;
-  void drop(std::uint64_t number, until_released held);
-  void give_back(const release_ask& ask, bool permits, std::uint64_t call, until_released held);
-  bool give_back_later(const release_ask& ask, bool permits, troupe::error_code error,
-                       until_released held);
-  std::uint64_t new_lease(lease what);
-  void pin_reentered(lease& what);
+  void give_back(const release_ask& ask, bool permits, std::uint64_t call);
 
   mount_rules rules_;
   std::string token_key_;
-  desk desk_;
+  call_tracker tracker_;
   observers observers_;
   std::map<std::uint64_t, waiting_call> waiting_;
   std::map<std::uint64_t, observing_call> observing_;
@@ -122,18 +112,12 @@ private:
   troupe::sdk::timer session_ends_;  ///< until somebody looks for them
   /// Limits of calls about holders that are to give up, or had to; null without one.
   std::map<std::uint64_t, troupe::sdk::timer> revoking_;
-  lease_book leases_;
   /// Released in this moment, by who asks for that, path and token.
   std::set<std::tuple<troupe::session_id, std::string, troupe::zxid>> releasing_now_;
-  /// Dropped while their parties ask for the same again.
-  std::vector<std::pair<std::uint64_t, until_released>> dropped_;
-  std::uint64_t next_lease_ = 1;
   std::uint64_t lead_ = 0;                               ///< counts the times that this server led
   std::map<std::uint64_t, troupe::sdk::timer> retries_;  ///< by ticket
   std::map<std::string, troupe::sdk::timer> pauses_;     ///< by lock
   troupe::sdk::timer plain_waits_;                       ///< until somebody looks for them
-  std::map<std::uint64_t, troupe::sdk::timer> give_backs_;  ///< that are tried again
-  std::uint64_t next_retry_ = 1;
   const troupe::sdk::counter granted_, refused_, deadlocks_, orphans_;
   const troupe::sdk::gauge waits_;
 };

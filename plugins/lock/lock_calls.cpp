@@ -9,6 +9,7 @@
 #include "core/holding.hpp"
 #include "core/listing.hpp"
 #include "lock_actor.hpp"
+#include "repeated_calls.hpp"
 
 namespace locks {
 
@@ -44,70 +45,21 @@ bool lock_actor::check_grant(std::uint64_t call, const std::string& path, std::i
   return require_grants(call, {{path, wanted}}) && require_grants(call, {});
 }
 
-/// Numbers of different times of leading never meet: a late `released` is for nobody else.
-std::uint64_t lock_actor::new_lease(lease what) {
-  if (what.detached) pin_reentered(what);
-  const auto number = lead_ << 40 | next_lease_++;
-  if (!what.tokens.empty()) leases_.add(number, std::move(what));
-  return number;
-}
-
-/// A detached caller drops no lease, so each time that it re-enters a lock would add one. Such a
-/// lock moves to a lease whose number no caller learns, and which the next re-entry replaces.
-void lock_actor::pin_reentered(lease& what) {
-  std::erase_if(what.tokens, [&](const lease::part& part) {
-    if (leases_.count(part.path, part.token) == 0) return false;
-    const auto request = ~(std::hash<std::string>{}(part.path) ^ part.token.value);
-    leases_.add(lead_ << 40 | next_lease_++,
-                {what.session, request, what.permits, {part}, what.owner, true});
-    return true;
-  });
-}
-
-void lock_actor::on_released(std::uint64_t capability) { drop(capability, releasing()); }
-
-/// A party that asks again for what it has may be told just now that it has it. What this lease
-/// leaves is known when that is: by then there is another one, or it is free. Only the last lease
-/// waits for that: calls of one party may follow each other without a gap for ever.
-void lock_actor::drop(std::uint64_t number, until_released held) {
-  losses_.forget_lease(number);
-  const auto* const one = leases_.find(number);
-  if (one == nullptr) return;
-  const party who{one->session, one->owner};
-  const auto may_go_on = [&](const lease::part& part) {
-    return leases_.count(part.path, part.token) == 1 && desk_.is_deciding_for(who, part.path);
-  };
-  if (std::any_of(one->tokens.begin(), one->tokens.end(), may_go_on))
-    return void(dropped_.emplace_back(number, std::move(held)));
-  for (const auto& free : leases_.drop(number))
-    give_back(free.ask, free.permits, 0, held);
-}
-
-/// Nobody asks for it again, so it is tried until it is known to have come to pass, or this server
-/// leads no more. A second time it does nothing. The party may have got it again meanwhile, with
-/// the same token: then it is for the new lease to give it back.
-bool lock_actor::give_back_later(const release_ask& ask, bool permits, error_code error,
-                                 until_released held) {
-  if (!passes(error) && error != error_code::operation_timeout) return false;
-  const auto number = next_retry_++;
-  give_backs_[number] = after(retry_delay, [this, number, ask, permits, held = std::move(held)] {
-    const auto timer = give_backs_.extract(number);  // it lasts until this has run
-    if (leases_.count(ask.path, ask.token) == 0) give_back(ask, permits, 0, held);
-  });
-  return true;
+void lock_actor::on_released(std::uint64_t capability) {
+  losses_.forget_lease(capability);
+  tracker_.drop_lease(capability, releasing());
+  carry_out();
 }
 
 void lock_actor::release(const recipe_call& call) {
-  give_back(read_release(call), false, call.number, nullptr);
+  give_back(read_release(call), false, call.number);
 }
 
 void lock_actor::release_permits(const recipe_call& call) {
-  give_back(read_release_permits(call), true, call.number, nullptr);
+  give_back(read_release_permits(call), true, call.number);
 }
 
-/// @param call that is answered; zero: nobody asked, and nobody is told.
-void lock_actor::give_back(const release_ask& ask, bool permits, std::uint64_t call,
-                           until_released held) {
+void lock_actor::give_back(const release_ask& ask, bool permits, std::uint64_t call) {
   const auto rules = rules_;
   const auto of = permits ? method::release_permits : method::release;
   // A holder needs no grant to release. Any other answer tells something about the lock.
@@ -118,16 +70,14 @@ void lock_actor::give_back(const release_ask& ask, bool permits, std::uint64_t c
     reply_with(false, write_refused(of, why));
   };
   audit_as(call, ask.path);
-  if (call != 0) releasing_now_.emplace(ask.session, ask.path, ask.token);
+  releasing_now_.emplace(ask.session, ask.path, ask.token);
   if (permits) {
     using outcome = answer_or_refusal<bool>;
     transact(
         "release_permits",
         [rules, ask](decision_tree& tree) { return locks::release_permits(tree, rules, ask); },
-        [this, of, ask, call, tell, reply_with,
-         held = std::move(held)](const decided<outcome>& reply) {
+        [this, of, ask, call, tell, reply_with](const decided<outcome>& reply) {
           releasing_now_.erase({ask.session, ask.path, ask.token});
-          if (call == 0 && give_back_later(ask, true, reply.error, held)) return;
           if (reply.value == nullptr) return refuse(call, reply.error, reply.why);
           if (!reply.value->ok()) return tell(reply.value->error());
           reply_with(reply.value->value(), write_released(of, reply.value->value()));
@@ -135,23 +85,22 @@ void lock_actor::give_back(const release_ask& ask, bool permits, std::uint64_t c
     return;
   }
   using outcome = answer_or_refusal<release_done>;
-  desk_.expect(ask.path);
+  tracker_.expect(ask.path);
   transact(
       "release", [rules, ask](decision_tree& tree) { return locks::release(tree, rules, ask); },
-      [this, of, call, tell, reply_with, ask,
-       held = std::move(held)](const decided<outcome>& reply) {
+      [this, of, call, tell, reply_with, ask](const decided<outcome>& reply) {
         releasing_now_.erase({ask.session, ask.path, ask.token});
         if (reply.value != nullptr && reply.value->ok()) {
           const bool released = reply.value->value().now;
-          if (call != 0) reply_with(released, write_released(of, released));
-          desk_.learned(reply.value->value().after, reply.as_of);
+          reply_with(released, write_released(of, released));
+          tracker_.learned(reply.value->value().after, reply.as_of);
           return carry_out();
         }
         if (reply.value != nullptr)
           tell(reply.value->error());
-        else if (call != 0 || !give_back_later(ask, false, reply.error, held))
+        else
           refuse(call, reply.error, reply.why);
-        desk_.not_learned(ask.path);
+        tracker_.not_learned(ask.path);
         carry_out();
       });
 }
@@ -162,7 +111,7 @@ void lock_actor::transfer(const recipe_call& call) {
     throw troupe::sdk::bad_call("a transfer needs a request id: set call.requestId");
   audit_as(call.number, ask.from.path);
   using outcome = answer_or_refusal<transfer_done>;
-  desk_.expect(ask.from.path);
+  tracker_.expect(ask.from.path);
   transact(
       "transfer",
       [rules = rules_, ask, rights = call.who](decision_tree& tree) {
@@ -174,18 +123,17 @@ void lock_actor::transfer(const recipe_call& call) {
         if (reply.value != nullptr && reply.value->ok()) {
           const auto& what = reply.value->value();
           // The lease belongs to whoever has it now; this answer only tells of it.
-          auto encoded = write_granted(method::transfer, {what.given},
-                                       new_lease({ask.from.session, ask.request, false, {}}));
+          auto encoded = write_granted(method::transfer, {what.given}, tracker_.empty_lease());
           answer(number, std::move(encoded.bytes), std::move(encoded.capabilities));
-          if (!what.replaced.empty()) desk_.moved(what.replaced, what.given);
-          desk_.learned(what.after, reply.as_of);
+          if (!what.replaced.empty()) tracker_.moved(what.replaced, what.given);
+          tracker_.learned(what.after, reply.as_of);
           return carry_out();
         }
         if (reply.value != nullptr)
           answer(number, write_refused(method::transfer, reply.value->error()));
         else
           refuse(number, reply.error, reply.why);
-        desk_.not_learned(ask.from.path);
+        tracker_.not_learned(ask.from.path);
         carry_out();
       });
 }
@@ -196,9 +144,10 @@ void lock_actor::resize(const recipe_call& call) {
   using outcome = std::optional<refusal>;
   transact(
       "resize",
-      [rules = rules_, ask, rights = call.who](decision_tree& tree) {
-        return locks::resize(tree, rules, ask.path, ask.permits, rights);
-      },
+      unless_repeated(call, mount(), method::resize,
+                      [rules = rules_, ask, rights = call.who](decision_tree& tree) {
+                        return locks::resize(tree, rules, ask.path, ask.permits, rights);
+                      }),
       [this, number = call.number](const decided<outcome>& reply) {
         if (reply.value == nullptr) return refuse(number, reply.error, reply.why);
         answer(number, *reply.value ? write_refused(method::resize, **reply.value)
@@ -209,16 +158,16 @@ void lock_actor::resize(const recipe_call& call) {
 void lock_actor::proclaim(const recipe_call& call) {
   const auto ask = read_proclaim(call);
   if (!check_grant(call.number, ask.by.path, troupe::grant_write)) return;
-  using outcome = answer_or_refusal<holder>;
   transact(
       "proclaim",
-      [rules = rules_, ask](decision_tree& tree) {
-        return locks::proclaim(tree, rules, ask.by, ask.value);
-      },
-      [this, number = call.number](const decided<outcome>& reply) {
+      unless_repeated(call, mount(), method::proclaim,
+                      [rules = rules_, ask](decision_tree& tree) {
+                        return error_of(locks::proclaim(tree, rules, ask.by, ask.value));
+                      }),
+      [this, number = call.number](const decided<std::optional<refusal>>& reply) {
         if (reply.value == nullptr) return refuse(number, reply.error, reply.why);
-        answer(number, reply.value->ok() ? write_done(method::proclaim)
-                                         : write_refused(method::proclaim, reply.value->error()));
+        answer(number, *reply.value ? write_refused(method::proclaim, **reply.value)
+                                    : write_done(method::proclaim));
       });
 }
 

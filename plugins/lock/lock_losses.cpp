@@ -27,16 +27,14 @@ void lock_actor::await_loss(const troupe::sdk::recipe_call& call) {
 
 /// Who releases a lock by its token need not hear that it is gone. But if its session got the lock
 /// by another call, too, whoever asked for that does not know.
-void lock_actor::tell_loss(const troupe::sdk::recipe_change& deletion) {
-  const auto gone = leases_.lost(deletion.path);
+void lock_actor::tell_loss(const lease_book::lost_token& gone, troupe::zxid at) {
   // A detached caller uses awaitRevoke, and would never drop the lease that the loss waits for.
-  if (!gone || gone->detached) return;
-  if (gone->leases.size() == 1 && releasing_now_.contains({gone->session, gone->path, gone->token}))
+  if (gone.detached) return;
+  if (gone.leases.size() == 1 && releasing_now_.contains({gone.session, gone.path, gone.token}))
     return;
-  const auto& what =
-      losses_.add(gone->session, gone->path, gone->token, deletion.zxid, gone->leases);
+  const auto& what = losses_.add(gone.session, gone.path, gone.token, at, gone.leases);
   look_for_ends_later();
-  for (const auto call : losses_.take_listeners(gone->session)) {
+  for (const auto call : losses_.take_listeners(gone.session)) {
     const auto limit = revoking_.extract(call);  // it lasts until this has run
     answer(call, write_losses({what}));
   }

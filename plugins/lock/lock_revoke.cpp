@@ -4,6 +4,7 @@
 #include <troupe/sdk/log.hpp>
 
 #include "lock_actor.hpp"
+#include "repeated_calls.hpp"
 
 namespace locks {
 
@@ -14,8 +15,9 @@ using troupe::sdk::recipe_call;
 void lock_actor::revoke(const recipe_call& call) {
   const auto ask = read_revoke(call);
   audit_as(call.number, ask.path);
-  if (ask.force && ask.grace_ms <= 0) return take_away(call.number, ask, call.session);
-  if (ask.force) begin_grace(call, ask);
+  if (!ask.force) return request_release(call, ask);
+  if (ask.grace_ms <= 0) return take_away(call.number, ask, call.session);
+  begin_grace(call, ask);
   using outcome = answer_or_refusal<holder>;
   transact(
       "revoke",
@@ -23,8 +25,8 @@ void lock_actor::revoke(const recipe_call& call) {
         return locks::revoke(tree, rules, ask.path, ask.token, ask.force, ask.rights);
       },
       [this, ask, number = call.number, by = call.session](const decided<outcome>& reply) {
-        if (ask.force && !revoking_.contains(number)) return;  // given up, or over
-        if (reply.value != nullptr && reply.value->ok() && ask.force) {
+        if (!revoking_.contains(number)) return;  // given up, or over
+        if (reply.value != nullptr && reply.value->ok()) {
           if (is_ghost_claim(rules_.how, reply.value->value().name)) {
             revoking_.erase(number);  // nobody is there who could use the time
             return take_away(number, ask, by);
@@ -34,9 +36,20 @@ void lock_actor::revoke(const recipe_call& call) {
         }
         revoking_.erase(number);
         if (reply.value == nullptr) return refuse(number, reply.error, reply.why);
-        answer(number, reply.value->ok() ? write_released(method::revoke, true)
-                                         : write_refused(method::revoke, reply.value->error()));
+        answer(number, write_refused(method::revoke, reply.value->error()));
       });
+}
+
+void lock_actor::request_release(const recipe_call& call, const revoke_call& ask) {
+  const auto mark_holder = [rules = rules_, ask](decision_tree& tree) {
+    return error_of(locks::revoke(tree, rules, ask.path, ask.token, false, ask.rights));
+  };
+  transact("revoke", unless_repeated(call, mount(), method::revoke, mark_holder),
+           [this, number = call.number](const decided<std::optional<refusal>>& reply) {
+             if (reply.value == nullptr) return refuse(number, reply.error, reply.why);
+             answer(number, *reply.value ? write_refused(method::revoke, **reply.value)
+                                         : write_released(method::revoke, true));
+           });
 }
 
 /// The holder may still give the lock back by itself. The next leader hears the call again, with
@@ -52,7 +65,7 @@ void lock_actor::begin_grace(const recipe_call& call, const revoke_call& ask) {
 
 void lock_actor::take_away(std::uint64_t call, const revoke_call& ask, troupe::session_id by) {
   using outcome = answer_or_refusal<release_done>;
-  desk_.expect(ask.path);
+  tracker_.expect(ask.path);
   transact(
       "take_away",
       [rules = rules_, ask](decision_tree& tree) {
@@ -71,9 +84,9 @@ void lock_actor::take_away(std::uint64_t call, const revoke_call& ask, troupe::s
               {{"mount", mount()}, {"lock", path}, {"token", token.value}, {"by", to_string(by)},
                {"reason", "a client revoked the lock by force"},
                {"do", "check that the former holder has stopped its work"}});
-          desk_.learned(reply.value->value().after, reply.as_of);
+          tracker_.learned(reply.value->value().after, reply.as_of);
         } else {
-          desk_.not_learned(path);
+          tracker_.not_learned(path);
         }
         carry_out();
       });

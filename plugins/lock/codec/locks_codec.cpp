@@ -190,7 +190,7 @@ timed<acquire_ask> read_acquire(const recipe_call& call) {
     read.takes_back = params.getCall().getTakesBack();
     read.ask.rights = call.who;
     read.ask.wait = read.timeout_ms != 0;
-    read.detached = params.getCall().getDetached();
+    read.ask.detached = params.getCall().getDetached();
     return read;
   });
 }
@@ -207,7 +207,7 @@ timed<permits_ask> read_acquire_permits(const recipe_call& call) {
     read.ask.request = params.getCall().getRequestId();
     read.timeout_ms = params.getCall().getTimeoutMs();
     read.ask.wait = read.timeout_ms != 0;
-    read.detached = params.getCall().getDetached();
+    read.ask.detached = params.getCall().getDetached();
     return read;
   });
 }

@@ -7,10 +7,10 @@
 
 #include <troupe/sdk/recipe.hpp>
 
-#include "core/desk.hpp"
 #include "core/listing.hpp"
 #include "core/losses.hpp"
 #include "core/observers.hpp"
+#include "core/semaphore.hpp"
 #include "core/survey.hpp"
 
 namespace locks {
@@ -41,7 +41,6 @@ struct timed {
   Ask ask;
   std::int64_t timeout_ms = 0;  ///< negative: for ever; zero: not at all
   bool takes_back = false;      ///< the caller will drop what it gets
-  bool detached = false;        ///< The caller receives no capability.
 };
 timed<acquire_ask> read_acquire(const troupe::sdk::recipe_call& call);
 timed<permits_ask> read_acquire_permits(const troupe::sdk::recipe_call& call);

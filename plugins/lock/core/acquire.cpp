@@ -6,6 +6,7 @@
 #include <troupe/base/znode_path.hpp>
 
 #include "core/folders.hpp"
+#include "core/release_records.hpp"
 #include "core/token_floor.hpp"
 
 namespace locks {
@@ -154,6 +155,43 @@ void carry_out(troupe::decision_tree& tree, const mount_rules& rules, const acqu
   if (next.passed) next.now.stale = raise_floor(tree, want.path, *next.passed);
 }
 
+/// The id of the party's claim on each lock; empty where it has none.
+std::vector<std::string> present_ids(const mount_rules& rules, const std::vector<plan>& plans) {
+  std::vector<std::string> ids;
+  for (const auto& planned : plans) {
+    const auto name = parse_claim(rules.how, planned.now.name);
+    ids.push_back(name ? std::string{name->id} : std::string{});
+  }
+  return ids;
+}
+
+/// Whether a claim that an earlier attempt of the request used has been released.
+bool has_released_claim(troupe::decision_tree& tree, const acquire_ask& ask, const std::string& own,
+                        const std::vector<std::string>& present,
+                        const std::vector<std::string>& shared) {
+  for (std::size_t i = 0; i < present.size(); ++i) {
+    const auto& used = shared.size() == present.size() ? shared[i] : own;
+    if (present[i] != used && was_released(tree, ask.who.session, used, ask.locks[i].path))
+      return true;
+  }
+  return false;
+}
+
+/// A client that cannot renew a lease regards all its locks as lost, so it gets the remaining
+/// claims to remove them. A detached caller releases each lock by itself.
+answer_or_refusal<std::vector<taken>> remaining_claims(const acquire_ask& ask,
+                                                       const std::string& own,
+                                                       const std::vector<std::string>& present,
+                                                       const std::vector<plan>& plans) {
+  if (ask.detached || std::ranges::find(present, own) == present.end()) return released_request();
+  std::vector<taken> remaining(plans.size());
+  for (std::size_t i = 0; i < plans.size(); ++i) {
+    if (present[i] == own) remaining[i] = plans[i].now;
+    remaining[i].path = ask.locks[i].path;
+  }
+  return remaining;
+}
+
 /// A node on the way to claims.
 void make_folder(troupe::decision_tree& tree, std::string_view path, troupe::node_kind kind) {
   troupe::create_op op;
@@ -281,18 +319,20 @@ answer_or_refusal<std::vector<taken>> acquire(troupe::decision_tree& tree, const
     free = free && (next->make ? next->free : next->now.held);
     plans.push_back(std::move(*next));
   }
+  const auto id = claim_id(ask.who, ask.request);
+  auto ids = present_ids(rules, plans);
+  const auto shared = shared_claims(tree, ask.who.session, id);
+  if (has_released_claim(tree, ask, id, ids, shared)) return remaining_claims(ask, id, ids, plans);
   std::vector<taken> all;
   if (!free && !ask.wait) {
-    const auto id = claim_id(ask.who, ask.request);
-    const bool tried_before = std::any_of(plans.begin(), plans.end(), [&](const plan& one) {
-      const auto made = parse_claim(rules.how, one.now.name);
-      return made && made->id == id;
-    });
-    if (!tried_before) return busy(rules, plans);
+    if (std::ranges::find(ids, id) == ids.end()) return busy(rules, plans);
     for (auto& one : plans)
       all.push_back(std::move(one.now));
     return all;
   }
+  std::ranges::replace(ids, std::string{}, id);
+  if (ids != (shared.empty() ? std::vector(ids.size(), id) : shared))
+    record_shared_claims(tree, ask.who.session, id, ids);
   for (std::size_t i = 0; i < plans.size(); ++i) {
     if (plans[i].make) carry_out(tree, rules, ask, ask.locks[i], plans[i]);
     if (!plans[i].now.held) preempt(tree, rules.how, ask.locks[i].path, ask.locks[i].as);

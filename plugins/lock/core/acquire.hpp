@@ -42,6 +42,7 @@ struct acquire_ask {
   std::string data;                ///< of the nodes: what other clients see of the caller
   bool wait = false;               ///< whether to stand in line if one of them is not free
   troupe::identities rights = {};  ///< of the caller, for access control lists
+  bool detached = false;           ///< The caller receives no lease, and releases by token.
 };
 
 /// One lock of an ask, after a decision.
@@ -68,6 +69,9 @@ answer_or_refusal<acquire_ask> canonical(const mount_rules& rules, acquire_ask a
 /// Who does not wait is refused. But if an earlier try of the same request has made claims, which
 /// would stay in the line for nobody, these are what is given, with empty names where there is
 /// none: the caller takes them back. Only a new claim needs the permission to create it.
+///
+/// A request whose lock was released makes no claim again. If a lease on several locks is renewed
+/// after such a release, the result is the remaining claims, again with empty names for the others.
 /// @param ask as `canonical` gave it.
 answer_or_refusal<std::vector<taken>> acquire(troupe::decision_tree& tree, const mount_rules& rules,
                                               const acquire_ask& ask);

@@ -30,15 +30,6 @@ std::size_t lease_book::count(const std::string& path, troupe::zxid token) const
   return found == tokens_.end() ? 0 : found->second.leases.size();
 }
 
-bool lease_book::has_others(const std::string& node, std::uint64_t request) const {
-  const auto found = by_node_.find(node);
-  if (found == by_node_.end()) return false;
-  const auto& numbers = tokens_.at(found->second).leases;
-  return std::any_of(numbers.begin(), numbers.end(), [&](const std::uint64_t number) {
-    return leases_.at(number).request != request;
-  });
-}
-
 std::uint64_t lease_book::of_call(troupe::session_id session, std::uint64_t request) const {
   const auto found = by_call_.find({session, request});
   return found == by_call_.end() ? 0 : found->second;
@@ -89,13 +80,6 @@ void lease_book::forget(std::uint64_t number) {
   if (const auto newest = by_call_.find(key); newest != by_call_.end() && newest->second == number)
     by_call_.erase(newest);
   leases_.erase(found);
-}
-
-void lease_book::clear() {
-  leases_.clear();
-  by_call_.clear();
-  tokens_.clear();
-  by_node_.clear();
 }
 
 }  // namespace locks

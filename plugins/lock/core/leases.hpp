@@ -42,8 +42,8 @@ public:
   [[nodiscard]] const lease* find(std::uint64_t number) const;
   /// How many leases there are of what was got with this token.
   [[nodiscard]] std::size_t count(const std::string& path, troupe::zxid token) const;
-  /// Whether there are leases of this node by other calls of its party than the one with this id.
-  [[nodiscard]] bool has_others(const std::string& node, std::uint64_t request) const;
+  /// Whether a lease has this znode.
+  [[nodiscard]] bool covers(const std::string& node) const { return by_node_.contains(node); }
   /// The newest lease that this call gave; zero if there is none.
   [[nodiscard]] std::uint64_t of_call(troupe::session_id session, std::uint64_t request) const;
   /// What nobody holds any more when this lease is dropped.
@@ -58,7 +58,6 @@ public:
   /// A node was deleted. Leases of what is held no more are forgotten.
   /// @return what that is, if there were leases of it.
   std::optional<lost_token> lost(const std::string& node);
-  void clear();
   [[nodiscard]] std::size_t size() const noexcept { return leases_.size(); }
 
 private:

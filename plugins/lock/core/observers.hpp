@@ -23,7 +23,7 @@ struct observe_ask {
 
 /// The calls that observe elections of one mount, on the leader, and the terms of each election
 /// since somebody has asked for it here. Everything must be told in the order of the history, as to
-/// the desk (desk.hpp).
+/// the `call_tracker`.
 class observers {
 public:
   /// Elections that are remembered between the calls of their observers.

@@ -49,6 +49,8 @@ std::string claim_id(const party& who, std::uint64_t request, std::uint32_t part
   return party_digits(who) + hexadecimal(hash{}.add(request).add(part).value());
 }
 
+std::uint64_t stable_hash(std::string_view text) { return hash{}.add(text).value(); }
+
 std::string owner_text(std::string_view id, troupe::session_id session) {
   return is_native(id) ? std::string{id.substr(0, 16)} : to_string(session);
 }

@@ -26,6 +26,9 @@ std::string party_digits(const party& who);
 /// `part` tells several nodes of one request apart.
 std::string claim_id(const party& who, std::uint64_t request, std::uint32_t part = 0);
 
+/// Returns a hash that is the same in every release.
+std::uint64_t stable_hash(std::string_view text);
+
 /// Whether the id, of 32 digits, is one of this party's.
 inline bool made_by(std::string_view id, std::string_view digits) noexcept {
   return id.starts_with(digits);

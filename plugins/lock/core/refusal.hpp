@@ -35,6 +35,7 @@ struct refusal {
   std::string why;
   bool mount_is_full = false;  ///< The mount has reached `max_mount_bytes`.
   bool quarantined = false;    ///< The decision did not run, so the caller keeps what it holds.
+  bool outcome_unknown = false;  ///< The decision may have committed.
 };
 
 template <class T>

@@ -6,6 +6,7 @@
 #include <troupe/base/znode_path.hpp>
 
 #include "core/access.hpp"
+#include "core/release_records.hpp"
 
 namespace locks {
 
@@ -120,10 +121,16 @@ lock_state look_at(troupe::decision_tree& tree, const mount_rules& rules, const 
   return renew_first(tree, path, line);
 }
 
+void remove_holder(troupe::decision_tree& tree, const mount_rules& rules, const std::string& path,
+                   const holder& former) {
+  remove(tree, below(path, former.name));
+  record_release(tree, former.session, parse_claim(rules.how, former.name)->id, path);
+}
+
 /// Does not read the line again: others wait while this is decided.
 release_done give_back(troupe::decision_tree& tree, const mount_rules& rules,
                        const std::string& path, place_in_line from) {
-  remove(tree, below(path, from.who.name));
+  remove_holder(tree, rules, path, from.who);
   from.line.remove(from.who.name);
   return {true, look_at(tree, rules, path, from.line, {})};
 }
@@ -262,7 +269,7 @@ answer_or_refusal<transfer_done> transfer(troupe::decision_tree& tree, const mou
                        ": cancel that wait first, or choose another receiver"};
   if (auto wrong = cannot_part(path, queue.value())) return *std::move(wrong);
   if (auto wrong = cannot_pass(tree, path, queue.value())) return *std::move(wrong);
-  remove(tree, below(path, now.value().name));
+  remove_holder(tree, rules, path, now.value());
   if (!done.replaced.empty()) remove(tree, below(path, done.replaced));
   auto wanted = claim_prefix(rules.how, place.kind, id) + troupe::sequence_suffix(place.sequence);
   make_claim(tree, below(path, wanted), false, ask.to.session, ask.data);

@@ -2,11 +2,13 @@
 
 #include <algorithm>
 #include <charconv>
+#include <utility>
 
 #include <troupe/base/check.hpp>
 
 #include "core/access.hpp"
 #include "core/folders.hpp"
+#include "core/release_records.hpp"
 
 namespace locks {
 
@@ -16,6 +18,15 @@ std::string lease_id(const mount_rules& rules, const permits_ask& ask, std::int3
   // Where leases get sequence numbers, those of one request may share their id.
   const bool numbered = layout_of(rules.how, ask.path).sequential;
   return claim_id(ask.who, ask.request, numbered ? 0 : static_cast<std::uint32_t>(number));
+}
+
+/// A release records only one of the request's ids.
+bool has_released_permits(troupe::decision_tree& tree, const mount_rules& rules,
+                          const permits_ask& ask) {
+  const auto ids = layout_of(rules.how, ask.path).sequential ? 1 : ask.count;
+  for (std::int32_t i = 0; i < ids; ++i)
+    if (was_released(tree, ask.who.session, lease_id(rules, ask, i), ask.path)) return true;
+  return false;
 }
 
 /// Why the caller cannot set the number of permits.
@@ -120,7 +131,7 @@ permits_taken take(troupe::decision_tree& tree, const mount_rules& rules, const 
   const auto where = layout_of(rules.how, ask.path);
   const auto in_use = ensure_path(tree, where.leases, troupe::node_kind::container);
   TROUPE_CHECK(ask.count <= permits - in_use, "a grant exceeds the permits of a semaphore");
-  permits_taken now{true, tree.next_zxid(), {}, {}, 0, {}};
+  permits_taken now{true, tree.next_zxid(), {}, {}, 0, {}, true};
   for (std::int32_t i = 0; i < ask.count; ++i)
     now.leases.push_back(
         make_claim(tree, below(where.leases, lease_prefix(rules.how, lease_id(rules, ask, i))),
@@ -162,6 +173,7 @@ answer_or_refusal<permits_taken> acquire_permits(troupe::decision_tree& tree,
   const auto all = read_leases(tree, rules, ask, true);
   if (all && !all.value().own.empty())
     return permits_taken{true, all.value().token, all.value().own, {}, 0, {}};
+  if (has_released_permits(tree, rules, ask)) return released_request();
   const auto where = layout_of(rules.how, ask.path);
   const auto& line_path = where.queue;
   const auto line = claims::read(tree, rules.how, line_path, claim_kind::mutex);
@@ -221,7 +233,7 @@ answer_or_refusal<bool> release_permits(troupe::decision_tree& tree, const mount
     if (!node || node->stat.czxid != ask.token || node->stat.ephemeral_owner != ask.session)
       continue;
     remove(tree, below(folder, name));
-    found = true;
+    if (!std::exchange(found, true)) record_release(tree, ask.session, *id, ask.path);
   }
   if (found && ask.dropped && is_empty(tree, where.queue)) tree.let_linger();
   if (found) return true;

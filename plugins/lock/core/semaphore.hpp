@@ -26,6 +26,7 @@ struct permits_ask {
   std::string data;
   bool wait = false;
   troupe::identities rights = {};  ///< of the caller, for access control lists
+  bool detached = false;           ///< The caller receives no lease, and releases by token.
 };
 
 struct permits_taken {
@@ -36,6 +37,7 @@ struct permits_taken {
   // Unless held, and if somebody waits:
   std::int32_t permits = 0;                ///< that the semaphore has
   std::vector<std::string> taken_by = {};  ///< names of all leases
+  bool made = false;                       ///< This decision took the permits.
 };
 
 /// Refuses what contradicts itself.

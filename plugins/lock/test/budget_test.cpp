@@ -6,7 +6,6 @@
 #include <string>
 #include <vector>
 
-#include "core/leases.hpp"
 #include "support/desk_driver.hpp"
 #include "support/world.hpp"
 
@@ -97,7 +96,7 @@ TEST_CASE("nobody is given a lock while its claim is being taken back", "[budget
   CHECK(d.claims_of(two) == 0);
 }
 
-TEST_CASE("what a retry was granted meanwhile is not taken back with its first try", "[budget]") {
+TEST_CASE("a failed withdrawal keeps a claim that another call was granted meanwhile", "[budget]") {
   tight_desk d;
   const auto one = d.somebody(), two = d.somebody();
   d.acquire(one, {"/locks/a"});
@@ -106,19 +105,15 @@ TEST_CASE("what a retry was granted meanwhile is not taken back with its first t
   const auto ending = d.desk.take_effects().decisions.at(0);
   d.tree.close(one.session);
   d.desk.forget(first);
-  d.desk.acquire(++d.calls, acquire_ask{{{"/locks/a"}}, two, d.requests, "", true});
-  const auto retry = d.desk.take_effects().decisions.at(0);
+  const auto other = ++d.calls;
+  d.desk.acquire(other, acquire_ask{{{"/locks/a"}}, two, ++d.requests, "", true});
+  const auto claims = d.desk.take_effects().decisions.at(0);
   d.desk.failed(ending.ticket, {refusal_kind::failed, "too much"});
-  d.carry_out(retry);
-  const auto effects = d.desk.take_effects();
-  const auto got = std::get<std::vector<taken>>(effects.answers.at(0).result).front();
-  const auto node = got.path + "/" + got.name;
-  // The recipe leaves out of a withdrawal what the leases of other requests have.
-  lease_book leases;
-  leases.add(1, {two.session, d.requests, false, {{got.path, got.token, {node}}}});
-  const auto& end = std::get<withdraw_ask>(effects.decisions.back().ask);
-  REQUIRE(end.nodes == std::vector{node});
-  CHECK(leases.has_others(node, end.ask.request));
+  d.pump();
+  d.carry_out(claims);
+  d.pump();
+  CHECK(d.granted(other));
+  CHECK(d.claims_of(two) == 1);
 }
 
 TEST_CASE("a wait for permits leaves the line though its end has failed", "[budget]") {

@@ -180,6 +180,22 @@ TEST_CASE("calls are counted by their outcome, and while they wait", "[simulatio
   CHECK(w.metric(1, "lock_calls_total", "outcome=\"deadlock\"") == 1);
 }
 
+TEST_CASE("dropping a lease also drops the one that a delayed attempt may have got",
+          "[simulation]") {
+  client_world w{4};
+  REQUIRE(w.wait(w.granted(w.acquire("one")).release()).ok());
+  auto& network = w.ensemble.world().network();
+  network.cut("client", "member1");
+  auto repeated = w.acquire("one");
+  w.ensemble.run_for(8s);  // The client gives up its connection, but not its session.
+  network.heal("client", "member1");
+  auto lease = w.granted(std::move(repeated));
+  const auto grants = w.metric(1, "lock_calls_total", "outcome=\"granted\"");
+  lease = {};
+  w.until_in_line(0);
+  CHECK(w.metric(1, "lock_calls_total", "outcome=\"granted\"") == grants + 1);
+}
+
 TEST_CASE("no calls wait at a server that leads no more", "[simulation]") {
   client_world w{5, 3};
   const auto first = w.granted(w.acquire("one"));

@@ -31,17 +31,6 @@ TEST_CASE("one release lets in as many as there is room for", "[desk]") {
   CHECK(d.desk.waiting() == 0);
 }
 
-TEST_CASE("a party may be told that it has a lock already, but not permits", "[desk]") {
-  desk_driver d;
-  const party one{d.tree.open(), ""};
-  d.desk.acquire(1, acquire_ask{{{"/locks/a", claim_kind::mutex}}, one, 1, "", true});
-  d.desk.acquire(2, permits_ask{"/locks/s", 1, 3, one, 2, "", true});
-  CHECK(d.desk.is_deciding_for(one, "/locks/a"));
-  CHECK_FALSE(d.desk.is_deciding_for(one, "/locks/s"));
-  d.pump();
-  CHECK_FALSE(d.desk.is_deciding_for(one, "/locks/a"));
-}
-
 TEST_CASE("who waits for each other is told so, the youngest only", "[desk]") {
   desk_driver d;
   const party one{d.tree.open(), ""}, two{d.tree.open(), ""};
@@ -251,7 +240,7 @@ TEST_CASE("a retry beside its first try waits with the same node, and each is an
   --d.requests;
   const auto again = d.acquire(two, {"/locks/a"});
   CHECK(d.tree.children("/locks/a").size() == 2);
-  d.desk.time_out(first);
+  d.desk.cancel(first);
   d.pump();
   CHECK(d.refused(first));
   CHECK(d.tree.children("/locks/a").size() == 2);
@@ -398,18 +387,6 @@ TEST_CASE("what cannot be looked at is looked at again later, not at once", "[de
   d.desk.decided(effects.decisions[0].ticket, std::move(outcome), {d.tree.contents().last_zxid});
   d.pump();
   CHECK(d.granted(waits));
-}
-
-TEST_CASE("when the lead is lost everybody is told", "[desk]") {
-  desk_driver d;
-  const party one{d.tree.open(), ""}, two{d.tree.open(), ""};
-  d.acquire(one, {"/locks/a"});
-  const auto waits = d.acquire(two, {"/locks/a"});
-  d.desk.clear({refusal_kind::not_leader, "gone"});
-  d.pump();
-  REQUIRE(d.refused(waits));
-  CHECK(d.refused(waits)->kind == refusal_kind::not_leader);
-  CHECK(d.desk.waiting() == 0);
 }
 
 }  // namespace

@@ -120,7 +120,7 @@ TEST_CASE("planted bug: a decision reports a wrong outcome", "[invariants]") {
   desk_driver driver;
   const party first{driver.tree.open(), ""}, second{driver.tree.open(), ""};
   const acquire_ask two_locks{{{"/locks/a"}, {"/locks/b"}}, first, 100, "", true};
-  const auto answer_with = [&](desk_outcome outcome) {
+  const auto answer_with = [&](decision_outcome outcome) {
     driver.desk.acquire(100, two_locks);
     driver.desk.decided(driver.desk.take_effects().decisions.at(0).ticket, std::move(outcome), {9});
   };

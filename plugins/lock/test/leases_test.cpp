@@ -37,11 +37,11 @@ TEST_CASE("a call made again has the newest lease only", "[leases]") {
   book.add(2, of(10, {{"/a", {5}}}));
   CHECK(book.drop(1).empty());  // of the connection that was lost
   CHECK(book.of_call({7}, 10) == 2);
-  CHECK_FALSE(book.has_others("/a/node", 10));
   book.add(3, of(11, {{"/a", {5}}}));
-  CHECK(book.has_others("/a/node", 10));
   CHECK(book.drop(3).empty());
+  CHECK(book.covers("/a/node"));
   CHECK(book.drop(2).size() == 1);
+  CHECK_FALSE(book.covers("/a/node"));
   CHECK(book.of_call({7}, 10) == 0);
 }
 
@@ -66,13 +66,6 @@ TEST_CASE("a lease of what is held no more is forgotten", "[leases]") {
   CHECK(free[0].ask.path == "/b");
   book.lost("/b/node");
   CHECK(book.size() == 0);
-}
-
-TEST_CASE("leases of an earlier lead mean nothing", "[leases]") {
-  lease_book book;
-  book.add(1, of(10, {{"/a", {5}}}));
-  book.clear();
-  CHECK(book.drop(1).empty());
 }
 
 }  // namespace

@@ -259,6 +259,7 @@ std::shared_ptr<recipe_grant> recipe_calls::grant(const attempt& one,
                                                   capnp::AnyPointer::Reader results) {
   const auto made =
       std::make_shared<recipe_grant>(shared_from_this(), one.call, one.sent_in, results);
+  if (one.again) made->expect_late_attempt();
   add(made);
   return made;
 }
@@ -282,6 +283,7 @@ void recipe_calls::renew(const std::shared_ptr<recipe_grant>& grant) {
   tasks_.add(try_once(one).then(
       [this, weak, one](response&& answer) {
         const auto still = weak.lock();
+        if (still && one->again) still->expect_late_attempt();
         if (!still || !still->take_again(answer.getOutcome().getResults(), one->sent_in))
           given_up(one->call, one->sent_in);
       },

@@ -127,7 +127,9 @@ recipe_grant::recipe_grant(std::shared_ptr<recipe_calls> calls, recipe_calls::sh
       in_(sent_in) {}
 
 recipe_grant::~recipe_grant() noexcept {
-  if (why_gone_ == nullptr && !capabilities_.empty()) calls_->given_up(call_, in_);
+  constexpr auto lost_connection = ~std::uint64_t{0};
+  if (why_gone_ == nullptr && !capabilities_.empty())
+    calls_->given_up(call_, has_late_attempt_ ? lost_connection : in_);
 }
 
 void recipe_grant::show(capnp::AnyPointer::Builder results) {

@@ -250,6 +250,20 @@ TEST_CASE("script: without its recipe, a lock refuses the token of its first hol
   CHECK(f.write(script(guard)).at(0).error == error_code::fenced);
 }
 
+TEST_CASE("script: without the lock recipe, a guard refuses a semaphore's first token", "[tree]") {
+  fixture f;
+  f.write(create("/locks"));
+  f.write(script(create("/locks/s"), set("/locks/s", "3"), create("/locks/s/leases"),
+                 create("/locks/s/leases/first")));
+  const guard_op guard{"/locks/s", f.stat_of("/locks/s/leases/first").czxid};
+  f.write(delete_op{"/locks/s/leases/first"});
+  CHECK(f.write(script(guard)).at(0).error == error_code::fenced);
+  // A counter without children is no semaphore.
+  f.write(script(create("/locks/count"), set("/locks/count", "3")));
+  const guard_op counter{"/locks/count", f.stat_of("/locks/count").czxid};
+  CHECK(f.write(script(counter)).at(0).error == error_code::ok);
+}
+
 TEST_CASE("script: a guard passes only with the token of the holder", "[tree]") {
   fixture f;
   f.write(create("/lock"));

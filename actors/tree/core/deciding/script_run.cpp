@@ -40,6 +40,16 @@ bool may_be_released_lock(std::string_view path, const tree_view::node_facts& no
   return lost_child && !created_with_data;
 }
 
+/// Whether the znode may be a semaphore. The lock recipe creates one in the transaction that grants
+/// the first permits, and then sets its data to their number. Only the recipe can tell whether
+/// those permits are still held.
+bool may_be_semaphore(std::string_view path, const tree_view::node_facts& node) {
+  if (node.kind != node_kind::persistent || parent_path(path) == "/") return false;
+  const auto data = node.data.view();
+  return node.stat.version > 0 && node.stat.cversion > 0 && !data.empty() &&
+         data.find_first_not_of("0123456789") == std::string_view::npos;
+}
+
 /// The path of what a step is about; empty if it is about more than one.
 std::string path_in(const script_step& one) {
   return std::visit(overloaded{[](const choose_op&) { return std::string{}; },
@@ -299,7 +309,8 @@ bool script_run::holds(const guard_op& op) {
   if (in_.guards)
     if (const auto known = in_.guards->is_holder(view_, op)) return *known;
   const auto holder = view_.node(op.path);
-  return holder && holder->stat.czxid == op.token && !may_be_released_lock(op.path, *holder);
+  return holder && holder->stat.czxid == op.token && !may_be_released_lock(op.path, *holder) &&
+         !may_be_semaphore(op.path, *holder);
 }
 
 }  // namespace troupe::tree

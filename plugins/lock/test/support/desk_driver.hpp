@@ -11,7 +11,7 @@
 
 #include <troupe/testing/memory_tree.hpp>
 
-#include "core/desk.hpp"
+#include "core/calls/call_tracker.hpp"
 
 namespace locks::test {
 
@@ -28,7 +28,7 @@ struct desk_driver {
       carry_out(one);
     return !effects.answers.empty() || !effects.decisions.empty();
   }
-  void carry_out(const desk::decision& one) {
+  void carry_out(const call_tracker::decision& one) {
     try {
       auto outcome = tree.run([&](auto& t) { return decide(t, rules, one.ask); }, {accesses});
       tell();
@@ -83,8 +83,8 @@ struct desk_driver {
 
   mount_rules rules{"/locks", dialect::curator, 100, 100};
   troupe::testing::memory_tree tree;
-  locks::desk desk{rules};
-  std::map<call_number, desk::outcome> answers;
+  call_tracker desk{rules};
+  std::map<call_number, call_tracker::outcome> answers;
   call_number calls = 0;
   std::uint64_t requests = 0;
   std::vector<std::string> paused;  ///< what is to be looked at again later

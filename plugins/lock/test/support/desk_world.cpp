@@ -117,7 +117,7 @@ desk_world::caller* desk_world::find(call_number call, std::uint64_t& request) {
   return nullptr;
 }
 
-void desk_world::answered(const desk::answer& answer) {
+void desk_world::answered(const call_tracker::answer& answer) {
   std::uint64_t request = 0;
   auto* const who = find(answer.call, request);
   if (who == nullptr) return complain("a call is answered that nobody waits for");
@@ -134,7 +134,7 @@ void desk_world::answered(const desk::answer& answer) {
   if (!excused && tree_.is_open(who->who.session)) complain("refused without reason: " + why->why);
 }
 
-void desk_world::take(caller& who, const desk::outcome& result) {
+void desk_world::take(caller& who, const call_tracker::outcome& result) {
   ++counts_.granted;
   if (const auto* permits = std::get_if<permits_taken>(&result)) {
     who.has.push_back(

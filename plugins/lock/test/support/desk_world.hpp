@@ -14,7 +14,7 @@
 #include <troupe/base/prng.hpp>
 #include <troupe/testing/memory_tree.hpp>
 
-#include "core/desk.hpp"
+#include "core/calls/call_tracker.hpp"
 #include "core/guard.hpp"
 
 namespace locks::test {
@@ -74,7 +74,7 @@ private:
   };
   struct reply {
     std::uint64_t ticket = 0;
-    desk_outcome outcome;
+    decision_outcome outcome;
   };
   /// A caller that gives something back, until it is told so.
   struct giving {
@@ -137,8 +137,8 @@ private:
   void end(troupe::session_id session);
   void end_delay();
   void change_leader();
-  void answered(const desk::answer& answer);
-  void take(caller& who, const desk::outcome& result);
+  void answered(const call_tracker::answer& answer);
+  void take(caller& who, const call_tracker::outcome& result);
   void complain(const std::string& what);
   caller* find(call_number call, std::uint64_t& request);
 
@@ -147,7 +147,7 @@ private:
   const dialect_guard guard_;
   troupe::prng random_;
   troupe::testing::memory_tree tree_;
-  std::optional<desk> desk_;
+  std::optional<call_tracker> desk_;
   std::vector<caller> callers_;
   std::vector<zombie> zombies_;
   std::map<troupe::session_id, troupe::session_id>

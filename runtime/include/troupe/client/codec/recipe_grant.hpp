@@ -33,6 +33,9 @@ public:
   /// leases are gone, and what it gave has to be given back.
   bool take_again(capnp::AnyPointer::Reader answer, std::uint64_t sent_in);
   void lose(const kj::Exception& why);
+  /// An unanswered attempt may still reach the leader, and its leases would replace these. Dropping
+  /// these leases then also repeats the call, and drops the newest ones.
+  void expect_late_attempt() noexcept { has_late_attempt_ = true; }
 
   /// One of the capabilities; waits while there is no connection.
   [[nodiscard]] kj::Promise<capnp::Capability::Client> current(std::size_t which);
@@ -53,6 +56,7 @@ private:
   const kj::Array<capnp::word> first_;  ///< the answer, without them
   std::uint64_t in_;                    ///< their connection
   bool renews_ = false;
+  bool has_late_attempt_ = false;
   kj::Maybe<kj::Exception> why_gone_;
   waiting for_the_end_, for_renewal_;  ///< mostly nobody
 };
