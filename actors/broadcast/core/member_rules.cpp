@@ -13,11 +13,12 @@ member_decision rejection(error_code error, std::string reason) {
   return {{member_ruling::action::answer, error, std::move(reason)}};
 }
 
-/// As in ZooKeeper, an invalid list is reported before the missing permission to change the
-/// members. The reason can name the current members, so the caller must be allowed to read them.
-member_decision invalid_members(std::string reason) {
+/// A list that ZooKeeper refuses too is reported before the missing permission to change the
+/// members, and one that only exceeds Troupe's limits after it. The reason can name the current
+/// members, so the caller must at least be allowed to read them.
+member_decision invalid_members(std::string reason, bool zookeeper_refuses) {
   return {{member_ruling::action::answer, error_code::bad_arguments, std::move(reason),
-           permission_read}};
+           zookeeper_refuses ? permission_read : permission_write}};
 }
 
 std::string server_name(server_id id) { return "server " + std::to_string(id.value); }
@@ -34,15 +35,17 @@ bool is_in_sync(const leader_view& view, server_id id) {
   return learner != nullptr && learner->synced && learner->responsive;
 }
 
-/// Returns nothing unless `text` is a comma-separated list of numbers.
+/// Returns nothing unless `text` is a comma-separated list of numbers. A number that no id can hold
+/// becomes 0, which names no member.
 std::optional<std::vector<server_id>> parse_server_ids(std::string_view text) {
   std::vector<server_id> ids;
   while (true) {
     text.remove_prefix(std::min(text.size(), text.find_first_not_of(", \t\r")));
     if (text.empty()) return ids;
-    auto& id = ids.emplace_back();
-    const auto parsed = std::from_chars(text.data(), text.data() + text.size(), id.value);
+    std::int64_t number = 0;
+    const auto parsed = std::from_chars(text.data(), text.data() + text.size(), number);
     if (parsed.ec != std::errc{}) return std::nullopt;
+    ids.push_back({std::in_range<std::uint32_t>(number) ? static_cast<std::uint32_t>(number) : 0});
     text.remove_prefix(static_cast<std::size_t>(parsed.ptr - text.data()));
   }
 }
@@ -93,17 +96,31 @@ member_decision choose_heir(const member_request& request, const leader_view& vi
           heir == view.self ? server_id{} : heir};
 }
 
+bool has_groups(const member_list& list) {
+  return std::ranges::any_of(list.members, [](const auto& each) { return each.second.group != 0; });
+}
+
+bool has_wildcard_host(const member_list& list) {
+  return std::ranges::any_of(list.members, [](const auto& each) {
+    return each.second.host == "0.0.0.0" || each.second.host == "::";
+  });
+}
+
+bool is_malformed(const member_request& request, const member_list& current) {
+  if (!has_member_syntax(request.members)) return true;
+  return request.what == member_request::kind::update &&
+         (!parse_server_ids(request.leaving) || has_groups(current));
+}
+
 result<member_list> requested_members(const member_request& request, const member_list& current) {
   auto given = parse_members(request.members);
   if (!given || request.what == member_request::kind::replace) return given;
   const auto leaving = parse_server_ids(request.leaving);
   if (!leaving) return failure{"name the leaving servers by their ids, separated by commas"};
   if (leaving->empty() && given->members.empty()) return failure{"name a server to add or remove"};
+  if (has_groups(current))
+    return failure{"the quorum has groups; give the whole new list with reconfig -members"};
   auto next = current;
-  for (const auto& [id, entry] : current.members) {
-    if (entry.group != 0)
-      return failure{"the quorum has groups; give the whole new list with reconfig -members"};
-  }
   for (const auto id : *leaving)
     next.members.erase(id);
   for (auto& [id, entry] : given->members) {
@@ -148,11 +165,9 @@ member_decision change_members(const member_request& request, const leader_view&
                      "the request is not based on the current version of the member list; read "
                      "/zookeeper/config again, and retry");
   const auto next = requested_members(request, current);
-  // ZooKeeper finds nothing invalid in an empty request, and so checks the permission.
-  if (!next && request.members.empty() && request.leaving.empty())
-    return rejection(error_code::bad_arguments, next.error().message);
-  if (!next) return invalid_members(next.error().message);
-  if (auto problem = find_problem(*next)) return invalid_members(*std::move(problem));
+  if (!next) return invalid_members(next.error().message, is_malformed(request, current));
+  if (auto problem = find_problem(*next))
+    return invalid_members(*std::move(problem), !has_wildcard_host(*next));
   if (const auto pinned = view.ensemble.pinned_leader;
       pinned && !next->voters().is_voter(*pinned)) {
     return rejection(error_code::bad_arguments,
@@ -175,9 +190,8 @@ member_decision decide_member_request(const member_request& request, const leade
   using kind = member_request::kind;
   if (request.what == kind::list) return report_members(view);
   if (request.what != kind::transfer && !view.reconfig_enabled) {
-    return rejection(
-        error_code::reconfig_disabled,
-        "reconfiguration is off; set `reconfig: true` on broadcast.zab of all members");
+    return {{member_ruling::action::answer, error_code::reconfig_disabled,
+             "reconfiguration is off; set `reconfig: true` on broadcast.zab of all members", 0}};
   }
   const bool unpublished =
       !view.members.is_dynamic() && view.members.record().text != view.members.file().text();

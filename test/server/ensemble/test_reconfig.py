@@ -159,6 +159,20 @@ class Reconfig(unittest.TestCase):
                                  (exceptions.BadArgumentsError, (None, "1,2,3", None))):
             with self.subTest(arguments), self.assertRaises(error):
                 guest.reconfig(*arguments)
+        # Only an administrator learns of Troupe's own limits, but every client of bad syntax.
+        for line in ("server.999=db-4:1:2;3", "server.-1=db-4:1:2;3", "server.4=0.0.0.0:1:2;3",
+                     "server.4=db-4:0:2;3", "server.4=a:1:2|b:1:2;3", "server.4=db~4:1:2;3",
+                     "server.4=a:1:2;3,server.4=b:1:2;3", "server.4=db-4:1:2;3,weight.4=5000"):
+            for client, error, arguments in (
+                    (guest, exceptions.NoAuthError, (line, None, None)),
+                    (guest, exceptions.NoAuthError, (None, None, line)),
+                    (admin, exceptions.BadArgumentsError, (line, None, None)),
+                    (guest, exceptions.BadArgumentsError, (f"{line},server.5=db", None, None)),
+                    (guest, exceptions.BadArgumentsError, (line, "three", None))):
+                with self.subTest(arguments), self.assertRaises(error):
+                    client.reconfig(*arguments)
+        with self.assertRaises(exceptions.NoAuthError):
+            guest.reconfig(None, str(2**40), None)
         with self.assertRaises(exceptions.BadArgumentsError):
             admin.set("/zookeeper/config", b"server.1=elsewhere:1")
 

@@ -16,7 +16,8 @@ std::variant<txn, verdict> preparer::prepare_members(const write_request& reques
     return answer(error_code::reconfig_disabled, "this is a single server, not an ensemble; run "
                                                  "the command against a member of an ensemble");
   const auto& ruling = *request.ruling;
-  if (ruling.error == error_code::reconfig_disabled) return answer(ruling.error, ruling.text);
+  // As in ZooKeeper, a disabled option precedes even the check of the session.
+  if (ruling.error != error_code::ok && ruling.needs == 0) return answer(ruling.error, ruling.text);
   if (request.session && !overlay_.is_open(request.session))
     return answer(error_code::session_expired, {});
 
