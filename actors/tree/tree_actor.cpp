@@ -115,6 +115,7 @@ caf::behavior tree_actor::make_behavior() {
       },
       [this](const role::tree::attach_lane& m) {
         tree_.lane_began(m.number);
+        tree_.set_zookeeper_lane(m.number, m.zookeeper_watches);
         lanes_[m.number] = m.lane;
         if (ready_)
           m.lane.send(role::tree::output{tree_.committed().applied(), {}, publisher_.published()});

@@ -30,8 +30,6 @@ KNOWN = [
           "a null list of watches is an empty one"),
     Known(r"", r"bytes_after_error", r"\d", "absent",
           "an error reply has no body; ZooKeeper appends an empty multi result to -5"),
-    Known(r"^filtered .*(below the|deleted) unreadable", r"^$", r"/flt/x/c", r"\[\]",
-          "a recursive watch does not reach below a znode that its client may not list"),
     Known(r"^multi-failures .*flags in position", r"err", "MARSHALLINGERROR", "OK", MULTI_FLAGS),
     Known(r"^multi-failures .*flags in position", r"value", "absent", "error", MULTI_FLAGS),
     # ---- Later versions than Debian's ----

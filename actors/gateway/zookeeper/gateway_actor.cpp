@@ -193,7 +193,8 @@ void gateway_actor::on_exit() {
 
 void gateway_actor::start() {
   followers_.publish(board_.settings().limits.logins, board_.settings().limits.super_digest);
-  tree_.send(role::tree::attach_lane{number_, self<role::tree::lane>()});
+  tree_.send(role::tree::attach_lane{
+      .number = number_, .lane = self<role::tree::lane>(), .zookeeper_watches = true});
   sessions_.send(role::session::attach_lane{number_, self<role::session::lane>()});
   broadcast_.send(role::broadcast::attach{self<role::broadcast::listener>()});
   client_board_.send(role::clients::subscribe{number_, self<role::clients::source>()});

@@ -59,8 +59,6 @@ class Acls(StreamCase):
                                  "skipped /top/payroll"])
 
         subtree, child = self.watch("/top?recursive"), self.watch(f"/top/payroll/{SECRET}")
-        link = self.enterContext(contextlib.closing(wire.Wire.open(self.server.address)))
-        link.ok(wire.add_watch("/top", 1))
         events = []
         for value in ("200", "300"):
             self.troupe("set", f"/top/payroll/{SECRET}", value)
@@ -68,7 +66,30 @@ class Acls(StreamCase):
             events += self.events_until_now(subtree, "/top")
         self.assertEqual([event for event in events if event["event"] != "progress"],
                          [{"event": "skipped", "data": {"path": "/top/payroll"}}])
-        self.assertEqual([event.path[:9] for event in link.settled_events()], ["/top/mark"] * 2)
+
+    def test_zookeepers_port_reports_such_a_subtree_until_access_control_is_on(self):
+        self.troupe("create", "-p", "/top/payroll/ann", "100")
+        self.troupe(*OWNER, "setacl", "/top/payroll", "auth::cdrwa")
+        token = self.access.add_user("bob", "read /top")
+        self.access.admin = self.access.add_user("root", "admin /")
+        links = []
+        for request in (wire.add_watch("/top", 1), wire.add_watch("/top/payroll", 1),
+                        wire.set_watches2(0, recursive=["/top"])):
+            links.append(self.enterContext(contextlib.closing(wire.Wire.open(self.server.address))))
+            links[-1].ok(wire.auth("digest", f"bob:{token}".encode()))
+            links[-1].ok(request)
+
+        def events():
+            self.troupe(*OWNER, "set", "/top/payroll", "unreadable")
+            self.troupe("set", "/top/payroll/ann", "200")
+            return [[event.path for event in link.settled_events()] for link in links]
+        self.assertEqual(events(), [["/top/payroll/ann"]] * 3)
+        self.troupe("auth", "enable", "--audit-only")
+        self.assertEqual(events(), [["/top/payroll/ann"]] * 3)
+        self.troupe("auth", "enable")
+        self.assertEqual(events(), [[]] * 3)
+        self.troupe("create", "/top/public")
+        self.assertEqual([event.path for event in links[0].settled_events()], ["/top/public"])
 
     def test_a_trigger_rule_skips_such_a_subtree_too(self):
         self.troupe("create", "-p", "/top/payroll/ann", "100")
