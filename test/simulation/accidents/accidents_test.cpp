@@ -14,9 +14,8 @@
 namespace troupe::test::accidents {
 namespace {
 
-std::vector<std::string> play_seed(std::uint64_t seed, const planted_bug* bug = nullptr) {
+std::vector<std::string> play(const scenario& chosen, std::uint64_t seed, const planted_bug* bug) {
   sdk::log::set_level(only_seed() ? sdk::log::level::info : sdk::log::level::none);
-  const auto& chosen = scenarios()[seed % scenarios().size()];
   site place{seed, bug};
   try {
     chosen.play(place);
@@ -25,6 +24,10 @@ std::vector<std::string> play_seed(std::uint64_t seed, const planted_bug* bug = 
   } catch (const violation& found) {
     return {std::string{chosen.name} + ": " + found.what()};
   }
+}
+
+std::vector<std::string> play_seed(std::uint64_t seed, const planted_bug* bug = nullptr) {
+  return play(scenarios()[seed % scenarios().size()], seed, bug);
 }
 
 /// Changes what the peer links learn about their own server's history.
@@ -58,6 +61,12 @@ planted_bug peer_bug(std::string name, misinformed_peers::change spoil) {
 TEST_CASE("simulation: accidents of operators serve no old or empty tree") {
   constexpr std::uint64_t interrupted_founding[] = {5023};
   for_each_seed(36, [](std::uint64_t seed) { return play_seed(seed); }, interrupted_founding);
+}
+
+TEST_CASE("simulation: accidents during a founding lose no write") {
+  for_each_seed(12, [](std::uint64_t seed) {
+    return play({"cut_off_founder", cut_off_founder}, seed, nullptr);
+  });
 }
 
 TEST_CASE("simulation: bugs planted in the history checks are found") {

@@ -5,6 +5,9 @@
 #include <chrono>
 #include <map>
 
+#include <troupe/testing/sim_network.hpp>
+
+#include "actors/storage/core/file_names.hpp"
 #include "test/simulation/accidents/operator.hpp"
 #include "test/simulation/accidents/zookeeper_files.hpp"
 #include "test/simulation/foreign_directory.hpp"
@@ -226,7 +229,67 @@ void migrate_twice(site& place) {
   follow_advice(place, [&](machine& host) { remove_zookeeper_files(place, host); });
 }
 
+// ---------------------------------------------------------------- foundings
+
+/// Loses the answer of each follower that claims the founder's epoch. Returns whether all did.
+bool lose_claims(site& place, const machine& founder, const machines& followers) {
+  auto& world = place.world();
+  auto unclaimed = followers;
+  const auto has_claimed = [](machine* host) {
+    return host->server().disk().exists(storage::shared_file);
+  };
+  while (!unclaimed.empty()) {
+    if (!world.run_until([&] { return std::ranges::any_of(unclaimed, has_claimed); }, 5s))
+      return false;
+    for (auto* host : unclaimed)
+      if (has_claimed(host)) world.network().cut(host->host(), founder.host());
+    std::erase_if(unclaimed, has_claimed);
+  }
+  world.run_for(100ms);  // The claims become durable.
+  return true;
+}
+
+/// Returns whether the members that run acknowledge a write within a few seconds.
+bool acknowledges_write(site& place) {
+  const auto before = place.acknowledged();
+  for (const auto end = place.world().now() + 5s; place.world().now() < end; place.run_for(1ms))
+    if (place.acknowledged() > before) return true;
+  return false;
+}
+
 }  // namespace
+
+void cut_off_founder(site& place) {
+  const auto order = place.shuffled_members();
+  auto& founder = *order.front();
+  const auto others = after_first(order, 1);
+  auto& network = place.world().network();
+  run_alone_once(place, founder, "leave_ensemble: true");
+  for (auto* host : others)
+    start_and_wait(place, *host);
+  founder.start();
+  if (lose_claims(place, founder, others)) {
+    // After a restart they elect at once, while the founder's attempt still lasts.
+    for (auto* host : others) {
+      network.part(host->host(), founder.host());
+      host->cut_power();
+      host->start();
+    }
+    if (acknowledges_write(place)) {
+      for (auto* host : others)
+        host->cut_power();
+      for (auto* host : first_of(others, quorum_size(place) - 1)) {
+        host->empty();
+        network.heal(host->host(), founder.host());
+        host->start();
+      }
+      place.run_for(5s);
+    }
+  }
+  for (auto* host : others)
+    network.heal(host->host(), founder.host());
+  start_each(place, others);
+}
 
 std::span<const scenario> scenarios() {
   static constexpr auto all = std::to_array<scenario>({

@@ -16,4 +16,8 @@ struct scenario {
 
 std::span<const scenario> scenarios();
 
+/// The founder is cut off just as the others claim its epoch. They continue without it, and then
+/// each of them is stopped or emptied.
+void cut_off_founder(site& place);
+
 }  // namespace troupe::test::accidents

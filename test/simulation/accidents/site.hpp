@@ -39,6 +39,9 @@ public:
   [[nodiscard]] machines shuffled_members();
   [[nodiscard]] bool has_secret() const noexcept { return has_secret_; }
   [[nodiscard]] prng& random() { return world_.random(); }
+  [[nodiscard]] testing::simulation& world() noexcept { return world_; }
+  /// The number of writes that clients know to have succeeded.
+  [[nodiscard]] std::uint64_t acknowledged() const noexcept { return acknowledged_; }
   /// A real directory that ends with the site.
   [[nodiscard]] const std::filesystem::path& scratch() const noexcept { return scratch_; }
 

@@ -93,6 +93,45 @@ TEST_CASE("zab: a founder that restarts after its claim needs all voters to coun
   CHECK(it.wanted<effect::write_epochs>()->epochs.offered);
 }
 
+TEST_CASE("zab: an empty server that joins after the founder's claim does not count") {
+  script it{one, {1, 1, true, false}};
+  it.core.start();
+  it.core.elected(one);
+  it.does();
+  REQUIRE(it.hears(two, empty_server) == "write 2/1");
+  it.hears(three, empty_server);
+  it.writes({2, 1, true, false});
+  REQUIRE(it.hears(two, epoch_promised{2, false, 0, {}, {}, {}}) == "write 2/2");
+  REQUIRE(it.writes({2, 2, true, false, true}) == "locate");
+  REQUIRE(it.locates({}, std::nullopt) == "begins to 2");
+  REQUIRE(it.hears(three, epoch_promised{2, false, 0, {}, {}, {}}) == "locate");
+  REQUIRE(it.locates({}, std::nullopt) == "begins to 3");
+
+  // Both claim the epoch and continue without the founder. Then server 3 loses its directory.
+  if (GENERATE(true, false)) it.core.link_down(two);
+  ++it.conversation;
+  it.hears(three, empty_server);
+  REQUIRE(it.said<new_epoch>(three));
+  CHECK(it.hears(three, epoch_promised{2, false, 0, {}, {}, {}}).empty());
+  it.hears(three, leader_accepted{2});
+  CHECK_FALSE(it.wanted<effect::write_epochs>());
+}
+
+TEST_CASE("zab: an interrupted founding needs an answer from a voter that seems connected") {
+  script it{one, {2, 2, true, false, true}};
+  it.core.start();
+  it.core.elected(one);
+  it.does();
+  // Server 2 may have left unnoticed, and committed with server 3 before that lost its directory.
+  const bool empty_joins_first = GENERATE(true, false);
+  if (empty_joins_first) it.hears(three, empty_server);
+  it.hears(two, member_at(2, {}));
+  if (!empty_joins_first) it.hears(three, empty_server);
+  it.writes({3, 2, true, false, true});
+  CHECK(it.hears(three, epoch_promised{3, false, 0, {}, {}, {}}).empty());
+  CHECK(it.hears(two, epoch_promised{3, false, 2, {}, {}, {}}) == "write 3/3");
+}
+
 TEST_CASE("zab: a founder outranks its followers, but not a member of an ensemble") {
   founder it;
   CHECK(it.candidacy() > history_end);

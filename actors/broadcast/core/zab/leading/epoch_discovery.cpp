@@ -78,6 +78,18 @@ bool epoch_discovery::may_found() const noexcept {
          (!evidence.was_interrupted || has_met_all_voters_);
 }
 
+/// Whether an empty server is known to have lost no transaction. After an interruption, each voter
+/// must have promised since that server joined: a voter that only seems connected may have left,
+/// and begun the ensemble with it.
+bool epoch_discovery::counts_for_founder(const learner& subject) const noexcept {
+  if (!term_.founding || !shared_.founding.was_interrupted) return term_.founding;
+  const auto promised = std::ranges::count_if(learners_.all(), [](const learner& each) {
+    return each.votes && each.stage >= learner_stage::promised;
+  });
+  return subject.promise.joined_before_epoch &&
+         std::cmp_greater_equal(promised + 1, shared_.members.voters().voters().size());
+}
+
 /// All voters are present, and none has a transaction or a claim. Some have the `member` flag if an
 /// earlier first start was interrupted. Claims follow promises, so from the first claim on a quorum
 /// has the flag.
@@ -103,8 +115,10 @@ step_down epoch_discovery::choose_epoch() {
     newest = std::max(newest, each.joined.accepted_epoch);
   if (newest == std::numeric_limits<std::uint32_t>::max())
     return "the last possible epoch, 0xffffffff, has been used; report this as a bug";
-  for (auto& each : learners_.all())
+  for (auto& each : learners_.all()) {
     each.promise.seen_empty = first_start;
+    each.promise.joined_before_epoch = true;
+  }
   term_.epoch = newest + 1;
   // The epoch is durable before any learner hears of it, so that no two leaders use it.
   store(leader_phase::proposing_epoch,
@@ -184,7 +198,7 @@ server_id epoch_discovery::best_candidate() const {
 /// A repeated promise does not count, because the first may have gone to another candidate.
 bool epoch_discovery::promise_counts(const learner& subject) const noexcept {
   return subject.promise.is_new &&
-         (subject.joined.member || subject.promise.seen_empty || term_.founding);
+         (subject.joined.member || subject.promise.seen_empty || counts_for_founder(subject));
 }
 
 /// Whether each server of some quorum has answered after all of them had promised. A server that
@@ -227,6 +241,10 @@ step_down epoch_discovery::claim_if_promised() {
   // The log was at rest when this server was elected.
   TROUPE_CHECK(shared_.log.durable() == shared_.log.last(),
                "ZAB 2: a leader stores its history before its claim");
+  // From the claim on, the followers can begin the ensemble without the founder. An empty server
+  // that joins later may have been one of them.
+  for (auto& each : learners_.all())
+    each.promise.backs_founder = counts_for_founder(each);
   store(leader_phase::claiming,
         {term_.epoch, term_.epoch, true, !term_.was_alone, term_.was_alone});
   return {};

@@ -213,7 +213,7 @@ bool synchronizer::is_vouched_for(const learner& subject) const {
   // A newer leader may have promoted an observer.
   const bool may_vote = subject.votes || shared_.members.is_published();
   return !may_vote || subject.joined.member || subject.promise.seen_empty ||
-         (term_.founding && term_.phase < leader_phase::sharing) ||
+         (subject.promise.backs_founder && term_.founding && term_.phase < leader_phase::sharing) ||
          pings_.confirmed() >= subject.pings.first;
 }
 
