@@ -7,6 +7,7 @@
 #include <troupe/base/znode_path.hpp>
 
 #include "actors/tree/core/state/access.hpp"
+#include "actors/tree/core/state/audit.hpp"
 
 namespace troupe::tree {
 
@@ -56,6 +57,7 @@ std::string_view applier::apply_changes(const txn& decided) {
   if (decided.origin.server != server_id{})
     state_.note_write(decided.session, decided.origin.server, decided.zxid);
   state_.set_applied(decided.zxid);
+  audit_state_if_due(state_);
   return {};
 }
 

@@ -4,6 +4,7 @@
 #include <limits>
 #include <utility>
 
+#include <troupe/base/check.hpp>
 #include <troupe/base/membership.hpp>
 #include <troupe/base/quarantine_path.hpp>
 #include <troupe/base/znode_path.hpp>
@@ -193,6 +194,8 @@ void draft_deletion(overlay& pending, std::string_view path, node_view&& node) {
 }
 
 void draft_deletion(overlay& pending, std::string_view path, node_view&& node, node_view&& parent) {
+  TROUPE_CHECK(node.exists && parent.exists && parent.num_children > 0,
+               "only an existing child is deleted, and its parent counts it");
   pending.note_deletion();
   pending.grow(path,
                -state::node_bytes - static_cast<std::int64_t>(path.size()) - node.data_length);

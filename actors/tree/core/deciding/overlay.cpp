@@ -2,6 +2,8 @@
 
 #include <utility>
 
+#include <troupe/base/check.hpp>
+
 namespace troupe::tree {
 
 namespace {
@@ -26,6 +28,22 @@ inline node_view committed_view(const state& tree, const node* committed) {
           {},
           tree.acl_of(*committed).list.get(),
           nullptr};
+}
+
+bool matches_committed(const node_view& prepared, const state& tree, std::string_view path) {
+  const auto applied = committed_view(tree, tree.find(path));
+  if (!prepared.exists || !applied.exists) return prepared.exists == applied.exists;
+  return prepared.kind == applied.kind && prepared.owner == applied.owner &&
+         prepared.version == applied.version && prepared.aversion == applied.aversion &&
+         prepared.children_created == applied.children_created &&
+         prepared.num_children == applied.num_children &&
+         prepared.data_length == applied.data_length && *prepared.acl == *applied.acl;
+}
+
+/// A closed session may still be ending in steps.
+bool matches_committed(bool is_open, const state& tree, session_id session) {
+  const auto* const applied = tree.sessions().find(session);
+  return is_open ? applied != nullptr : !applied || applied->ending();
 }
 
 }  // namespace
@@ -115,6 +133,7 @@ std::vector<std::string> overlay::ephemerals_of(session_id session) const {
 
 void overlay::merge() {
   const auto at = draft_at_;
+  TROUPE_CHECK(times_.empty() || at == times_end_.next(), "the zxids in flight have no gaps");
   times_.push_back(draft_time_.ms);
   times_end_ = at;
   for (const auto& step : draft_) {
@@ -177,6 +196,8 @@ void overlay::use_committed_access() {
 }
 
 void overlay::applied(zxid at) {
+  TROUPE_CHECK(draft_.empty() && draft_sessions_.empty(),
+               "a request's draft is merged or dropped before the next transaction is applied");
   if (pending_access_ && pending_access_at_ <= at) use_committed_access();
   for (; !marks_.empty() && marks_.front().at <= at; marks_.pop_front())
     forget(marks_.front());
@@ -189,13 +210,19 @@ void overlay::applied(zxid at) {
   else
     while (times_.size() > times_end_.value - at.value)
       times_.pop_front();
+  TROUPE_CHECK(!times_.empty() || (nodes_.empty() && sessions_.empty() && owned_.empty() &&
+                                   requests_.empty() && !pending_access_),
+               "the overlay is empty when no transaction is in flight");
 }
 
 void overlay::forget(const mark& done) {
   if (!done.node) {
     if (const auto found = sessions_.find(done.session);
-        found != sessions_.end() && found->second.at == done.at)
+        found != sessions_.end() && found->second.at == done.at) {
+      TROUPE_AUDIT(matches_committed(found->second.open, committed_, done.session),
+                   "a session is applied as it was prepared");
       sessions_.erase(found);
+    }
     return;
   }
   // A node stays until its newest mark, so it is still there at every earlier one.
@@ -206,7 +233,10 @@ void overlay::forget(const mark& done) {
       owner->second.erase(done.node->path);
       if (owner->second.empty()) owned_.erase(owner);
     }
-  if (newest) remove(*done.node);
+  if (!newest) return;
+  TROUPE_AUDIT(matches_committed(done.node->view, committed_, done.node->path),
+               "a znode is applied as it was prepared");
+  remove(*done.node);
 }
 
 void overlay::clear() {

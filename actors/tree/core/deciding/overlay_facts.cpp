@@ -1,7 +1,9 @@
 // What decisions see of nodes in flight. Nothing here is on the way of an ordinary write.
 #include <algorithm>
 #include <cstdint>
+#include <utility>
 
+#include <troupe/base/check.hpp>
 #include <troupe/base/znode_path.hpp>
 
 #include "actors/tree/core/deciding/overlay.hpp"
@@ -92,6 +94,8 @@ std::vector<std::string> overlay::children_after(std::string_view path, std::str
   const node* const parent = committed_.find(path);
   if (parent && committed_.nodes().first_child(*parent)) {
     const auto& names = committed_.ordered_children(*parent);
+    TROUPE_CHECK(std::cmp_equal(names.size(), committed_.nodes().num_children(*parent)),
+                 "a znode's ordered index has all children");
     const auto enough = found.size() + limit;
     for (auto name = names.upper_bound(after); name != names.end() && found.size() < enough; ++name)
       if (!in_flight_names.contains(*name)) found.push_back(*name);

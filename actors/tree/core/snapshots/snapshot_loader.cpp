@@ -81,7 +81,7 @@ std::string snapshot_loader::add_one(const snapshot::access_list& r) {
 node* snapshot_loader::place_for(const snapshot::znode& r) {
   if (r.path == "/")
     return has_root_ || r.kind != node_kind::persistent ? nullptr : &state_.nodes_.root();
-  if (!has_root_ || r.path.empty() || r.path.front() != '/') return nullptr;
+  if (!has_root_ || !r.path.starts_with('/') || r.path.starts_with("//")) return nullptr;
   const auto parent_at = parent_path(r.path);
   // Siblings mostly come together.
   if (!last_parent_ || last_parent_path_ != parent_at) {

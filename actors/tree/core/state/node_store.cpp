@@ -308,6 +308,8 @@ void node_store::erase(node& which) noexcept {
   else
     siblings.first_child = which.next_sibling_;
   --siblings.num_children;
+  TROUPE_CHECK((siblings.first_child != slab_memory::none) == (siblings.num_children > 0),
+               "a znode has a first child exactly if it counts children");
   siblings.name_bytes -= which.name().size();
   count_above(which, ~std::uint32_t{0});
   --count_;

@@ -2,6 +2,7 @@
 
 #include <charconv>
 
+#include <troupe/base/check.hpp>
 #include <troupe/base/znode_path.hpp>
 
 namespace troupe::tree {
@@ -98,6 +99,8 @@ void quota_table::adjust(std::string_view path, std::int64_t count, std::int64_t
     if (const auto found = entries_.find(prefix); found != entries_.end()) {
       found->second.usage.count += count;
       found->second.usage.bytes += bytes;
+      TROUPE_CHECK(found->second.usage.count >= 0 && found->second.usage.bytes >= 0,
+                   "a quota's usage is never negative");
     }
     return false;
   });

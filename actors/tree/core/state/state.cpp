@@ -88,17 +88,21 @@ void state::dismiss(const node& which, const std::string& path) {
   const auto place = place_hash(path);
   digest_ -= node_hash(place, which);
   const auto bytes = path.size() + nodes_.data(which).size();
+  TROUPE_CHECK(approximate_bytes_ >= bytes, "a deleted znode's bytes were counted");
   approximate_bytes_ -= bytes;
   mounts_.grow(path, -node_bytes - static_cast<std::int64_t>(bytes));
   if (which.kind() == node_kind::ephemeral) {
     --ephemeral_count_;
-    sessions_.disown(which.owner(), path);
+    const bool was_indexed = sessions_.disown(which.owner(), path);
+    TROUPE_CHECK(was_indexed, "a deleted ephemeral znode was in its owner's index");
   }
   reapable_.erase(&which);
 }
 
 state::fault state::apply(const change::create_node& c, zxid at, wall_time now,
                           const node*& which) {
+  // `parent_path` would take the root for its parent, and the indexes would get a second spelling.
+  if (c.path.starts_with("//")) return "the path of the znode to create has an empty name";
   const auto parent_at = parent_path(c.path);
   node* parent = nodes_.find(parent_at);
   if (!parent) return "the parent of the znode to create does not exist";
