@@ -15,6 +15,9 @@ sections:
     connection_refused:
       meaning: A connection exceeded the named [limit](limits.md).
       action: Raise it, or find the client.
+    local_admin_unknown:
+      meaning: The machine has no user with the name `user` from `local_admins`. The gateway ignores that entry.
+      action: Correct the name, or write the user's id.
     read_only_ended:
       meaning: This member closed its read-only connections, because a leader is back or is replacing its tree.
     read_only_started:

@@ -47,6 +47,7 @@ private:
   void resume(const role::session::resume& message);
   void resume_here(const role::session::resume& message);
   void verify(const role::session::resume& message);
+  void confirm(const role::session::resume& message);
   void withdraw(const role::session::withdraw& message);
   void accept(const role::session::resume& message, milliseconds timeout, session_owner former);
   void refuse(const role::session::resume& message);

@@ -43,6 +43,17 @@ void session_actor::verify(const role::session::resume& message) {
   }
 }
 
+/// Answers a `check_only` whose session is alive. Its timeout has not changed, so the client must
+/// not count on a longer one than it has now.
+void session_actor::confirm(const role::session::resume& message) {
+  auto timeout = negotiate(message.timeout);
+  if (const auto* known = deadlines_.find(message.session); known && !known->closing)
+    timeout = std::min(timeout, known->timeout);
+  if (const auto lane = lanes_.find(message.lane); lane != lanes_.end())
+    lane->second.send(
+        role::session::resumed{message.sequence, true, message.session, timeout, message.password});
+}
+
 void session_actor::resume_here(const role::session::resume& message) {
   const auto* known = deadlines_.find(message.session);
   if (!known && ensemble_) {
@@ -51,11 +62,12 @@ void session_actor::resume_here(const role::session::resume& message) {
     return broadcast_.send(role::broadcast::answer_claims{server_, {{token, false, {}}}});
   }
   if (!known) return refuse(message);
-  const auto wanted = negotiate(message.timeout);
+  const auto wanted = message.check_only ? session_claim::only_asks : negotiate(message.timeout);
   if (waits_for_history(server_, {last_claim_ + 1, message.session, wanted})) {
     waiting_.emplace(++last_claim_, message);
     return;
   }
+  if (message.check_only) return confirm(message);
   const auto former = deadlines_.resume(message.session, {server_, message.lane}, clock_.now());
   if (ensemble_) hand_over(message.session, former.server, server_);
   accept(message, known->timeout, former);
@@ -101,7 +113,8 @@ void session_actor::ask_leader(const std::map<std::uint64_t, role::session::resu
   role::broadcast::ask_leader question;
   for (const auto& [token, one] : all) {
     // Whose password cannot be checked yet takes no session from anybody.
-    const auto timeout = secret_.empty() ? session_claim::only_asks : negotiate(one.timeout);
+    const bool only_asks = one.check_only || secret_.empty();
+    const auto timeout = only_asks ? session_claim::only_asks : negotiate(one.timeout);
     question.claims.push_back({token, one.session, timeout});
   }
   broadcast_.send(std::move(question));
@@ -134,10 +147,12 @@ void session_actor::claims_answered(const role::broadcast::claims_answered& mess
     const auto asked = waiting_.extract(answer.token);
     if (asked.empty()) continue;
     const auto& one = asked.mapped();
-    if (answer.alive)
-      accept(one, answer.timeout, deadlines_.moved(one.session, {server_, one.lane}));
-    else
+    if (!answer.alive)
       refuse(one);
+    else if (one.check_only)
+      confirm(one);
+    else
+      accept(one, answer.timeout, deadlines_.moved(one.session, {server_, one.lane}));
   }
 }
 

@@ -97,6 +97,8 @@ if(TARGET plugin_scheduler)
   troupe_process_test(server:two_teams security/test_two_teams.py 240)
   troupe_process_test(server:disclosure security/test_disclosure.py 60)
   troupe_process_test(server:logins security/test_logins.py 180)
+  troupe_process_test(server:local_admins security/test_local_admins.py 120)
+  troupe_process_test(server:session_renewal security/test_session_renewal.py 180)
   troupe_process_test(server:secure_deployment security/test_secure_deployment.py 180)
 endif()
 

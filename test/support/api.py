@@ -121,6 +121,12 @@ class Api:
     def get(self, path, headers=None):
         return self.send("GET", path, None, headers)
 
+    def page(self, path):
+        """Gets a path outside /v1."""
+        connection = self.connect()
+        connection.request("GET", path, None, self.headers)
+        return self.finish(connection)
+
     def put(self, path, body=b"", headers=None):
         return self.send("PUT", path, body, headers)
 

@@ -47,19 +47,22 @@ def shipped(name, replacements):
     return text
 
 
-def start(case, folder, name, *words):
-    """Runs a program until the end of the test."""
+def start(case, folder, name, *words, user=None):
+    """Runs a program until the end of the test. Only root can name a `user`."""
     process = case.enterContext(subprocess.Popen(
-        [find(name), *words], stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL, cwd=folder))
+        [find(name), *words], stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL, cwd=folder,
+        user=user))
     case.addCleanup(process.terminate)
 
 
-def start_nginx(case, port, site):
+def start_nginx(case, port, site, user=None):
     """Runs nginx with `site` in its http block, and waits until it listens on `port`."""
     folder = pathlib.Path(case.enterContext(tempfile.TemporaryDirectory()))
     (folder / "nginx.conf").write_text(NGINX_MAIN_FILE)
     (folder / "site.conf").write_text(site)
-    start(case, folder, "nginx", "-p", str(folder), "-c", "nginx.conf", "-e", "stderr")
+    if user:
+        shutil.chown(folder, user)
+    start(case, folder, "nginx", "-p", str(folder), "-c", "nginx.conf", "-e", "stderr", user=user)
     servers.wait_until(lambda: listens(port), "nginx")
 
 

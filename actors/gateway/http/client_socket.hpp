@@ -37,6 +37,9 @@ public:
   /// Pipelined requests are kept for later reads; with too many of them it never resolves.
   kj::Promise<void> when_closed();
 
+  /// The accepted connection, for questions about its peer.
+  [[nodiscard]] kj::AsyncIoStream& accepted() noexcept { return *socket_; }
+
   kj::Promise<std::size_t> tryRead(void* to, std::size_t least, std::size_t most) override;
   kj::Promise<void> write(const void* from, std::size_t size) override {
     on_write_(std::exchange(received_, 0), size);

@@ -12,6 +12,8 @@
 #include <absl/strings/match.h>
 #include <absl/strings/str_split.h>
 
+#include <troupe/sdk/sockets.hpp>
+
 #include "actors/gateway/http/console/assets.hpp"
 
 namespace troupe::http {
@@ -137,6 +139,7 @@ kj::Promise<void> http_client::request(kj::HttpMethod method, kj::StringPtr url,
   session_ = {};
   caller_.reset();
   identity_.file_token.reset();
+  identity_.lost_privilege.clear();
   status_ = 0;
   response_ = &response;
   receiving_ = identity_.is_unconfirmed = false;
@@ -185,6 +188,8 @@ kj::Promise<void> http_client::reject(const framing_error& error) {
 
 kj::Promise<void> http_client::route(kj::HttpMethod method, kj::StringPtr url,
                                      const kj::HttpHeaders& headers, kj::AsyncInputStream& body) {
+  if (gateways::is_loopback_address(peer_) && access().is_admin_address(peer_))
+    check_socket_owner();
   auto* const api = owner_.api();
   auto requested = api ? parse_target({url.cStr(), url.size()}) : std::nullopt;
   const bool for_api = requested && is_api_path(requested->path);
@@ -204,7 +209,10 @@ kj::Promise<void> http_client::serve_page(kj::HttpMethod method, kj::StringPtr u
     if (owner_.api() && is_browser_at_root(request))
       return send({302, "text/plain", "The console is at /ui/\n", "ui/"}, head, *response_);
     const bool is_snapshot = is_snapshot_path(request.target.path);
-    if (is_snapshot) translate_digest_authorization(request.headers);
+    if (is_snapshot) {
+      translate_digest_authorization(request.headers);
+      if (!access().requires_admin()) check_socket_owner();
+    }
     std::optional<api_error> error;
     if (!is_recipe_page(request.target.path))
       error = owner_.access().guard_page(identity_, request);
@@ -213,6 +221,7 @@ kj::Promise<void> http_client::serve_page(kj::HttpMethod method, kj::StringPtr u
     else
       error = known.error();
     if (error) {
+      explain_denial(*error);
       auto refusal = error_page(error->status, error->detail);
       refusal.for_script = request.headers.requested_with.has_value();
       return send(std::move(refusal), head, *response_);
@@ -252,7 +261,32 @@ void http_client::report_traffic(std::size_t received, std::size_t sent) {
                        caller_);
 }
 
+/// Any user of the machine can run a proxy, so a request loses its loopback address unless the
+/// socket belongs to a local administrator. Only requests that could use a privilege come here: the
+/// others keep the address for ACLs and the lists of clients.
+void http_client::check_socket_owner() {
+  if (!gateways::is_loopback_address(identity_.address)) return;
+  const auto user = sdk::peer_owner_of(socket_->accepted());
+  if (user && *user && access().is_local_admin(**user)) return;
+  identity_.address = unknown_address;
+  auto& reason = identity_.lost_privilege;
+  reason = "over HTTP, the privileges of a loopback client need a socket of root, the server's "
+           "user or a user in the option local_admins of gateway.http; ";
+  if (!user)
+    reason += user.error().message;
+  else if (*user)
+    reason += "this socket belongs to user id " + std::to_string(**user);
+  else
+    reason += "this socket is already closed";
+}
+
+void http_client::explain_denial(api_error& error) const {
+  if ((error.status == 401 || error.status == 403) && !identity_.lost_privilege.empty())
+    error.detail += ". Note: " + identity_.lost_privilege;
+}
+
 void http_client::require_admin(const api_request& request) {
+  if (!access().requires_admin()) check_socket_owner();
   if (auto error = owner_.access().guard_page(identity_, request))
     throw api_error{*std::move(error)};
 }

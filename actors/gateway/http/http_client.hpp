@@ -88,12 +88,14 @@ private:
   kj::Promise<void> send(page what, bool head, Response& response);
   kj::Promise<void> reject(const framing_error& error);
   kj::Promise<void> end_unframed(kj::Promise<void> answer);
+  void check_socket_owner();
   void report_traffic(std::size_t received, std::size_t sent);
 
   [[nodiscard]] const std::string& peer_address() const override { return identity_.address; }
   api_caller identify(const api_headers& headers) override;
   [[nodiscard]] const access_control& access() const override { return owner_.access(); }
   void require_admin(const api_request& request) override;
+  void explain_denial(api_error& error) const override;
   kj::Promise<zookeeper_clients> ask_zookeeper_clients(bool privileged) override;
   [[nodiscard]] bool is_http_1_0() const override { return is_http_1_0_; }
   kj::HttpHeaders new_headers() override { return owner_.new_headers(true); }
@@ -108,7 +110,7 @@ private:
   const std::uint64_t number_;
   client_owner& owner_;
   const nanoseconds send_timeout_;
-  const std::string peer_;  ///< `identity_` has this address unless the request is proxied.
+  const std::string peer_;  ///< `identity_` has this address unless a proxy may be behind it.
   client_identity identity_;
   monotonic_time silent_since_;
   client_socket* socket_ = nullptr;  ///< Owned by `serving_`.

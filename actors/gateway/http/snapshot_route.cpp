@@ -70,9 +70,11 @@ kj::Promise<void> snapshot_route::serve(api_connection& connection, const api_re
   return await_reply(token).then(
       [this, &connection, send_error, is_streaming, is_head = request.method == "HEAD",
        has_credentials = request.caller.has_credentials()](role::backup::reply&& reply) {
-        if (reply.error != error_code::ok)
-          return send_error(error_page(backup_status(reply.error, has_credentials), reply.reason));
-        return respond(connection, std::move(reply), is_streaming, is_head);
+        if (reply.error == error_code::ok)
+          return respond(connection, std::move(reply), is_streaming, is_head);
+        api_error error{backup_status(reply.error, has_credentials), {}, reply.reason};
+        connection.explain_denial(error);
+        return send_error(error_page(error.status, error.detail));
       });
 }
 

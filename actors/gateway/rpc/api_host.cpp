@@ -83,6 +83,11 @@ bool wants_temporary_session(const role::api::request& request) {
   return call && call->temporary_session && !request.session;
 }
 
+bool closes_own_session(const role::api::action& action) {
+  const auto* write = std::get_if<role::api::write>(&action);
+  return write && write->in_session && std::holds_alternative<close_session_op>(write->op);
+}
+
 bool may_change_state(const role::api::action& action) {
   if (const auto* ask = std::get_if<role::api::ask_leader>(&action))
     return ask->request.what != member_request::kind::list;
@@ -207,15 +212,21 @@ void api_host::on(role::api::request& message) {
     return refuse(
         error_reply(error_code::auth_failed, gateways::to_string(gateways::access_loss::login)));
   // The HTTP gateway lists the mounts for itself. The native port shows them to any client too.
-  if (!limits_.logins.admits(caller) &&
-      !std::holds_alternative<role::api::list_mounts>(message.action)) {
+  const bool is_public = std::holds_alternative<role::api::list_mounts>(message.action);
+  const bool is_admitted = limits_.logins.admits(caller);
+  // A session's password is enough to close it.
+  const bool needs_login = !is_public && !closes_own_session(message.action);
+  if (needs_login && !is_admitted) {
     if (limits_.audit) limits_.audit->login_missing(audit_protocol::http, caller.current(), {});
     return refuse(error_reply(error_code::auth_failed, authentication_required));
   }
-  if (std::holds_alternative<role::api::keep_alive>(message.action) &&
-      !gateways::may_continue_session(caller.current(), desk_.access())) {
-    return refuse(error_reply(error_code::auth_failed,
-                              gateways::session_denial(caller.current(), desk_.access())));
+  if (message.session &&
+      !(is_admitted && gateways::may_continue_session(caller.current(), desk_.access()))) {
+    if (needs_login) {
+      return refuse(error_reply(error_code::auth_failed,
+                                gateways::session_denial(caller.current(), desk_.access())));
+    }
+    if (is_public) message.session.reset();  // Resuming would renew it.
   }
 
   unavailable_since_.reset();
@@ -259,7 +270,9 @@ void api_host::granted(request_key key, granted_session&& session) {
   const bool cancelled = !request->request.from;
   if (wants_temporary_session(request->request) || (opens && cancelled))
     request->member = desk_.join(api_link, request->caller, session.session);
-  if (cancelled || !desk_.serving()) return finish(key, unavailable_reply());
+  // A cancelled close goes on, because its resume has renewed the session without a login.
+  if ((cancelled && !closes_own_session(action)) || !desk_.serving())
+    return finish(key, unavailable_reply());
   if (opens || std::holds_alternative<role::api::keep_alive>(action)) {
     return finish(key, value_reply(role::api::session_token{session.session, session.timeout,
                                                             std::move(session.password)}));

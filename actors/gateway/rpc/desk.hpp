@@ -115,6 +115,10 @@ public:
   /// Returns the connections with a session from which `change` takes something away.
   [[nodiscard]] std::map<std::uint64_t, gateways::access_loss>
   losses(const gateways::access_change& change) const;
+  void close_if_user_removed(const gateways::access_change& change, session_id session,
+                             const identities& caller) {
+    core_.close_if_user_removed(change, session, caller);
+  }
   /// See `session_core::sync`.
   void sync(std::function<void(bool)> done) { core_.sync(std::move(done)); }
   void abort_syncs() { core_.abort_syncs(); }

@@ -180,7 +180,12 @@ void desk::on(const role::broadcast::serving_changed& message) {
 
 gateways::access_change desk::use_policy(const std::shared_ptr<const access_policy>& next) {
   policy_ = gateways::admin_policy{policy_.admins(), next};
-  return core_.use_policy(next);
+  auto change = core_.use_policy(next);
+  if (!change.is_restrictive()) return change;
+  for (const auto& [number, client] : members_) {
+    if (client->counted) core_.close_if_user_removed(change, client->session, client->who);
+  }
+  return change;
 }
 
 std::map<std::uint64_t, gateways::access_loss>

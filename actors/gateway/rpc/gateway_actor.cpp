@@ -230,6 +230,7 @@ void gateway_actor::take_policy(role::tree::output& message) {
   take_output(message);
   if (!change.is_restrictive()) return;
   api_.end_after(change);
+  session_admin_.close_sessions_after(change);
   for (const auto& [number, loss] : desk_.losses(change)) {
     if (const auto found = links_.find(number); found != links_.end())
       found->second->end(to_string(loss), loss != gateways::access_loss::enabled);

@@ -306,6 +306,11 @@ void session_admin::note_http_client(session_id session, identities caller,
   http_clients_.insert_or_assign(session, http_client{std::move(caller), name, clock_.now()});
 }
 
+void session_admin::close_sessions_after(const gateways::access_change& change) {
+  for (const auto& [session, client] : http_clients_)
+    desk_.close_if_user_removed(change, session, client.caller);
+}
+
 void session_admin::ended(const role::tree::session_ended& event) {
   http_clients_.erase(event.session);
   // A member that does not serve is replaying older transactions, whose time is not now.

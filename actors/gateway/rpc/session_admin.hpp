@@ -59,6 +59,8 @@ public:
   }
   /// Remembers the client until the session ends.
   void note_http_client(session_id session, identities caller, const std::string& name);
+  /// Closes the sessions of HTTP clients whose user `change` has removed.
+  void close_sessions_after(const gateways::access_change& change);
   /// A snapshot has replaced the tree, so sessions may have ended without notice.
   void forget_http_clients() { http_clients_.clear(); }
 

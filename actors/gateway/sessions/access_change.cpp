@@ -80,6 +80,17 @@ bool access_change::loses_grant(const identity& subject) const {
          (after_->mode() == access_mode::on && !user.empty() && after_->owner_of(subject) != user);
 }
 
+bool access_change::removes_user_of(const identities& caller) const {
+  if (!removes_logins_ || !caller) return false;
+  const auto loses_user = [&](const identity& subject) {
+    const auto user = before_->owner_of(subject);
+    return !user.empty() && !after_->users().contains(user);
+  };
+  const auto has_user = [&](const identity& subject) { return !after_->owner_of(subject).empty(); };
+  return std::ranges::any_of(*caller, loses_user) && std::ranges::none_of(*caller, has_user) &&
+         !after_->is_admin(caller);
+}
+
 access_loss access_change::loss_of(const identities& caller) const {
   if (after_->is_revoked(caller)) return access_loss::login;
   const bool has_lost =

@@ -33,6 +33,9 @@ public:
     return enables_ || removes_logins_ || !losers_.empty();
   }
   [[nodiscard]] access_loss loss_of(const identities& caller) const;
+  /// Whether the caller's user is removed, and it has no other user and is no administrator. The
+  /// user of `world:anyone` does not count.
+  [[nodiscard]] bool removes_user_of(const identities& caller) const;
 
 private:
   [[nodiscard]] bool keeps_logins(const access_user& old, const access_user& now) const;

@@ -97,6 +97,12 @@ void session_core::verify(session_client& client, session_id session, std::strin
   turn_.resumes.back().verify_only = true;
 }
 
+void session_core::check(session_client& client, session_id session, std::string password,
+                         milliseconds timeout) {
+  resume(client, session, std::move(password), timeout);
+  turn_.resumes.back().check_only = true;
+}
+
 session_client* session_core::take_handshake(std::uint64_t ticket) {
   const auto entry = handshakes_.extract(ticket);
   if (entry.empty()) return nullptr;
@@ -110,7 +116,8 @@ void session_core::refuse_resume(std::uint64_t ticket) {
 }
 
 void session_core::grant(session_client& client, const role::tree::session_reply& reply) {
-  if (auto* const previous = holder_of(reply.session)) evict(*previous);
+  if (auto* const previous = holder_of(reply.session); previous && previous != &client)
+    evict(*previous);
   holders_.emplace(reply.session, &client);
   client.sessions_.insert(reply.session);
   client.since_ = std::max(delivered_, zxid{1});  // Zero would mean unknown.
@@ -125,6 +132,14 @@ void session_core::evict(session_client& client) {
   for (const auto session : std::exchange(client.sessions_, {}))
     holders_.erase(session);
   listener_.session_moved(client, drop_backlog(client));
+}
+
+/// A member that does not serve may show an older policy while it loads a snapshot. It leaves the
+/// session to expire.
+void session_core::close_if_user_removed(const access_change& change, session_id session,
+                                         const identities& caller) {
+  if (server_.serving && change.removes_user_of(caller))
+    write_own(session, close_session_op{close_cause::administrator});
 }
 
 void session_core::touch(session_id session) {

@@ -109,6 +109,10 @@ public:
   /// Like `resume`, but needs no leader and does not prove that the session is alive. The client
   /// must not write.
   void verify(session_client& client, session_id session, std::string password);
+  /// Like `resume`, but leaves the session's deadline and owner as they are. The client must
+  /// `resume` before it writes.
+  void check(session_client& client, session_id session, std::string password,
+             milliseconds timeout);
   /// Gives a session to the client, and takes it from its previous holder.
   void grant(session_client& client, const role::tree::session_reply& reply);
   /// The client no longer holds the session, and is not notified of its end.
@@ -116,6 +120,9 @@ public:
   /// The client's session is now in another connection. Its backlog is dropped, because those
   /// writes could otherwise overwrite the newer ones of that connection.
   void evict(session_client& client);
+  /// Closes the session if `change` has removed its caller's user.
+  void close_if_user_removed(const access_change& change, session_id session,
+                             const identities& caller);
   /// Restarts the session's timeout.
   void touch(session_id session);
   /// Returns null if no client of this gateway holds the session.

@@ -122,10 +122,9 @@ void switchboard::close_for_memory(connection& one) {
 
 void switchboard::receive(connection& from, std::string_view bytes) {
   core_.hint().heard(from.number(), now_);
+  resume_if_logged_in(from);  // The policy may have changed.
   from.receive(bytes, now_);
-  // The protocol resumes a session before the login, so the resume itself cannot be refused.
-  if (from.awaits_user) from.awaits_user = !gateways::may_continue_session(from.who(), access());
-  if (from.session() && !from.read_only() && !from.awaits_user) core_.touch(from.session());
+  if (from.renews_session()) core_.touch(from.session());
   recount(from);
   // Most requests leave nothing to do for their connection until they are answered.
   if (from.wants_turn() || counters_.held_bytes > settings_.limits.held_bytes) mark(from);
@@ -200,7 +199,10 @@ std::uint64_t switchboard::read(connection& from, read_op&& op) {
   return request.sequence;
 }
 
-void switchboard::identities_changed(connection& from) { core_.identify(from, from.who()); }
+void switchboard::identities_changed(connection& from) {
+  core_.identify(from, from.who());
+  resume_if_logged_in(from);
+}
 
 void switchboard::sasl_step(connection& from, std::string_view token) {
   turn_.sasl_tokens.emplace_back(from.number(), token);
@@ -238,9 +240,23 @@ void switchboard::admit(connection& from, const connect_request& request) {
     return from.close("the client has seen a later state than this server has");
   }
   const milliseconds timeout{request.timeout_ms};
-  from.awaits_user = static_cast<bool>(request.session);
-  if (request.session) return core_.resume(from, request.session, request.password, timeout);
-  core_.open(from, timeout);
+  if (!request.session) {
+    core_.open(from, timeout);
+  } else if (from.may_renew()) {
+    core_.resume(from, request.session, request.password, timeout);
+  } else {
+    from.defer_resume(request);
+    core_.check(from, request.session, request.password, timeout);
+  }
+}
+
+void switchboard::resume_if_logged_in(connection& from) {
+  if (from.claim_state() != connection::claim::awaits_login ||
+      from.state() != connection::phase::serving || !from.may_renew())
+    return;
+  auto request = from.begin_resume();
+  core_.resume(from, request.session, std::move(request.password),
+               milliseconds{request.timeout_ms});
 }
 
 void switchboard::admit_read_only(connection& from, const connect_request& request) {
@@ -312,7 +328,12 @@ void switchboard::admit_arrivals() {
 void switchboard::handshake_done(gateways::session_client& client,
                                  const role::tree::session_reply& reply) {
   auto& to = static_cast<connection&>(client);
-  if (reply.error == error_code::ok)
+  const bool follows_login = to.claim_state() == connection::claim::resuming;
+  if (follows_login && reply.error == error_code::ok)
+    to.resumed(reply.timeout, now_);
+  else if (follows_login)
+    to.close("the session has expired during the login");
+  else if (reply.error == error_code::ok)
     to.connected(reply.session, reply.timeout, reply.password, now_);
   else if (to.read_only())  // "Expired" would end a session that may survive.
     to.close("this server is read-only, and cannot verify the session");
@@ -364,6 +385,8 @@ void switchboard::on(role::tree::output& message) {
 /// checks each watch event.
 void switchboard::close_after(const gateways::access_change& change) {
   for (const auto& [number, client] : connections_) {
+    if (client->renews_session())
+      core_.close_if_user_removed(change, client->session(), client->who());
     const auto loss = change.loss_of(client->who());
     if (loss == gateways::access_loss::none || loss == gateways::access_loss::enabled) continue;
     client->close(to_string(loss), true);

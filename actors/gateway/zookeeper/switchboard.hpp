@@ -187,6 +187,7 @@ private:
   void close_largest();
   void close_for_memory(connection& one);
   void admit(connection& from, const connect_request& request);
+  void resume_if_logged_in(connection& from);
   void admit_arrivals();
   void admit_read_only(connection& from, const connect_request& request);
   void resume_read_only(connection& from, const read_result& listed);

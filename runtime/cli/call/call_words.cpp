@@ -7,6 +7,7 @@
 
 #include <nlohmann/json.hpp>
 
+#include <troupe/base/json_keys.hpp>
 #include <troupe/commands/printer.hpp>
 
 namespace troupe::cli {
@@ -61,6 +62,8 @@ std::optional<failure> add_pair(call_json& params, const sdk::json_method& metho
   const bool is_string = field != nullptr && field->is_string && (is_element || !field->is_list);
   if (!is_string && nests_too_deep(text))
     return failure{key + " is nested too deeply; pass JSON with fewer levels"};
+  if (const auto repeated = is_string ? std::nullopt : find_repeated_key(text))
+    return failure{key + ": " + repeated->message};
   if (params.contains(key) && !(is_element && params[key].is_array()))
     return failure{key + " is given twice; remove one of the two"};
   if (is_element)
@@ -102,7 +105,8 @@ result<std::string> params_of(const sdk::json_method& method, const std::vector<
   if (words.size() == 1 && words.front().starts_with('{')) {
     if (wait_ms == 0 || nests_too_deep(words.front())) return words.front();
     params = call_json::parse(words.front(), nullptr, false);
-    if (!params.is_object()) return words.front();  // The mapping names the mistake.
+    // The mapping names the mistake.
+    if (!params.is_object() || find_repeated_key(words.front())) return words.front();
   } else {
     for (const auto& word : words)
       if (auto mistake = add_pair(params, method, word)) return *std::move(mistake);

@@ -41,17 +41,11 @@ struct object_member {
 using member_list = absl::InlinedVector<object_member, 8>;
 
 /// Sorts by key, so that neither the message nor the first error depends on the order in the text.
-/// A repeated key has its last value.
 member_list members_of(simdjson::dom::object object) {
   member_list members;
   for (const auto member : object)
     members.push_back({member.key, member.value});
-  std::ranges::sort(members, [](const object_member& a, const object_member& b) {
-    const auto order = a.key.compare(b.key);
-    // The parser stores its strings in one buffer, in the order of the text.
-    return order != 0 ? order < 0 : a.key.data() > b.key.data();
-  });
-  members.erase(std::ranges::unique(members, {}, &object_member::key).begin(), members.end());
+  std::ranges::sort(members, {}, &object_member::key);
   return members;
 }
 

@@ -1,9 +1,12 @@
 #include "runtime/sdk/json/parsed_params.hpp"
 
+#include <algorithm>
 #include <new>
 
+#include <absl/container/inlined_vector.h>
 #include <nlohmann/json.hpp>
 
+#include <troupe/base/json_keys.hpp>
 #include <troupe/sdk/recipe_schema.hpp>
 
 namespace troupe::sdk::json {
@@ -31,6 +34,24 @@ void check_limits(std::string_view text) {
       exceed_limit("values", max_json_values, values);
     if ((c == '}' || c == ']') && depth > 0) --depth;
   }
+}
+
+bool has_repeated_key(simdjson::dom::element value) {
+  if (simdjson::dom::array items; value.get(items) == simdjson::SUCCESS) {
+    bool found = false;
+    for (const auto item : items)
+      found = found || has_repeated_key(item);
+    return found;
+  }
+  simdjson::dom::object object;
+  if (value.get(object) != simdjson::SUCCESS) return false;
+  absl::InlinedVector<std::string_view, 16> keys;
+  for (const auto member : object) {
+    if (has_repeated_key(member.value)) return true;
+    keys.push_back(member.key);
+  }
+  std::ranges::sort(keys);
+  return std::ranges::adjacent_find(keys) != keys.end();
 }
 
 /// For a text that simdjson rejects. simdjson does not report the position of an error, and also
@@ -61,9 +82,14 @@ void exceed_limit(const std::string& what, std::size_t limit, std::size_t size) 
 parsed_params::parsed_params(std::string_view text) {
   if (text.empty()) text = "{}";
   check_limits(text);
-  const bool is_valid = parse(text) || parse(normalised(text));
+  const bool is_original = parse(text);
+  const bool is_valid = is_original || parse(normalised(text));
   if (!is_valid || !root_.is_object())
     throw json_error{"invalid_json", "the parameters must be a JSON object"};
+  // Normalising drops repeated keys.
+  if (is_original && !has_repeated_key(root_)) return;
+  if (const auto repeated = find_repeated_key(text))
+    throw json_error{"invalid_json", repeated->message, repeated->field};
 }
 
 bool parsed_params::parse(std::string_view text) {

@@ -16,7 +16,7 @@ namespace troupe::sdk::json {
 class parsed_params {
 public:
   /// An empty text stands for an empty object.
-  /// @throws json_error if the text is not a JSON object, or exceeds a limit of
+  /// @throws json_error if the text is not a JSON object, repeats a key, or exceeds a limit of
   /// `recipe_schema.hpp`.
   explicit parsed_params(std::string_view text);
   parsed_params(const parsed_params&) = delete;

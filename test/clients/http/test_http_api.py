@@ -96,6 +96,22 @@ class Tree(ApiCase):
         deleted = self.api.txn({"op": "delete_tree", "path": root}).json["results"]
         self.assertEqual(deleted, [{"op": "delete_tree", "path": root, "deleted": 3}])
 
+    def test_a_repeated_key_is_refused(self):
+        as_json = {"Content-Type": "application/json"}
+        check = '{"op": "check", "path": "/a:\\":"}'
+        for route, body, field in (
+                ("/sessions", '{"timeout_ms": 5000, "timeout_m\\u0073": 5000}', "timeout_ms"),
+                ("/users/ann", '{"identities": null, "identities": []}', "identities"),
+                ("/txn", f'{{"operations": [{check}, {{"path": "/", "path": "/"}}]}}',
+                 "operations[1].path"),
+                ("/recipes/queues/put", '{"queue": "a", "data": "x", "queue": "b"}', "queue")):
+            with self.subTest(route):
+                response = self.api.post(route, body, as_json)
+                self.assertEqual(response.status, 400)
+                self.assertEqual((response.json["code"], response.json["field"]),
+                                 ("invalid_json", field))
+                self.assertIn(f'"{field}" twice', response.json["detail"])
+
     def test_invalid_requests_name_the_mistake(self):
         as_json = {"Content-Type": "application/json; charset=utf-8"}
         for response, outcome, text in (

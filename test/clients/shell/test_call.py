@@ -74,6 +74,9 @@ class Calls(CommandCase):
                 (["locks", "claims", "paht=/a"], 'did you mean "path"?'),
                 (["locks", "claims", "/a"], "is not KEY=VALUE"),
                 (["locks", "claims", "path=/a", "path=/b"], "path is given twice"),
+                (["queues", "take", '{"queue":"a","queue":"b"}'], '"queue" twice'),
+                (["queues", "take", '{"queue":"a","queue":"b"}', "--wait", "1s"], '"queue" twice'),
+                (["locks", "acquire", 'locks={"path":"/a","path":"/b"}'], '"path" twice'),
                 (["locks", "claims", '{"path":'], "not valid JSON"),
                 (["locks", "resize", "permits=many"], "permits: expected an integer"),
                 (["locks", "acquire", "locks=" + "[" * 50000 + "]" * 50000], "nested too deeply")):

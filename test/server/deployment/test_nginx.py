@@ -28,12 +28,6 @@ class ProxiedApi(Api):
         connection.request = lambda method, path, *rest: request(method, self.prefix + path, *rest)
         return connection
 
-    def page(self, path):
-        """Gets a path outside /v1."""
-        connection = self.connect()
-        connection.request("GET", path, None, self.headers)
-        return self.finish(connection)
-
 
 class NginxCase(ApiCase):
 

@@ -2,7 +2,6 @@
 """Logins with tokens on every port, their revocation, and what a closed server shows and logs."""
 
 import contextlib
-import http.client
 import json
 import pathlib
 import signal
@@ -16,7 +15,6 @@ from kazoo.security import CREATOR_ALL_ACL, make_acl, make_digest_acl
 
 from support import servers, wire
 from support.access import ANONYMOUS, closed_ensemble, closed_server
-from support.api import DEADLINE_S, Response
 from support.case import main
 from support.servers import four_letter, wait_until
 
@@ -33,14 +31,6 @@ components:
   clients: { type: gateway.zookeeper }
   http: { type: gateway.http }
 """
-
-
-def page(api, path):
-    """Gets any path, also outside /v1."""
-    connection = http.client.HTTPConnection("127.0.0.1", api.port, timeout=DEADLINE_S)
-    connection.request("GET", path, headers=api.headers)
-    with contextlib.closing(connection):
-        return Response(connection.getresponse())
 
 
 def audited_config(folder):
@@ -90,7 +80,7 @@ class Members(LoginCase):
 
     def wait_for_calls(self, member, count):
         def calls():
-            components = page(self.access.api(member=member), "/status").json["components"]
+            components = self.access.api(member=member).page("/status").json["components"]
             return next(int(one["facts"]["recipe_calls"]) for one in components
                         if one["name"] == "native")
         wait_until(lambda: calls() == count, f"{count} waiting calls")
@@ -311,9 +301,9 @@ class AuditedServer(LoginCase):
             api = self.access.api(caller)
             for path in ("/status", "/commands/dump", "/commands/snapshot", "/v1/sessions",
                          "/v1/top", "/v1" + session):
-                self.assertEqual(page(api, path).status, status, path)
+                self.assertEqual(api.page(path).status, status, path)
             self.assertEqual(api.delete(session).status, status)
-            self.assertNotIn(b"/vic", page(api, "/metrics").ok().body)
+            self.assertNotIn(b"/vic", api.page("/metrics").ok().body)
             for words in (("top", "--json"), ("backup", "save", self.audit.with_name("stolen"))):
                 done = self.access.troupe(*words, token=caller, code=None)
                 self.assertNotEqual(done.returncode, 0)
@@ -323,7 +313,7 @@ class AuditedServer(LoginCase):
             self.assertIn("lacks the permission admin", four_letter(self.server.address, word))
         self.assertNotIn("/127.0.0.1", four_letter(self.server.address, "stat"))
         self.assertIn("Mode: standalone", four_letter(self.server.address, "srvr"))
-        self.assertIn(b"/vic/alive", page(self.access.api(), "/commands/dump").ok().body)
+        self.assertIn(b"/vic/alive", self.access.api().page("/commands/dump").ok().body)
         self.access.api().delete(session).ok()
         victim.wait_closed()
 
@@ -336,7 +326,7 @@ class Modes(LoginCase):
             anonymous = access.api(ANONYMOUS)
             watch = self.enterContext(contextlib.closing(anonymous.watch("/")))
             access.troupe("auth", "enable", "--audit-only")
-            page(anonymous, "/commands/snapshot").ok()
+            anonymous.page("/commands/snapshot").ok()
             wait_until(lambda: "permission=admin" in server.log(), "access_would_be_denied")
             session = anonymous.session()
             session.post("/sessions/keepalive").ok()
@@ -346,14 +336,14 @@ class Modes(LoginCase):
             self.assertEqual(session.post("/sessions/keepalive").status, 401)
             self.assertNotEqual(holder.wait(20), 0)
             self.assertEqual(watch.change()["code"], "no_auth")
-            self.assertEqual(page(anonymous, "/commands/snapshot").status, 401)
+            self.assertEqual(anonymous.page("/commands/snapshot").status, 401)
 
     def test_a_super_user_is_an_administrator_on_the_http_port_too(self):
         login = "super:test"
         with closed_server({"native.super_digest": "super:D/InIHSb7yEEbrWz8b9l71RjZJU="}) as made:
             anonymous = made[1].api(ANONYMOUS)
-            page(anonymous.as_user(login), "/status").ok()
-            self.assertEqual(page(anonymous.as_user(login + "x"), "/status").status, 403)
+            anonymous.as_user(login).page("/status").ok()
+            self.assertEqual(anonymous.as_user(login + "x").page("/status").status, 403)
 
     def test_a_member_without_a_native_gateway_is_closed_too(self):
         with closed_server() as (server, access):
@@ -363,8 +353,8 @@ class Modes(LoginCase):
             server.set_option("native.listen", None)
             server.start()
             wait_until(lambda: server.log().count("protocol=http") == 2, "the HTTP port")
-            self.assertEqual(page(access.api(ANONYMOUS), "/commands/cons").status, 401)
-            page(access.api(), "/commands/cons").ok()
+            self.assertEqual(access.api(ANONYMOUS).page("/commands/cons").status, 401)
+            access.api().page("/commands/cons").ok()
 
     def test_a_flood_of_denials_takes_a_bounded_number_of_lines(self):
         audit = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()), "audit.log")

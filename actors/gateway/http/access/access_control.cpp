@@ -10,6 +10,8 @@
 
 #include <troupe/base/identity_set.hpp>
 #include <troupe/sdk/file_option.hpp>
+#include <troupe/sdk/log.hpp>
+#include <troupe/sdk/sockets.hpp>
 
 #include "actors/gateway/http/api/access_routes.hpp"
 #include "actors/gateway/http/api/headers.hpp"
@@ -75,6 +77,22 @@ api_caller connection_caller(const client_identity& client) {
   return caller;
 }
 
+/// An unknown name does not close the port, which also serves the health checks.
+std::vector<std::uint32_t> local_admins_of(const sdk::option_values& options) {
+  std::vector<std::uint32_t> ids{0, sdk::own_user_id()};
+  for (const auto& name : options.list("local_admins")) {
+    if (const auto id = sdk::user_id_of(name)) {
+      ids.push_back(*id);
+      continue;
+    }
+    sdk::log::warning("local_admin_unknown",
+                      {{"user", name},
+                       {"do", "correct the name in local_admins of gateway.http, or write the "
+                              "user's id"}});
+  }
+  return ids;
+}
+
 }  // namespace
 
 std::vector<sdk::option_spec> access_options() {
@@ -92,6 +110,12 @@ std::vector<sdk::option_spec> access_options() {
                             "/status and /commands and list sessions, unless access control is on.")
               .by_default(std::vector<std::string>{})
               .secret()
+              .reloadable(),
+          option_spec::list("local_admins",
+                            "Users of this machine, by name or id, whose loopback connections may "
+                            "use administrative privileges, such as taking a backup. Root and the "
+                            "server's user always may. Do not list the user of a proxy.")
+              .by_default(std::vector<std::string>{})
               .reloadable(),
           option_spec::boolean("admin_routes",
                                "Serve /status, /commands, the pages of recipes and the API's "
@@ -126,7 +150,8 @@ std::vector<sdk::option_problem> check_access_options(const sdk::option_values& 
 access_control::access_control(const sdk::option_values& options,
                                std::shared_ptr<sdk::auditor> audit)
     : tokens_file_(options.has("tokens_file") ? options.text("tokens_file") : ""),
-      serves_admin_routes_(options.boolean("admin_routes")), audit_(std::move(audit)) {
+      serves_admin_routes_(options.boolean("admin_routes")), audit_(std::move(audit)),
+      local_admins_(local_admins_of(options)) {
   std::vector<identity> listed;
   for (const auto& text : options.list("admins"))
     listed.push_back(parse_identity(text).value());
@@ -222,6 +247,24 @@ bool access_control::is_admin(const api_caller& caller) const {
   return all && policy_.may_inspect(all->current());
 }
 
+bool access_control::is_local_admin(std::uint32_t user_id) const {
+  return std::ranges::find(local_admins_, user_id) != local_admins_.end();
+}
+
+bool access_control::is_admin_address(const std::string& address) const {
+  const auto& policy = *state_.policy;
+  // An IPv6 address has several spellings.
+  const auto names_address = [](const identity& subject) {
+    return subject.scheme == "ip" && gateways::is_loopback_address(subject.id);
+  };
+  if (std::ranges::any_of(admins(), names_address) ||
+      std::ranges::any_of(policy.admins(), names_address) ||
+      std::ranges::any_of(state_.logins.super_users, names_address))
+    return true;
+  return !policy.owner_of({"ip", address}).empty() &&
+         policy.is_admin(identity_set{address}.current());
+}
+
 std::optional<api_error> access_control::identify_for_page(client_identity& client,
                                                            const api_request& request,
                                                            api_caller& caller) const {
@@ -250,7 +293,11 @@ result<identities, api_error> access_control::recipe_caller(client_identity& cli
   api_caller caller;
   auto error = identify_for_page(client, request, caller);
   const auto all = with_super(caller);
-  const bool may_ask = !error && all && state_.logins.admits(*all) &&
+  const bool is_admitted = all && state_.logins.admits(*all);
+  // Otherwise `require_admin` would accept every caller.
+  if (!error && !is_admitted && !requires_admin())
+    error = api_error{401, "auth_failed", authentication_required};
+  const bool may_ask = !error && is_admitted &&
                        (!caller.verified.empty() || state_.policy->mode() == access_mode::on);
   if (!may_ask || is_admin(caller)) error = require_admin(request, caller, std::move(error));
   if (error) return *std::move(error);

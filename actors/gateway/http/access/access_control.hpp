@@ -1,6 +1,7 @@
 /// Finds the identities of HTTP requests, and guards the administrative routes.
 #pragma once
 
+#include <cstdint>
 #include <memory>
 #include <optional>
 #include <string>
@@ -31,9 +32,11 @@ struct client_identity {
   std::vector<std::string> certificate_ids = {};  ///< See `tls::engine::peer_certificate_ids`.
   /// The line of `tokens_file` that authenticated the current request, if one did.
   std::optional<token_table::entry> file_token = {};
+  /// Why the current request has lost a privilege of its loopback address; empty if it has not.
+  std::string lost_privilege = {};
 };
 
-/// The options `tokens_file`, `admins` and `admin_routes`, and their check.
+/// The options `tokens_file`, `admins`, `local_admins` and `admin_routes`, and their check.
 std::vector<sdk::option_spec> access_options();
 std::vector<sdk::option_problem> check_access_options(const sdk::option_values& values);
 
@@ -45,7 +48,8 @@ inline constexpr const char* script_challenge = R"(Bearer realm="troupe")";
 
 class access_control {
 public:
-  /// `options` have passed `check_access_options`. `audit` may be null.
+  /// `options` have passed `check_access_options`. `audit` may be null. Blocks, to look up the
+  /// names in `local_admins`.
   access_control(const sdk::option_values& options, std::shared_ptr<sdk::auditor> audit);
 
   /// Reads `tokens_file`, if it is set. Blocks.
@@ -81,6 +85,11 @@ public:
   /// Whether `guard_page` admits the caller. Records nothing.
   [[nodiscard]] bool is_admin(const api_caller& caller) const;
 
+  /// Whether a socket of this user of the machine may use the privileges of a loopback address.
+  [[nodiscard]] bool is_local_admin(std::uint32_t user_id) const;
+  /// Whether this loopback address alone may make a caller an administrator or a super user.
+  [[nodiscard]] bool is_admin_address(const std::string& address) const;
+
   /// The value of WWW-Authenticate for bearer tokens; null if there are no tokens.
   [[nodiscard]] const char* bearer_challenge() const noexcept {
     return tokens_.empty() && state_.policy->users().empty() ? nullptr : script_challenge;
@@ -105,6 +114,7 @@ private:
   role::access::changed state_;
   gateways::admin_policy policy_;
   token_table tokens_;
+  std::vector<std::uint32_t> local_admins_;  ///< Includes root and the server's user.
 };
 
 }  // namespace troupe::http

@@ -98,6 +98,7 @@ private:
   }
 
   kj::Promise<void> fail(api_error error) {
+    connection_.explain_denial(error);
     auto response = problem_response(std::move(error), request_.caller.has_credentials());
     if (response.status == 401 && request_.headers.requested_with) {
       std::erase_if(response.headers, [](const auto& header) {

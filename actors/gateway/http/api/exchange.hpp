@@ -54,8 +54,11 @@ public:
   /// Throws `api_error` for invalid credentials.
   virtual api_caller identify(const api_headers& headers) = 0;
   [[nodiscard]] virtual const access_control& access() const = 0;
-  /// Throws `api_error` unless the caller may use an administrative route.
+  /// Throws `api_error` unless the caller may use an administrative route. It can change
+  /// `peer_address`, which takes the privileges of a loopback client away.
   virtual void require_admin(const api_request& request) = 0;
+  /// If that has happened, adds the reason to an error with status 401 or 403.
+  virtual void explain_denial(api_error& error) const = 0;
   /// With `privileged`, the commands run even if `four_letter_words` disables them.
   virtual kj::Promise<zookeeper_clients> ask_zookeeper_clients(bool privileged) = 0;
   [[nodiscard]] virtual bool is_http_1_0() const = 0;

@@ -6,6 +6,7 @@
 
 #include <absl/strings/escaping.h>
 
+#include <troupe/base/json_keys.hpp>
 #include <troupe/base/text.hpp>
 
 #include "actors/gateway/http/api/errors.hpp"
@@ -17,8 +18,10 @@ namespace {
 /// The letter at index N stands for the permission bit N.
 constexpr std::string_view permission_letters = "rwcda";
 
-/// Runs before the parser, so that a body's memory and recursion are bounded.
-void check_structure(std::string_view text) {
+/// Runs before the parser, so that a body's memory and recursion are bounded. Returns the number
+/// of keys in the text, if it is valid.
+std::size_t check_structure(std::string_view text) {
+  std::size_t keys = 0;
   std::size_t depth = 0;
   std::size_t values = 1;
   bool in_string = false;
@@ -37,11 +40,21 @@ void check_structure(std::string_view text) {
       if (depth > 0) --depth;
     } else if (c == ',') {
       ++values;
+    } else if (c == ':') {
+      ++keys;
     }
   }
-  if (values <= api_limits::json_values) return;
+  if (values <= api_limits::json_values) return keys;
   throw api_error{413, "limit_exceeded",        "the JSON has too many values; split the request",
                   {},  api_limits::json_values, values};
+}
+
+std::size_t count_keys(const json& value) {
+  if (!value.is_structured()) return 0;
+  std::size_t keys = value.is_object() ? value.size() : 0;
+  for (const auto& item : value)
+    keys += count_keys(item);
+  return keys;
 }
 
 /// Reads a JSON integer or a string that holds one.
@@ -65,9 +78,14 @@ api_response json_response(const json& value, unsigned status) {
 json parse_body(const api_request& request) {
   check_json_content_type(request);
   if (request.body.empty()) return json::object();
-  check_structure(request.body);
+  const auto keys = check_structure(request.body);
   try {
-    return json::parse(request.body);
+    auto body = json::parse(request.body);
+    // The parser keeps only one of two equal keys.
+    if (count_keys(body) == keys) return body;
+    if (const auto repeated = find_repeated_key(request.body))
+      throw api_error{400, "invalid_json", repeated->message, {}, 0, 0, repeated->field};
+    return body;
   } catch (const json::exception& error) {
     constexpr std::size_t max_quoted = 300;  // The parser's message can quote the whole body.
     const std::string_view message = error.what();

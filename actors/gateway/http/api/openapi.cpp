@@ -73,7 +73,7 @@ constexpr const char* openapi_paths = R"({
       "responses": {"200": "OpenSession"}},
     "delete": {
       "operationId": "close_other_session",
-      "summary": "Ends another client's session. Administrative.",
+      "summary": "Ends a session. Administrative, unless Troupe-Session names that session.",
       "parameters": ["id"],
       "responses": {"204": null}}},
   "/v1/top": {

@@ -83,6 +83,16 @@ api_plan plan_close_session(const api_request& request) {
           }};
 }
 
+/// Closing the session of the header Troupe-Session needs no privilege.
+api_plan plan_named_session(const api_request& request) {
+  auto plan = plan_session_admin(request);
+  const auto& action = std::get<role::api::manage_sessions>(plan.action);
+  if (action.what != role::api::manage_sessions::kind::close) return plan;
+  const auto own = session_of(request.headers);
+  if (own && own->session == action.session) return plan_close_session(request);
+  return plan;
+}
+
 api_plan plan_keep_alive(const api_request& request) {
   allow_methods(request, "POST");
   allow_parameters(request, {});
@@ -110,7 +120,7 @@ api_plan plan_request(const api_request& request, const api_limits& limits) {
     allow_parameters(request, {});
     return request.method == "POST" ? plan_open_session(request) : plan_close_session(request);
   }
-  if (route.starts_with("/v1/sessions/")) return plan_session_admin(request);
+  if (route.starts_with("/v1/sessions/")) return plan_named_session(request);
   if (route == "/v1/top") return plan_document(request, role::api::manage_sessions::kind::top);
   if (route == "/v1/quarantines")
     return plan_document(request, role::api::manage_sessions::kind::quarantines);

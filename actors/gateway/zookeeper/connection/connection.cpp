@@ -40,7 +40,7 @@ void connection::receive(std::string_view bytes, monotonic_time now) {
 }
 
 void connection::resume_input(monotonic_time now) {
-  if (paused_ && !login_step_ && host_.takes_requests() && !over_limits(1)) paused_ = false;
+  if (paused_ && !awaits_host() && host_.takes_requests() && !over_limits(1)) paused_ = false;
   if (phase_ != phase::serving || paused_ || !takes_input_ || frames_.rest().empty()) return;
   process(now);
   frames_.keep_rest();
@@ -67,7 +67,7 @@ bool connection::over_limits(unsigned shift) const noexcept {
 
 void connection::process(monotonic_time now) {
   while (takes_input_ && (phase_ == phase::greeting || phase_ == phase::serving)) {
-    if (phase_ == phase::serving && (login_step_ || over_limits(0) || !host_.takes_requests())) {
+    if (phase_ == phase::serving && (awaits_host() || over_limits(0) || !host_.takes_requests())) {
       paused_ = true;
       return;
     }
@@ -100,6 +100,7 @@ void connection::process(monotonic_time now) {
       return close("the first packet is not a connect request; use a ZooKeeper client");
     phase_ = phase::connecting;
     knows_read_only_ = request->knows_read_only;
+    apply_login_policy();
     host_.connect(*this, std::move(*request));
   }
 }

@@ -75,6 +75,14 @@ public:
     closed,     ///< to be dropped at once
   };
 
+  /// The protocol resumes a session before the login. A resume renews the session, so the gateway
+  /// only checks the session at first, unless the client `may_renew` it already.
+  enum class claim : std::uint8_t {
+    held,          ///< The session was opened or resumed here, or there is none yet.
+    awaits_login,  ///< The session was only checked. Nothing renews it, and writes are refused.
+    resuming,      ///< The client has logged in. Its requests wait for the resume's answer.
+  };
+
   /// `peer` is the address with port, as text; `address` without, the first identity.
   connection(std::uint64_t number, std::string peer, std::string address,
              const connection_limits& limits, connection_host& host, monotonic_time now);
@@ -93,6 +101,12 @@ public:
   // ------------------------------------------------------------- outcomes
   void connected(session_id session, milliseconds timeout, std::string_view password,
                  monotonic_time now);
+  /// Changes the claim from `held` to `awaits_login`, and keeps the request for `begin_resume`.
+  void defer_resume(connect_request request);
+  /// Changes the claim from `awaits_login` to `resuming`, and returns the request.
+  [[nodiscard]] connect_request begin_resume();
+  /// Changes the claim from `resuming` to `held`. `timeout` is the session's.
+  void resumed(milliseconds timeout, monotonic_time now);
   /// The session is gone or the password is wrong: says so, and closes.
   void expired();
   void write_done(std::uint64_t sequence, zxid at, std::span<const write_result> results,
@@ -143,6 +157,15 @@ public:
   [[nodiscard]] phase state() const noexcept { return phase_; }
   [[nodiscard]] std::uint64_t number() const noexcept { return number_; }
   [[nodiscard]] session_id session() const noexcept { return session_; }
+  [[nodiscard]] claim claim_state() const noexcept { return claim_; }
+  /// Whether the client's identities may keep an earlier session alive.
+  [[nodiscard]] bool may_renew() const {
+    return admitted_ && gateways::may_continue_session(who(), host_.access());
+  }
+  /// Whether the client's packets restart its session's timeout.
+  [[nodiscard]] bool renews_session() const noexcept {
+    return session_ && admitted_ && !read_only_ && claim_ == claim::held;
+  }
   /// Whether the connection belongs to read-only mode: its writes are refused, and its requests do
   /// not keep a session alive.
   [[nodiscard]] bool read_only() const noexcept { return read_only_; }
@@ -179,8 +202,6 @@ public:
   std::size_t counted_held = 0;     ///< its part of what all connections are known to hold
   bool marked = false;              ///< it is in the list of connections with something to do
   socket_stream* stream = nullptr;  ///< its bytes' way; the host's
-  /// It has resumed its session, and `may_continue_session` has not been true since.
-  bool awaits_user = false;
   /// The host's state of a SASL login.
   std::shared_ptr<sasl_login> login;
 
@@ -217,6 +238,9 @@ private:
   void log_in(slot&& reply, const gateways::credential& presented);
   void start_sasl_step(slot&& reply, jute_reader& in);
   void finish_login(slot&& reply, std::string_view error);
+  [[nodiscard]] bool awaits_host() const noexcept {
+    return login_step_ || claim_ == claim::resuming;
+  }
   void apply_login_policy();
   void reject_unauthenticated(slot&& reply, monotonic_time now);
   void send_to_tree(slot&& reply, operation&& asked);
@@ -240,6 +264,7 @@ private:
   const std::string peer_;
 
   phase phase_ = phase::greeting;
+  claim claim_ = claim::held;
   bool paused_ = false;      ///< by back-pressure
   bool takes_input_ = true;  ///< false once a request ends the conversation
   bool knows_read_only_ = false;
@@ -257,6 +282,7 @@ private:
   fifo<slot> slots_;
   /// The reply to the login step in progress. Later requests wait, so that they get its identity.
   std::unique_ptr<slot> login_step_;
+  std::unique_ptr<connect_request> deferred_resume_;  ///< Set while the claim is `awaits_login`.
   std::size_t outstanding_reads_ = 0;
   std::size_t outstanding_listings_ = 0;
   std::size_t expected_reply_bytes_;  ///< of a read, as those before it were

@@ -108,6 +108,26 @@ void connection::finish_login(slot&& reply, std::string_view error) {
   expect(std::move(reply));
 }
 
+void connection::defer_resume(connect_request request) {
+  TROUPE_CHECK(claim_ == claim::held && !session_, "only the first packet resumes a session");
+  claim_ = claim::awaits_login;
+  deferred_resume_ = std::make_unique<connect_request>(std::move(request));
+}
+
+connect_request connection::begin_resume() {
+  TROUPE_CHECK(claim_ == claim::awaits_login && may_renew(), "a deferred resume follows a login");
+  claim_ = claim::resuming;
+  return std::move(*std::exchange(deferred_resume_, nullptr));
+}
+
+void connection::resumed(milliseconds timeout, monotonic_time now) {
+  TROUPE_CHECK(claim_ == claim::resuming, "the host answers each resume once");
+  claim_ = claim::held;
+  last_heard_ = now;  // The client could not be heard while it waited.
+  // Only another handshake can tell the client that it must ping more often.
+  if (timeout < timeout_) close("the leader has shortened the session's timeout");
+}
+
 void connection::apply_login_policy() {
   gateways::add_derived_identities(identities_, host_.access(), limits_.logins);
   admitted_ = limits_.logins.admits(identities_);

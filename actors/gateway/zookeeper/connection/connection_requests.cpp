@@ -125,6 +125,11 @@ void connection::read(slot&& reply, read_op&& op) {
 
 void connection::write(slot&& reply, write_op&& op) {
   if (read_only()) return answer_read_only_write(std::move(reply));
+  // The leader would answer `session_moved`. A client without a user has no grant anyway.
+  if (claim_ == claim::awaits_login && reply.op != opcode::close_session) {
+    reply.refusal = error_code::no_auth;
+    return probe(std::move(reply));
+  }
   reply.sequence = host_.write(*this, std::move(op));
   expect(std::move(reply));
 }

@@ -181,14 +181,22 @@ TEST_CASE("JSON parameters have limits of size, nesting, values and message size
   CHECK(large.limit == sdk::max_json_message_bytes);
 }
 
-TEST_CASE("the order of keys does not matter, and a repeated key has its last value") {
-  CHECK(echoed(R"({"count":"x","text":"a","count":2,"te\u0078t":"b"})") ==
-        echoed(R"({"text":"b","count":2})"));
+TEST_CASE("the order of keys does not matter") {
+  CHECK(echoed(R"({"count":2,"te\u0078t":"b"})") == echoed(R"({"text":"b","count":2})"));
   CHECK(error_for(R"({"token":-1,"count":-1})").field == "count");
   CHECK(error_for(R"({"count":-1,"token":})").code == "invalid_json");
-  CHECK(sample()
-            .encode(method("take_ticket"), R"({"wait_ms":1,"wait_ms":2,"waitMs":3})", 1)
-            ->wait_ms == 2);
+  CHECK(sample().encode(method("take_ticket"), R"({"wait_ms":2,"waitMs":3})", 1)->wait_ms == 2);
+}
+
+TEST_CASE("a repeated key is refused, and the error names its place") {
+  const auto error = error_for(R"({"text":"a","count":2,"te\u0078t":"a"})");
+  CHECK(error.code == "invalid_json");
+  CHECK(error.message == R"(the JSON has the key "text" twice; remove one of the two)");
+  CHECK(error_for(R"({"children":[{},{"count":1,"count":null}]})").field == "children[1].count");
+  // These two need the second parser.
+  CHECK(error_for("\xef\xbb\xbf{\"count\":1,\"count\":2}").field == "count");
+  CHECK(error_for(R"({"real":100000000000000000000,"real":1})").field == "real");
+  CHECK(echoed(R"({"count":1,"children":[{"count":1},{"count":1}]})")["count"] == 1);
 }
 
 TEST_CASE("JSON parameters may have a byte order mark, and numbers of any length") {
