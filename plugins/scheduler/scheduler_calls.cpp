@@ -101,6 +101,7 @@ void scheduler_actor::decide(const planned_call& planned) {
              }
              tell(outcome.value->seen);
              if (!outcome.value->waits) return answer(number, outcome.value->bytes);
+             note_effect(number);
              bulk_.add_call({number, planned.plan.awaits.value(), outcome.value->bytes});
              pump();
            });

@@ -166,7 +166,9 @@ public:
     const auto reason = client_.call([](client::session& inner) {
       return inner.is_rejected() ? std::optional{inner.last_failure()} : std::nullopt;
     });
-    if (reason) throw not_admitted(rejection_text(settings_, *reason));
+    if (!reason) return;
+    throw not_admitted(rejection_text(settings_, *reason) +
+                       ". A request that was in progress may have taken effect");
   }
   std::string call(const std::string& mount, const std::string& method,
                    const std::string& params) override {

@@ -29,6 +29,13 @@ bool is_of_the_protocol(const operation& what) {
 
 bool has_moved(const answer& one) { return one.why.what == fault::session_moved; }
 
+/// Whether a server can refuse a write like this before it looks for the write's request id.
+bool hides_earlier_write(const problem& refusal) {
+  if (refusal.what == fault::not_writable) return refusal.limit == 0;  // Else the tree is full.
+  return refusal.what == fault::throttled || refusal.what == fault::too_many ||
+         refusal.what == fault::too_large || refusal.what == fault::system_error;
+}
+
 answer failed(problem why) {
   answer made;
   made.why = std::move(why);
@@ -206,6 +213,8 @@ void session::state_machine::settle_what_was_done(flight& batch, codec::answers&
 void session::state_machine::settle_one(const codec::asked& asked, fulfiller to, answer&& what) {
   wanted_.seen = std::max(wanted_.seen, what.zxid);
   if (to.get() == nullptr) return;  // nobody waits, or it was settled before the rest of its flight
+  if (asked.in_doubt && hides_earlier_write(what.why))
+    what = failed(codec::unknown_outcome(what.why));
   what.read.error = to_error_code(what.why.what);
   if (const auto* read = std::get_if<read_op>(&asked.what)) watches_.answered(*read, what.read);
   forget_watching_read(asked);
@@ -221,6 +230,7 @@ void session::state_machine::give_up(flight& batch) {
     if (batch.to[i].get() == nullptr) continue;
     auto& one = batch.batch[i];
     if (!over() && (!is_write(one) || one.request_id != 0)) {
+      one.in_doubt = is_write(one);
       queue_.push_front({std::move(one), kj::mv(batch.to[i])});
       continue;
     }

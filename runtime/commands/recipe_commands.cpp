@@ -144,7 +144,8 @@ command_spec& recipe_commands::declare(const std::string& name, const std::strin
       return run(client);
     } catch (const recipe_refusal& refusal) {
       at.err << "troupe: " << harmless(refusal.what()) << " (" << to_string(refusal.error) << ")\n";
-      return exit_refused;
+      // After a timeout, the request may have taken effect.
+      return refusal.error == error_code::operation_timeout ? exit_unreachable : exit_refused;
     } catch (const usage_error& mistake) {
       at.err << "troupe: " << harmless(mistake.what()) << '\n';
       return exit_usage;

@@ -1,4 +1,5 @@
 // The grants that a recipe's open calls need.
+#include <set>
 #include <utility>
 #include <vector>
 
@@ -66,9 +67,21 @@ void recipe_actor::policy_changed(std::shared_ptr<const access_policy> policy) {
   std::vector<std::uint64_t> checked;
   for (const auto& [number, open] : calls_)
     if (!open.grants.empty()) checked.push_back(number);
-  for (const auto call : checked)
-    if (calls_.contains(call) && refuse_if_denied(call) && !halted_)
+  std::set<std::pair<std::uint64_t, std::uint64_t>> undecided;
+  for (const auto& [token, pending] : deciding_)
+    undecided.emplace(pending.asked_by.session.value, pending.asked_by.number);
+  for (const auto call : checked) {
+    const auto found = calls_.find(call);
+    if (found == calls_.end()) continue;
+    auto& open = found->second;
+    // A decision in progress may still commit. That matters only if the call ends now.
+    const bool had_effect = open.has_effect;
+    open.has_effect |= undecided.contains({open.identity.session.value, open.identity.number});
+    if (!refuse_if_denied(call))
+      open.has_effect = had_effect;
+    else if (!halted_)
       guarded(handler_kind::hook, "on_cancel", [&] { on_cancel(call); });
+  }
   if (leads_ && !halted_)
     guarded(handler_kind::hook, "on_policy_change", [this] { on_policy_change(); });
 }

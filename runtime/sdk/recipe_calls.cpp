@@ -269,6 +269,10 @@ void recipe_actor::answer(std::uint64_t call, blob results,
                    std::move(about)});
 }
 
+void recipe_actor::note_effect(std::uint64_t call) {
+  if (const auto found = calls_.find(call); found != calls_.end()) found->second.has_effect = true;
+}
+
 void recipe_actor::refuse(std::uint64_t call, error_code error, std::string why,
                           role::recipe::refusal_facts about) {
   if (error == error_code::quarantined) counters_.quarantined.add();
@@ -277,6 +281,10 @@ void recipe_actor::refuse(std::uint64_t call, error_code error, std::string why,
   auto one = take_call(call);
   if (!one) return;
   if (about.object.empty()) about.object = std::move(one->object);
+  if (one->has_effect && may_precede_retry_lookup(error)) {
+    error = error_code::operation_timeout;
+    why = "the call may have taken effect before it was ended: " + why;
+  }
   tell(one->from, {one->number, error, std::move(why), {}, {}, {}, std::move(about)});
 }
 

@@ -65,6 +65,7 @@ if(TARGET plugin_scheduler)
   troupe_process_test(clients:access_commands shell/test_access_commands.py 120)
   troupe_process_test(clients:tokens native/test_tokens.py 120
                       ENVIRONMENT "NATIVE_CLIENT_PROGRAM=$<TARGET_FILE:native_client>")
+  troupe_process_test(clients:unknown_outcomes http/test_unknown_outcomes.py 120)
   troupe_process_test(clients:python_aio python/test_python_aio.py 180)
   troupe_process_test(clients:python_aio_http python/test_python_aio_http.py 60)
   troupe_process_test(clients:python_client python/test_python_client.py 120)

@@ -86,7 +86,11 @@ class Quarantine(unittest.TestCase):
         self.leader = self.ensemble.start_all()
         self.await_states(("run", "call_refused"))
         self.api().call("shop", "run").ok()
-        failed = self.troupe("call", "/shop", "run", "fault=segv")
+        # A client of the leader would lose its connection, and could not know the outcome.
+        follower = self.ensemble.native_ports[min(set(self.ensemble.running) - {self.leader})]
+        failed = subprocess.run(
+            [servers.troupe_program(), "--server", f"127.0.0.1:{follower}", "call", "/shop", "run",
+             "fault=segv"], capture_output=True, text=True, timeout=DEADLINE_S)
         self.assertEqual(failed.returncode, 3, failed)
         self.assertIn("troupe recipe resume shop", failed.stderr)
         self.bury_leader(signal.SIGSEGV)

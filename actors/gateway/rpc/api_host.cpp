@@ -96,10 +96,14 @@ bool may_change_state(const role::api::action& action) {
 /// Returns the error that ends a watch or a call after `loss`, or nothing if it may go on.
 std::optional<reply> error_after(gateways::access_loss loss, const role::api::action& action,
                                  const identities& caller, const access_policy& policy) {
-  if (loss == gateways::access_loss::login)
-    return error_reply(error_code::auth_failed, gateways::to_string(loss));
-  // Only a recipe knows which path a call needs, so it checks its waiting calls itself.
   const auto* watch = std::get_if<role::api::watch>(&action);
+  if (loss == gateways::access_loss::login) {
+    if (watch) return error_reply(error_code::auth_failed, gateways::to_string(loss));
+    return error_reply(error_code::operation_timeout,
+                       std::string{"the call may have taken effect before it was ended: "} +
+                           gateways::to_string(loss));
+  }
+  // Only a recipe knows which path a call needs, so it checks its waiting calls itself.
   if (!watch || policy.grants(caller, permission_read, watch->path)) return std::nullopt;
   return error_reply(error_code::no_auth, policy.denial(caller, permission_read, watch->path));
 }
@@ -383,7 +387,10 @@ void api_host::on(const role::tree::output& message) {
     if (!ended) continue;
     auto next = calls_by_session_.lower_bound({ended->session, {}});
     while (next != calls_by_session_.end() && next->first == ended->session)
-      finish((next++)->second, error_reply(error_code::session_expired));
+      finish((next++)->second,
+             error_reply(error_code::session_expired,
+                         "the session has ended during the call, which may have taken effect; open "
+                         "a new session"));
   }
 }
 

@@ -26,6 +26,18 @@ private:
   const std::uint64_t number_;
 };
 
+/// Whether `answer` refuses a repeated call without showing that its earlier attempts had no
+/// effect. Generation zero marks the refusal of a gateway, which no recipe has seen.
+bool leaves_outcome_open(const role::recipe::call& call, const role::recipe::answered& answer,
+                         std::uint64_t generation) {
+  if (answer.error == error_code::ok || answer.error == error_code::operation_timeout) return false;
+  if (call.interface_id == role::recipe::page_interface && !call.session) return false;
+  // Only a decision that would change something finds the tree full.
+  const bool is_tree_full = answer.error == error_code::not_read_only && answer.about.limit != 0;
+  if (call.request_id != 0 && (answer.about.after_lookup || is_tree_full)) return false;
+  return generation == 0 || may_precede_retry_lookup(answer.error);
+}
+
 }  // namespace
 
 std::uint64_t recipe_desk::call(const std::string& mount, recipe_capability target,
@@ -130,6 +142,7 @@ std::optional<std::uint64_t> recipe_desk::leaders_link() const {
 
 /// Sends a call to where it can be served, if that is known; else it waits.
 void recipe_desk::route(calls::iterator one) {
+  one->second.in_doubt = one->second.was_sent;
   if (leads_) return call_here(one);
   if (const auto link = leaders_link()) return call_leader(one, *link);
   if (one->second.is_release) lose(one);
@@ -254,7 +267,8 @@ void recipe_desk::tick() {
     role::recipe::answered gone;
     gone.call = number;
     gone.error = error_code::session_expired;
-    gone.why = "the session has ended; open a new session";
+    gone.why = "the session has ended during the call, which may have taken effect; open a new "
+               "session";
     // The call itself is cancelled when its client's side has heard this.
     std::exchange(one.sink, nullptr)->answered(std::move(gone), 0);
   }
@@ -341,6 +355,14 @@ void recipe_desk::finish(calls::iterator found, role::recipe::answered&& with,
     if (!std::exchange(retrying_, true)) around_.retry_later();
     return;
   }
+  if (one.in_doubt && leaves_outcome_open(one.made, with, generation)) {
+    with.error = error_code::operation_timeout;
+    with.why = "the call may have taken effect before a leader change or a restart of its recipe, "
+               "and its repetition was refused: " +
+               with.why;
+    // The client of a cancelled call must take back what the first attempt may have acquired.
+    if (one.told) one.told->lost();
+  }
   traffic_.add(around_.now(), {0, 0, with.results.size()}, one.mount);
   const auto gone = calls_.extract(found);
   if (gone.mapped().sink)
@@ -359,7 +381,7 @@ void recipe_desk::refuse_answer(role::recipe::answered& message, const std::stri
              error_code::limit_exceeded,
              "the recipe's answer has " + std::to_string(message.results.size()) +
                  " bytes; the limit between members is " + std::to_string(most_recipe_bytes) +
-                   " bytes; request less data per call",
+                   " bytes; the call may have taken effect; request less data per call",
              {},
              {}};
 }

@@ -152,7 +152,8 @@ void tree::repeat(const verdict& retry) {
     answer.is_multi = true;
   } else {
     // It changed nothing, or is forgotten; or the session has ended since the leader looked.
-    answer.results.push_back({error_code::operation_timeout, {}, {}});
+    // The number says that no further retry can help.
+    answer.results.push_back({error_code::operation_timeout, {}, {}, 1});
     answer.is_multi = retry.kind == txn_kind::multi;
   }
   effects_.emplace_back(std::move(answer));

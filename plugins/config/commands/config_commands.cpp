@@ -305,7 +305,8 @@ int run_at_mount(cli::workplace& at, handler run, const arguments& given) {
   } catch (const cli::recipe_refusal& refusal) {
     at.err << "troupe: " << cli::harmless(refusal.what()) << " (" << to_string(refusal.error)
            << ")\n";
-    return cli::exit_refused;
+    const bool is_in_doubt = refusal.error == troupe::error_code::operation_timeout;
+    return is_in_doubt ? cli::exit_unreachable : cli::exit_refused;
   } catch (const cli::usage_error& mistake) {
     at.err << "troupe: " << cli::harmless(mistake.what()) << '\n';
     return cli::exit_usage;

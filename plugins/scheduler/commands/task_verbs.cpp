@@ -148,7 +148,7 @@ int with_door(task_job how, task_wish wish, workplace& at) {
     return exit_refused;
   } catch (const recipe_refusal& refusal) {
     at.err << "troupe: " << harmless(refusal.what()) << '\n';
-    return exit_refused;
+    return refusal.error == error_code::operation_timeout ? exit_unreachable : exit_refused;
   }
 }
 

@@ -64,7 +64,9 @@ int call_method(workplace& at, const call_request& request, const remote_recipe&
   leave.reset();
   if (!answer) {
     const std::string code{to_string(client::to_error_code(answer.error().what))};
-    return call_failed(at, request, answer.error().text + " (" + code + ")", exit_refused);
+    const bool is_in_doubt = answer.error().what == client::fault::connection_lost;
+    return call_failed(at, request, answer.error().text + " (" + code + ")",
+                       is_in_doubt ? exit_unreachable : exit_refused);
   }
   const auto results = schema.decode(method, *answer);
   if (!results) {

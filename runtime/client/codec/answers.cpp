@@ -163,7 +163,9 @@ problem decode(api::Error::Reader from) {
   // To the application it is the same whether it was this client that could not ask again.
   if (from.getCode() == api::ErrorCode::OUTCOME_UNKNOWN)
     return {fault::connection_lost, text_of(from.getPath()), 0, 0,
-            "the request may or may not have taken effect; check before you repeat it"};
+            from.hasMessage()
+                ? text_of(from.getMessage())
+                : "the request may or may not have taken effect; check before you repeat it"};
   return {static_cast<fault>(from.getCode()), text_of(from.getPath()), from.getLimit(),
           from.getSize(), text_of(from.getMessage())};
 }

@@ -24,6 +24,13 @@ constexpr milliseconds longest_wait = std::chrono::hours{24 * 365};
 /// after the other would ask for each otherwise, which costs as much as taking it.
 constexpr auto pause_before_question = 50 * kj::MILLISECONDS;
 
+/// Whether a server can refuse a call of `mount` like this although an earlier try has committed.
+bool hides_earlier_try(const problem& refusal, const std::string& mount) {
+  if (refusal.what == fault::no_node) return refusal.path == mount;
+  if (refusal.what == fault::not_writable) return refusal.limit == 0;  // Else the tree is full.
+  return may_precede_retry_lookup(to_error_code(refusal.what));
+}
+
 }  // namespace
 
 /// Of a call of the application. If it goes without an answer and without a connection in which the
@@ -186,17 +193,22 @@ kj::Promise<recipe_calls::response> recipe_calls::try_again(const std::shared_pt
                                                             kj::Exception&& why) {
   if (host_ == nullptr) return over();  // what failed is only how that showed
   // A quarantine leaves leases and places in line as they are, so their upkeep outlasts it.
-  const bool quarantined = problem_of(why).what == fault::quarantined;
+  const auto error = problem_of(why);
+  const bool quarantined = error.what == fault::quarantined;
   if (quarantined && !one->wait && one->call->can_be_taken_back()) take_back(one->call);
   const bool busy =
       (quarantined && one->wait) ||
       (why.getType() == kj::Exception::Type::OVERLOADED && (one->wait.has_value() || one->again));
   if (!busy && why.getType() != kj::Exception::Type::DISCONNECTED) {
     one->answered = true;
-    return kj::mv(why);
+    if (!one->again || one->wait || !hides_earlier_try(error, one->call->mount()))
+      return kj::mv(why);
+    if (one->call->can_be_taken_back()) take_back(one->call);
+    return as_exception(unknown_outcome(error));
   }
+  one->again |= error.what == fault::call_again;
   if (one->sent_in != connection()) return try_once(one);
-  if (problem_of(why).what == fault::not_leader && ++one->not_leader >= patience)
+  if (error.what == fault::not_leader && ++one->not_leader >= patience)
     host_->look_for_leader();
   const auto pause = one->pause.next(host_->random());
   return host_->timer().afterDelay(pause.count() * kj::NANOSECONDS).then([this, one] {

@@ -5,6 +5,7 @@
 #include <string_view>
 
 #include <troupe/client/recipe.hpp>
+#include <troupe/client/request.hpp>
 
 namespace troupe::client {
 namespace {
@@ -49,6 +50,13 @@ kj::Exception codec::as_exception(const problem& why) {
   kj::Exception made{type_of(why.what), __FILE__, __LINE__, kj::heapString(text.c_str())};
   made.wrapContext(mark.data(), static_cast<int>(why.what), kj::heapString(fields_of(why).c_str()));
   return made;
+}
+
+problem codec::unknown_outcome(const problem& refusal) {
+  return {fault::connection_lost, refusal.path, 0, 0,
+          "an earlier attempt of the request may have taken effect, so check that before you "
+          "repeat it; the last attempt was refused with " +
+              to_string(to_call_error(refusal))};
 }
 
 problem problem_of(const kj::Exception& why) {

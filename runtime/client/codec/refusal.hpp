@@ -11,4 +11,7 @@ namespace troupe::client::codec {
 /// another try may help: DISCONNECTED soon, OVERLOADED later.
 kj::Exception as_exception(const problem& why);
 
+/// The error of a request whose repetition got `refusal`, while an earlier attempt is in doubt.
+problem unknown_outcome(const problem& refusal);
+
 }  // namespace troupe::client::codec

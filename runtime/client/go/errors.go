@@ -18,6 +18,9 @@ type Error struct {
 	Size      int64  `json:"size"`
 	Zxid      uint64 `json:"-"` // The state that a failed read saw. A watch can start after it.
 
+	// ResultGone is set with outcome_unknown if the server no longer has the result for a retry.
+	ResultGone bool `json:"result_gone"`
+
 	inDoubt bool // The request may have taken effect.
 	cause   error
 }
@@ -72,6 +75,16 @@ func (e *Error) Is(target error) bool {
 	return ok && (other.Code == e.Code ||
 		other.Code == ErrOutcomeUnknown.Code && e.inDoubt ||
 		other.Code == ErrSessionExpired.Code && e.Code == "session_lost") // The lock recipe's name.
+}
+
+// mayPrecedeLookup reports whether a server can send e before it looks for the record of an earlier
+// attempt.
+func (e *Error) mayPrecedeLookup() bool {
+	switch e.Code {
+	case ErrNoAuth.Code, "failed", "unknown_recipe", "unknown_method", errUnexpected.Code:
+		return true
+	}
+	return e.Status == 401 || e.Status == 403 || e.Status == 423 || e.Status == 500 || e.Status == 501
 }
 
 // newError returns an error with the code of kind. The verb %w sets its cause.

@@ -74,11 +74,10 @@ func (t *transport) send(ctx context.Context, r request) (*response, error) {
 		problem, status := (*Error)(nil), 0
 		if errors.As(err, &problem) {
 			status = problem.Status
-			if status != 408 && status != 429 && (status < 502 || status > 504) {
-				// These errors come before the server looks for the key of an earlier attempt. The
-				// first two also end a call that is in progress.
+			if status != 408 && status != 429 && (status < 502 || status > 504) || problem.ResultGone {
+				// A session's end also ends a call in progress, and so does a revocation in release 0.3.0.
 				problem.inDoubt = isWrite && isAny(err, ErrAuthFailed, ErrSessionExpired) ||
-					inDoubt && (status == 403 || isAny(err, ErrNoAuth, errUnexpected))
+					inDoubt && problem.mayPrecedeLookup()
 				return nil, err
 			}
 		}

@@ -4,6 +4,8 @@ import (
 	"context"
 	"crypto/tls"
 	"crypto/x509"
+	"encoding/json"
+	"errors"
 	"fmt"
 	"net/http"
 	"net/http/httptest"
@@ -46,6 +48,56 @@ func TestRepetitionByNetHTTPKeepsWriteInDoubt(t *testing.T) {
 		laterStatus.Store(status)
 		expect(t, errorOf(c.Queue("doubt").Put(ctx, []byte("a"))), ErrOutcomeUnknown)
 	}
+}
+
+// loseFirstResponse returns a client whose first call of a queue's method takes effect without a
+// response. It runs meanwhile before that call is repeated. The retries go to the handler later.
+func loseFirstResponse(ctx context.Context, t *testing.T, direct *Client, method string,
+	meanwhile func(response []byte), later http.Handler) *Client {
+	relay := relayTo(direct)
+	var attempts atomic.Int64
+	proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path != "/v1/recipes/queues/"+method {
+			relay.ServeHTTP(w, r)
+		} else if attempts.Add(1) == 1 {
+			lost := httptest.NewRecorder()
+			relay.ServeHTTP(lost, r)
+			meanwhile(lost.Body.Bytes())
+			panic(http.ErrAbortHandler)
+		} else {
+			later.ServeHTTP(w, r)
+		}
+	}))
+	t.Cleanup(proxy.Close)
+	c := must(Connect(ctx, Options{Servers: proxy.URL, SessionTimeout: 40 * time.Second}))
+	t.Cleanup(func() { c.Close() })
+	return c
+}
+
+func TestQuarantineAfterLostResponseKeepsWriteInDoubt(t *testing.T) {
+	ctx, direct := connect(t)
+	quarantine := http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		w.WriteHeader(http.StatusLocked)
+		fmt.Fprint(w, `{"status": 423, "code": "quarantined"}`)
+	})
+	c := loseFirstResponse(ctx, t, direct, "put", func([]byte) {}, quarantine)
+	expect(t, errorOf(c.Queue("locked").Put(ctx, []byte("a"))), ErrOutcomeUnknown)
+	equal(t, errors.Is(errorOf(c.Queue("locked").Put(ctx, []byte("b"))), ErrOutcomeUnknown), false)
+}
+
+func TestRetriesEndWhenResultIsGone(t *testing.T) {
+	ctx, direct := connect(t)
+	must(direct.Queue("gone").Put(ctx, []byte(strings.Repeat("x", 2000))))
+	c := loseFirstResponse(ctx, t, direct, "take", func(response []byte) {
+		var taken struct{ Messages []struct{ Receipt string } }
+		expect(t, json.Unmarshal(response, &taken), nil)
+		must(direct.Invoke(ctx, api.Call{Method: http.MethodPost, Target: "/v1/recipes/queues/ack",
+			Body: []byte(fmt.Sprintf(`{"queue": "gone", "receipt": %q}`, taken.Messages[0].Receipt))}))
+	}, relayTo(direct))
+	var problem *Error
+	err := errorOf(api.NewQueues(c).Take(ctx, api.QueuesTakeParams{Queue: "gone"}))
+	expect(t, err, ErrOutcomeUnknown)
+	equal(t, errors.As(err, &problem) && problem.ResultGone, true)
 }
 
 func TestCallsWithShortDeadlinesLeaveSilentMember(t *testing.T) {

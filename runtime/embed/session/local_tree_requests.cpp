@@ -128,7 +128,8 @@ void local_tree_requests::finish(request_map::iterator entry, error_code error,
       is_repeatable(pending.call.operation))
     return send(id, pending);
   // The refusal of a repeated write does not tell whether its first attempt took effect.
-  if (error == error_code::throttled && pending.attempts > 1) {
+  if ((error == error_code::throttled || error == error_code::not_read_only) &&
+      pending.attempts > 1) {
     error = error_code::operation_timeout;
     for (auto& result : answer.writes)
       result.error = error;

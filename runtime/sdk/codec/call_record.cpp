@@ -164,9 +164,10 @@ blob unpack_results(decision_tree& tree, const blob& packed, const identities& c
       const auto field = data.substr(std::min<std::size_t>(reference.getOffset(), data.size()),
                                      reference.getLength());
       if (hash_of_bytes(field) != reference.getHash()) {
-        txn::refuse(error_code::operation_timeout,
-                    "the request has taken effect, but the data in its results has since been "
-                    "changed, moved or deleted; do not repeat the request");
+        throw decision_refused{error_code::operation_timeout,
+                               "the request has taken effect, but the data in its results has "
+                               "since been changed, moved or deleted; do not repeat the request",
+                               {.result_gone = true}};
       }
       results.append(rest.substr(used, reference.getPosition() - used)).append(field);
       used = reference.getPosition();

@@ -28,7 +28,8 @@ blob run_handler(const recipe::served& method, txn& in, const blob& params,
   const handler_scope running{handler_kind::call, method.method.name};
   if (const auto denied =
           gate.check({handler_kind::call, method.method.name, running.handler().call}, in.now()))
-    throw decision_refused{denied->for_call(), denied->reason, {.path = gate.profile().mount}};
+    throw decision_refused{
+        denied->for_call(), denied->reason, {.path = gate.profile().mount, .after_lookup = true}};
   const auto with_object = [&in](refusal_facts about) {
     if (auto grants = in.take_grants(); about.object.empty() && !grants.empty())
       about.object = std::move(grants.front().path);
@@ -154,6 +155,7 @@ void typed_actor::ran(std::uint64_t number, std::string_view method,
   }
   const auto& result = *outcome.value;
   running.note = result.note;
+  if (result.changed) note_effect(number);
   if (result.runs_again) return run(running);
   if (!result.grants.empty()) audit_as(number, result.grants.front().path);
   if (result.waits_for && running.may_wait) {

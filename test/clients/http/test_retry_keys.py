@@ -56,6 +56,35 @@ class Keys(MessagingCase):
                     reused = keyed.put(path, body, {"If-Match": other})
                     self.assertEqual((reused.status, reused.json.get("code")), (422, "key_reused"))
 
+    def test_a_numeric_key_does_not_confirm_a_delete_at_another_version(self):
+        session = self.api.session()
+        for number, condition in enumerate(({"If-Match": '"1"'}, {}), 1):
+            for _ in range(2):
+                self.api.put(self.tree).ok()
+            keyed = session.with_key(number)
+            for _ in range(2):
+                keyed.delete(self.tree, condition).ok()
+            for other in ('"0"', '"2"'):
+                reused = keyed.delete(self.tree, {"If-Match": other})
+                self.assertEqual(reused.status, 422)
+                self.assertEqual(reused.json["code"], "key_reused")
+
+    def test_a_numeric_key_does_not_confuse_a_creation_with_an_update(self):
+        session = self.api.session()
+        creates, sets = {"If-None-Match": "*"}, {"If-Match": "*"}
+        for number, (used, other) in enumerate(((creates, sets), (sets, creates)), 1):
+            keyed = session.with_key(number)
+            first = keyed.put(self.tree, b"a", used).ok()
+            self.assertEqual(keyed.put(self.tree, b"a", used).status, first.status)
+            self.assertEqual(keyed.put(self.tree, b"a", other).status, 422)
+
+    def test_a_forgotten_number_says_that_no_retry_can_help(self):
+        session = self.api.session()
+        session.with_key(2).put(self.tree).ok()
+        late = session.with_key(1).put(self.tree)
+        self.assertEqual(late.outcome, (504, "outcome_unknown"))
+        self.assertTrue(late.json.get("result_gone"))
+
     def test_a_take_is_repeated_as_long_as_its_message_exists(self):
         for data in (LARGE, "second"):
             self.api.call("queues", "put", queue=self.name, data=data).ok()

@@ -134,6 +134,19 @@ class Java(PythonCase):
         self.assertEqual([self.line(program), self.line(program)], ["red became blue", "1"])
         self.assertEqual(program.wait(DEADLINE_S), 0)
 
+    def test_retries_end_when_the_result_is_gone(self):
+        queue, proxy = self.client.queue("gone"), self.proxy()
+        queue.put("x" * 2000)
+        proxy.drops[b"/queues/take"] = math.inf
+        program = self.enterContext(subprocess.Popen(
+            ["java", *servers.JVM_FLAGS, "-cp", self.classpath, CASES.with_name("TakeOnce.java"),
+             proxy.url], env=environment({}), stdout=subprocess.PIPE, encoding="utf-8"))
+        self.addCleanup(program.kill)
+        wait_until(lambda: 200 in proxy.dropped, "the take to take effect")
+        queue.take(wait=DEADLINE_S).ack()
+        proxy.drops = {}
+        self.assertEqual(self.line(program), "result_gone=true")
+
     def test_cases(self):
         """One JVM runs all methods of Cases.java."""
         program = self.start("Cases")
@@ -163,18 +176,34 @@ class Java(PythonCase):
 
 class AccessControl(unittest.TestCase):
 
-    def test_a_refused_retry_stays_in_doubt(self):
-        with (Driver("java") as client, closed_server() as (_, access),
-              contextlib.closing(CuttingProxy(access.ports[1][1])) as proxy):
-            token = access.add_user("app", "read,write /")
-            client.connect([proxy.url], timeout_s=DEADLINE_S, token=token).result()
-            proxy.drops[b"/queues/put"] = math.inf
-            put = client.send("put", queue="doubt", data="once")
-            wait_until(lambda: 200 in proxy.dropped, "the put to take effect")
-            access.troupe("role", "revoke", "app", "write", "/")
-            proxy.drops = {}
-            self.assertEqual(put.error(), "outcome_unknown")
-            self.assertEqual(client.send("put", queue="doubt", data="").error(), "no_auth")
+    def setUp(self):
+        """Starts a put that takes effect, while the client gets no response to it."""
+        self.client = self.enterContext(Driver("java"))
+        _, self.access = self.enterContext(closed_server())
+        self.proxy = self.enterContext(contextlib.closing(CuttingProxy(self.access.ports[1][1])))
+        self.token = self.access.add_user("app", "read,write /")
+        self.client.connect([self.proxy.url], timeout_s=DEADLINE_S, token=self.token).result()
+        self.proxy.drops[b"/queues/put"] = math.inf
+        self.put = self.client.send("put", queue="doubt", data="once")
+        wait_until(lambda: 200 in self.proxy.dropped, "the put to take effect")
+
+    def check_refused_retry(self, code):
+        self.proxy.drops = {}
+        self.assertEqual(self.put.error(), "outcome_unknown")
+        self.assertEqual(self.client.send("put", queue="doubt", data="").error(), code)
+
+    def test_a_retry_without_the_grant_stays_in_doubt(self):
+        self.access.troupe("role", "revoke", "app", "write", "/")
+        self.check_refused_retry("no_auth")
+
+    def test_a_retry_with_a_revoked_token_stays_in_doubt(self):
+        self.access.troupe("token", "revoke", self.token)
+        self.check_refused_retry("auth_failed")
+
+    def test_a_call_whose_session_is_rejected_stays_in_doubt(self):
+        self.access.troupe("token", "revoke", self.token)
+        self.assertEqual(self.client.send("publish", topic="t", data="").error(), "auth_failed")
+        self.assertEqual(self.put.error(), "outcome_unknown")
 
 
 if __name__ == "__main__":

@@ -167,7 +167,7 @@ class Members(LoginCase):
             self.revoke(token)
             link.wait_closed()
             # The gateway and the recipe both end the call, and either can be first.
-            self.assertIn(api.finish(take).outcome, ((401, "auth_failed"), (403, "no_auth")))
+            self.assertIn(api.finish(take).outcome, ((504, "outcome_unknown"), (403, "no_auth")))
             self.assertEqual(watch.change()["code"], "auth_failed")
             self.assertNotEqual(command.wait(20), 0)
             bystander.ok(wire.get_data("/mail"))

@@ -96,6 +96,46 @@ TEST_CASE("client session: operations that found it moved are asked again") {
   CHECK(world.wait(kj::mv(write)).ok());
 }
 
+TEST_CASE("client session: the refusal of a repeated write leaves its outcome unknown") {
+  const auto told = [](bool is_repeated, api::ErrorCode refusal) {
+    fake_world world{15};
+    auto write = world.session->submit(write_op{set_data_op{"/a", blob{"1"}}});
+    if (is_repeated) {
+      world.next();
+      world.server.cut();
+    }
+    world.next()->error(refusal);
+    return world.wait(kj::mv(write)).why.what;
+  };
+  CHECK(told(false, api::ErrorCode::NOT_WRITABLE) == fault::not_writable);
+  CHECK(told(true, api::ErrorCode::NOT_WRITABLE) == fault::connection_lost);
+  CHECK(told(true, api::ErrorCode::THROTTLED) == fault::connection_lost);
+  CHECK(told(true, api::ErrorCode::BAD_VERSION) == fault::bad_version);
+}
+
+TEST_CASE("client session: the refusal of a repeated call leaves its outcome unknown") {
+  const auto told = [](bool is_repeated, api::ErrorCode refusal) {
+    fake_world world{16};
+    world.server.answers_recipes = false;
+    if (!is_repeated) world.server.refuses_recipe = refusal;
+    auto locks = client::recipe<api::Locks>(*world.session, "/locks");
+    std::optional<fault> error;
+    const auto task = locks.acquireRequest().send().ignoreResult().eagerlyEvaluate(
+        [&](kj::Exception&& why) { error = client::problem_of(why).what; });
+    world.until([&] { return world.server.recipe_calls == 1; });
+    if (is_repeated) {
+      world.server.refuses_recipe = refusal;
+      world.server.cut();
+    }
+    world.until([&] { return error.has_value(); });
+    return *error;
+  };
+  CHECK(told(false, api::ErrorCode::NO_AUTH) == fault::no_auth);
+  CHECK(told(true, api::ErrorCode::NO_AUTH) == fault::connection_lost);
+  CHECK(told(true, api::ErrorCode::QUARANTINED) == fault::connection_lost);
+  CHECK(told(true, api::ErrorCode::FENCED) == fault::fenced);
+}
+
 TEST_CASE("client streams: one that found its session moved begins in the next connection") {
   fake_world world{11};
   world.server.refuses_streams = api::ErrorCode::SESSION_MOVED;

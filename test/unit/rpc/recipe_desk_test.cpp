@@ -144,6 +144,42 @@ TEST_CASE("recipe calls: are made again where the next leader is, and old answer
   CHECK(m.answers == strings{"0 done in 9"});
 }
 
+TEST_CASE("recipe calls: the refusal of a repetition leaves the first attempt's outcome unknown") {
+  const auto told = [](bool fails_over, error_code error, refusal_facts about = {},
+                       std::uint64_t generation = 9) {
+    member m{1};
+    m.desk.link_up(server_id{2}, 5);
+    m.desk.link_up(server_id{3}, 6);
+    m.desk.leader_is(server_id{2}, false);
+    m.call("a", {}, 1);
+    if (fails_over) m.desk.leader_is(server_id{3}, false);
+    const remote_answer refusal{{m.newest(), error, {}, {}, {}, {}, std::move(about)}, generation};
+    m.desk.received(server_id{fails_over ? 3U : 2U}, *codec::decode(codec::encode(refusal)));
+    return static_cast<error_code>(std::stoi(m.answers.at(0)));
+  };
+  for (const auto error : {error_code::throttled, error_code::not_read_only, error_code::no_auth,
+                           error_code::quarantined, error_code::unimplemented}) {
+    CHECK(told(false, error) == error);
+    CHECK(told(true, error) == error_code::operation_timeout);
+    CHECK(told(true, error, {.after_lookup = true}) == error);
+  }
+  CHECK(told(true, error_code::not_read_only, {.limit = 100}) == error_code::not_read_only);
+  CHECK(told(true, error_code::no_node) == error_code::no_node);
+  // The new leader lacks the recipe.
+  CHECK(told(true, error_code::no_node, {}, 0) == error_code::operation_timeout);
+}
+
+TEST_CASE("recipe calls: a cancelled call whose repetition is refused may still hold something") {
+  member m{1};
+  m.desk.link_up(server_id{2}, 5);
+  m.desk.link_up(server_id{3}, 6);
+  m.desk.leader_is(server_id{2}, false);
+  m.desk.cancel(m.call("a"), std::make_shared<member::release>(m));
+  m.desk.leader_is(server_id{3}, false);
+  m.answer(3, m.newest(), error_code::throttled);
+  CHECK(m.lost == 1);
+}
+
 TEST_CASE("recipe calls: a wait that goes on at the next leader has what is left of its time") {
   const auto left = [](std::int64_t timeout_ms, nanoseconds before, std::uint64_t request_id = 1) {
     member m{1};

@@ -123,6 +123,12 @@ api_error error_of(const write_result& result, std::string path) {
             "this Idempotency-Key needs release 0.3.0 on all members, each started without "
             "allow_downgrade; until then, use a session, and increasing numbers as keys"};
   }
+  if (result.error == error_code::operation_timeout && result.number != 0) {
+    error.detail = "this Idempotency-Key has no stored response, but its request may have taken "
+                   "effect; check the result, and use a new key for the next request";
+    error.result_gone = true;
+    return error;
+  }
   if (result.error == error_code::not_read_only && result.number != 0) {
     error.status = 507;
     error.code = "tree_full";
@@ -160,6 +166,7 @@ api_error error_of(const role::api::reply& reply, const std::string& path) {
   error.limit = reply.about.limit;
   error.size = reply.about.size;
   error.zxid = reply.zxid;
+  error.result_gone = reply.about.result_gone;
   return error;
 }
 
@@ -173,6 +180,7 @@ std::string problem_json(const api_error& error) {
   if (error.operation) problem["operation"] = *error.operation;
   if (error.limit != 0) problem["limit"] = error.limit;
   if (error.size != 0) problem["size"] = error.size;
+  if (error.result_gone) problem["result_gone"] = true;
   return dump(problem);
 }
 

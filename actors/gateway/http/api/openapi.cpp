@@ -352,7 +352,7 @@ constexpr const char* openapi_objects = R"({
   "Caller": {"identities": "Identity[]", "admin": "boolean", "has_admins": "boolean"},
   "Problem": {"status": "integer", "title": "string", "code": "string", "detail": "string",
               "path": "string", "field": "string", "operation": "integer", "limit": "integer",
-              "size": "integer"}
+              "size": "integer", "result_gone": "boolean"}
 })";
 
 json schema_for(const std::string& type) {

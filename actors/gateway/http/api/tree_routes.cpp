@@ -230,6 +230,9 @@ api_plan plan_put(const api_request& request, const std::string& path, const api
             const bool created = only_creates || (!only_sets && results.front().number != 0);
             const auto& node = results.back();
             if (has_key) check_key_reuse(expected, node.stat.version, path);
+            // The first request has created the znode and this one may only set it, or vice versa.
+            if (has_key && created != (node.stat.czxid == node.stat.mzxid))
+              throw error_of(error_code::key_reused, path);
             auto response = written(created ? 201 : 200, path, node);
             if (created) response.location = tree_route_of(node.path.empty() ? path : node.path);
             return with_etag(std::move(response), node.stat.version);
@@ -241,8 +244,13 @@ api_plan plan_delete(const api_request& request, const std::string& path) {
   allow_parameters(request, {"czxid"});
   const delete_op op{path, expected_version(request)};
   return {write_action(request, conditional(request, op), false),
-          [path](const role::api::reply& reply) {
-            checked_results(reply, path, error_code::bad_version);
+          [path, expected = op.version](const role::api::reply& reply) {
+            const auto& result = checked_results(reply, path, error_code::bad_version).back();
+            // The number is the deleted version plus one, or zero from an older leader. Only the
+            // first request with this numeric key can have deleted another version.
+            if (expected != any_version && result.number != 0 &&
+                result.number - 1 != static_cast<std::uint32_t>(expected))
+              throw error_of(error_code::key_reused, path);
             return api_response{204};
           },
           path};

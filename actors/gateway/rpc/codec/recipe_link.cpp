@@ -71,6 +71,8 @@ void put(wire::RecipeMessage::Builder into, const remote_answer& from) {
   if (!about.path.empty()) put_text([&](unsigned n) { return answer.initPath(n); }, about.path);
   answer.setLimit(about.limit);
   answer.setSize(about.size);
+  answer.setResultGone(about.result_gone);
+  answer.setAfterLookup(about.after_lookup);
   if (!about.object.empty())
     put_text([&](unsigned n) { return answer.initObject(n); }, about.object);
 }
@@ -113,6 +115,8 @@ remote_answer answer_of(wire::RecipeAnswer::Reader from) {
   answer.what.zxid = {from.getZxid()};
   answer.what.about = {text_of(from.getPath()), from.getLimit(), from.getSize()};
   answer.what.about.object = text_of(from.getObject());
+  answer.what.about.result_gone = from.getResultGone();
+  answer.what.about.after_lookup = from.getAfterLookup();
   return answer;
 }
 

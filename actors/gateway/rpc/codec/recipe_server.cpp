@@ -132,8 +132,9 @@ kj::Exception::Type type_of(error_code error) {
 
 [[noreturn]] void fail(const role::recipe::answered& refused) {
   const auto text = std::string{to_string(refused.error)} + ": " + refused.why;
-  kj::throwFatalException(
-      kj::Exception(type_of(refused.error), __FILE__, __LINE__, kj::heapString(text.c_str())));
+  const auto type =
+      refused.about.result_gone ? kj::Exception::Type::FAILED : type_of(refused.error);
+  kj::throwFatalException(kj::Exception(type, __FILE__, __LINE__, kj::heapString(text.c_str())));
 }
 
 /// Of the whole answer, so that no more memory than that is made zero for it.
@@ -167,7 +168,8 @@ void put_refusal(api::Error::Builder into, const role::recipe::answered& from) {
   why.size = from.about.size;
   why.text = from.why;
   put(into, why, from.about.path);
-  if (from.error == error_code::operation_timeout) into.setCode(api::ErrorCode::CALL_AGAIN);
+  if (from.error == error_code::operation_timeout && !from.about.result_gone)
+    into.setCode(api::ErrorCode::CALL_AGAIN);
 }
 
 }  // namespace

@@ -20,7 +20,8 @@ std::optional<retry_record> pending_retries::find(const retry_key& key) {
   if (!committed_.retries().was_evicted(key)) return std::nullopt;
   throw decision_refused{error_code::operation_timeout,
                          "this request, or one with the same idempotency key, has already taken "
-                         "effect, but its results are no longer stored; do not repeat it"};
+                         "effect, but its results are no longer stored; do not repeat it",
+                         {.result_gone = true}};
 }
 
 void pending_retries::add(retry_record record) {

@@ -105,7 +105,9 @@ std::optional<verdict> preparer::check_key(const write_request& request, const r
       return verdict{request.origin, request.session, last_proposed_, {}, kind, key.id};
     }
   } catch (const decision_refused& evicted) {
-    return refuse(request, evicted.error(), 0, kind);
+    auto refusal = refuse(request, evicted.error(), 0, kind);
+    refusal.results.front().number = 1;  // The result is gone, so no further retry can help.
+    return refusal;
   }
   // An older member would not keep the record, and could repeat the write after its upgrade.
   if (!retries_.has_older_members()) return std::nullopt;

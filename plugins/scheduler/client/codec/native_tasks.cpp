@@ -18,6 +18,7 @@ using scheduler::wire::Scheduler;
   std::string text = why.getDescription().cStr();
   if (text.starts_with(remote)) text.erase(0, remote.size());
   if (text.find("the session is lost") != std::string::npos) throw not_connected(text);
+  if (client::problem_of(why).what == client::fault::connection_lost) throw not_connected(text);
   if (why.getType() == kj::Exception::Type::OVERLOADED ||
       why.getType() == kj::Exception::Type::DISCONNECTED)
     throw not_connected("the scheduler at " + mount + " is unavailable: " + text +

@@ -70,7 +70,7 @@ class MaxOutageExceeded(Unavailable):
 
 
 class OutcomeUnknown(Error):
-    """No member confirmed the request in time. The request may have taken effect."""
+    """No member has confirmed the request, which may have taken effect."""
 
     code = "outcome_unknown"
 

@@ -8,7 +8,7 @@ import urllib.parse
 import uuid
 import weakref
 
-from .._errors import AuthFailed, Closed, Error, SessionExpired
+from .._errors import AuthFailed, Closed, Error, OutcomeUnknown, SessionExpired
 from .._lifecycle import Limits
 from .._log import log
 from .._values import Json, encode_json
@@ -122,6 +122,10 @@ class Session:
         except Closed:
             if not self.lost:
                 raise
+            if self._rejection is not None and request.is_write:
+                raise OutcomeUnknown(f"{request.method} {request.target} may have taken effect "
+                                     f"before the session ended with {self._rejection}"
+                                     ) from self._rejection
         if self._rejection is not None:
             raise AuthFailed(str(self._rejection), self._rejection.problem)
         raise SessionExpired(f"session {self.id} was closed, has expired, or reached no member "

@@ -27,6 +27,9 @@ MAX_BACKOFF_S = 0.25
 MEMBERS_PER_TIMEOUT = 3  # A request has time to try this many silent members.
 RETRY_WINDOW_S = 120  # The server keeps the record of a write for this long, beside its wait.
 PROBE_TIMEOUT_S = 1.0
+# A server can send these errors before it looks for the record of an earlier attempt.
+EARLY_STATUSES = (401, 403, 423, 500, 501)
+EARLY_CODES = ("no_auth", "failed", "unknown_recipe", "unknown_method", "unexpected_response")
 ADDRESS_HINT = ("; check that the server runs, that this is its gateway.http port (not "
                 "ZooKeeper's), and whether that needs https://")
 
@@ -76,13 +79,19 @@ class Attempts:
         if self._cancel.is_set():
             raise Closed("the request was cancelled") from None
         if isinstance(error, AuthFailed) and self._transport.login.renew(exchange.authorization):
-            # A revocation also ends a running recipe call, but no other write.
+            # Release 0.3.0 also ends a running recipe call like this, but no other write.
             may_have_run = self._request.target.startswith("/v1/recipes/")
             error = Error("the token file has a new token",
                           {"status": 504 if may_have_run else 503})
         member, was_sent = exchange.member, exchange.was_sent and not rejection(error)
         status = error.problem.get("status") if isinstance(error, Error) else None
+        what = f"{self._request.method} {self._request.target}"
         if isinstance(error, Error) and status not in (408, 429, 502, 503, 504):
+            if self._in_doubt and (status in EARLY_STATUSES or error.code in EARLY_CODES):
+                raise OutcomeUnknown(f"an earlier attempt of {what} may have taken effect; "
+                                     f"{member.url} refused the last one with {error}") from error
+            raise error
+        if isinstance(error, OutcomeUnknown) and error.problem.get("result_gone"):
             raise error
         if was_sent and status not in (408, 429, 503) and self._request.is_write:
             self._in_doubt = True
@@ -90,7 +99,6 @@ class Attempts:
                                  self._attempt_start + self._request.wait + RETRY_WINDOW_S)
         if status != 429:
             self._transport.connections.fail_over(member, is_silent=isinstance(error, TimeoutError))
-        what = f"{self._request.method} {self._request.target}"
         log.debug("%s failed on %s: %r", what, member.url, error)
         if self._in_doubt and not self._request.is_repeatable:
             raise OutcomeUnknown(f"{member.url} did not confirm {what}, which is not safe to "

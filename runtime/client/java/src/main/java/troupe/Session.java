@@ -117,6 +117,14 @@ public final class Session implements Caller {
       end(error.problem());
     } catch (TroupeException.Closed error) {
       end("closed", "was closed");
+      var cause = TroupeException.of(reason.get());
+      if (cause instanceof TroupeException.AuthFailed
+          && request.effect() != Request.Effect.HARMLESS) {
+        var unknown = new TroupeException.OutcomeUnknown(
+            request + " may have taken effect before the session ended with " + cause.getMessage());
+        unknown.initCause(cause);
+        throw unknown;
+      }
     }
     throw TroupeException.of(reason.get());
   }

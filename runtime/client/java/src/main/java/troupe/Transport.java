@@ -41,6 +41,10 @@ final class Transport {
   private static final Duration RETRY_WINDOW = Duration.ofSeconds(120); // The life of a key.
   private static final Set<Integer> REFUSED_FOR_NOW = Set.of(408, 429, 503);
   private static final Set<Integer> UNCONFIRMED = Set.of(502, 504);
+  // A server can send these errors before it looks for the record of an earlier attempt.
+  private static final Set<Integer> EARLY_STATUSES = Set.of(401, 403, 423, 500, 501);
+  private static final Set<String> EARLY_CODES =
+      Set.of("no_auth", "failed", "unknown_recipe", "unknown_method", "unexpected_response");
 
   final ExecutorService threads = Executors.newCachedThreadPool(task -> daemon("troupe", task));
   /** Set when the client is closed. It aborts all requests. */
@@ -224,13 +228,15 @@ final class Transport {
       requireOpen(cancel);
       int status = 0;
       if (error instanceof TroupeException.AuthFailed && renewLogin(exchange.credentials)) {
-        // A revocation also ends a running recipe call, but no other write.
+        // Release 0.3.0 also ends a running recipe call like this, but no other write.
         if (!request.target().startsWith("/v1/recipes/")) return;
       } else if (error instanceof TroupeException refusal) {
         status = refusal.status();
-        // The server checks a permission before it looks for the key of an earlier attempt.
-        if (isInDoubt && refusal instanceof TroupeException.NoAuth) throw abandon(exchange, error);
-        if (!REFUSED_FOR_NOW.contains(status) && !UNCONFIRMED.contains(status)) throw refusal;
+        if (!REFUSED_FOR_NOW.contains(status) && !UNCONFIRMED.contains(status)) {
+          boolean isEarly = EARLY_STATUSES.contains(status) || EARLY_CODES.contains(refusal.code());
+          throw isInDoubt && isEarly ? abandon(exchange, error) : refusal;
+        }
+        if (refusal.problem().containsKey("result_gone")) throw refusal;
       }
       if (error instanceof SSLException && !hasConnected) {
         failedHandshakes.put(exchange.member, error.getMessage());

@@ -89,7 +89,7 @@ public class TroupeException extends RuntimeException {
     NoAuth(String code, String detail) { super(code, detail); }
   }
 
-  /** The credentials are invalid or revoked. A request in progress may have taken effect. */
+  /** The credentials are invalid or revoked. The request changed nothing. */
   public static final class AuthFailed extends TroupeException {
     AuthFailed(String code, String detail) { super(code, detail); }
   }
@@ -109,7 +109,7 @@ public class TroupeException extends RuntimeException {
     Unavailable(String detail) { super("unavailable", detail); }
   }
 
-  /** No member confirmed the request in time. The request may have taken effect. */
+  /** No member has confirmed the request, which may have taken effect. */
   public static final class OutcomeUnknown extends TroupeException {
     OutcomeUnknown(String detail) { super("outcome_unknown", detail); }
   }
