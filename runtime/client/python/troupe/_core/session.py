@@ -8,7 +8,7 @@ import urllib.parse
 import uuid
 import weakref
 
-from .._errors import AuthFailed, Closed, Error, SessionExpired
+from .._errors import AuthFailed, Closed, Error, OutcomeUnknown, SessionExpired
 from .._fork import Origin, PerProcess
 from .._lifecycle import Limits
 from .._log import log
@@ -129,6 +129,10 @@ class Session:
         except Closed:
             if not self.lost:
                 raise
+            if self._rejection is not None and request.is_write:
+                raise OutcomeUnknown(f"{request.method} {request.target} may have taken effect "
+                                     f"before the session ended with {self._rejection}"
+                                     ) from self._rejection
         if self._origin.is_inherited:
             raise SessionExpired(f"session {self.id} belongs to the parent process; a forked child "
                                  "must take its own locks and memberships")
