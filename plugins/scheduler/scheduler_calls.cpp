@@ -47,7 +47,8 @@ call_reply run_call(troupe::decision_tree& tree, const settings& common, const s
     with.commit();
     // A method that is idempotent anyway needs a record only for a key that its client has sent.
     const bool has_key = call.scope && call.scope != troupe::retry_scope::member;
-    if (served.keeps_results || (served.writes && has_key))
+    // A delayed `register` would undo the worker's next one.
+    if (served.keeps_results || served.needs == right::to_work || (served.writes && has_key))
       record.remember(reply.bytes, {}, {&grant, 1});
     if (record.has_older_members()) remember_answer(tree, common.paths, asked, reply.bytes);
     reply.seen = std::move(with.seen);

@@ -14,7 +14,7 @@ void set_barrier(sdk::txn& txn, const settings& options, Sync::SetBarrierParams:
   const auto parent = txn.mount() / barriers_znode;
   const auto node = parent / params.getName();
   txn.require_at_parent(node, troupe::permission_create);
-  if (txn.find(node)) return;
+  if (txn.find(node)) return txn.keep_results();
   require_room_in(txn, options, parent);
   txn.ensure(node);
   results.setCreated(true);
@@ -25,6 +25,7 @@ void remove_barrier(sdk::txn& txn, const settings& options,
                     Sync::RemoveBarrierResults::Builder results) {
   const auto node = txn.mount() / barriers_znode / params.getName();
   require_delete(txn, node);
+  txn.keep_results();
   results.setRemoved(sdk::remove_leaf(txn, node));
   if (results.getRemoved()) txn.count(options.barrier_removed);
 }
@@ -68,6 +69,8 @@ void enter(sdk::txn& txn, const settings& options, Sync::EnterParams::Reader par
   if (params.getParties() == 0)
     sdk::txn::refuse(error_code::bad_arguments, "parties must be at least 1");
   sdk::txn::check_limit("max_parties", params.getParties(), options.max_parties, barrier.root());
+  // An earlier attempt may have registered the member, and a delayed one must not do so again.
+  txn.keep_results();
   results.setEntered(barrier.enter(view_of(params.getMember()), params.getParties()));
   if (results.getEntered()) results.setGeneration(barrier.generation());
 }
@@ -84,6 +87,7 @@ void withdraw(sdk::txn& txn, const settings& options, Sync::WithdrawParams::Read
               Sync::WithdrawResults::Builder /*results*/) {
   open_double_barrier(txn, options, params.getName(), troupe::permission_create)
       .withdraw(view_of(params.getMember()));
+  txn.keep_results();
 }
 
 void get_double_barrier(sdk::txn& txn, const settings& options,
@@ -160,7 +164,7 @@ void count_down(sdk::txn& txn, const settings& options, Sync::CountDownParams::R
   txn.require(node, troupe::permission_read);
   txn.require(node, troupe::permission_write);
   const auto count = read_latch(txn, node).count;
-  if (count == 0) return;
+  if (count == 0) return txn.keep_results();
   txn.put(node, encode(count - 1, encoding::ascii));
   results.setCount(count - 1);
   if (count == 1) txn.count(options.latch_opened);

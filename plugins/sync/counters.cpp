@@ -164,6 +164,7 @@ void compare_and_set(sdk::txn& txn, const settings& options,
   counter_store counter{txn, options, params, troupe::permission_write};
   results.setPrevious(counter.value());
   results.setSwapped(counter.value() == params.getExpected());
+  txn.keep_results();  // A delayed attempt must not swap after the caller has been told `false`.
   if (results.getSwapped()) counter.set(params.getValue());
 }
 

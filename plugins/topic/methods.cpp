@@ -177,6 +177,7 @@ void join(sdk::txn& txn, const settings& options, Topics::JoinParams::Reader par
     txn.ensure(sdk::znode{std::string{troupe::parent_path(node.path())}});
     txn.create_ephemeral(node, name);
   }
+  txn.keep_results();  // Also for a consumer that was active already, and may leave next.
   results.setActive(true);
   results.setToken(txn.find(node).value().stat.czxid.value);
   results.setOffset(topic.cursor(group).value());

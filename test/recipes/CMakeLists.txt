@@ -45,6 +45,7 @@ add_subdirectory(ledger)
 troupe_process_test(recipes:member_reports test_member_reports.py 180
                     ENVIRONMENT "LEDGER_PLUGINS=$<TARGET_FILE_DIR:plugin_ledger_v1>")
 
+troupe_process_test(recipes:abandoned_calls test_abandoned_calls.py 120)
 troupe_process_test(recipes:configuration test_configuration.py 120)
 troupe_process_test(recipes:discovery test_discovery.py 120)
 troupe_process_test(recipes:expensive_handlers test_expensive_handlers.py 120 SERIAL

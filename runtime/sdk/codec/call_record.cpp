@@ -16,6 +16,8 @@
 #include <troupe/base/check.hpp>
 #include <troupe/sdk/typed_recipe.hpp>
 
+#include "runtime/sdk/call_key.hpp"
+
 namespace troupe::sdk {
 namespace {
 
@@ -176,34 +178,57 @@ blob unpack_results(decision_tree& tree, const blob& packed, const identities& c
   return blob{std::string_view{results}};
 }
 
+recipe::call_options call_options_of(const recipe_method& method, const recipe_call& call) {
+  recipe::call_options found;
+  if (!method.options_pointer) return found;
+  read_in_place(call.params, [&](capnp::AnyStruct::Reader root) {
+    const auto pointers = root.getPointerSection();
+    if (*method.options_pointer >= pointers.size()) return;
+    const auto options = pointers[*method.options_pointer].getAs<api::CallOptions>();
+    found = {options.getRequestId(), options.getTimeoutMs()};
+  });
+  return found;
+}
+
+std::optional<retry_key> retry_key_of(const recipe_call& call, std::uint64_t options_id) {
+  const auto id = call.scope ? call.request_id : options_id;
+  if (id == 0) return std::nullopt;
+  const auto scope = call.scope.value_or(call.session ? retry_scope::session : retry_scope::caller);
+  return make_retry_key(scope, call.session, call.who, id);
+}
+
+std::uint64_t fingerprint_of_call(const recipe_method& method, const recipe_call& call) {
+  std::uint64_t hash = method.interface_id + method.ordinal;
+  content_walk walk{
+      [&](std::string_view bytes, std::uint64_t tag) { hash = hash_of_bytes(bytes, hash + tag); }};
+  read_in_place(call.params, [&](auto root) { walk.of_struct(root, method.options_pointer); });
+  return hash;
+}
+
 }  // namespace
+
+std::optional<call_key> key_of(const recipe_method& method, const recipe_call& call) {
+  try {
+    const auto key = retry_key_of(call, call_options_of(method, call).request_id);
+    if (!key) return std::nullopt;
+    return call_key{key->scope, key->account, key->id, fingerprint_of_call(method, call)};
+  } catch (const decision_refused&) {
+    return std::nullopt;  // The call's decision reports the unreadable parameters.
+  }
+}
 
 call_record::call_record(decision_tree& tree, std::string_view mount, const recipe_method& method,
                          const recipe_call& call)
     : tree_(tree), store_(tree.retries()), method_(method), call_(call) {
-  if (method.options_pointer) {
-    read_in_place(call.params, [&](capnp::AnyStruct::Reader root) {
-      const auto pointers = root.getPointerSection();
-      if (*method.options_pointer >= pointers.size()) return;
-      const auto options = pointers[*method.options_pointer].getAs<api::CallOptions>();
-      options_id_ = options.getRequestId();
-      wait_ = milliseconds{std::clamp<std::int64_t>(options.getTimeoutMs(), 0, max_unnoticed_ms)};
-    });
-  }
-  const auto id = call.scope ? call.request_id : options_id_;
-  if (id == 0 || store_ == nullptr) return;
-  const auto scope = call.scope.value_or(call.session ? retry_scope::session : retry_scope::caller);
+  const auto options = call_options_of(method, call);
+  options_id_ = options.request_id;
+  wait_ = milliseconds{std::clamp<std::int64_t>(options.timeout_ms, 0, max_unnoticed_ms)};
+  if (store_ != nullptr) key_ = retry_key_of(call, options_id_);
   // Each mount has its own ids. A sum keeps consecutive ids consecutive, which the store exploits.
-  key_ = make_retry_key(scope, call.session, call.who, id + hash_of_bytes(mount));
+  if (key_) key_->id += hash_of_bytes(mount);
 }
 
-std::uint64_t call_record::fingerprint() const {
-  std::uint64_t hash = method_.interface_id + method_.ordinal;
-  content_walk walk{
-      [&](std::string_view bytes, std::uint64_t tag) { hash = hash_of_bytes(bytes, hash + tag); }};
-  read_in_place(call_.params, [&](auto root) { walk.of_struct(root, method_.options_pointer); });
-  return hash;
-}
+std::uint64_t call_record::fingerprint() const { return fingerprint_of_call(method_, call_); }
 
 std::optional<blob> call_record::recall() {
   const auto first = key_ ? store_->find(*key_) : std::nullopt;

@@ -60,6 +60,10 @@ void run_all(handler_kind kind, std::string_view name, const txn::actions& actio
     action();
 }
 
+auto has_number(std::uint64_t number) {
+  return [number](const call_attempt& attempt) { return attempt.call.number == number; };
+}
+
 }  // namespace
 
 typed_actor::typed_actor(caf::actor_config& config, reactor_unit& home, component_context& context,
@@ -94,29 +98,48 @@ void typed_actor::on_exit() {
 
 // ---------------------------------------------------------------- calls
 
+template <class Predicate>
+bool typed_actor::end_attempts(running_call& call, Predicate ends) {
+  running_.remove_attempts(call, ends);
+  if (!call.attempts.empty()) return true;
+  const auto wait = std::move(call.waits_for);
+  const bool was_parked = call.state == call_state::parked;
+  if (was_parked) waiting_.remove(wait->path, call.id);
+  running_.erase(call);
+  // The call had been woken. What it has left of the change may be enough for the next one.
+  if (wait && !was_parked && wait->how != wake::all) wake_calls(wait->path, wait->how);
+  return false;
+}
+
 void typed_actor::begin(const recipe::served& method, const recipe_call& call) {
   const auto options = method.options(call.params);
-  auto& running = running_[call.number];
-  running = {call, &method, options.timeout_ms != 0};
+  auto& running = running_.add(method, call, options.timeout_ms != 0);
   if (options.timeout_ms > 0 && options.timeout_ms <= max_timeout_ms) {
-    running.deadline = after(milliseconds{options.timeout_ms},
-                             [this, number = call.number] { stop_waiting(number); });
+    running.attempts.back().deadline =
+        after(milliseconds{options.timeout_ms}, [this, number = call.number] { end_wait(number); });
   }
+  if (running.id == call.number) return run(running);
+  if (running.state != call_state::parked) return;  // The attempt shares the next outcome.
+  // A new run checks the attempt's permissions. The call keeps its place among the waiters.
+  unpark(running);
   run(running);
 }
 
-void typed_actor::run(const running_call& running) {
+void typed_actor::run(running_call& running) {
+  const auto& attempt = running.preferred_attempt();
+  running.state = call_state::deciding;
+  running.runner = attempt.number;
   transact(
       running.method->method.name,
-      [keep = handlers_, method = running.method, call = running.call, may_wait = running.may_wait,
-       note = running.note, top = mount(), remembered = remembered_bytes_,
-       gate = gate()](decision_tree& tree) {
+      [keep = handlers_, method = running.method, call = attempt, may_wait = running.may_wait,
+       has_effect = running.has_effect, note = running.note, top = mount(),
+       remembered = remembered_bytes_, gate = gate()](decision_tree& tree) {
         txn in{tree, top, call.session, call.who};
         in.set_previous_note(note);
         call_record record{tree, top, method->method, call};
-        if (auto earlier = record.recall()) return run_result{*earlier};
-        if (auto earlier = legacy_calls::recall(in, record.options_id()))
-          return run_result{*earlier};
+        auto earlier = record.recall();
+        if (!earlier) earlier = legacy_calls::recall(in, record.options_id());
+        if (earlier) return run_result{.results = *earlier, .recalled = true};
         if (call.session && !tree.is_open(call.session))
           txn::refuse(error_code::session_expired,
                       "the caller's session has ended; open a new one");
@@ -125,85 +148,145 @@ void typed_actor::run(const running_call& running) {
         result.runs_again = in.runs_again();
         result.note = in.next_note();
         result.changed = in.has_changes();
+        result.keeps_results = has_effect || result.changed || in.keeps_results();
         result.after_commit = in.take_after_commit();
         result.grants = in.take_grants();
-        if (result.changed && !result.waits_for && !result.runs_again) {
+        if (result.keeps_results && !result.waits_for && !result.runs_again) {
           record.remember(result.results, in.payloads(), result.grants);
           legacy_calls::remember(in, record.options_id(), result.results, remembered);
         }
         return result;
       },
-      [this, number = running.call.number, method = running.method](
-          const decided<run_result>& outcome) { ran(number, method->method.name, outcome); });
+      [this, id = running.id, method = running.method](const decided<run_result>& outcome) {
+        ran(id, method->method.name, outcome);
+      });
 }
 
-void typed_actor::ran(std::uint64_t number, std::string_view method,
+void typed_actor::ran(std::uint64_t id, std::string_view method,
                       const decided<run_result>& outcome) {
-  woken_->finished(number);
+  woken_->finished(id);
   if (outcome.value != nullptr) run_all(handler_kind::call, method, outcome.value->after_commit);
-  const auto found = running_.find(number);
-  if (found == running_.end()) return;
-  auto& running = found->second;
-  if (outcome.value == nullptr) {
+  auto* const found = running_.find(id);
+  if (found == nullptr) return;
+  auto& call = *found;
+  TROUPE_CHECK(call.state == call_state::deciding, "a call has one decision at a time");
+  if (outcome.value == nullptr) return refused(call, outcome);
+  const auto& result = *outcome.value;
+  call.note = result.note;
+  call.has_effect = result.keeps_results;
+  if (result.runs_again) return run(call);
+  call.results = results_.share(result.results);
+  call.grants = result.grants;
+  if (result.recalled) {
+    // Each attempt asks the retry store itself, which checks its grants.
+    answer(call.runner, call.results);
+    if (end_attempts(call, has_number(call.runner))) run(call);
+    return;
+  }
+  if (result.waits_for && call.may_wait) {
+    call.waits_for = result.waits_for;
+    return park(call);
+  }
+  // The time has ended during the run. Only a run that may not wait stores the results.
+  if (result.waits_for && call.has_effect) return run(call);
+  if (result.changed && call.waits_for && call.waits_for->how == wake::one_per_child)
+    call.waits_for.reset();  // The call has used the change that woke it.
+  finish_call(call);
+}
+
+void typed_actor::refused(running_call& call, const decided<run_result>& outcome) {
+  // Another attempt may have other credentials, or another temporary session.
+  const bool concerns_runner =
+      outcome.error == error_code::no_auth || outcome.error == error_code::session_expired;
+  const bool goes_on = end_attempts(call, [&](const call_attempt& attempt) {
+    const auto number = attempt.call.number;
+    if (concerns_runner && number != call.runner) return false;
     audit_as(number, outcome.about.object);
     if (outcome.about.results.size() == 0)
       refuse(number, outcome.error, outcome.why);
     else
       answer(number, outcome.about.results);
-    return drop(number);
-  }
-  const auto& result = *outcome.value;
-  running.note = result.note;
-  if (result.runs_again) return run(running);
-  if (!result.grants.empty()) audit_as(number, result.grants.front().path);
-  if (result.waits_for && running.may_wait) {
-    if (!require_grants(number, result.grants)) return drop(number);
-    running.parked = true;
-    running.waits_for = result.waits_for;
-    running.results = results_.share(result.results);
-    return waiting_.add(*result.waits_for, number);
-  }
-  answer(number, results_.share(result.results));
-  if (result.changed && running.waits_for && running.waits_for->how == wake::one_per_child)
-    running.waits_for.reset();  // The call has used the change that woke it.
-  drop(number);
+    return true;
+  });
+  if (goes_on) run(call);
 }
 
-void typed_actor::stop_waiting(std::uint64_t number) {
-  const auto found = running_.find(number);
-  if (found == running_.end()) return;
-  found->second.may_wait = false;
-  if (!found->second.parked) return;
-  answer(number, found->second.results);
-  drop(number);
+void typed_actor::park(running_call& call) {
+  const bool goes_on = end_attempts(call, [&](const call_attempt& attempt) {
+    const auto number = attempt.call.number;
+    if (!call.grants.empty()) audit_as(number, call.grants.front().path);
+    if (attempt.cancelled) answer_attempt(call, number);
+    return attempt.cancelled || !require_grants(number, call.grants);
+  });
+  if (!goes_on) return;
+  call.state = call_state::parked;
+  waiting_.add(*call.waits_for, call.id);
 }
 
-void typed_actor::drop(std::uint64_t number) {
-  const auto gone = running_.extract(number);
-  if (gone.empty()) return;
-  const auto& wait = gone.mapped().waits_for;
-  if (!wait) return;
-  if (gone.mapped().parked) return waiting_.remove(wait->path, number);
-  // The call had been woken. What it has left of the change may be enough for the next one.
-  if (wait->how != wake::all) wake_calls(wait->path, wait->how);
+void typed_actor::unpark(running_call& call) {
+  TROUPE_CHECK(call.state == call_state::parked, "only a parked call is woken");
+  waiting_.remove(call.waits_for->path, call.id);
+  call.state = call_state::woken;
+  for (const auto& attempt : call.attempts)
+    require_grants(attempt.call.number, {});  // The next run checks the permissions itself.
+}
+
+void typed_actor::end_wait(std::uint64_t attempt) {
+  auto* const call = running_.find_by_attempt(attempt);
+  if (call == nullptr) return;
+  call->may_wait = false;
+  if (call->state != call_state::parked) return;
+  if (!call->has_effect) return finish_call(*call);
+  // A last run stores the results, so that a delayed attempt does not repeat the effect.
+  unpark(*call);
+  woken_->add(call->waits_for->path, call->id, call->results);
+}
+
+void typed_actor::answer_attempt(const running_call& call, std::uint64_t attempt) {
+  if (!call.grants.empty()) audit_as(attempt, call.grants.front().path);
+  if (attempt == call.runner || require_grants(attempt, call.grants)) answer(attempt, call.results);
+}
+
+void typed_actor::finish_call(running_call& call) {
+  end_attempts(call, [&](const call_attempt& attempt) {
+    answer_attempt(call, attempt.call.number);
+    return true;
+  });
+}
+
+void typed_actor::on_cancel(std::uint64_t attempt) {
+  auto* const call = running_.find_by_attempt(attempt);
+  if (call == nullptr) return;
+  if (call->state == call_state::deciding) {
+    const auto found = std::ranges::find_if(call->attempts, has_number(attempt));
+    if (found != call->attempts.end()) found->cancelled = true;
+    return;
+  }
+  answer_attempt(*call, attempt);
+  end_attempts(*call, has_number(attempt));
+}
+
+void typed_actor::on_forget(std::uint64_t attempt) {
+  if (auto* const call = running_.find_by_attempt(attempt))
+    end_attempts(*call, has_number(attempt));
 }
 
 void typed_actor::wake_calls(std::string_view path, wake which) {
-  for (const auto number : waiting_.take(path, which)) {
-    auto& running = running_.at(number);
-    running.parked = false;
-    require_grants(number, {});  // The next run checks the permissions itself.
+  for (const auto id : waiting_.take(path, which)) {
+    auto* const call = running_.find(id);
+    TROUPE_CHECK(call != nullptr, "a parked call is running");
+    unpark(*call);
     if (which == wake::all)
-      woken_->add(std::string{path}, number, running.results);
+      woken_->add(std::string{path}, id, call->results);
     else
-      run_woken(number);
+      run_woken(id);
   }
 }
 
-bool typed_actor::run_woken(std::uint64_t number) {
-  const auto found = running_.find(number);
-  if (found == running_.end()) return false;
-  go_on_with(number, [&] { run(found->second); });
+bool typed_actor::run_woken(std::uint64_t id) {
+  auto* const call = running_.find(id);
+  if (call == nullptr) return false;
+  go_on_with(call->preferred_attempt().number, [&] { run(*call); });
   return true;
 }
 

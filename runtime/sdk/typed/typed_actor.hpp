@@ -2,7 +2,6 @@
 #pragma once
 
 #include <cstdint>
-#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -11,6 +10,7 @@
 #include <troupe/sdk/typed_recipe.hpp>
 
 #include "runtime/sdk/typed/change_follower.hpp"
+#include "runtime/sdk/typed/running_calls.hpp"
 #include "runtime/sdk/typed/session_watcher.hpp"
 #include "runtime/sdk/typed/shared_results.hpp"
 #include "runtime/sdk/typed/timer_driver.hpp"
@@ -33,16 +33,6 @@ public:
   const char* name() const override { return "recipe.typed"; }
 
 private:
-  struct running_call {
-    recipe_call call;
-    const recipe::served* method = nullptr;
-    bool may_wait = false;  ///< False once its time is over or the caller has cancelled.
-    bool parked = false;    ///< It is in `waiting_`; otherwise it is in `woken_` or being decided.
-    std::optional<txn::wait> waits_for = {};  ///< Of its last run that waited.
-    blob results = {};                        ///< Of that run.
-    timer deadline = {};
-    std::string note = {};  ///< From the `run_again` of its last run.
-  };
   struct run_result {
     blob results;
     std::optional<txn::wait> waits_for = {};
@@ -51,16 +41,27 @@ private:
     txn::actions after_commit = {};
     std::vector<required_grant> grants = {};
     std::string note = {};
+    bool keeps_results = false;
+    bool recalled = false;  ///< The results come from the retry store.
   };
 
   void begin(const recipe::served& method, const recipe_call& call);
-  void run(const running_call& call);
-  void ran(std::uint64_t number, std::string_view method, const decided<run_result>& outcome);
-  void stop_waiting(std::uint64_t number);
-  void drop(std::uint64_t number);
+  void run(running_call& call);
+  void ran(std::uint64_t id, std::string_view method, const decided<run_result>& outcome);
+  void refused(running_call& call, const decided<run_result>& outcome);
+  void park(running_call& call);
+  void unpark(running_call& call);
+  void end_wait(std::uint64_t attempt);
+  /// Answers an attempt with the results of the call's last run.
+  void answer_attempt(const running_call& call, std::uint64_t attempt);
+  void finish_call(running_call& call);
+  /// Removes the attempts for which `ends` returns true, and the call with its last attempt.
+  /// Returns whether the call goes on.
+  template <class Predicate>
+  bool end_attempts(running_call& call, Predicate ends);
   void wake_calls(std::string_view path, wake which);
   /// Runs a woken call again. Returns false if the call has ended.
-  bool run_woken(std::uint64_t number);
+  bool run_woken(std::uint64_t id);
   /// Tasks run plugin code outside decisions too, so they start only when the quarantine allows it.
   void start_tasks();
   void wake_for(const recipe_change& change);
@@ -73,8 +74,8 @@ private:
   void on_change(const recipe_change& change) override;
   void on_quarantine_change() override;
   void add_facts(std::vector<std::pair<std::string, std::string>>& facts) override;
-  void on_cancel(std::uint64_t call) override { stop_waiting(call); }
-  void on_forget(std::uint64_t call) override { drop(call); }
+  void on_cancel(std::uint64_t attempt) override;
+  void on_forget(std::uint64_t attempt) override;
   void decide(std::string name, work what, completion then) override;
   timer start_timer(nanoseconds delay, std::function<void()> callback) override;
   sdk::ports& ports() override { return context().ports; }
@@ -83,7 +84,7 @@ private:
   const role::tree::actor tree_;
   const std::uint64_t remembered_bytes_;
   const std::string private_root_;
-  std::map<std::uint64_t, running_call> running_;
+  running_calls running_;
   wait_queues waiting_;
   std::optional<woken_calls> woken_;
   shared_results results_{*this};

@@ -1,0 +1,96 @@
+#!/usr/bin/python3
+"""Overlapping and delayed attempts of one call, from raw HTTP clients of one server."""
+
+from support.api import ApiCase
+from support.case import main
+from support.servers import wait_until
+
+
+class AbandonedCalls(ApiCase):
+
+    def setUp(self):
+        super().setUp()
+        self.name = self.root[1:]
+        self.session = self.api.session()
+
+    def start_take(self, api, wait_ms):
+        """Starts an attempt of the test's one take, and returns once the leader has it."""
+        before = int(self.fact("queues", "calls_open"))
+        connection = api.with_key(self.name).start(
+            "POST", "/recipes/queues/take", {"queue": self.name, "wait_ms": wait_ms})
+        self.addCleanup(connection.close)
+        wait_until(lambda: int(self.fact("queues", "calls_open")) > before, "the take to wait")
+        return connection
+
+    def queue(self, method, **parameters):
+        return self.api.call("queues", method, queue=self.name, **parameters).ok().json
+
+    def sync(self, method, key=None, **parameters):
+        api = self.session.with_key(key) if key else self.session
+        return api.call("sync", method, name=self.name, **parameters).ok().json
+
+    def test_a_retry_gets_the_message_that_its_first_attempt_takes(self):
+        for api in (self.session, self.api):
+            attempts = [self.start_take(api, 20_000) for _ in range(2)]
+            self.queue("put", data="a")
+            first, retry = (api.finish(attempt).ok().json["messages"] for attempt in attempts)
+            self.assertEqual((len(first), retry), (1, first))
+
+    def test_no_attempt_takes_a_message_after_a_retry_was_told_of_none(self):
+        first = self.start_take(self.api, 20_000)
+        retry = self.api.with_key(self.name).call("queues", "take", queue=self.name)
+        self.assertEqual(retry.ok().json["messages"], [])
+        self.queue("put", data="a")
+        self.assertEqual(self.api.finish(first).ok().json["messages"], [])
+        self.assertEqual(self.queue("stats")["ready"], 1)
+
+    def test_a_delayed_enter_does_not_return_after_its_withdrawal(self):
+        self.sync("enter", parties=2)  # The keyed call finds the member registered.
+        self.assertFalse(self.sync("enter", "late", parties=2, wait_ms=1)["entered"])
+        self.sync("withdraw")
+        self.sync("enter", "late", parties=2, wait_ms=1)
+        self.assertEqual(self.sync("get_double_barrier")["members"], 0)
+
+    def test_a_delayed_withdraw_leaves_the_next_entry(self):
+        self.sync("withdraw", "late")
+        self.sync("enter", parties=2)
+        self.sync("withdraw", "late")
+        self.assertEqual(self.sync("get_double_barrier")["members"], 1)
+
+    def test_a_delayed_compare_and_set_does_not_swap_after_it_has_failed(self):
+        self.assertFalse(self.sync("compare_and_set", "late", expected=1, value=7)["swapped"])
+        self.sync("add")
+        self.assertFalse(self.sync("compare_and_set", "late", expected=1, value=7)["swapped"])
+        self.assertEqual(self.sync("get_counter")["value"], 1)
+
+    def test_delayed_calls_do_not_move_a_barrier(self):
+        self.sync("remove_barrier", "late")
+        self.sync("set_barrier")
+        self.sync("set_barrier", "late")
+        self.sync("remove_barrier", "late")
+        self.assertFalse(self.sync("wait_barrier")["open"])
+        self.sync("remove_barrier")
+        self.sync("set_barrier", "late")
+        self.assertTrue(self.sync("wait_barrier")["open"])
+
+    def test_a_delayed_count_down_does_not_open_the_next_latch(self):
+        self.sync("create_latch", count=1)
+        self.sync("count_down")
+        self.sync("count_down", "late")
+        self.sync("delete_latch")
+        self.sync("create_latch", count=1)
+        self.sync("count_down", "late")
+        self.assertEqual(self.sync("wait_latch")["count"], 1)
+
+    def test_a_delayed_join_does_not_hold_a_consumer_group(self):
+        def call(api, method, **parameters):
+            return api.call("topics", method, topic=self.name, group="g", **parameters).ok().json
+        call(self.session, "join")
+        token = call(self.session.with_key("late"), "join")["token"]
+        call(self.session, "leave", token=token)
+        call(self.session.with_key("late"), "join")
+        self.assertTrue(call(self.api.session(), "join")["active"])
+
+
+if __name__ == "__main__":
+    main()
