@@ -10,6 +10,19 @@ namespace {
 
 constexpr std::chrono::milliseconds repeat_interval{10};
 constexpr std::chrono::minutes answer_limit{2};
+/// About the time of a commit.
+constexpr std::uint64_t max_abandon_delay_ns = 2'000'000;
+
+/// Lets an attempt get to a random step, starts its retry, and abandons it. Returns the retry.
+std::uint64_t replace_attempt(sim_ensemble& ensemble, std::uint32_t member, const sim_call& call,
+                              std::uint64_t attempt) {
+  auto& random = ensemble.world().random();
+  auto& host = ensemble.host();
+  ensemble.run_for(nanoseconds{random.below(max_abandon_delay_ns)});
+  const auto retry = host.begin(member, call);
+  random.chance(1, 2) ? host.cancel(attempt) : host.forget(attempt);
+  return retry;
+}
 
 }  // namespace
 
@@ -40,7 +53,8 @@ session_id recipe_fixture::session(std::uint32_t member) {
   return client.session();
 }
 
-/// As a gateway does, the fixture abandons an attempt as soon as another member leads.
+/// As a gateway does, the fixture abandons an attempt as soon as another member leads. Once faults
+/// have begun, it also abandons half of the attempts that have a request id, as clients do.
 void recipe_fixture::repeat_calls() {
   auto& host = ensemble_.host();
   const auto leader = ensemble_.leader();
@@ -54,6 +68,9 @@ void recipe_fixture::repeat_calls() {
       host.forget(tracked.attempt);
       tracked.member = *leader;
       tracked.attempt = host.begin(*leader, tracked.call);
+      if (ensemble_.faults() > 0 && tracked.call.method.options_pointer &&
+          ensemble_.world().random().chance(1, 2))
+        tracked.attempt = replace_attempt(ensemble_, *leader, tracked.call, tracked.attempt);
     }
   }
 }

@@ -6,20 +6,54 @@
 
 namespace troupe::testing {
 
+namespace {
+
+sim_ensemble_options ensemble_for(const recipe_contract& contract, const std::string& options,
+                                  bool has_ports) {
+  auto components = "  recipe: { " + contract.component + ", mount: " + contract.mount + options +
+                    " }\n" + contract.others;
+  if (has_ports) {
+    components += "  test_native: { type: gateway.rpc, listen: \"0.0.0.0:" +
+                  std::to_string(contract_world::native_port) +
+                  "\" }\n  test_http: { type: gateway.http, api: true, listen: \"0.0.0.0:" +
+                  std::to_string(contract_world::http_port) + "\" }\n";
+  }
+  return {.components = components,
+          .add = contract.add_types,
+          .host = !has_ports,
+          .plugins = contract.plugins};
+}
+
+}  // namespace
+
+std::string params_with_wait(const contract_call& call) {
+  auto params = nlohmann::json::parse(call.params);
+  if (call.method->has_options) params["wait_ms"] = call.wait_ms;
+  return params.dump();
+}
+
 contract_world::contract_world(const recipe_contract& contract, std::uint64_t seed,
                                const std::string& options)
-    : mount_(contract.mount),
-      ensemble_(seed, {.components = "  recipe: { " + contract.component + ", mount: " + mount_ +
-                                     options + " }\n" + contract.others,
-                       .add = contract.add_types,
-                       .host = true,
-                       .plugins = contract.plugins}),
+    : mount_(contract.mount), ensemble_(seed, ensemble_for(contract, options, false)),
       admin_(ensemble_, 3, mount_) {
   if (!ensemble_.start() || !ensemble_.client(1).open() || !stranger().open())
     throw std::runtime_error{"the simulated ensemble does not start"};
+  session_ = ensemble_.client(1).session();
   auto loaded = ensemble_.host().schema(1, mount_);
   if (!loaded) throw std::runtime_error{loaded.error().message};
   schema_ = *std::move(loaded);
+}
+
+contract_world::contract_world(const recipe_contract& contract, std::uint64_t seed,
+                               sdk::recipe_schema schema)
+    : mount_(contract.mount), ensemble_(seed, ensemble_for(contract, {}, true)),
+      admin_(ensemble_, 3, mount_), schema_(std::move(schema)) {
+  const auto is_ready = [this] {
+    return ensemble_.server(1).ready() && ensemble_.server(2).ready() &&
+           ensemble_.server(3).ready();
+  };
+  if (!ensemble_.start() || !ensemble_.run_until(is_ready))
+    throw std::runtime_error{"the simulated ensemble does not start"};
 }
 
 const sdk::json_method& contract_world::method_named(const std::string& name) const {
@@ -29,15 +63,15 @@ const sdk::json_method& contract_world::method_named(const std::string& name) co
 }
 
 std::string contract_world::value_of(const std::string& placeholder) {
-  if (placeholder == "session") return std::to_string(ensemble_.client(1).session().value);
+  if (placeholder == "session") return std::to_string(session_.value);
   const auto name = placeholder.substr(0, placeholder.find('/'));
   const auto found = latest_results_.find(&method_named(name));
   if (found == latest_results_.end())
-    throw std::runtime_error{"${" + placeholder + "} needs an earlier sample of " + name};
+    throw missing_placeholder{"${" + placeholder + "} needs an earlier sample of " + name};
   const auto results = nlohmann::json::parse(found->second);
   const nlohmann::json::json_pointer pointer{placeholder.substr(name.size())};
   if (!results.contains(pointer))
-    throw std::runtime_error{"${" + placeholder + "} is missing from " + found->second};
+    throw missing_placeholder{"${" + placeholder + "} is missing from " + found->second};
   const auto text = results.at(pointer).dump();
   return text.starts_with('"') ? text.substr(1, text.size() - 2) : text;
 }
@@ -50,8 +84,7 @@ contract_call contract_world::resolve(const sample_call& sample) {
     params.replace(start, length, value);
     start = params.find("${", start + value.size());
   }
-  return {&method_named(sample.method), params, ensemble_.client(1).session(), owner(),
-          ++last_request_id_};
+  return {&method_named(sample.method), params, session_, owner(), ++last_request_id_};
 }
 
 contract_call contract_world::from_stranger(contract_call call) {
@@ -78,9 +111,7 @@ std::optional<contract_call> contract_world::with_other_params(contract_call cal
 
 sim_call contract_world::encode(const contract_call& call) const {
   const auto& method = *call.method;
-  auto params = nlohmann::json::parse(call.params);
-  if (method.has_options) params["wait_ms"] = call.wait_ms;
-  const auto encoded = schema_->encode(method, params.dump(), call.request_id);
+  const auto encoded = schema_->encode(method, params_with_wait(call), call.request_id);
   if (!encoded) throw std::runtime_error{encoded.error().message};
   return {.mount = mount_,
           .method = {method.interface_id, method.ordinal, method.name},

@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <stdexcept>
 #include <string>
 
 #include <troupe/sdk/recipe_schema.hpp>
@@ -24,6 +25,14 @@ struct contract_call {
   std::int64_t wait_ms = 0;  ///< Ignored by a method without CallOptions.
 };
 
+/// Returns the call's parameters with its `wait_ms`.
+std::string params_with_wait(const contract_call& call);
+
+/// The earlier results lack the value that a sample refers to.
+struct missing_placeholder : std::runtime_error {
+  using std::runtime_error::runtime_error;
+};
+
 struct contract_reply {
   bool succeeded = false;
   error_code error = error_code::ok;  ///< Also `ok` for a refusal inside the results.
@@ -33,10 +42,19 @@ struct contract_reply {
 /// Every function throws std::runtime_error if the check cannot continue.
 class contract_world {
 public:
+  static constexpr unsigned http_port = 12180, native_port = 12190;
+
   /// @param options further options of the recipe, each behind a comma.
   contract_world(const recipe_contract& contract, std::uint64_t seed,
                  const std::string& options = {});
+  /// The servers have the real gateways on the ports above, so `send` and `send_and_cancel` do not
+  /// work. The schema comes from a world of the first kind.
+  contract_world(const recipe_contract& contract, std::uint64_t seed, sdk::recipe_schema schema);
 
+  [[nodiscard]] sim_ensemble& ensemble() noexcept { return ensemble_; }
+  [[nodiscard]] const std::string& mount() const noexcept { return mount_; }
+  /// Replaces the owner's session.
+  void use_session(session_id session) noexcept { session_ = session; }
   [[nodiscard]] static identity owner() { return {"sasl", "owner"}; }
   [[nodiscard]] const sdk::recipe_schema& schema() const { return *schema_; }
   [[nodiscard]] mount_admin& admin() noexcept { return admin_; }
@@ -50,6 +68,9 @@ public:
   /// Returns the call with one string or number changed; nothing if no such change is valid.
   [[nodiscard]] std::optional<contract_call> with_other_params(contract_call call) const;
 
+  [[nodiscard]] sim_call encode(const contract_call& call) const;
+  [[nodiscard]] contract_reply decode(const contract_call& call,
+                                      const sim_host::answer& answer) const;
   contract_reply send(const contract_call& call);
   /// Cancels the call after `delay`. If that is not zero, the call must still be waiting then.
   contract_reply send_and_cancel(const contract_call& call, nanoseconds delay);
@@ -64,14 +85,12 @@ public:
 private:
   [[nodiscard]] const sdk::json_method& method_named(const std::string& name) const;
   [[nodiscard]] std::string value_of(const std::string& placeholder);
-  [[nodiscard]] sim_call encode(const contract_call& call) const;
-  [[nodiscard]] contract_reply decode(const contract_call& call,
-                                      const sim_host::answer& answer) const;
 
   const std::string mount_;
   sim_ensemble ensemble_;
   mount_admin admin_;
   std::optional<sdk::recipe_schema> schema_;  ///< Set by the constructor.
+  session_id session_;                        ///< The owner's.
   std::map<const sdk::json_method*, std::string> latest_results_;
   std::uint64_t last_request_id_ = 0;
 };

@@ -8,6 +8,7 @@
 
 #include <troupe/sdk/log.hpp>
 
+#include "runtime/testing/contract/abandoned_calls.hpp"
 #include "runtime/testing/contract/contract_world.hpp"
 
 namespace troupe::testing {
@@ -45,6 +46,8 @@ public:
       run("garbage", [this, index] { check_damaged_state(index); });
     run("denied caller", [this] { check_denied_caller(); });
     run("cancellation", [this] { check_cancellation(); });
+    for (auto& violation : abandoned_call_violations(contract_, *schema_, seed_))
+      violations_.push_back(std::move(violation));
     return violations_;
   }
 
@@ -104,6 +107,7 @@ private:
   }
 
   void check_samples() {
+    schema_ = world_->schema();
     std::set<const sdk::json_method*> covered;
     for (const auto& sample : contract_.samples) {
       const auto call = begin(sample);
@@ -256,8 +260,9 @@ private:
 
   const recipe_contract& contract_;
   const std::uint64_t seed_;
-  std::optional<contract_world> world_;  ///< Set while a check runs.
-  mount_image image_;                    ///< The mount at the last `settle`.
+  std::optional<contract_world> world_;       ///< Set while a check runs.
+  std::optional<sdk::recipe_schema> schema_;  ///< Set by the first check.
+  mount_image image_;                         ///< The mount at the last `settle`.
   /// The number of ephemeral znodes after each sample of an undisturbed run.
   std::map<const sample_call*, std::ptrdiff_t> ephemerals_;
   std::string check_, method_;  ///< The subject of the next report.

@@ -1,15 +1,25 @@
 /// Each check of the recipe contract finds the fault that it is for.
 #include <catch2/catch.hpp>
 
+#include <map>
 #include <string>
 #include <vector>
 
-#include <troupe/sdk/recipe_codec.hpp>
-#include <troupe/sdk/txn.hpp>
+#include <troupe/schemas/recipe.capnp.h>
+#include <troupe/sdk/call_record.hpp>
+#include <troupe/sdk/typed_recipe.hpp>
 #include <troupe/testing/recipe_contract.hpp>
 
 namespace troupe::testing {
 namespace {
+
+constexpr std::uint64_t faulty_interface = 0xd94b6c1f3a8e7205;
+
+blob no_results() {
+  std::string message(16, '\0');
+  message[4] = 1;  // One segment, which holds a null pointer.
+  return blob{message};
+}
 
 /// Keeps no retry records, checks no ACL, trusts its znodes, and drops cancelled calls.
 class faulty_recipe final : public sdk::recipe_actor {
@@ -31,7 +41,7 @@ public:
 
 private:
   void serve_decision(std::uint16_t ordinal, const char* method, void (*body)(sdk::txn&)) {
-    serve(0xd94b6c1f3a8e7205, ordinal, method, [this, method, body](const sdk::recipe_call& call) {
+    serve(faulty_interface, ordinal, method, [this, method, body](const sdk::recipe_call& call) {
       const auto decide = [body, top = mount()](decision_tree& tree) {
         sdk::txn txn{tree, top};
         body(txn);
@@ -40,9 +50,7 @@ private:
       transact(method, decide, [this, number = call.number](const sdk::decided<bool>& outcome) {
         if (number == cancelled_) return;
         if (outcome.value == nullptr) return refuse(number, outcome.error, outcome.why);
-        std::string no_results(16, '\0');
-        no_results[4] = 1;  // One segment, which holds a null pointer.
-        answer(number, blob{no_results});
+        answer(number, no_results());
       });
     });
   }
@@ -52,20 +60,131 @@ private:
   std::optional<std::uint64_t> cancelled_;
 };
 
-void add_faulty_type(sdk::catalog& types) {
-  types.add({.name = "recipe.faulty",
-             .summary = "Breaks the recipe contract.",
-             .gives = {role::recipe::name, role::recipe::version},
-             .needs = sdk::recipe_needs(),
-             .options = sdk::recipe_options(),
-             .factory = [](sdk::component_context& context) {
-               return sdk::component_instance{
-                   sdk::spawn_pinned<faulty_recipe>(context.unit, context)};
-             }});
-}
+enum class overlap_fault : std::uint8_t {
+  none,
+  undoes_when_abandoned,  ///< An abandoned `add` deletes its item, whatever its retry was told.
+  waits_twice,            ///< Each attempt of `remove` waits for an item of its own.
+};
 
-std::string faults_found(std::vector<sample_call> samples) {
-  const recipe_contract contract{.add_types = add_faulty_type,
+/// `add` creates an item, and `remove` waits for one. Retries that do not overlap are correct.
+class overlapping_recipe final : public sdk::recipe_actor {
+public:
+  overlapping_recipe(caf::actor_config& config, sdk::reactor_unit& home,
+                     sdk::component_context& context, overlap_fault fault)
+      : recipe_actor(config, home, context), fault_(fault) {
+    use_retry_store();
+    for (const sdk::recipe_method& method : {sdk::recipe_method{faulty_interface, 0, "add", 0},
+                                             sdk::recipe_method{faulty_interface, 1, "check", 0},
+                                             sdk::recipe_method{faulty_interface, 2, "remove", 0}})
+      serve(method, [this, method](const sdk::recipe_call& call) { begin(method, call); });
+  }
+
+  void on_exit() override {
+    attempts_.clear();
+    recipe_actor::on_exit();
+  }
+
+private:
+  struct attempt {
+    sdk::recipe_method method;
+    sdk::recipe_call call;
+    std::uint64_t request_id = 0;
+    std::int64_t wait_ms = 0;
+    sdk::timer next_poll = {};
+  };
+  static constexpr milliseconds poll_period{10};
+
+  static bool remove_item(sdk::txn& txn) {
+    const auto items = txn.children(txn.mount(), 1);
+    return !items.empty() && txn.remove(txn.mount() / items.front());
+  }
+
+  void begin(const sdk::recipe_method& method, const sdk::recipe_call& call) {
+    const auto params = sdk::detail::open_message(call.params.view());
+    const auto options =
+        params->getRoot<capnp::AnyStruct>().getPointerSection()[0].getAs<api::CallOptions>();
+    attempts_[call.number] = {method, call, options.getRequestId(), options.getTimeoutMs()};
+    poll(call.number, true);
+  }
+
+  void poll(std::uint64_t number, bool recalls) {
+    const auto& open = attempts_.at(number);
+    const auto decide = [method = open.method, call = open.call, top = mount(),
+                         recalls](decision_tree& tree) {
+      sdk::txn txn{tree, top, call.session};
+      sdk::call_record record{tree, top, method, call};
+      const bool is_recorded = record.recall().has_value();
+      if (method.name == "check" || (is_recorded && recalls)) return true;
+      if (method.name == "add")
+        txn.create_ephemeral(txn.ensure(txn.mount()) / std::to_string(txn.id().value));
+      else if (!remove_item(txn))
+        return false;
+      if (!is_recorded) record.remember(no_results());
+      return true;
+    };
+    transact(open.method.name, decide,
+             [this, number](const sdk::decided<bool>& outcome) { polled(number, outcome); });
+  }
+
+  void polled(std::uint64_t number, const sdk::decided<bool>& outcome) {
+    const auto found = attempts_.find(number);
+    if (found == attempts_.end()) return;
+    auto& open = found->second;
+    if (outcome.value != nullptr && !*outcome.value && open.wait_ms != 0) {
+      if (open.wait_ms > 0)
+        open.wait_ms = std::max<std::int64_t>(open.wait_ms - poll_period.count(), 0);
+      open.next_poll = after(poll_period, [this, number] {
+        if (attempts_.contains(number)) poll(number, fault_ != overlap_fault::waits_twice);
+      });
+      return;
+    }
+    const auto id = open.request_id;
+    std::erase_if(attempts_, [&](const auto& entry) {
+      const bool joins = fault_ != overlap_fault::waits_twice && entry.second.request_id == id;
+      if (entry.first != number && !joins) return false;
+      if (outcome.value != nullptr)
+        answer(entry.first, no_results());
+      else
+        refuse(entry.first, outcome.error, outcome.why);
+      return true;
+    });
+  }
+
+  void on_cancel(std::uint64_t call) override {
+    refuse(call, error_code::operation_timeout, "cancelled");
+    on_forget(call);
+  }
+
+  void on_forget(std::uint64_t call) override {
+    const auto gone = attempts_.extract(call);
+    if (fault_ != overlap_fault::undoes_when_abandoned || gone.empty() ||
+        gone.mapped().method.name != "add")
+      return;
+    const auto undo = [top = mount()](decision_tree& tree) {
+      sdk::txn txn{tree, top};
+      return remove_item(txn);
+    };
+    transact("undo", undo, [](const sdk::decided<bool>&) {});
+  }
+
+  const overlap_fault fault_;
+  std::map<std::uint64_t, attempt> attempts_;
+};
+
+template <class Recipe = faulty_recipe, class... Arguments>
+std::string faults_found(std::vector<sample_call> samples, Arguments... arguments) {
+  const auto add_type = [=](sdk::catalog& types) {
+    types.add({.name = "recipe.faulty",
+               .summary = "Breaks the recipe contract.",
+               .gives = {role::recipe::name, role::recipe::version},
+               .needs = sdk::recipe_needs(),
+               .options = sdk::recipe_options(),
+               .factory = [=](sdk::component_context& context) {
+                 return sdk::component_instance{
+                     sdk::spawn_pinned<Recipe>(context.unit, context, arguments...)};
+               }});
+  };
+  const recipe_contract contract{.add_types = add_type,
                                  .mount = "/faulty",
                                  .component = "type: recipe.faulty",
                                  .samples = std::move(samples)};
@@ -93,8 +212,29 @@ TEST_CASE("each check finds its planted fault") {
            "garbage: check: the handler throws",
            "denied caller: check: a caller without permissions gets {}",
            "cancellation: add: the cancelled call gets no answer",
+           "(HTTP, delayed): add: an attempt that arrives after later calls changes /faulty/item-",
+           "(native, delayed): add: an attempt that arrives after later calls changes",
+           "(HTTP, before the reply, closed after the retry): add: the mount has 3 persistent",
        })
     CHECK_THAT(found, Catch::Contains(expected));
+}
+
+TEST_CASE("overlapping attempts find their planted faults") {
+  const auto found_with = [](overlap_fault fault) {
+    return faults_found<overlapping_recipe>({{"remove", call_effect::waits},
+                                             {"add", call_effect::adds},
+                                             {"check", call_effect::reads},
+                                             {"remove", call_effect::frees}},
+                                            fault);
+  };
+  using Catch::Contains;
+  CHECK_THAT(found_with(overlap_fault::none), !Contains("abandoned attempt"));
+  CHECK_THAT(found_with(overlap_fault::undoes_when_abandoned),
+             Contains("(HTTP, before the commit, closed): add: the mount has 0 ephemeral") &&
+                 Contains("(native, before the commit, closed): add: the mount has 0 ephemeral"));
+  CHECK_THAT(found_with(overlap_fault::waits_twice),
+             Contains("(HTTP, while forwarded, left open): add: the mount has 0 ephemeral") &&
+                 Contains("(native, while waiting): remove: one attempt succeeds, but"));
 }
 
 TEST_CASE("a method without a sample is a violation") {

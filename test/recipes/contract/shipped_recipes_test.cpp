@@ -63,6 +63,7 @@ TEST_CASE("recipe.lock") {
   contract.session_scoped = {"release", "release_permits", "proclaim", "sign_token",
                              "await_revoke"};
   contract.keeps_retry_records = false;
+  contract.ignores_late_attempts = true;
   require_contract(contract);
 }
 
@@ -73,7 +74,8 @@ TEST_CASE("recipe.scheduler") {
       {"define_job", adds,
        R"({"job": {"name": "etl", "schedule": "0 0 1 1 *", "tasks": [{"name": "load"}]}})"},
       {"set_pool", updates, R"({"pool": "db", "limit": 2})"},
-      {"register", updates, R"({"worker": "w1"})"},
+      {"register", updates, R"({"worker": "w1", "slots": 1})"},
+      {"register", updates, R"({"worker": "w1", "slots": 2})"},
       {"poll", waits, R"({"worker": "w1"})"},
       {"start_run", adds, R"({"job": "etl", "key": "first"})"},
       {"poll", reads, R"({"worker": "w1"})"},
@@ -97,6 +99,7 @@ TEST_CASE("recipe.scheduler") {
   };
   contract.garbage = {"garbage", "jobs/bad", "runs/etl/k-bad", "pools/bad", "workers/bad"};
   contract.session_scoped = {"poll", "report", "append_logs"};
+  contract.idempotent = {"report"};
   require_contract(contract);
 }
 
@@ -273,6 +276,10 @@ TEST_CASE("recipe.sync") {
       {"enter", waits, R"({"name": "a", "parties": 2})"},
       {"withdraw", frees, R"({"name": "a"})"},
       {"delete_double_barrier", frees, R"({"name": "a"})"},
+      {"enter", waits, R"({"name": "b", "parties": 2, "member": "ann"})"},
+      {"enter", adds, R"({"name": "b", "parties": 2, "member": "bob"})"},
+      {"leave", waits, R"({"name": "b", "member": "ann", "generation": ${enter/generation}})"},
+      {"leave", frees, R"({"name": "b", "member": "bob", "generation": ${enter/generation}})"},
       {"create_latch", adds, R"({"name": "a", "count": 1})"},
       {"wait_latch", waits, R"({"name": "a"})"},
       {"count_down", frees, R"({"name": "a"})"},

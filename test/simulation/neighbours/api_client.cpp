@@ -9,6 +9,8 @@ namespace {
 
 constexpr unsigned api_port = 2180;
 constexpr milliseconds max_retry_pause{40};
+/// About the time of a request.
+constexpr milliseconds max_abandon_pause{5};
 
 /// One request with its connection.
 struct http_exchange {
@@ -97,11 +99,26 @@ kj::Promise<api_response> api_client::attempt(const api_request& request,
       .attach(kj::mv(owned));
 }
 
+void api_client::start_abandoned(const api_request& request) {
+  const auto lifetime = world_.random().chance(1, 2) ? max_abandon_pause : 20 * max_abandon_pause;
+  abandoned_.push_back(pause(max_abandon_pause)
+                           .then([this, request, lifetime] {
+                             return attempt(request).ignoreResult().exclusiveJoin(pause(lifetime));
+                           })
+                           .eagerlyEvaluate(nullptr));
+}
+
 kj::Promise<api_response> api_client::send(const api_request& request) {
+  if (request.key.empty() || world_.random().chance(1, 2)) return send_until_served(request);
+  start_abandoned(request);
+  return pause(2 * max_abandon_pause).then([this, request] { return send_until_served(request); });
+}
+
+kj::Promise<api_response> api_client::send_until_served(const api_request& request) {
   return attempt(request).then([this, request](api_response response) -> kj::Promise<api_response> {
     if (!response.is_outage()) return response;
     ++interruptions_;
-    return pause(max_retry_pause).then([this, request] { return send(request); });
+    return pause(max_retry_pause).then([this, request] { return send_until_served(request); });
   });
 }
 

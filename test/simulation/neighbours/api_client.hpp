@@ -47,7 +47,8 @@ public:
   kj::Promise<void> pause(milliseconds max);
   /// Makes one attempt. With `on_event`, it reads the body as server-sent events.
   kj::Promise<api_response> attempt(const api_request& request, const event_handler& on_event = {});
-  /// Repeats the request during an outage.
+  /// Repeats the request during an outage. With a key, half of the requests first make an attempt
+  /// that is abandoned at a random step, and may even arrive after the retry.
   kj::Promise<api_response> send(const api_request& request);
   /// The same, but the promise fails unless the response is a success.
   kj::Promise<api_response> require(const api_request& request);
@@ -60,10 +61,15 @@ public:
   [[nodiscard]] std::size_t interruptions() const { return interruptions_; }
 
 private:
+  kj::Promise<api_response> send_until_served(const api_request& request);
+  /// Runs an attempt whose response is ignored, and closes its connection after a random time.
+  void start_abandoned(const api_request& request);
+
   testing::simulation& world_;
   const std::vector<std::string> hosts_;
   kj::HttpHeaderTable header_table_;
   std::size_t interruptions_ = 0;
+  std::vector<kj::Promise<void>> abandoned_;
 };
 
 }  // namespace troupe::test::neighbours

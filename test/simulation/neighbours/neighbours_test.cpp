@@ -166,7 +166,7 @@ private:
   std::size_t writes_ = 0;         ///< The acknowledged writes, and so the znode's version.
 };
 
-/// Repeats one request with new keys. Half of the first attempts lose their connection.
+/// Repeats one request with new keys.
 class keyed_load {
 public:
   /// @param field the part of the response that a retry must reproduce.
@@ -174,14 +174,8 @@ public:
       : runner_(runner), request_(std::move(request)), field_(std::move(field)) {}
 
   void start() {
-    runner_.repeat("keyed calls of " + request_.target, 60ms, [this](std::size_t number) {
-      auto& api = runner_.api();
-      if (number % 2 == 0) return complete_next();
-      return api.attempt(numbered(results_.size()))
-          .ignoreResult()
-          .exclusiveJoin(api.pause(5ms))
-          .then([this] { return complete_next(); });
-    });
+    runner_.repeat("keyed calls of " + request_.target, 60ms,
+                   [this](std::size_t) { return complete_next(); });
   }
 
   /// Retries every call, and returns the number of calls that must have taken effect.

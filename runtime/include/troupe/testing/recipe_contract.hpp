@@ -58,6 +58,9 @@ struct recipe_contract {
   /// Without `keeps_retry_records`: a delayed attempt changes nothing even after later calls have
   /// deleted those znodes.
   bool ignores_late_attempts = false;
+  /// Methods whose overlapping attempts may get different results, such as "accepted" and
+  /// "duplicate".
+  std::vector<std::string> idempotent = {};
 };
 
 /// Runs the samples on three simulated servers, once or more for each check. Returns one line for
