@@ -121,6 +121,8 @@ void declare_export(command_spec& program, const run_command& run) {
       .add_option("--encryption-key-file", options->key_file,
                   "The key file, if the data is encrypted")
       ->type_name("FILE");
+  command.add_flag("--drop-access-control", options->drop_access_control,
+                   "Export although access control is on; only ACLs then protect the znodes");
   command.callback([=] {
     run("export", [&](standalone_workplace& at) { return export_offline(*options, at); });
   });

@@ -27,6 +27,7 @@
 #include "runtime/cli/readiness.hpp"
 #include "runtime/cli/reload_signal.hpp"
 #include "runtime/cli/service_status.hpp"
+#include "runtime/cli/zookeeper_package.hpp"
 #include "runtime/embed/host.hpp"
 #include "runtime/observe/process_facts.hpp"
 #include "runtime/reactor/posix_disk.hpp"
@@ -151,6 +152,17 @@ void shrink_new_stacks() {
   ::pthread_attr_destroy(&attributes);
 }
 
+/// Logs what depends on ZooKeeper's package, and returns it as status values for `troupe doctor`.
+role::overview::values report_package_risks(const compose::plan& plan) {
+  role::overview::values status;
+  for (const auto& [kind, message, advice] : package_risks(plan)) {
+    log::warning("deployment_warning", {{"at", plan.source}, {"reason", message}, {"do", advice}});
+    status.emplace_back("zookeeper_package:" + kind, message);
+    status.emplace_back("zookeeper_package_advice:" + kind, advice);
+  }
+  return status;
+}
+
 }  // namespace
 
 int run_deployment(const compose::plan& plan, compose::plan_source read_again) {
@@ -181,6 +193,11 @@ int run_deployment(const compose::plan& plan, compose::plan_source read_again) {
 
   reactor::posix_disk root{"/"};
   const auto memory = sdk::available_memory(root);
+  const auto process_status = [memory, risks = report_package_risks(plan)] {
+    auto status = observe::memory_status(memory);
+    status.insert(status.end(), risks.begin(), risks.end());
+    return status;
+  };
   system_config config;
   caf::actor_system system{config};
   compose::outcome outcome;
@@ -197,7 +214,7 @@ int run_deployment(const compose::plan& plan, compose::plan_source read_again) {
                           },
                       .process_facts = observe::process_facts,
                       .read_file = std::move(read_again),
-                      .process_status = [memory] { return observe::memory_status(memory); }}};
+                      .process_status = process_status}};
     shrink_new_stacks();  // The reactors, which run the recipes, exist already.
     // The notifier's timer must end before the host's reactor.
     KJ_DEFER(if (notifier) notifier->stop());

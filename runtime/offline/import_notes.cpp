@@ -102,6 +102,16 @@ std::string find_member_myid(const data_files& files) {
   return files.current_epoch && std::filesystem::exists(myid, ignored) ? myid.string() : "";
 }
 
+/// A purge of ZooKeeper's package can delete one of `dataDir` and `dataLogDir` and leave the other.
+/// The remaining files then seem older than at the import, although ZooKeeper has not run.
+bool are_remains_of_import(const evidence::migration& found, const data_files& files) {
+  std::error_code ignored;
+  return found.imported && found.files->newest <= found.imported->newest &&
+         found.files->epoch <= found.imported->epoch &&
+         !(std::filesystem::exists(files.snapshot_dir, ignored) &&
+           std::filesystem::exists(files.log_dir, ignored));
+}
+
 sdk::io_status record_must_join(sdk::disk& disk, bool must_join) {
   const auto origin = sdk::read_origin(disk);
   if (must_join == (origin && origin->kind == origin_kind::lost)) return {};
@@ -197,6 +207,7 @@ evidence::migration examine_migration(const import_options& options, const data_
   found.member_myid = find_member_myid(files);
   found.marker = require_note(*zookeeper, marker_file);
   if (!found.is_new) found.imported = require_note(*own, note_file);
+  if (are_remains_of_import(found, files)) found.files.reset();
   return found;
 }
 

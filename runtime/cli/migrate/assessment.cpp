@@ -88,11 +88,23 @@ void check_mode(const compose::plan& deployment, assessment& result) {
 }
 
 /// Returns whether a start would skip the import.
-bool check_earlier_import(const compose::plan& deployment, assessment& result) {
-  if (!offline::has_identity(offline::system_machine(), deployment.data_dir)) return false;
-  const auto message =
-      deployment.data_dir + " already holds Troupe's data, so a start imports nothing";
-  if (result.jvm) {
+bool check_earlier_import(const compose::plan& deployment, const std::string& zoo_cfg_data_dir,
+                          assessment& result) {
+  const auto holds_data = [](const std::string& directory) {
+    return offline::has_identity(offline::system_machine(), directory);
+  };
+  const auto& directory = holds_data(deployment.data_dir) ? deployment.data_dir : zoo_cfg_data_dir;
+  if (!holds_data(directory)) return false;
+  result.imported_dir = directory;
+  const auto message = directory + " already holds Troupe's data, so a start imports nothing";
+  std::error_code ignored;
+  if (holds_data(zoo_cfg_data_dir) &&
+      !std::filesystem::equivalent(directory, zoo_cfg_data_dir, ignored)) {
+    result.findings.push_back(
+        {severity::error, "already_imported",
+         "both " + directory + " and " + zoo_cfg_data_dir + " hold Troupe's data",
+         "compare them with `troupe inspect`, and move the outdated directory away"});
+  } else if (result.jvm) {
     result.findings.push_back(
         {severity::error, "already_imported", message + ", although ZooKeeper is running",
          "if ZooKeeper has the data that you want to keep, move that directory away on every "
@@ -240,12 +252,13 @@ void assess_process(const std::string& zoo_cfg, assessment& result) {
   }
 }
 
-void assess_data(const compose::plan& deployment, assessment& result) {
+void assess_data(const compose::plan& deployment, const std::string& zoo_cfg_data_dir,
+                 assessment& result) {
   if (result.jvm) {
     check_owner(deployment, *result.jvm, result);
     check_open_log(deployment, *result.jvm, result);
   }
-  if (check_earlier_import(deployment, result)) return;
+  if (check_earlier_import(deployment, zoo_cfg_data_dir, result)) return;
   check_new_ports(deployment, result);
   query_client_port(deployment, result);
   check_mode(deployment, result);

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <optional>
+#include <string>
 #include <vector>
 
 #include "runtime/cli/migrate/finding.hpp"
@@ -18,6 +19,7 @@ struct assessment {
   std::optional<offline::zookeeper::rehearsal> rehearsed;  ///< Nothing without importable data.
   /// From Troupe's start until it serves. Set together with `rehearsed`.
   milliseconds pause{0};
+  std::string imported_dir;  ///< The directory that already holds Troupe's data, if any.
   std::vector<finding> findings;
 
   [[nodiscard]] bool has_errors() const;
@@ -27,6 +29,8 @@ struct assessment {
 void assess_process(const std::string& zoo_cfg, assessment& result);
 
 /// Rehearses the import, and compares the data with the running server and with the deployment.
-void assess_data(const compose::plan& deployment, assessment& result);
+/// @param zoo_cfg_data_dir has the data if Troupe already runs from the zoo.cfg.
+void assess_data(const compose::plan& deployment, const std::string& zoo_cfg_data_dir,
+                 assessment& result);
 
 }  // namespace troupe::cli::migrate

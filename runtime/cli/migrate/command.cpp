@@ -10,6 +10,7 @@
 #include <utility>
 
 #include "runtime/cli/migrate/administrator.hpp"
+#include "runtime/cli/migrate/placement.hpp"
 #include "runtime/cli/migrate/report.hpp"
 #include "runtime/cli/migrate/service_access.hpp"
 #include "runtime/cli/zoo_cfg/local_machine.hpp"
@@ -29,16 +30,15 @@ std::string output_name_problem(const std::string& name) {
   return harmless(name) == name ? "" : "the name has a control character; choose another name";
 }
 
-service service_for(const configuration_input& input, const compose::plan& deployment,
-                    const assessment& checks, const surroundings& around) {
+service service_for(const configuration_input& input, const configuration& config,
+                    const assessment& checks) {
+  const auto& deployment = config.plan;
   service unit{std::filesystem::read_symlink("/proc/self/exe").string(),
                input.directory,
                ::geteuid(),
                ::getegid(),
-               around.variables("KRB5_CONFIG"),
-               {deployment.zookeeper_data_dir}};
-  const auto parent = std::filesystem::path{deployment.data_dir}.parent_path().string();
-  if (parent != deployment.zookeeper_data_dir) unit.writable.push_back(parent);
+               config.krb5_config,
+               {deployment.zookeeper_data_dir, deployment.data_dir}};
   // ZooKeeper creates version-2 itself, whereas root may own dataDir.
   for (const auto* suffix : {"", "/version-2"}) {
     struct ::stat status{};
@@ -57,6 +57,8 @@ void add_output(const configuration_input& input, const configuration& config, c
                 migration_report& report) {
   auto& checks = report.checks;
   check_service_files(unit, checks.findings);
+  for (const auto& copy : config.copies)
+    check_read_access(unit, copy.source, checks.findings);
   if (checks.has_errors()) return;
   auto files = write_output(config, input.login, unit);
   if (!files) {
@@ -65,7 +67,8 @@ void add_output(const configuration_input& input, const configuration& config, c
          "name another directory with --out and compare the two, or move your version away"});
     return;
   }
-  step_context context{config.plan, unit, checks.jvm ? checks.jvm->service : "", {}};
+  step_context context{
+      config.plan, unit, checks.jvm ? checks.jvm->service : "", {}, checks.imported_dir};
   for (const auto& file : *files)
     if (file.is_for_service && ::geteuid() != 0 && ::geteuid() != unit.user)
       context.files_to_chown.push_back(unit.directory + '/' + file.name);
@@ -102,8 +105,9 @@ int run_migrate(const migrate_request& request, standalone_workplace& at,
     return exit_usage;
   }
   report.renumbered_ids = config->renumbered_ids;
-  assess_data(config->plan, report.checks);
-  const auto unit = service_for(input, config->plan, report.checks, around);
+  assess_data(config->plan, config->zoo_cfg_data_dir, report.checks);
+  check_placement(*config, request.out ? input.directory : "", report.checks.findings);
+  const auto unit = service_for(input, *config, report.checks);
   check_data_access(unit, config->plan.data_dir, report.checks.findings);
   if (request.out) add_output(input, *config, unit, report);
   print_report(report, at.show);

@@ -11,6 +11,7 @@
 
 #include "runtime/cli/migrate/administrator.hpp"
 #include "runtime/cli/migrate/keytool.hpp"
+#include "runtime/cli/migrate/placement.hpp"
 #include "runtime/cli/zoo_cfg/document.hpp"
 #include "runtime/cli/zoo_cfg/local_machine.hpp"
 #include "runtime/cli/zoo_cfg/text.hpp"
@@ -46,8 +47,12 @@ private:
   std::string path_;
 };
 
-/// Returns the translation with the administrator and the values of `--set`.
-std::optional<zoo_cfg::translation>
+struct adapted_translation : zoo_cfg::translation {
+  std::string zoo_cfg_data_dir;
+};
+
+/// Returns the translation with the administrator, the data directory and the values of `--set`.
+std::optional<adapted_translation>
 translate_into(const std::string& directory, const configuration_input& input,
                const std::string& contents, zoo_cfg::machine& host, zoo_cfg::diagnostics& report) {
   zoo_cfg::translate_options options;
@@ -69,8 +74,11 @@ translate_into(const std::string& directory, const configuration_input& input,
   add_administrator(translated->deployment, input.login);
   auto& node = translated->deployment.find("node")->value;
   zoo_cfg::put(node, "zookeeper_has_data", zoo_cfg::scalar("true", node.where));
+  auto& data_dir = node.find("data_dir")->value.text;
+  auto zoo_cfg_data_dir = data_dir;
+  data_dir = choose_data_dir(zoo_cfg_data_dir, node.find("zookeeper_data_dir")->value.text);
   config::apply_overlays(translated->deployment, overlays, report.errors());
-  return translated;
+  return adapted_translation{std::move(*translated), std::move(zoo_cfg_data_dir)};
 }
 
 /// `--set` gives a list as one text with commas, but a deployment file needs a sequence.
@@ -138,6 +146,10 @@ result<configuration> prepare_configuration(const configuration_input& input,
   auto translated = translate_into(input.directory, input, *contents, host, report);
   if (!translated) return failure{report.errors().text()};
   split_lists(translated->deployment, prepared->plan);
+  prepared->zoo_cfg_data_dir = translated->zoo_cfg_data_dir;
+  prepared->krb5_config = around.variables("KRB5_CONFIG");
+  if (const auto bad = plan_copies(input.directory, *prepared, translated->deployment))
+    return failure{"troupe migrate: " + harmless(bad->message) + '\n'};
   prepared->yaml = "# Written by `troupe migrate` from " + harmless(host.absolute(path)) +
                    ".\n# `troupe describe TYPE` explains the options.\n";
   for (const auto& [old_id, new_id] : translated->renumbered_ids) {

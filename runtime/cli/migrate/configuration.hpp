@@ -28,11 +28,21 @@ struct converted_store {
   std::string password;
 };
 
+/// A file from ZooKeeper's directories that the server needs.
+struct copied_file {
+  std::string name;  ///< Relative to the directory.
+  std::string source;
+  std::string contents;
+};
+
 struct configuration {
   compose::plan plan;  ///< Its options name temporary files, which no longer exist.
   std::string yaml;
   std::map<std::string, std::string> secrets;  ///< The contents of password files, by name.
   std::vector<converted_store> stores;
+  std::vector<copied_file> copies;
+  std::optional<std::string> krb5_config;  ///< The service's variable KRB5_CONFIG.
+  std::string zoo_cfg_data_dir;            ///< The data directory of `troupe run ZOO_CFG`.
   std::map<std::int64_t, std::int64_t> renumbered_ids;  ///< From ZooKeeper's id to Troupe's.
 };
 

@@ -51,6 +51,9 @@ std::vector<security::new_file> wanted_files(const configuration& config, const 
       {login_file, "the administrator's login", login + '\n', true}};
   for (const auto& store : config.stores)
     files.push_back({store.name, store.source + " as PKCS#12", store.contents, true});
+  for (const auto& [name, source, contents] : config.copies)
+    files.push_back(
+        {name, "a copy of " + source + "; from now on, renew this copy", contents, true});
   for (const auto& [name, contents] : config.secrets)
     files.push_back({name, "credentials from ZooKeeper's settings", contents, true});
   return files;

@@ -8,6 +8,8 @@
 
 #include <troupe/base/text.hpp>
 
+#include "runtime/cli/zookeeper_package.hpp"
+
 namespace troupe::cli::migrate {
 namespace {
 
@@ -52,11 +54,17 @@ std::string service::group_name() const {
   return entry != nullptr ? entry->gr_name : std::to_string(group);
 }
 
+bool service::needs_surviving_user() const {
+  return user_name() == zookeeper_user && has_zookeeper_package();
+}
+
 std::string unit_text(const service& unit) {
   const std::map<std::string_view, std::string> replacements{
       {"Description",
        "Description=Troupe coordination service, migrated from ZooKeeper\n" + mount_lines(unit)},
-      {"User", "User=" + unit.user_name() + '\n'},
+      {"User", "User=" + (unit.needs_surviving_user() ? surviving_user : unit.user_name()) + '\n'},
+      {"StateDirectory", ""},
+      {"StateDirectoryMode", ""},
       {"Group", "Group=" + unit.group_name() + '\n'},
       {"WorkingDirectory", access_lines(unit)},
       {"ExecStart", "ExecStart=" + unit_word(unit.program) + " run " +

@@ -14,7 +14,8 @@ inline constexpr const char* unit_file = "troupe-zookeeper.service";
 /// The unit of that name in runtime/cmake/package, which is the template.
 extern const char* const packaged_unit;
 
-/// Troupe runs as ZooKeeper's user, because it reads and writes ZooKeeper's directories.
+/// Troupe runs with the id of ZooKeeper's user, because it reads and writes ZooKeeper's
+/// directories.
 struct service {
   std::string program;    ///< The absolute path of `troupe`.
   std::string directory;  ///< The absolute path of the directory with `deployment_file`.
@@ -26,6 +27,8 @@ struct service {
   /// These return the number if the machine knows no name.
   [[nodiscard]] std::string user_name() const;
   [[nodiscard]] std::string group_name() const;
+  /// Whether a purge of ZooKeeper's package deletes the user, so that the unit needs another name.
+  [[nodiscard]] bool needs_surviving_user() const;
 };
 
 std::string unit_text(const service& unit);

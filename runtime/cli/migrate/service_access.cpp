@@ -20,7 +20,8 @@ bool is_in_group(const service& unit, gid_t group) {
   return std::ranges::find(groups, group) != groups.end();
 }
 
-/// @param permission `S_IWOTH` or `S_IXOTH`. A file that cannot be examined denies nothing.
+/// @param permission `S_IROTH`, `S_IWOTH` or `S_IXOTH`. A file that cannot be examined denies
+/// nothing.
 bool denies_user(const std::filesystem::path& file, const service& unit, mode_t permission) {
   struct ::stat status{};
   if (unit.user == 0 || ::stat(file.c_str(), &status) != 0) return false;
@@ -44,16 +45,29 @@ std::string user_may_not(const service& unit) {
 
 void check_data_access(const service& unit, const std::string& data_dir,
                        std::vector<finding>& findings) {
-  std::filesystem::path existing = data_dir;
-  std::error_code denied;
-  while (existing.has_relative_path() && !std::filesystem::exists(existing, denied) && !denied)
-    existing = existing.parent_path();
-  if (!denies_user(existing, unit, S_IWOTH)) return;
+  const auto parent = std::filesystem::path{data_dir}.parent_path();
+  if (const auto closed = closed_part(parent, unit); !closed.empty()) {
+    findings.push_back({severity::error, "data_dir_unwritable",
+                        user_may_not(unit) + "enter " + closed.string(),
+                        "give that user access, or name another directory with --set "
+                        "node.data_dir=DIR"});
+    return;
+  }
+  if (!denies_user(data_dir, unit, S_IWOTH)) return;
   findings.push_back(
-      {severity::error, "data_dir_unwritable", user_may_not(unit) + "write to " + existing.string(),
+      {severity::error, "data_dir_unwritable", user_may_not(unit) + "write to " + data_dir,
        "run this as root to give that user Troupe's data directory: install -d -m 750 -o " +
            shell_quote(unit.user_name()) + " -g " + shell_quote(unit.group_name()) + ' ' +
            shell_quote(data_dir)});
+}
+
+void check_read_access(const service& unit, const std::string& path,
+                       std::vector<finding>& findings) {
+  std::error_code ignored;
+  const auto file = std::filesystem::weakly_canonical(path, ignored);
+  if (!denies_user(file, unit, S_IROTH) && closed_part(file.parent_path(), unit).empty()) return;
+  findings.push_back({severity::error, "file_unreadable", user_may_not(unit) + "read " + path,
+                      "check that the server should use this file, and give that user access"});
 }
 
 void check_service_files(const service& unit, std::vector<finding>& findings) {

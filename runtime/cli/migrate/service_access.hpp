@@ -10,8 +10,12 @@
 
 namespace troupe::cli::migrate {
 
-/// Adds a finding if the user can neither write to `data_dir` nor create it.
+/// Adds a finding if the user cannot reach `data_dir`, or cannot write to it although it exists.
 void check_data_access(const service& unit, const std::string& data_dir,
+                       std::vector<finding>& findings);
+
+/// Adds a finding if the user cannot read `path`, because a copy must not give it new access.
+void check_read_access(const service& unit, const std::string& path,
                        std::vector<finding>& findings);
 
 /// Adds a finding if the user cannot reach the program, or the directory of the deployment.

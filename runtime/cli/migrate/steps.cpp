@@ -5,6 +5,7 @@
 
 #include "runtime/cli/migrate/administrator.hpp"
 #include "runtime/cli/shell_quote.hpp"
+#include "runtime/cli/zookeeper_package.hpp"
 
 namespace troupe::cli::migrate {
 namespace {
@@ -41,6 +42,17 @@ std::string move_aside(const std::string& directory) {
 step install_step(const step_context& context) {
   const auto& unit = context.unit;
   step install{"Install the systemd unit" + on_all(context) + '.', {}};
+  if (unit.needs_surviving_user()) {
+    install.text += std::string{" Its user "} + surviving_user + " has the id of the user " +
+                    zookeeper_user + ", and outlives ZooKeeper's package.";
+    install.commands.emplace_back(add_surviving_user);
+  }
+  std::error_code ignored;
+  if (!std::filesystem::exists(context.deployment.data_dir, ignored)) {
+    install.commands.push_back(
+        command_line({"install", "-d", "-m", "750", "-o", unit.user_name(), "-g", unit.group_name(),
+                      context.deployment.data_dir}));
+  }
   for (const auto& path : context.files_to_chown)
     install.commands.push_back(command_line({"chown", owner_of(unit), path}));
   install.commands.push_back(command_line(
@@ -52,8 +64,11 @@ step install_step(const step_context& context) {
 step verify_step(const step_context& context) {
   const auto& unit = context.unit;
   const auto& native = context.deployment.find("native")->options.address("listen");
-  step verify{"Check the log for import_finished, and take a first backup as the administrator.",
-              {}};
+  step verify{
+      context.imported_dir.empty()
+          ? "Check the log for import_finished, and take a first backup as the administrator."
+          : "Check the log, and take a backup as the administrator.",
+      {}};
   if (native.port == 0)
     verify.text += " Replace PORT with the port that the log shows for the component native.";
   const auto server = native.port == 0 ? native.host + ":PORT" : sdk::to_string(native);
@@ -63,6 +78,23 @@ step verify_step(const step_context& context) {
       command_line({unit.program, "--server", server, "status"}),
       command_line({unit.program, "--server", server, "backup", "save", "migrated.backup"})};
   return verify;
+}
+
+/// For a server that already runs Troupe.
+step restart_step(const step_context& context) {
+  const auto& data_dir = context.deployment.data_dir;
+  step restart{"Restart Troupe with the new files",
+               {command_line({"systemctl", "stop", unit_file})}};
+  std::error_code missing;
+  if (!std::filesystem::equivalent(context.imported_dir, data_dir, missing)) {
+    restart.text += ", and move its data";
+    restart.commands.push_back(move_data_command(context.imported_dir, data_dir));
+  }
+  restart.text += has_members(context) ? ", one member at a time." : ".";
+  restart.text += " If Troupe runs in another way than by this unit, stop it first. If the unit "
+                  "has overrides, check that the deployment has their settings, and remove them.";
+  restart.commands.push_back(command_line({"systemctl", "enable", "--now", unit_file}));
+  return restart;
 }
 
 }  // namespace
@@ -76,10 +108,14 @@ std::vector<step> switch_steps(const step_context& context) {
                      {}});
   }
   steps.push_back(install_step(context));
-  steps.push_back({"Stop ZooKeeper" + on_all(context) + ", and keep it from starting again.",
-                   zookeeper_commands(context, "disable")});
-  steps.push_back({"Start Troupe" + on_all(context) + ". It imports ZooKeeper's data.",
-                   {command_line({"systemctl", "enable", "--now", unit_file})}});
+  if (context.imported_dir.empty()) {
+    steps.push_back({"Stop ZooKeeper" + on_all(context) + ", and keep it from starting again.",
+                     zookeeper_commands(context, "disable")});
+    steps.push_back({"Start Troupe" + on_all(context) + ". It imports ZooKeeper's data.",
+                     {command_line({"systemctl", "enable", "--now", unit_file})}});
+  } else {
+    steps.push_back(restart_step(context));
+  }
   steps.push_back(verify_step(context));
   return steps;
 }
@@ -97,6 +133,8 @@ std::vector<step> way_back_steps(const step_context& context) {
                                : "Export the data.",
                    {command_line({context.unit.program, "export", deployment.data_dir,
                                   "--zookeeper", exported})}});
+  steps.back().text += " If access control is on, the command lists the znodes that would be open, "
+                       "and needs --drop-access-control.";
   for (const auto& component : deployment.components) {
     if (!component.options.has("encryption_key_file")) continue;
     const auto keys =
@@ -121,7 +159,8 @@ std::vector<step> way_back_steps(const step_context& context) {
                        ", with its unchanged zoo.cfg" +
                        (is_ensemble ? " and myid. If you have changed the members since, correct "
                                       "the server.N lines first."
-                                    : "."),
+                                    : ".") +
+                       " Security settings that you have added to the deployment no longer apply.",
                    zookeeper_commands(context, "enable")});
   return steps;
 }

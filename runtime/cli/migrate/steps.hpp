@@ -19,6 +19,7 @@ struct step_context {
   const service& unit;
   std::string zookeeper_service;            ///< ZooKeeper's systemd unit; empty if it is unknown.
   std::vector<std::string> files_to_chown;  ///< Paths that the service's user cannot read yet.
+  std::string imported_dir;                 ///< Empty unless Troupe has imported the data already.
 };
 
 std::vector<step> switch_steps(const step_context& context);

@@ -9,6 +9,7 @@
 
 #include "runtime/cli/plugin_defaults.hpp"
 #include "runtime/cli/zoo_cfg/gateways.hpp"
+#include "runtime/cli/zoo_cfg/package_layout.hpp"
 #include "runtime/cli/zoo_cfg/text.hpp"
 #include "runtime/cli/zoo_cfg/tls_stores.hpp"
 #include "runtime/cli/zoo_cfg/unused_keys.hpp"
@@ -39,7 +40,7 @@ located_value node_section(settings& from, const located<std::string>& data_dir,
   const auto& parent = log_dir ? *log_dir : data_dir;
   auto node = mapping(data_dir.where);
   put(node, "id", scalar(id.value, id.where));
-  put(node, "data_dir", scalar(parent.value + "/troupe", parent.where));
+  put(node, "data_dir", scalar(data_dir_for(parent.value, from.host()), parent.where));
   put(node, "zookeeper_data_dir", scalar(data_dir.value, data_dir.where));
   if (log_dir) put(node, "zookeeper_log_dir", scalar(log_dir->value, log_dir->where));
   return node;

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <filesystem>
 #include <limits>
+#include <optional>
 #include <set>
 #include <system_error>
 #include <utility>
@@ -14,6 +15,7 @@
 #include "runtime/offline/stored_tree.hpp"
 #include "runtime/offline/zookeeper/buffered_input.hpp"
 #include "runtime/offline/zookeeper/data_files.hpp"
+#include "runtime/offline/zookeeper/lost_protection.hpp"
 #include "runtime/offline/zookeeper/znodes.hpp"
 #include "runtime/reactor/posix_disk.hpp"
 
@@ -161,7 +163,20 @@ void close_ending_sessions(tree::state& state) {
   }
 }
 
-void warn_about_losses(const stored_tree& tree, const reporter& report) {
+std::optional<failure> check_access_control(const tree::state& state, const export_options& options,
+                                            const reporter& report) {
+  if (state.access().mode() != access_mode::on) return std::nullopt;
+  report.warning("access control is on, but ZooKeeper enforces only ACLs, and no grants");
+  for (const auto& line : opened_without_grants(state))
+    report.warning(line);
+  if (options.drop_access_control) return std::nullopt;
+  return failure{"the export would drop access control, so nothing was written. Start Troupe, and "
+                 "close the znodes above with `troupe setacl -R`. To accept what stays open, add "
+                 "--drop-access-control"};
+}
+
+void warn_about_losses(const stored_tree& tree, const export_options& options,
+                       const reporter& report) {
   const auto& reapable = tree.state().reapable();
   if (std::any_of(reapable.begin(), reapable.end(),
                   [](const auto* node) { return node->kind() == node_kind::ttl; }))
@@ -170,7 +185,8 @@ void warn_about_losses(const stored_tree& tree, const reporter& report) {
   if (tree.last() == zxid{})
     report.warning("the source holds no transaction, so the export is an empty tree; check that "
                    "you named the right source");
-  if (tree.encrypted())
+  // A directory can have an encrypted log and no snapshot.
+  if (tree.encrypted() || !options.key_file.empty())
     report.warning("the exported snapshot is not encrypted; restrict access to it");
 }
 
@@ -203,6 +219,9 @@ result<export_summary> export_directory(const export_options& options, const rep
   const auto epochs = epochs_of(options.source);
   if (!epochs) return epochs.error();
   close_ending_sessions(tree->state());
+  for (const auto& warning : unsupported_protection(tree->state()))
+    report.warning(warning);
+  if (auto bad = check_access_control(tree->state(), options, report)) return *bad;
   const auto epoch = std::max(epochs->current, tree->last().epoch());
   reactor::posix_disk disk{present.snapshot_dir};
   const auto name = "snapshot." + to_string(tree->last()).substr(2);
@@ -211,7 +230,7 @@ result<export_summary> export_directory(const export_options& options, const rep
     static_cast<void>(disk.remove(unfinished_export));
     return failure{bad->message};
   }
-  warn_about_losses(*tree, report);
+  warn_about_losses(*tree, options, report);
   if (epochs->shared) report.warning(member_warning(options.source, epochs->current, tree->last()));
   return export_summary{tree->last(), epoch, tree->state().nodes().size(),
                         tree->state().sessions().size(), disk.full_path(name)};

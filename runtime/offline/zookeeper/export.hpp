@@ -14,7 +14,8 @@ namespace troupe::offline::zookeeper {
 struct export_options {
   std::string source;  ///< A data directory or a backup file.
   std::string key_file;
-  std::string zookeeper_data_dir;  ///< Its `version-2` must be missing or without data.
+  std::string zookeeper_data_dir;    ///< Its `version-2` must be missing or without data.
+  bool drop_access_control = false;  ///< Export although access control is on.
 };
 
 struct export_summary {

@@ -7,6 +7,7 @@ import shutil
 import socket
 import subprocess
 import tempfile
+import time
 import unittest
 import urllib.error
 import urllib.request
@@ -183,6 +184,23 @@ class Output(MigrateCase):
         self.assertIn("deployment.yaml", errors["output_differs"]["message"])
         self.assertEqual(self.site.files(), edited)
 
+    def test_the_server_outlives_each_of_zookeepers_directories(self):
+        history = small_history(epoch=3)
+        history.snapshot()
+        history.log(history.create("/later"))
+        self.save(history)
+        secret = self.site.data_dir / "key"
+        secret.write_text(os.urandom(32).hex())
+        self.site.write_output("--set", f"log.encryption_key_file={secret}")
+        for directory in (self.site.data_dir, self.site.log_dir):
+            self.site.spawn_unit()
+            self.site.wait_for_service(time.monotonic() + 60)
+            self.site.stop()
+            kept = directory.rename(self.home / "away")
+            self.assertEqual(read_tree(wire.Wire.open(self.site.start().address)), history.tree())
+            self.site.stop()
+            kept.rename(directory)
+
     def test_the_printed_way_back_moves_nothing_after_a_failed_export(self):
         self.save(small_history())
         printed = troupe("migrate", self.site.config, "--out", self.site.out).stdout
@@ -211,9 +229,11 @@ class Output(MigrateCase):
         os.chown(self.site.data_dir / "version-2", NOBODY, NOBODY)
         errors = findings(self.site.write_output(code=1), "error")
         self.assertEqual(set(errors), {"output_unreachable", "data_dir_unwritable"})
+        self.home.chmod(0o755)
+        (self.site.folder / "troupe-logs").mkdir()
+        errors = findings(self.site.write_output(code=1), "error")
         advice = errors["data_dir_unwritable"]["advice"].partition(": ")[2]
         subprocess.run(["sh", "-c", advice], check=True, timeout=60)
-        self.home.chmod(0o755)
         self.site.write_output()
         owners = {path.name: path.stat().st_uid
                   for path in (self.site.out, *self.site.out.iterdir())}

@@ -31,13 +31,16 @@ enum class check : std::uint8_t {
   voters,
   open_port,
   open_acl,
+  zookeeper_package,
   report,
 };
 /// The names in the output and for `--ignore`, in the order of `check`.
-inline constexpr std::array<std::string_view, 16> check_names{
-    "connection",  "quorum",    "member",     "history", "disk", "memory",
-    "certificate", "component", "quarantine", "budget",  "lag",  "difference",
-    "voters",      "open_port", "open_acl",   "report"};
+inline constexpr std::array<std::string_view, 17> check_names{
+    "connection", "quorum",    "member",      "history",
+    "disk",       "memory",    "certificate", "component",
+    "quarantine", "budget",    "lag",         "difference",
+    "voters",     "open_port", "open_acl",    "zookeeper_package",
+    "report"};
 
 struct finding {
   severity level = severity::unknown;

@@ -37,6 +37,7 @@ public:
     check_disk();
     check_memory();
     check_budgets();
+    check_zookeeper_package();
     for (const auto& component : report_.components) {
       check_component(component);
       check_certificate(component);
@@ -173,6 +174,16 @@ private:
         "the ACL of " + path + " lets all clients read it, although its parent's ACL does not",
         "ask its owner to give it and its siblings the parent's ACL with `troupe setacl -R`. If it "
         "is meant to be open, pass --ignore open_acl");
+  }
+
+  /// Only the member knows its paths, so it words these findings itself.
+  void check_zookeeper_package() {
+    constexpr std::string_view prefix = "zookeeper_package:";
+    for (const auto& [name, message] : report_.status) {
+      if (!name.starts_with(prefix)) continue;
+      add(severity::warning, check::zookeeper_package, message,
+          text_in(report_.status, "zookeeper_package_advice:" + name.substr(prefix.size())), true);
+    }
   }
 
   void check_open_ports(bool has_access_control) {

@@ -1,0 +1,29 @@
+/// Keeps a migrated server's data and files out of ZooKeeper's directories, which may be deleted.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "runtime/cli/migrate/configuration.hpp"
+#include "runtime/cli/migrate/finding.hpp"
+
+namespace troupe::cli::migrate {
+
+/// Returns the default of `node.data_dir`.
+/// @param zoo_cfg_data_dir the directory that `troupe run ZOO_CFG` uses.
+/// @param zookeeper_data_dir ZooKeeper's `dataDir`.
+std::string choose_data_dir(const std::string& zoo_cfg_data_dir,
+                            const std::string& zookeeper_data_dir);
+
+/// Adds the files that `config` reads from ZooKeeper's directories to its `copies`, and lets
+/// `config` and its `deployment` name the copies in `directory`.
+std::optional<failure> plan_copies(const std::string& directory, configuration& config,
+                                   config::located_value& deployment);
+
+/// Adds findings about a data directory on another disk, and about the paths that the operator has
+/// chosen inside ZooKeeper's package. `out` is empty without `--out`.
+void check_placement(const configuration& config, const std::string& out,
+                     std::vector<finding>& findings);
+
+}  // namespace troupe::cli::migrate

@@ -1,0 +1,21 @@
+/// The directories that Debian's package `zookeeper` owns, and the place for Troupe's data instead.
+#pragma once
+
+#include <optional>
+#include <string>
+
+#include "runtime/cli/zoo_cfg/machine.hpp"
+
+namespace troupe::cli::zoo_cfg {
+
+/// Whether removing or purging the package deletes `path`, which is absolute. Follows no link.
+bool is_package_path(const std::string& path);
+
+/// Returns the replacement for a data directory, or nothing unless `is_package_path(data_dir)`.
+std::optional<std::string> replacement_for(const std::string& data_dir);
+
+/// Returns the data directory of a server that runs from zoo.cfg.
+/// @param parent `dataLogDir`, or else `dataDir`.
+std::string data_dir_for(const std::string& parent, const machine& host);
+
+}  // namespace troupe::cli::zoo_cfg

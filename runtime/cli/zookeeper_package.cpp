@@ -1,0 +1,111 @@
+#include "runtime/cli/zookeeper_package.hpp"
+
+#include <algorithm>
+#include <cstdlib>
+#include <filesystem>
+#include <string_view>
+#include <system_error>
+
+#include <troupe/config/diagnostic.hpp>
+
+#include "runtime/cli/shell_quote.hpp"
+#include "runtime/cli/zoo_cfg/local_machine.hpp"
+#include "runtime/cli/zoo_cfg/package_layout.hpp"
+#include "runtime/compose/plan_from_tree.hpp"
+
+namespace troupe::cli {
+namespace {
+
+/// Returns `path` as an absolute path inside the package's directories, or nothing.
+std::optional<std::string> name_in_package(const std::string& path) {
+  if (!has_zookeeper_package()) return std::nullopt;
+  std::error_code ignored;  // The result is then empty, and so outside the package.
+  const auto absolute = std::filesystem::absolute(path, ignored);
+  for (const auto& name : {absolute, std::filesystem::weakly_canonical(absolute, ignored)})
+    if (zoo_cfg::is_package_path(name.string())) return name.string();
+  return std::nullopt;
+}
+
+/// systemd, su and sudo set the variable. The id cannot tell the user from `surviving_user`.
+bool runs_as_zookeeper_user() {
+  const char* const name = std::getenv("USER");
+  return name != nullptr && std::string_view{name} == zookeeper_user;
+}
+
+package_risk risk_of(const char* kind, const std::string& loss, const std::string& advice) {
+  return {kind, "removing or purging the package zookeeper would delete " + loss,
+          advice + ". See docs/start/migration.md#removing-zookeeper"};
+}
+
+}  // namespace
+
+bool has_zookeeper_package() {
+  std::error_code ignored;
+  return std::filesystem::exists("/var/lib/dpkg/info/zookeeper.postrm", ignored);
+}
+
+bool goes_with_package(const std::string& path) { return name_in_package(path).has_value(); }
+
+std::optional<std::string> safe_place_for(const std::string& data_dir) {
+  const auto name = name_in_package(data_dir);
+  return name ? zoo_cfg::replacement_for(*name) : std::nullopt;
+}
+
+std::vector<std::string> files_in_package(const compose::plan& deployment) {
+  std::vector<std::string> paths;
+  for (const auto& component : deployment.components) {
+    for (const auto& spec : component.type->options) {
+      if (spec.kind != sdk::option_kind::text || !component.options.has(spec.name)) continue;
+      const auto& text = component.options.text(spec.name);
+      if (text.starts_with('/') && goes_with_package(text) && std::ranges::count(paths, text) == 0)
+        paths.push_back(text);
+    }
+  }
+  return paths;
+}
+
+std::string move_data_command(const std::string& from, const std::string& to) {
+  const auto source = shell_quote(from), target = shell_quote(to);
+  return "mkdir -p " + target + " && flock --verbose -n " + source + " mv -T " + source + ' ' +
+         target + " && sync";
+}
+
+std::vector<package_risk> package_risks(const compose::plan& deployment) {
+  if (!has_zookeeper_package()) return {};
+  const zoo_cfg::local_machine host{{}};
+  const auto source = host.absolute(deployment.source);
+  const auto data_dir = host.absolute(deployment.data_dir);
+  const auto contents = host.read(source);
+  const bool runs_zoo_cfg = contents && compose::is_zoo_cfg(*contents);
+
+  std::vector<package_risk> risks;
+  std::vector<std::string> losses;
+  const auto add = [&](const char* kind, const std::string& loss, const std::string& advice) {
+    losses.push_back(loss);
+    risks.push_back(risk_of(kind, loss, advice));
+  };
+  const bool stores_data = deployment.find_type("storage.wal") != nullptr;
+  if (const auto place = safe_place_for(data_dir); place && stores_data) {
+    add("data", "the data in " + data_dir,
+        "stop this server, run `" + move_data_command(data_dir, *place) +
+            "` as root, set node.data_dir to " + *place + ", and start the server");
+  }
+  auto files = files_in_package(deployment);
+  if (goes_with_package(source)) files.insert(files.begin(), source);
+  if (!files.empty()) {
+    add("files", "the path " + files.front() + (files.size() > 1 ? " and others" : ""),
+        "copy the server's files from ZooKeeper's directories to /etc/troupe with `cp -pL`, "
+        "correct their paths in the deployment file and the systemd unit, and restart the server");
+  }
+  if (runs_as_zookeeper_user()) {
+    add("user", "the service's user",
+        std::string{"as root, run `"} + add_surviving_user + "`, set User=" + surviving_user +
+            " in the systemd unit, run `systemctl daemon-reload`, and restart the server");
+  }
+  if (!runs_zoo_cfg || risks.empty()) return risks;
+  return {risk_of("zoo_cfg", config::all_of(losses),
+                  "as root, run `troupe migrate " + shell_quote(source) +
+                      " --out /etc/troupe`, and follow the steps that it prints")};
+}
+
+}  // namespace troupe::cli
