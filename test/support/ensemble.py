@@ -5,6 +5,7 @@ import pathlib
 import re
 import shutil
 import signal
+import subprocess
 import tempfile
 
 from . import servers
@@ -88,6 +89,19 @@ class Ensemble:
     @property
     def running(self):
         return sorted(self._processes)
+
+    def add_slow_disks(self, sync_ms):
+        """For the next starts. Returns a path for each member: while it exists, each sync of that
+        member's log takes `sync_ms` longer."""
+        library = os.path.join(self.folder, "slow_disk.so")
+        subprocess.run(["cc", "-std=gnu11", "-O1", "-shared", "-fPIC", "-o", library,
+                        servers.ROOT / "test/support/failing_disk.c", "-ldl"], check=True)
+        asan = os.environ.get("ASAN_OPTIONS", "") + ":verify_asan_link_order=0"
+        marks = {number: pathlib.Path(self.folder, f"slow-{number}") for number in self.ports}
+        for number, mark in marks.items():
+            self.environment[number] = {"LD_PRELOAD": library, "SLOW_SYNC_MS": str(sync_ms),
+                                        "ASAN_OPTIONS": asan, "SLOW_WHILE": str(mark)}
+        return marks
 
     def start(self, number):
         member = self.members[number]

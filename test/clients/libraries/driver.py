@@ -34,6 +34,8 @@ def selected_languages():
 
 
 def _missing_tools(language):
+    if language == "cpp":
+        return []  # CMake builds this driver.
     if language == "curator":
         return [] if curator_installed() else ["libcurator-recipes-java"]
     if language in ("python", "aio"):
@@ -141,9 +143,10 @@ class Driver:
             print(json.dumps(fields), file=self._process.stdin, flush=True)
         return command
 
-    def connect(self, urls, session_timeout_s=40, timeout_s=DEADLINE_S / 2, token="", ca=""):
+    def connect(self, urls, session_timeout_s=40, timeout_s=DEADLINE_S / 2, token="", ca="",
+                **fields):
         return self.send("connect", servers=urls, session_timeout_ms=int(session_timeout_s * 1000),
-                         timeout_ms=int(timeout_s * 1000), token=token, ca=str(ca))
+                         timeout_ms=int(timeout_s * 1000), token=token, ca=str(ca), **fields)
 
     def create(self, path, data="", ephemeral=False, sequential=False):
         return self.send("create", path=path, data=data, ephemeral=ephemeral, sequential=sequential)

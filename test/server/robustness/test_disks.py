@@ -9,13 +9,11 @@ import shutil
 import subprocess
 import unittest
 
-from support import servers
 from support.case import main
 from support.load import connect, end
 from support.servers import wait_until
 from support.trial import Trial, rounds
 
-FAILING_DISK = servers.ROOT / "test" / "support" / "failing_disk.c"
 # Only ballast may fill a disk. The load writes on while a member has no space, a megabyte or two
 # per second, and must not fill those of the others before every deadline of the test is over.
 DISK_BYTES = 512 << 20
@@ -116,23 +114,12 @@ class SlowDisk(Trial):
 
     def made(self):
         ensemble = super().made()
-        library = os.path.join(ensemble.folder, "slow_disk.so")
-        subprocess.run(["cc", "-std=gnu11", "-O1", "-shared", "-fPIC", "-o", library,
-                        str(FAILING_DISK), "-ldl"], check=True)
-        asan = os.environ.get("ASAN_OPTIONS", "") + ":verify_asan_link_order=0"
-        for number in ensemble.ports:
-            ensemble.environment[number] = {
-                "LD_PRELOAD": library, "SLOW_SYNC_MS": str(SLOW_MS), "ASAN_OPTIONS": asan,
-                "SLOW_WHILE": self.slow_mark(ensemble, number)}
+        self.slow_marks = ensemble.add_slow_disks(SLOW_MS)
         return ensemble
-
-    @staticmethod
-    def slow_mark(ensemble, number):
-        return os.path.join(ensemble.folder, f"slow-{number}")
 
     def slow_down(self, victim):
         """What the two others have is committed, far ahead of what the slow one has."""
-        mark = pathlib.Path(self.slow_mark(self.ensemble, victim))
+        mark = self.slow_marks[victim]
         mark.touch()
         wait_until(lambda: self.ahead(victim) >= AHEAD, "commits ahead of the slow disk", 40.0)
         self.load.wait_for_progress()

@@ -77,8 +77,9 @@ class Command:
                 self.emit("change", type=change.type, path=change.path, data=change.data.decode(),
                           zxid=str(change.zxid))
 
-    async def lock(self, path):
-        await self._hold(self.client.lock(path, on_lost=lambda: self.emit("lost")))
+    async def lock(self, path, kind="exclusive", data=""):
+        await self._hold(self.client.lock(path, kind=kind, data=data,
+                                          on_lost=lambda: self.emit("lost")))
 
     async def elect(self, path, data):
         await self._hold(self.client.election(path, data, on_lost=lambda: self.emit("lost")))
@@ -89,6 +90,27 @@ class Command:
             self.on_stop = self.stopping.set
             self.emit("held", token=str(self.held.token))
             await self.stopping.wait()
+
+    async def permits(self, path, count, permits, data, wait_ms):
+        locks = self.client.recipe("locks")
+        granted = await locks.acquire_permits(path=path, count=count, permits=permits, owner=data,
+                                              data=data, wait_ms=wait_ms)
+        token = granted["locks"][0]["token"]
+        self.emit("held", token=token)
+        await self.stopping.wait()
+        await locks.release_permits(path=path, token=token)
+
+    async def take(self, queue, visibility_ms, wait_ms):
+        self.on_stop = self.task.cancel
+        if message := await self.client.queue(queue).take(wait=wait_ms / 1000,
+                                                          visibility=visibility_ms / 1000):
+            self.on_stop = self.stopping.set
+            self.emit("held", token=message.id)
+            await self.stopping.wait()
+            await message.ack()
+
+    async def add(self, counter):
+        return str((await self.client.recipe("sync").add(name=counter))["value"])
 
     async def consume(self, queue, visibility_ms):
         async def handle(message):

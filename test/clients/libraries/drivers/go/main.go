@@ -24,7 +24,10 @@ type command struct {
 	ID, Op, Token, CA, Path, Data, Queue, Topic, Target, Label, Service, Address string
 
 	Servers                     []string
-	Port                        int64
+	Kind                        api.LocksWantedLockKind
+	Counter                     string
+	Port, Count, Permits        int64
+	WaitMs                      int64 `json:"wait_ms"`
 	Ephemeral, Sequential, Fail bool
 	SessionTimeoutMs            time.Duration `json:"session_timeout_ms"`
 	TimeoutMs                   time.Duration `json:"timeout_ms"`
@@ -92,9 +95,16 @@ func (c *command) run(ctx context.Context) (any, error) {
 	case "watch":
 		return nil, c.watch(ctx, client)
 	case "lock":
-		return nil, client.WithLock(ctx, c.Path, troupe.LockOptions{}, c.hold)
+		return nil, client.WithLock(ctx, c.Path, troupe.LockOptions{Kind: c.Kind, Data: data}, c.hold)
 	case "elect":
 		return nil, client.Lead(ctx, c.Path, data, c.hold)
+	case "permits":
+		return nil, c.holdPermits(ctx, api.NewLocks(client))
+	case "take":
+		return nil, c.take(ctx, api.NewQueues(client))
+	case "add":
+		sum, err := api.NewSync(client).Add(ctx, api.SyncAddParams{Name: c.Counter})
+		return fmt.Sprint(sum.Value), err
 	case "consume":
 		queue := client.Queue(c.Queue)
 		queue.Visibility = c.VisibilityMs * time.Millisecond
@@ -165,6 +175,33 @@ func (c *command) hold(ctx context.Context, lock *troupe.Lock) error {
 	return nil
 }
 
+func (c *command) holdPermits(ctx context.Context, locks api.Locks) error {
+	granted, err := locks.AcquirePermits(ctx, api.LocksAcquirePermitsParams{Path: c.Path,
+		Count: c.Count, Permits: &c.Permits, Owner: c.Data, Data: []byte(c.Data), WaitMs: c.WaitMs})
+	if err != nil {
+		return err
+	}
+	token := granted.Locks[0].Token
+	c.emit("held", fields{"token": fmt.Sprint(token)})
+	<-ctx.Done()
+	_, err = locks.ReleasePermits(context.Background(),
+		api.LocksReleasePermitsParams{Path: c.Path, Token: token})
+	return err
+}
+
+func (c *command) take(ctx context.Context, queues api.Queues) error {
+	taken, err := queues.Take(ctx, api.QueuesTakeParams{Queue: c.Queue, WaitMs: c.WaitMs,
+		VisibilityMs: api.Ptr(int64(c.VisibilityMs))})
+	if err != nil || len(taken.Messages) == 0 {
+		return err
+	}
+	c.emit("held", fields{"token": taken.Messages[0].ID})
+	<-ctx.Done()
+	_, err = queues.Ack(context.Background(),
+		api.QueuesAckParams{Queue: c.Queue, Receipt: taken.Messages[0].Receipt})
+	return err
+}
+
 func (c *command) handle(ctx context.Context, event string, line fields) ([]byte, error) {
 	finishes := make(chan *command, 1)
 	c.finishes.Store(&finishes)
@@ -193,7 +230,7 @@ func main() {
 		commands[c.ID], c.target = c, commands[c.Target]
 		go func() {
 			result, err := c.run(ctx)
-			if problem := (&troupe.Error{}); err != nil {
+			if problem := (&troupe.Error{}); err != nil && err != ctx.Err() {
 				errors.As(err, &problem)
 				c.emit("error", fields{"code": problem.Code, "message": err.Error()})
 			} else {

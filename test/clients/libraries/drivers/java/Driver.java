@@ -10,6 +10,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Locale;
 import java.util.Map;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.CompletableFuture;
@@ -20,7 +21,10 @@ import troupe.Lock;
 import troupe.Loop;
 import troupe.Options;
 import troupe.TroupeException;
+import troupe.api.Locks;
+import troupe.api.Queues;
 import troupe.api.Server;
+import troupe.api.Sync;
 import troupe.api.Topics;
 
 /** The conformance driver of the Java client. Each instance runs one command. */
@@ -82,6 +86,10 @@ public final class Driver {
       case "check" -> {
         return target().held.isLost() ? "lost" : "held";
       }
+      case "add" -> {
+        var sum = new Sync(client).add(new Sync.AddParams().name(text("counter")));
+        return Long.toString(sum.value());
+      }
       case "connect" -> connect();
       case "publish" -> new Topics(client).publish(new Topics.PublishParams().topic(text("topic"))
           .messages(List.of(new Topics.NewMessage().data(data()))));
@@ -90,8 +98,9 @@ public final class Driver {
       case "finish" -> target().finishes.add(this);
       case "stop" -> target().stopping.complete(null);
       case "watch" -> watch();
-      case "lock" -> hold(client.lock(text("path")));
-      case "elect" -> hold(client.elect(text("path"), text("data")));
+      case "lock", "elect" -> claim();
+      case "permits" -> holdPermits();
+      case "take" -> take();
       case "consume" -> loop(client.queue(text("queue"))
           .consumer(message -> handle("message", message.text(), "deliveries",
               message.deliveries()))
@@ -123,6 +132,46 @@ public final class Driver {
         emit("change", "type", change.type(), "path", change.path(), "data", change.text(),
             "zxid", Long.toString(change.zxid()));
       }
+    }
+  }
+
+  private void claim() {
+    Thread waiter = Thread.currentThread();
+    stopping.thenRun(() -> {
+      if (held == null) waiter.interrupt();
+    });
+    try {
+      hold(acquire());
+    } catch (InterruptedException cancellation) {
+      // `stop` has ended the wait.
+    }
+  }
+
+  private Lock acquire() throws InterruptedException {
+    if (text("op").equals("elect")) return client.elect(text("path"), text("data"));
+    if (!command.has("kind")) return client.lock(text("path"));
+    var kind = Locks.WantedLockKind.valueOf(text("kind").toUpperCase(Locale.ROOT));
+    return client.lock(text("path"), kind, data(), null);
+  }
+
+  private void holdPermits() {
+    var locks = new Locks(client);
+    long token = locks.acquirePermits(new Locks.AcquirePermitsParams().path(text("path"))
+        .count(number("count")).permits(number("permits")).owner(text("data")).data(data())
+        .waitMs(number("wait_ms"))).locks().get(0).token();
+    emit("held", "token", Long.toString(token));
+    stopping.join();
+    locks.releasePermits(new Locks.ReleasePermitsParams().path(text("path")).token(token));
+  }
+
+  private void take() {
+    var queues = new Queues(client);
+    var request = new Queues.TakeParams().queue(text("queue"))
+        .visibilityMs(number("visibility_ms")).waitMs(number("wait_ms"));
+    for (var message : queues.take(request).messages()) {
+      emit("held", "token", message.id());
+      stopping.join();
+      queues.ack(new Queues.AckParams().queue(text("queue")).receipt(message.receipt()));
     }
   }
 
@@ -185,7 +234,11 @@ public final class Driver {
     return command.get(field).asBoolean();
   }
 
+  private long number(String field) {
+    return command.get(field).asLong();
+  }
+
   private Duration duration(String field) {
-    return Duration.ofMillis(command.get(field).asLong());
+    return Duration.ofMillis(number(field));
   }
 }

@@ -76,8 +76,8 @@ class Command:
                 self.emit("change", type=change.type, path=change.path, data=change.data.decode(),
                           zxid=str(change.zxid))
 
-    def lock(self, path):
-        self._hold(self.client.lock(path, on_lost=lambda: self.emit("lost")))
+    def lock(self, path, kind="exclusive", data=""):
+        self._hold(self.client.lock(path, kind=kind, data=data, on_lost=lambda: self.emit("lost")))
 
     def elect(self, path, data):
         self._hold(self.client.election(path, data, on_lost=lambda: self.emit("lost")))
@@ -86,6 +86,24 @@ class Command:
         with lock as self.held:
             self.emit("held", token=str(self.held.token))
             self.stopping.wait()
+
+    def permits(self, path, count, permits, data, wait_ms):
+        locks = self.client.recipe("locks")
+        token = locks.acquire_permits(path=path, count=count, permits=permits, owner=data,
+                                      data=data, wait_ms=wait_ms)["locks"][0]["token"]
+        self.emit("held", token=token)
+        self.stopping.wait()
+        locks.release_permits(path=path, token=token)
+
+    def take(self, queue, visibility_ms, wait_ms):
+        if message := self.client.queue(queue).take(wait=wait_ms / 1000,
+                                                    visibility=visibility_ms / 1000):
+            self.emit("held", token=message.id)
+            self.stopping.wait()
+            message.ack()
+
+    def add(self, counter):
+        return str(self.client.sync.counter(counter).add())
 
     def consume(self, queue, visibility_ms):
         def handle(message):

@@ -1,0 +1,213 @@
+// The driver of the C++ client. It has only the commands that `./dev abandon-test` sends.
+#include <cstdint>
+#include <cstdlib>
+#include <future>
+#include <iostream>
+#include <map>
+#include <memory>
+#include <mutex>
+#include <string>
+#include <thread>
+#include <utility>
+#include <vector>
+
+#include <nlohmann/json.hpp>
+
+#include <troupe/client/blocking_client.hpp>
+#include <troupe/client/blocking_session.hpp>
+#include <troupe/client/lock.hpp>
+#include <troupe/recipes/lock.hpp>
+#include <troupe/recipes/queue.hpp>
+#include <troupe/recipes/sync.hpp>
+
+namespace {
+
+namespace native = troupe::client;
+using nlohmann::json;
+using troupe::milliseconds;
+
+/// Is thrown to end a command with the event `error`.
+struct command_error {
+  std::string code;
+  std::string message;
+};
+
+/// The process's only client.
+struct connection {
+  explicit connection(const json& fields)
+      : client({.servers = fields.at("servers").get<std::vector<std::string>>(),
+                .session_timeout = milliseconds{fields.at("session_timeout_ms").get<int>()}}) {
+    if (!fields.value("leases", false)) return;
+    client.session().call([this](native::session& session) {
+      leases = std::make_unique<native::locks>(session, "/troupe/locks");
+    });
+  }
+
+  template <class Request>
+  auto call(const Request& request) {
+    auto result = client.call(request);
+    if (!result) throw command_error{result.error().code, result.error().message};
+    return *std::move(result);
+  }
+
+  troupe::blocking_client client;
+  std::unique_ptr<native::locks> leases;  ///< Null: locks are taken with the request structs.
+};
+
+class command {
+public:
+  explicit command(json fields) : fields_(std::move(fields)) {}
+
+  void emit(const char* event, json line = json::object()) const {
+    static std::mutex mutex;
+    line["id"] = text("id");
+    line["event"] = event;
+    const std::lock_guard lock{mutex};
+    std::cout << line.dump() << std::endl;
+  }
+
+  void run(connection& server) {
+    try {
+      emit("done", {{"result", execute(server)}});
+    } catch (const command_error& error) {
+      emit("error", {{"code", error.code}, {"message", error.message}});
+    }
+  }
+
+  void stop(connection& server) {
+    server.client.session().call([this](native::session&) {
+      is_cancelled_ = true;
+      if (cancel_.get() != nullptr) cancel_->fulfill(native::acquired{cancelled(), {}});
+    });
+    stopping_.set_value();
+  }
+
+private:
+  static native::lock_problem cancelled() { return {native::lock_fault::cancelled, "stop"}; }
+  static void require(const native::lock_problem& problem) {
+    if (!problem.ok()) throw command_error{std::string{to_string(problem.what)}, problem.text};
+  }
+
+  std::string text(const char* name) const { return fields_.at(name).get<std::string>(); }
+  std::uint32_t number(const char* name) const { return fields_.at(name).get<std::uint32_t>(); }
+
+  template <class Kind>
+  Kind kind() const {
+    if (text("op") == "elect") return Kind::leader;
+    if (text("kind") == "read") return Kind::read;
+    return text("kind") == "write" ? Kind::write : Kind::exclusive;
+  }
+
+  std::string execute(connection& server) {
+    const auto op = text("op");
+    if (op == "add")
+      return std::to_string(server.call(troupe::sync::add{.name = text("counter")}).value);
+    if (op == "take") {
+      take(server);
+    } else if (op != "lock" && op != "elect" && op != "permits") {
+      throw command_error{"untyped", "unknown op " + op};
+    } else if (server.leases) {
+      hold_lease(server);
+    } else if (op == "permits") {
+      hold_permits(server);
+    } else {
+      hold_lock(server);
+    }
+    return {};
+  }
+
+  void hold_until_stop(const std::string& token) {
+    emit("held", {{"token", token}});
+    stopped_.wait();
+  }
+
+  void take(connection& server) {
+    troupe::queues::take request{.queue = text("queue")};
+    request.visibility = milliseconds{number("visibility_ms")};
+    request.wait = milliseconds{number("wait_ms")};
+    for (const auto& message : server.call(request).messages) {
+      hold_until_stop(message.id);
+      server.call(troupe::queues::ack{.queue = request.queue, .receipt = message.receipt});
+    }
+  }
+
+  void hold_lock(connection& server) {
+    troupe::locks::acquire request;
+    request.locks.push_back({.path = text("path"), .kind = kind<troupe::locks::lock_kind>()});
+    request.data = text("data");
+    request.wait = troupe::wait_forever;
+    const auto token = server.call(request).locks.at(0).token;
+    hold_until_stop(std::to_string(token));
+    server.call(troupe::locks::release{text("path"), token});
+  }
+
+  void hold_permits(connection& server) {
+    troupe::locks::acquire_permits request{.path = text("path")};
+    request.count = number("count");
+    request.permits = number("permits");
+    request.data = text("data");
+    request.wait = milliseconds{number("wait_ms")};
+    const auto token = server.call(request).locks.at(0).token;
+    hold_until_stop(std::to_string(token));
+    server.call(troupe::locks::release_permits{request.path, token});
+  }
+
+  kj::Promise<native::acquired> acquire_lease(native::locks& locks) {
+    if (is_cancelled_) return native::acquired{cancelled(), {}};
+    const native::lock_terms terms{.owner = text("data"), .data = text("data")};
+    auto acquiring =
+        text("op") == "permits"
+            ? locks.acquire_permits(text("path"), number("count"), number("permits"), terms)
+            : locks.acquire({native::wanted_lock{text("path"), kind<native::lock_kind>()}}, terms);
+    auto cancellation = kj::newPromiseAndFulfiller<native::acquired>();
+    cancel_ = kj::mv(cancellation.fulfiller);
+    return acquiring.exclusiveJoin(kj::mv(cancellation.promise));
+  }
+
+  void hold_lease(connection& server) {
+    auto& session = server.client.session();
+    std::uint64_t token = 0;
+    const auto problem = session.call([&](native::session&) {
+      return acquire_lease(*server.leases).then([&](native::acquired&& outcome) {
+        lease_ = kj::mv(outcome.got);
+        token = lease_.token().value;
+        return outcome.why;
+      });
+    });
+    if (problem.what == cancelled().what && problem.text == cancelled().text) return;
+    require(problem);
+    hold_until_stop(std::to_string(token));
+    require(session.call([this](native::session&) { return lease_.release(); }));
+  }
+
+  const json fields_;
+  std::promise<void> stopping_;
+  std::future<void> stopped_ = stopping_.get_future();
+  // Only the session's thread uses these.
+  bool is_cancelled_ = false;
+  kj::Own<kj::PromiseFulfiller<native::acquired>> cancel_;
+  native::lease lease_;
+};
+
+}  // namespace
+
+int main() {
+  std::unique_ptr<connection> server;
+  std::map<std::string, command> commands;
+  for (std::string line; std::getline(std::cin, line);) {
+    const auto fields = json::parse(line);
+    const auto op = fields.at("op").get<std::string>();
+    auto& next = commands.try_emplace(fields.at("id").get<std::string>(), fields).first->second;
+    if (op == "connect") {
+      server = std::make_unique<connection>(fields);
+      next.emit("done");
+    } else if (op == "stop") {
+      commands.at(fields.at("target").get<std::string>()).stop(*server);
+      next.emit("done");
+    } else {
+      std::thread{[&next, &server] { next.run(*server); }}.detach();
+    }
+  }
+  if (server) server->client.close();
+  std::_Exit(0);  // Commands may still run.
+}
