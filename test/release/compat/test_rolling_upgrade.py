@@ -23,6 +23,7 @@ from support.secure import run_troupe
 # The first bytes that member 3 of release 0.1.0 sends to member 1.
 OLD_HELLO = servers.ROOT / "test" / "frozen" / "peer" / "hello-3-to-1-0.1.0.bin"
 HELLO, REFUSAL = 1, 4
+HOLD = "broadcast.max_level=3"  # Without it, no older release can come back.
 OLD_PROGRAM = os.environ.get("TROUPE_OLD_PROGRAM")
 
 
@@ -68,12 +69,14 @@ class RollingUpgrade(AccidentCase):
         ensemble.programs = dict.fromkeys(ensemble.ports, OLD_PROGRAM)
         leader = ensemble.start_all()
         order = sorted(ensemble.ports, key=lambda number: (number == leader) != leader_first)
+        ensemble.settings = [HOLD]
         for step, number in enumerate(order):
             ensemble.end(number, signal.SIGTERM)
             ensemble.programs[number] = new_program
             ensemble.start_all()
             self.create(ensemble.address(number), [step])
         self.ensemble_id(ensemble)
+        ensemble.settings = []
         # The first old member is refused. With the second one, the old release has the quorum.
         for number in order:
             ensemble.end(number, signal.SIGTERM)
@@ -88,7 +91,6 @@ class Downgrade(AccidentCase):
     """Older releases refuse a history whose retry records or feature level they would ignore."""
 
     SHORT_WINDOW, ALLOW = "tree.retry_window=3s", "broadcast.allow_downgrade=true"
-    HOLD = "broadcast.max_level=3"
     CREATE = {"operations": [{"op": "create", "path": "/keyed-", "sequential": True}]}
 
     def wait_for_downgrade(self, ensemble, state):
@@ -110,7 +112,7 @@ class Downgrade(AccidentCase):
         ensemble.start(number)
 
     def test_a_key_blocks_the_downgrade_until_it_is_allowed_and_has_expired(self):
-        ensemble = self.ensemble([self.SHORT_WINDOW, *TRIMMED_LOG])
+        ensemble = self.ensemble([HOLD, self.SHORT_WINDOW, *TRIMMED_LOG])
         self.create(ensemble.address(1), range(3))
         self.wait_for_downgrade(ensemble, "allowed")
         ensemble.end(3, signal.SIGTERM)
@@ -126,19 +128,20 @@ class Downgrade(AccidentCase):
         ensemble.start_all()
         self.wait_for_downgrade(ensemble, "blocked")
 
-        self.restart(ensemble, 1, [self.SHORT_WINDOW, self.ALLOW])
+        self.restart(ensemble, 1, [HOLD, self.SHORT_WINDOW, self.ALLOW])
         ensemble.wait()
         self.wait_for_log(ensemble, 1, "downgrade_requested")
         self.wait_for_downgrade(ensemble, "allowed")
         self.assertIn("allow_downgrade", self.keyed_write(ensemble, 2, "second").body.decode())
-        self.restart(ensemble, 1, [self.SHORT_WINDOW])
+        self.restart(ensemble, 1, [HOLD, self.SHORT_WINDOW])
         ensemble.wait()
         self.keyed_write(ensemble, 2, "second").ok()
         self.wait_for_downgrade(ensemble, "blocked")
 
     def test_a_single_server(self):
         port = free_port()
-        server = self.single({"tree.retry_window": "1s", "http.listen": f"127.0.0.1:{port}"})
+        server = self.single({"tree.retry_window": "1s", "http.listen": f"127.0.0.1:{port}",
+                              "broadcast.max_level": 3})
         identity, api = server.data_dir / "identity", Api(port)
         server.start()
         self.assertRegex(identity.read_text(), "^troupe-identity 1\n")
@@ -157,7 +160,7 @@ class Downgrade(AccidentCase):
 
     @upgrades_from("0.2.0")
     def test_release_0_2_reads_retained_history_but_cannot_send_it(self):
-        ensemble = self.ensemble(TRIMMED_LOG)
+        ensemble = self.ensemble([HOLD, *TRIMMED_LOG])
         self.create(ensemble.address(1), range(300))
         self.restart(ensemble, 3, TRIMMED_LOG, PREVIOUS_PROGRAM)
         ensemble.wait()
@@ -169,7 +172,7 @@ class Downgrade(AccidentCase):
 
     @upgrades_from("0.2.0")
     def test_a_member_of_release_0_2_has_a_version_and_no_report(self):
-        ensemble = self.ensemble()
+        ensemble = self.ensemble([HOLD])
         self.restart(ensemble, 3, [], PREVIOUS_PROGRAM)
         ensemble.wait()
         api = Api(ensemble.http(1).port)
@@ -181,7 +184,7 @@ class Downgrade(AccidentCase):
 
     @upgrades_from("0.2.0")
     def test_back_to_release_0_2(self):
-        ensemble = self.ensemble([self.SHORT_WINDOW])
+        ensemble = self.ensemble([HOLD, self.SHORT_WINDOW])
         self.keyed_write(ensemble, 1, "first").ok()
         self.wait_for_downgrade(ensemble, "blocked")
         self.restart(ensemble, 3, [], PREVIOUS_PROGRAM)
@@ -192,7 +195,7 @@ class Downgrade(AccidentCase):
         self.wait_for_log(ensemble, 3, "retry records that releases before 0.3.0 cannot read")
         self.assertIsNone(ensemble.mode(3))
 
-        self.restart(ensemble, 3, [self.SHORT_WINDOW, self.ALLOW])
+        self.restart(ensemble, 3, [HOLD, self.SHORT_WINDOW, self.ALLOW])
         ensemble.wait()
         self.wait_for_downgrade(ensemble, "allowed")
         caller = Caller(ensemble)
@@ -216,7 +219,7 @@ class Downgrade(AccidentCase):
         self.addCleanup(ensemble.remove)
         ensemble.programs = dict.fromkeys(ensemble.ports, PREVIOUS_PROGRAM)
         self.create(ensemble.address(ensemble.start_all()), range(3))
-        for number, settings in ((1, [self.HOLD]), (2, []), (3, [])):
+        for number, settings in ((1, [HOLD]), (2, []), (3, [])):
             self.restart(ensemble, number, settings)
             ensemble.wait()
         self.keyed_write(ensemble, 2, "first").ok()
