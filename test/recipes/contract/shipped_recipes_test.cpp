@@ -277,7 +277,7 @@ TEST_CASE("recipe.sync") {
       {"withdraw", frees, R"({"name": "a"})"},
       {"delete_double_barrier", frees, R"({"name": "a"})"},
       {"enter", waits, R"({"name": "b", "parties": 2, "member": "ann"})"},
-      {"enter", adds, R"({"name": "b", "parties": 2, "member": "bob"})"},
+      {"enter", updates, R"({"name": "b", "parties": 2, "member": "bob"})"},
       {"leave", waits, R"({"name": "b", "member": "ann", "generation": ${enter/generation}})"},
       {"leave", frees, R"({"name": "b", "member": "bob", "generation": ${enter/generation}})"},
       {"create_latch", adds, R"({"name": "a", "count": 1})"},
