@@ -8,7 +8,6 @@ import select
 import socket
 import socketserver
 import threading
-import time
 
 # Cap'n Proto also has texts as they are.
 TARGET = re.compile(rb"(exclusive|read-write|election|semaphore|queue|counter)-\d")
@@ -95,14 +94,14 @@ class _Connection(socketserver.BaseRequestHandler):
         if is_late:
             trial.note(call, "loses its connection, and the attempt is delayed")
             self.request.shutdown(socket.SHUT_RDWR)
-            time.sleep(trial.pause(12))
+            trial.delay(12)
         upstream.sendall(request)
         trial.note(call, f"sends an attempt to member {proxy.member}, whose response is dropped")
         trial.count(proxy.client, recipe, "abandoned")
         if not is_late:
-            time.sleep(trial.pause(3))
+            trial.delay(3)
             self.request.shutdown(socket.SHUT_RDWR)
             trial.note(call, f"loses its connection to member {proxy.member}")
-        time.sleep(trial.random.choice((0, trial.pause(2), trial.pause(10))))
+        trial.delay(trial.random.choice((0, 2, 10)))
         trial.note(call, f"has its abandoned connection closed at member {proxy.member}")
         return False

@@ -153,7 +153,7 @@ class RawClient:
             if ready[0] is newest:
                 if response and response.status not in RETRIED:
                     raise Refused(response.json["code"], response.json["detail"])
-                time.sleep(trial.pause(2))
+                trial.delay(2)
                 return None
         trial.count(self.language, recipe_of(request), "abandoned")
         if trial.random.random() < 0.6:

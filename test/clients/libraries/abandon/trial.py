@@ -106,6 +106,10 @@ class Trial:
         """Returns a random number of seconds, on the scale of a commit."""
         return self.random.uniform(0, max_syncs * SYNC_MS / 1000)
 
+    def delay(self, max_syncs):
+        """Shifts the next step by a random time, or until the trial ends. No check relies on it."""
+        self._is_over.wait(self.pause(max_syncs))
+
     def note(self, call, text):
         if call:
             self.history.calls[call].notes.append((self.now(), text))
@@ -178,13 +182,13 @@ class Trial:
         call.began = self.now()
         command = driver.send(op, **fields)
         if call.target == EMPTY_QUEUE:
-            time.sleep(self.pause(8))
+            self.delay(8)
             self._put(EMPTY_QUEUE, 1)
         event = self._first_event(call, command)
         if event["event"] == "held":
             call.result, call.granted = event["token"], self.now()
             if not call.is_cancelled:
-                time.sleep(self.pause(3))
+                self.delay(3)
                 if call.kind in LOCK_KINDS:
                     self._list_locks()
                 call.releasing = self.now()
@@ -221,7 +225,7 @@ class Trial:
 
     def _replay(self, call):
         """Delivers a copy of an attempt after the release, as a slow network could."""
-        time.sleep(self.pause(3))
+        self.delay(3)
         member = self.random.choice(list(self.ensemble.members))
         with contextlib.suppress(OSError), \
                 dial(self.ensemble.members[member].http_port) as connection:
@@ -281,6 +285,6 @@ class Trial:
                                                 for each in self.history.queues.values())
             if is_last or not is_busy:
                 break
-            time.sleep(0.1)
+            time.sleep(0.1)  # polling
         self.history.counters = {name: self.admin.call("sync/get_counter", name=name)["value"]
                                  for name in ("counter-0", "counter-1")}
