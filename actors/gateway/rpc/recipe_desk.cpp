@@ -357,7 +357,7 @@ void recipe_desk::finish(calls::iterator found, role::recipe::answered&& with,
   }
   if (one.in_doubt && leaves_outcome_open(one.made, with, generation)) {
     with.error = error_code::operation_timeout;
-    with.why = "the call may have taken effect before a leader change or a restart of its recipe, "
+    with.why = "the call may have taken effect before a change of the leader or of its recipe, "
                "and its repetition was refused: " +
                with.why;
     // The client of a cancelled call must take back what the first attempt may have acquired.

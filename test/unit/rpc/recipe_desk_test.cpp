@@ -477,7 +477,9 @@ TEST_CASE("recipe calls: the open calls of a removed recipe fail") {
   m.desk.leader_is(std::nullopt, true);
   m.call("waits");
   m.desk.unmount("/locks");
-  CHECK(m.answers == strings{std::to_string(static_cast<int>(error_code::no_node)) + " "});
+  m.call("new");
+  const auto told = [](error_code error) { return std::to_string(static_cast<int>(error)) + " "; };
+  CHECK(m.answers == strings{told(error_code::operation_timeout), told(error_code::no_node)});
   CHECK(m.desk.open_calls() == 0);
   CHECK(m.desk.mounts().empty());
 }
