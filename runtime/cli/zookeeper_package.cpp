@@ -93,8 +93,8 @@ std::vector<package_risk> package_risks(const compose::plan& deployment) {
   auto files = files_in_package(deployment);
   if (goes_with_package(source)) files.insert(files.begin(), source);
   if (!files.empty()) {
-    add("files", "the path " + files.front() + (files.size() > 1 ? " and others" : ""),
-        "copy the server's files from ZooKeeper's directories to /etc/troupe with `cp -pL`, "
+    add("files", config::all_of(files),
+        "copy these files to /etc/troupe with `cp -pL`, "
         "correct their paths in the deployment file and the systemd unit, and restart the server");
   }
   if (runs_as_zookeeper_user()) {

@@ -120,7 +120,10 @@ std::vector<std::string> unsupported_protection(const tree::state& state) {
     const auto path = walk.path();
     if (std::ranges::any_of(*state.acl_of(*node).list, is_troupe_user_entry)) with_users.add(path);
     if (is_hard_quota(state, path, *node)) quotas.add(tree::quota_place_of(path)->subject);
-    has_recipe_data = has_recipe_data || path.starts_with("/troupe/");
+    // An unused recipe has only its mount, and empty znodes below it.
+    if (path.starts_with("/troupe/") && parent_path(path) != "/troupe" &&
+        !state.nodes().data(*node).empty())
+      has_recipe_data = true;
   }
   std::vector<std::string> warnings;
   if (!state.access().policy().users().empty()) {
