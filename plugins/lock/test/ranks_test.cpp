@@ -181,7 +181,7 @@ TEST_CASE("a candidate that asks again finds its place, or that it leads", "[ran
   c.stand(two, {2});
   // The next leader's desk knows nobody.
   c.tree.close(one.session);
-  c.desk.clear({refusal_kind::not_leader, ""});
+  c.desk = call_tracker{c.rules};
   c.desk.take_effects();
   const auto again = c.stand(two, {2});
   REQUIRE(c.leads(again));
