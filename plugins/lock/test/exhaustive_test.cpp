@@ -9,7 +9,6 @@
 #include <troupe/base/check.hpp>
 
 #include "support/call_model.hpp"
-#include "support/seeds.hpp"
 
 using namespace locks;
 using namespace locks::test;
@@ -36,17 +35,17 @@ std::map<std::string, call_scenario> kinds_of_lock() {
   };
 }
 
-void check_all_orders(int max_disruptions, int max_faults) {
+void check_all_orders(int max_disruptions) {
   troupe::enable_audits();
   for (auto [name, scenario] : kinds_of_lock()) {
     scenario.max_disruptions = max_disruptions;
-    scenario.max_faults = max_faults;
+    scenario.max_faults = 1;
     for (const bool detached : {true, false}) {
       CAPTURE(name, detached);
       scenario.detached = detached;
       const auto result = test::explore(scenario);
       std::cout << name << (detached ? ", by token: " : ", with leases: ") << result.states
-                << " states" << std::endl;
+                << " states" << '\n' << std::flush;
       CHECK(result.violation == "");
       CHECK(result.call_states.contains(call_state::discarding));
       CHECK(result.call_states.contains(call_state::withdrawing) != scenario.compatible);
@@ -54,9 +53,12 @@ void check_all_orders(int max_disruptions, int max_faults) {
   }
 }
 
-TEST_CASE("no order of events with few disruptions breaks a guarantee", "[exhaustive]") {
-  check_all_orders(static_cast<int>(number_from("D", 2)), static_cast<int>(number_from("F", 1)));
+TEST_CASE("no order of events with one disruption breaks a guarantee", "[exhaustive]") {
+  check_all_orders(1);
 }
+
+// Each attempt can end by one disruption, and one more is the fault.
+TEST_CASE("no order of events breaks a guarantee", "[.][all_orders]") { check_all_orders(5); }
 
 TEST_CASE("planted bug: a cancelled attempt removes the claim of its retry", "[exhaustive]") {
   for (auto [name, scenario] : kinds_of_lock()) {

@@ -10,7 +10,7 @@ failures=() # The lines of the closing report.
 long_tests='^(cmake:subproject|install:headers|package:install)$|^simulation:.*planted in ensembles'
 long_tests+='|^bench:|^robustness:load_generator$|^lint:finds_violations$'
 long_tests+='|^clients:(libraries|generator)$|^install:(example|guide|component_guide|faulty_plugin)$'
-long_tests+='|^embedded:installed$|^console:(recipe|server)_pages$|^server:zookeeper_package$'
+long_tests+='|^plugin:lock:all_orders$|^embedded:installed$|^console:(recipe|server)_pages$|^server:zookeeper_package$'
 
 # record_failure NAME LOG: counts a failed step, and keeps its last lines for the closing report.
 record_failure() {

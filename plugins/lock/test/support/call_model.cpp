@@ -208,10 +208,11 @@ void call_model::transact(F change) {
   tree.restore(decided_->tree);
   auto records = decided_->records;
   tree.run([&](auto& nodes) { change(nodes, records); });
-  if (tree.changes().empty()) return;
+  if (tree.changes().empty() && tree.contents().sessions == decided_->tree.sessions) return;
   decided_ = std::make_shared<const snapshot>(snapshot{tree.contents(), std::move(records)});
   for (const auto& changed : tree.changes())
     messages_.push_back({decided_, changed});
+  if (tree.changes().empty()) messages_.push_back({decided_, {false, rules_.path}});
 }
 
 void call_model::decide_oldest() {
