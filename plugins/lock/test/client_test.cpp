@@ -196,6 +196,26 @@ TEST_CASE("dropping a lease also drops the one that a delayed attempt may have g
   CHECK(w.metric(1, "lock_calls_total", "outcome=\"granted\"") == grants + 1);
 }
 
+TEST_CASE("cancelling a repeated call frees the lock that its first attempt got", "[simulation]") {
+  client_world w{4};
+  REQUIRE(w.wait(w.granted(w.acquire("one")).release()).ok());
+  auto& network = w.ensemble.world().network();
+  const auto state = [&] { return w.session->state(); };
+  for (auto delay = 0us; delay < 8ms; delay += 250us) {
+    CAPTURE(delay.count());
+    network.cut("member1", "client");
+    auto repeated = w.acquire("one");
+    w.until_in_line(1);
+    REQUIRE(w.ensemble.run_until([&] { return state() == client::session_state::suspended; }));
+    network.heal("member1", "client");
+    REQUIRE(w.ensemble.run_until([&] { return state() == client::session_state::connected; }));
+    w.ensemble.run_for(delay);
+    repeated = nullptr;
+    w.until_in_line(0);
+    w.ensemble.run_for(1s);
+  }
+}
+
 TEST_CASE("no calls wait at a server that leads no more", "[simulation]") {
   client_world w{5, 3};
   const auto first = w.granted(w.acquire("one"));

@@ -40,7 +40,10 @@ public:
   cancellation(std::shared_ptr<recipe_calls> of, std::shared_ptr<attempt> one)
       : of_(std::move(of)), one_(std::move(one)) {}
   ~cancellation() {
-    if (!one_->answered && one_->sent_in != 0) of_->given_up(one_->call, one_->sent_in);
+    if (one_->answered || one_->sent_in == 0) return;
+    // Cancelling this attempt does not release what an earlier one may have been granted.
+    constexpr auto lost_connection = ~std::uint64_t{0};
+    of_->given_up(one_->call, one_->again ? lost_connection : one_->sent_in);
   }
   cancellation(const cancellation&) = delete;
   cancellation& operator=(const cancellation&) = delete;
