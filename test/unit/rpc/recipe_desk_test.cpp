@@ -176,7 +176,7 @@ TEST_CASE("recipe calls: a cancelled call whose repetition is refused may still 
   m.desk.leader_is(server_id{2}, false);
   m.desk.cancel(m.call("a"), std::make_shared<member::release>(m));
   m.desk.leader_is(server_id{3}, false);
-  m.answer(3, m.newest(), error_code::throttled);
+  m.answer(3, m.newest(), GENERATE(error_code::throttled, error_code::operation_timeout));
   CHECK(m.lost == 1);
 }
 
